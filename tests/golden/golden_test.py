@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+"""Opens the data of every released format and compares all of its content: golden_test.py PROGRAM"""
+import json
+import subprocess
+import sys
+import tarfile
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+
+from golden_member import GoldenMember
+from server import b64
+
+
+@contextmanager
+def running(members):
+    try:
+        for member in members:
+            member.start(wait=False)
+        for member in members:
+            member.wait_ready()
+        yield
+    finally:
+        for member in members:
+            member.kill()
+
+
+def assert_equal(actual, expected):
+    assert actual == expected, f"expected {json.dumps(expected, indent=1)}\nfound {json.dumps(actual, indent=1)}"
+
+
+def check(program, golden, kind, root):
+    with tarfile.open(golden / f"{kind}.tar.xz") as tar:
+        tar.extractall(root)
+    expected = json.loads((golden / ("cluster.json" if kind == "cluster" else "single.json")).read_text())
+    members = [GoldenMember(program, root, number) for number in range(len(expected["membership"]["members"]))]
+    if kind == "snapshot":
+        subprocess.run([program, "snapshot", "restore", root / "snapshot", *members[0].identity_flags()], check=True)
+    with running(members):
+        for member in members:
+            assert_equal(member.content(), expected["content"])
+            if kind != "snapshot":  # a restore creates a new cluster
+                assert_equal(member.membership(), expected["membership"])
+        members[0].call("kv/put", key=b64("upgraded"), value=b64("yes"), lease=3)
+        written = members[0].content()
+        assert_equal(written["events"][:-1], expected["content"]["events"])
+    with running(members):
+        for member in members:
+            assert_equal(member.content(), written)
+
+
+def main():
+    formats = sorted(Path(__file__).parent.glob("format-*"))
+    assert formats, "no golden data found"
+    for golden in formats:
+        for kind in ("single", "cluster", "snapshot"):
+            with tempfile.TemporaryDirectory(prefix="conclave-golden-") as root:
+                check(sys.argv[1], golden, kind, Path(root))
+            print(f"{golden.name}/{kind}: ok")
+
+
+if __name__ == "__main__":
+    main()
