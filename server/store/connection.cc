@@ -1,6 +1,5 @@
 #include "store/connection.h"
 
-#include <mutex>
 #include <utility>
 
 #include "base/check.h"
@@ -11,12 +10,6 @@ namespace store {
 namespace {
 
 constexpr int kBusyMilliseconds = 5000;  // waits for locks that others hold for some microseconds
-
-// SQLite's accounting of memory takes a global mutex at every allocation.
-void configure_sqlite() {
-  static std::once_flag once;
-  std::call_once(once, [] { sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); });
-}
 
 RowView view_of(const Statement& statement, bool heads_only) {
   return {.id = statement.integer(0),
@@ -76,7 +69,6 @@ std::string_view Statement::bytes(int column) const {
 
 Result<std::unique_ptr<Connection>> Connection::open(Vfs& vfs, const std::string& path, Role role,
                                                      uint64_t cache_bytes) {
-  configure_sqlite();
   std::unique_ptr<Connection> connection(new Connection(vfs, path));
   int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX;
   if (role == Role::kMaker) flags |= SQLITE_OPEN_CREATE;

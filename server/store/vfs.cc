@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstring>
+#include <mutex>
 #include <span>
 #include <vector>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "store/format.h"
 
 namespace store {
@@ -13,6 +15,16 @@ namespace store {
 namespace {
 
 constexpr size_t kWriteAgainBytes = 1 << 20;
+
+// SQLite's memory accounting takes a global mutex at every allocation. It can be disabled only before the library is
+// initialized, which registering a VFS does.
+void configure_sqlite() {
+  static std::once_flag once;
+  std::call_once(once, [] {
+    const int code = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+    if (code != SQLITE_OK) log_warn("cannot disable SQLite's memory accounting", {{"error", sqlite3_errstr(code)}});
+  });
+}
 
 std::string unique_name() {
   static std::atomic<uint64_t> number{0};
@@ -97,6 +109,7 @@ Vfs::Vfs(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(
   methods_.xSleep = sleep_for_lock;
   methods_.xGetLastError = last_error;
   methods_.xCurrentTimeInt64 = current_time;
+  configure_sqlite();
   const int registered = sqlite3_vfs_register(&methods_, 0);
   CHECK(registered == SQLITE_OK, registered);
 }

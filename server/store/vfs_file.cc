@@ -1,5 +1,6 @@
 // SQLite's files: the database (pages sealed when written, verified when read, index of the -wal and its locks) and the
 // -wal (frames verified when read).
+#include <algorithm>
 #include <cstring>
 #include <new>
 #include <vector>
@@ -15,6 +16,7 @@ namespace store {
 namespace {
 
 constexpr uint64_t kWriteOutBytes = 256 << 10;
+constexpr uint64_t kDatabaseHeaderBytes = 100;
 
 struct VfsFile : sqlite3_file {
   VfsFile(Vfs& owner, std::string name, std::unique_ptr<File> handle, bool is_wal)
@@ -66,33 +68,52 @@ int read_page(VfsFile& file, uint32_t number, std::span<std::byte> into) {
   return SQLITE_OK;
 }
 
-// The header, of which SQLite learns the page size before it knows how large a page is.
-int read_header(VfsFile& file, uint64_t offset, std::span<std::byte> into) {
+// Copies the part of a verified page at `page_offset` that lies within the read at `offset`.
+void copy_overlap(uint64_t page_offset, const std::byte* page, uint64_t offset, std::span<std::byte> into) {
+  const uint64_t begin = std::max(offset, page_offset);
+  const uint64_t end = std::min(offset + into.size(), page_offset + kPageBytes);
+  std::memcpy(into.data() + (begin - offset), page + (begin - page_offset), end - begin);
+}
+
+// SQLite may read any byte range; 3.45 and 3.46 do so for overflow pages. Each page that it touches is verified whole.
+int read_unaligned(VfsFile& file, uint64_t offset, std::span<std::byte> into) {
   std::byte page[kPageBytes];
-  if (file.vfs.first_page()) {
-    std::memcpy(page, file.vfs.first_page()->data(), kPageBytes);
-  } else if (const int code = read_page(file, 1, page); code != SQLITE_OK) {
-    return code == SQLITE_IOERR_SHORT_READ ? read_short(into, 0) : code;
+  for (uint64_t at = offset - offset % kPageBytes; at < offset + into.size(); at += kPageBytes) {
+    const int code = read_page(file, static_cast<uint32_t>(at / kPageBytes + 1), page);
+    if (code != SQLITE_OK) return code == SQLITE_IOERR_SHORT_READ ? read_short(into, 0) : code;
+    copy_overlap(at, page, offset, into);
   }
-  std::memcpy(into.data(), page + offset, into.size());
   return SQLITE_OK;
+}
+
+// Verifies the page of `frame`, which overlaps the read at `offset` that filled the first `got` bytes of `into`.
+int verify_frame(VfsFile& file, uint64_t frame, uint64_t offset, std::span<std::byte> into, size_t got) {
+  const uint64_t page_offset = frame_offset(frame) + kFrameHeaderBytes;
+  const auto expected = file.vfs.frames().get(frame);
+  bool intact = false;
+  if (!expected) {
+    // SQLite reads frames with their headers to find the end of the log, where it may meet one that was never valid.
+    // It reads a page without the header only to use it, so that frame must be known.
+    intact = offset <= frame_offset(frame);
+  } else if (offset <= page_offset && page_offset + kPageBytes <= offset + got) {
+    intact = crc32c(into.subspan(page_offset - offset, kPageBytes)) == *expected;
+  } else {
+    std::byte page[kPageBytes];
+    const auto whole = file.file->read(page_offset, page);
+    if (!whole) return refuse(file, whole.error(), SQLITE_IOERR_READ);
+    intact = *whole == kPageBytes && crc32c(page) == *expected;
+    if (intact) copy_overlap(page_offset, page, offset, into);
+  }
+  if (intact) return SQLITE_OK;
+  return refuse_damage(file, "frame " + std::to_string(frame) + " does not match its checksum", SQLITE_IOERR_READ);
 }
 
 int read_wal(VfsFile& file, uint64_t offset, std::span<std::byte> into) {
   const auto got = file.file->read(offset, into);
   if (!got) return refuse(file, got.error(), SQLITE_IOERR_READ);
-  if (offset >= kWalHeaderBytes) {
-    const uint64_t frame = (offset - kWalHeaderBytes) / kFrameBytes + 1;
-    const uint64_t within = (offset - kWalHeaderBytes) % kFrameBytes;
-    // SQLite reads the page alone to use it, so the frame was committed or found by scan_wal(); it reads the whole
-    // frame to find the end of the log, where it may meet what was never valid.
-    const bool page_alone = within == kFrameHeaderBytes && into.size() == kPageBytes;
-    const bool whole_frame = within == 0 && into.size() == kFrameBytes;
-    const auto expected = page_alone || whole_frame ? file.vfs.frames().get(frame) : std::nullopt;
-    const bool intact = expected && *got == into.size() && crc32c(into.last(kPageBytes)) == *expected;
-    if ((page_alone || expected) && !intact) {
-      return refuse_damage(file, "frame " + std::to_string(frame) + " does not match its checksum", SQLITE_IOERR_READ);
-    }
+  const uint64_t first = offset < kWalHeaderBytes ? 1 : (offset - kWalHeaderBytes) / kFrameBytes + 1;
+  for (uint64_t frame = first; frame_offset(frame) + kFrameHeaderBytes < offset + into.size(); ++frame) {
+    if (const int code = verify_frame(file, frame, offset, into, *got); code != SQLITE_OK) return code;
   }
   return *got < into.size() ? read_short(into, *got) : SQLITE_OK;
 }
@@ -106,8 +127,12 @@ int read(sqlite3_file* handle, void* into, int amount, sqlite3_int64 offset) {
   if (bytes.size() == kPageBytes && at % kPageBytes == 0) {
     return read_page(file, static_cast<uint32_t>(at / kPageBytes + 1), bytes);
   }
-  if (at + bytes.size() <= kPageBytes) return read_header(file, at, bytes);
-  return refuse_damage(file, "a read of " + std::to_string(amount) + " bytes is no page", SQLITE_IOERR_READ);
+  // SQLite learns the page size from the header before it consults the -wal.
+  if (at + bytes.size() <= kDatabaseHeaderBytes && file.vfs.first_page()) {
+    copy_overlap(0, as_bytes(*file.vfs.first_page()).data(), at, bytes);
+    return SQLITE_OK;
+  }
+  return read_unaligned(file, at, bytes);
 }
 
 int write_page(VfsFile& file, uint64_t offset, BytesView from) {
