@@ -1,5 +1,4 @@
-// The server from its ports to its end. A member that gets a snapshot is closed and opened again with the new state, in
-// this process.
+// The server from its ports to its end.
 #include "run.h"
 
 #include <malloc.h>
@@ -19,7 +18,6 @@
 #include "config/initial_cluster.h"
 #include "http/server.h"
 #include "member/member.h"
-#include "member/snapshot_install.h"
 #include "peer/network.h"
 #include "rpc/context.h"
 #include "rpc/watch.h"
@@ -103,33 +101,19 @@ class MemberEnd {
     }
     kill(getpid(), kWakeMain);
   }
-  void replace(const member::Generation& generation) {
-    {
-      MutexLock lock(mutex_);
-      replacement_ = generation;
-    }
-    kill(getpid(), kWakeMain);
-  }
   std::optional<Error> error() const {
     MutexLock lock(mutex_);
     return error_;
-  }
-  std::optional<member::Generation> replacement() const {
-    MutexLock lock(mutex_);
-    return replacement_;
   }
 
  private:
   mutable Mutex mutex_;
   std::optional<Error> error_ GUARDED_BY(mutex_);
-  std::optional<member::Generation> replacement_ GUARDED_BY(mutex_);
 };
 
 void log_end(int signal, const MemberEnd& end) {
   if (const auto error = end.error()) {
     log_error("stopping because the member cannot go on", {{"error", error->message}});
-  } else if (end.replacement()) {
-    log_info("clients are disconnected while the state of a snapshot is put in place");
   } else {
     log_info("stopping", {{"signal", signal}});
   }
@@ -181,9 +165,9 @@ void hand_over(member::Member& member) {
   }
 }
 
-// Until a signal asks to stop, or the member has to: which signal.
-int serve(member::Member& member, rpc::Context& context, http::Server& clients,
-          const std::vector<http::Server*>& other_ports, const MemberEnd& end) {
+// Until a signal asks to stop, or the member has to.
+void serve(member::Member& member, rpc::Context& context, http::Server& clients,
+           const std::vector<http::Server*>& other_ports, const MemberEnd& end) {
   const sigset_t signals = stop_signals();
   for (http::Server* port : other_ports) port->start();
   member.start();
@@ -193,7 +177,7 @@ int serve(member::Member& member, rpc::Context& context, http::Server& clients,
   Clock& clock = real_world().clock;
   const auto begin = clock.monotonic();
   bool serving = false;
-  const auto is_over = [&] { return signal >= 0 && (signal != kWakeMain || end.error() || end.replacement()); };
+  const auto is_over = [&] { return signal >= 0 && (signal != kWakeMain || end.error()); };
   while (!is_over() && !member.state().ready) {
     signal = sigtimedwait(&signals, nullptr, &kReadyPoll);
     if (!serving && clock.monotonic() > begin + kReadyPatience) {
@@ -212,13 +196,12 @@ int serve(member::Member& member, rpc::Context& context, http::Server& clients,
     }
   }
   log_end(signal, end);
-  if (!end.error() && !end.replacement()) hand_over(member);
+  if (!end.error()) hand_over(member);
   context.turns->stop();
   clients.stop(kStopPatience, [&member] { member.refuse(); });
   for (http::Server* port : other_ports) port->stop(std::chrono::milliseconds(0));
   context.large->stop();
   member.stop();
-  return signal;
 }
 
 // What --listen-metrics-urls answer, of what clients are answered.
@@ -229,13 +212,10 @@ void add_metrics_routes(http::Router& to, const http::Router& from) {
   }
 }
 
-// The ports are bound before the data folder is touched: one that is taken is the most common mistake.
-struct Replacement {
-  member::Generation generation;
-  uint64_t applied = 0;  // by the store that is replaced
-};
+}  // namespace
 
-int run_once(const config::Options& options, const Descriptors& descriptors, std::optional<Replacement>& replacement) {
+// The ports are bound before the data folder is touched: one that is taken is the most common mistake.
+int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Readers readers(options.io_threads);
   http::Router client_routes;
   http::Router peer_routes;
@@ -285,8 +265,7 @@ int run_once(const config::Options& options, const Descriptors& descriptors, std
                                         .take_http = [&peers](int socket) { peers.adopt(socket); }},
                                        metrics);
            },
-       .ask_cluster = [](const std::vector<std::string>& urls) { return peer::ask_cluster(urls); },
-       .on_replace = [&end](const member::Generation& generation) { end.replace(generation); }});
+       .ask_cluster = [](const std::vector<std::string>& urls) { return peer::ask_cluster(urls); }});
   if (!member) return failed(member.error());
   readers.serve(**member);
   serving = member->get();
@@ -319,14 +298,9 @@ int run_once(const config::Options& options, const Descriptors& descriptors, std
   add_metrics_routes(metrics_routes, client_routes);
   std::vector<http::Server*> other_ports = {&peers};  // the member's network hands it what is no member
   if (!options.listen_metrics_urls.empty()) other_ports.push_back(&metrics_server);
-  const int signal = serve(**member, context, clients, other_ports, end);
-  if (const auto generation = end.replacement(); generation && !end.error() && signal == kWakeMain) {
-    replacement = Replacement{*generation, (*member)->state().published.applied_index};
-  }
+  serve(**member, context, clients, other_ports, end);
   return end.error() ? 1 : 0;
 }
-
-}  // namespace
 
 member::Options member_options(const config::Options& from) {
   member::Options to;
@@ -361,18 +335,4 @@ sigset_t stop_signals() {
   sigemptyset(&set);
   for (const int signal : {SIGTERM, SIGINT, SIGHUP, kWakeMain}) sigaddset(&set, signal);
   return set;
-}
-
-int run(const config::Options& first, const Descriptors& descriptors) {
-  config::Options options = first;
-  while (true) {
-    std::optional<Replacement> replacement;
-    const int code = run_once(options, descriptors, replacement);
-    if (!replacement) return code;
-    const Status put =
-        member::put_in_force(real_world().disk, member_options(options), replacement->generation, replacement->applied);
-    if (!put && put.error().code != Code::kFailedPrecondition) return failed(put.error());
-    if (!put) log_warn("the state of a snapshot is not used", {{"reason", put.error().message}});
-    options.force_new_cluster = false;
-  }
 }

@@ -49,7 +49,7 @@ class Bench {
     member::SnapshotMaker maker({.clock = real_world().clock,
                                  .failure = failure,
                                  .disk = disk(),
-                                 .store = *store_,
+                                 .store = [this] { return store_; },
                                  .data_dir = options_.data_dir,
                                  .cluster_id = 1,
                                  .hold_compaction = [](bool) {},
@@ -158,7 +158,7 @@ class Bench {
 
   const int64_t rows_;
   member::Options options_;
-  std::unique_ptr<store::Store> store_;
+  std::shared_ptr<store::Store> store_;
   store::Meta meta_;
   uint64_t index_min_ = 1;
 };

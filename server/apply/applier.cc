@@ -179,6 +179,25 @@ void Applier::State::publish(Batch& batch) {
   if (batch.meta.compacted != compacted_before) parts.hub.compacted(batch.meta.compacted);
 }
 
+void Applier::replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc) {
+  State& state = *state_;
+  Parts& parts = state.parts;
+  const store::Meta& meta = store.meta();
+  CHECK(meta.applied_index > parts.store.meta().applied_index, meta.applied_index);
+  std::construct_at(&parts, Parts{store, parts.mvcc, parts.leases, parts.hub, parts.member_id});  // rebinds the store
+  parts.leases.take(leases);
+  {
+    MutexLock lock(state.mutex);
+    state.alarms = trusted(Alarms::parse(meta.alarms));
+    state.members = trusted(Members::parse(meta.membership));
+  }
+  switch_mvcc();
+  parts.hub.publish({}, meta.revision);  // watchers read the skipped revisions from history
+  parts.hub.compacted(meta.compacted);
+}
+
+store::Store& Applier::store() const { return state_->parts.store; }
+
 Result<Applier::Slice> Applier::step() {
   State& state = *state_;
   Slice slice;

@@ -3,6 +3,7 @@
 // container. Apply thread only.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -72,6 +73,11 @@ class Applier {
   // nothing is applied, may be called again with the same entries; any other error: the member must stop.
   // Publishes (mvcc, then watch hub) before it returns.
   Result<Applied> apply(std::span<const LogEntry> entries);
+
+  // Continues from a newer store that was built from a snapshot, and publishes its state in the same order as apply().
+  // `leases` holds its leases and is emptied. `switch_mvcc` must make Parts::mvcc serve that store.
+  void replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc);
+  store::Store& store() const;
 
   // A slice (about 2 ms at most) of compaction and vacuum; outcomes of physical compactions that are finished now.
   // `more`: there is more to do. kResourceExhausted (disk full): nothing was done, may be called again.

@@ -15,6 +15,17 @@ void Table::load(const std::vector<store::LeaseRow>& rows) {
   for (const store::LeaseRow& row : rows) leases_[row.id] = {.ttl = row.ttl, .remaining = row.remaining, .keys = {}};
 }
 
+void Table::take(Table& other) {
+  std::unordered_map<int64_t, Lease> taken;
+  {
+    MutexLock lock(other.mutex_);
+    taken.swap(other.leases_);
+  }
+  MutexLock lock(mutex_);
+  CHECK(undo_.empty(), undo_.size());
+  leases_.swap(taken);
+}
+
 // The order of the checks is that of etcd's lessor.
 Status Table::grant(int64_t id, int64_t ttl) {
   if (id == 0) return fail(Code::kNotFound, kErrorNotFound);

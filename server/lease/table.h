@@ -34,6 +34,7 @@ struct Info {
 class Table {
  public:
   void load(const std::vector<store::LeaseRow>& rows);  // at open
+  void take(Table& other);                // replaces all leases with those of `other` in one step, and empties `other`
   Status grant(int64_t id, int64_t ttl);  // kFailedPrecondition kErrorExists; kOutOfRange kErrorTtlTooLarge;
                                           // id 0: kNotFound kErrorNotFound, as etcd's
   // The keys that were attached, sorted; the lease is gone. kNotFound kErrorNotFound.

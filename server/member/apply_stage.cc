@@ -20,7 +20,13 @@ constexpr size_t kGivingMax = 1'000;  // clients that ask for it at a time
 ApplyStage::ApplyStage(Parts parts)
     : parts_(std::move(parts)), inbox_(*this, kRunsMax), giving_in_(*this, kGivingMax) {}
 
-void ApplyStage::push(std::vector<LogEntry> committed) { CHECK(inbox_.push(std::move(committed)), "committed"); }
+void ApplyStage::push(std::vector<LogEntry> committed) {
+  CHECK(inbox_.push({.committed = std::move(committed)}), "committed");
+}
+
+void ApplyStage::replace_store(std::function<void()> replace) {
+  CHECK(inbox_.push({.replace_store = std::move(replace)}), "snapshot");
+}
 
 void ApplyStage::give_back(Given done) {
   if (!giving_in_.push(std::move(done))) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
@@ -29,12 +35,12 @@ void ApplyStage::give_back(Given done) {
 Time ApplyStage::step() {
   if (parts_.failure.failed()) return kWhenWoken;
   inbox_.drain(drained_);
-  for (auto& run : drained_) std::move(run.begin(), run.end(), std::back_inserter(waiting_));
+  for (Work& work : drained_) take(work);
   giving_in_.drain(drained_giving_);
   std::move(drained_giving_.begin(), drained_giving_.end(), std::back_inserter(giving_));
   drained_giving_.clear();
   if (parts_.gate.parked()) return kWhenWoken;
-  if (parts_.gate.asked() || parts_.store.pause_needed()) {
+  if (parts_.gate.asked() || parts_.applier.store().pause_needed()) {
     parts_.gate.ask();
     parts_.gate.park();
     parts_.checkpoint_needed();
@@ -51,6 +57,20 @@ Time ApplyStage::step() {
   if (more_slices_ && !checkpoint_is_behind()) return slice();
   if (!waiting_.empty()) return kNow;
   return more_slices_ || !giving_.empty() ? parts_.clock.monotonic() + kSliceRetry : kWhenWoken;
+}
+
+void ApplyStage::take(Work& work) {
+  std::move(work.committed.begin(), work.committed.end(), std::back_inserter(waiting_));
+  if (!work.replace_store) return;
+  waiting_.clear();
+  work.replace_store();
+  if (std::exchange(full_told_, false)) parts_.failure.out_of_space(false);
+  more_slices_ = true;  // the snapshot may have been taken during a compaction
+  const store::Meta& meta = parts_.applier.store().meta();
+  AppliedNote note;
+  note.index = note.membership_index = meta.applied_index;
+  note.term = meta.applied_term;
+  parts_.applied(std::move(note));
 }
 
 Time ApplyStage::apply_batch() {
@@ -109,13 +129,13 @@ Time ApplyStage::slice() {
 
 void ApplyStage::give_back_slice() {
   const auto free_bytes = [this] {
-    const store::Stats stats = parts_.store.stats();
+    const store::Stats stats = parts_.applier.store().stats();
     return stats.size_bytes - stats.size_in_use_bytes;
   };
   const int64_t before = free_bytes();
   Status given;
   if (before > 0) {
-    given = parts_.store.vacuum(apply::kVacuumPagesPerSlice);
+    given = parts_.applier.store().vacuum(apply::kVacuumPagesPerSlice);
     if (given && free_bytes() < before) return;
     if (!given && given.error().code != Code::kResourceExhausted) parts_.failure.report(given.error());
   }

@@ -41,7 +41,6 @@ class ApplyStage final : public Stage {
     Clock& clock;
     Failure& failure;
     Waiters& waiters;
-    store::Store& store;
     apply::Applier& applier;
     PauseGate& gate;
     metrics::Histogram& commit_seconds;
@@ -53,6 +52,9 @@ class ApplyStage final : public Stage {
   explicit ApplyStage(Parts parts);
 
   void push(std::vector<LogEntry> committed);  // any thread; in order
+  // Runs `replace` between two batches. The new store contains all entries pushed so far, so those that are not applied
+  // by then are dropped. Any thread.
+  void replace_store(std::function<void()> replace);
   // What kept slices of compaction from being done is over (Applier::hold_compaction). Any thread.
   void go_on_with_slices() {
     slices_again_.store(true);
@@ -68,15 +70,20 @@ class ApplyStage final : public Stage {
   bool is_urgent() const override { return true; }
 
  private:
+  struct Work {
+    std::vector<LogEntry> committed = {};
+    std::function<void()> replace_store = {};
+  };
+  void take(Work& work);
   Time apply_batch();
   Time slice();
   void give_back_slice();
-  bool checkpoint_is_behind() const { return parts_.store.stats().wal_bytes >= parts_.slices_below_bytes; }
+  bool checkpoint_is_behind() const { return parts_.applier.store().stats().wal_bytes >= parts_.slices_below_bytes; }
   void answer(std::vector<apply::Outcome> outcomes);
 
   Parts parts_;
-  Inbox<std::vector<LogEntry>> inbox_;
-  std::vector<std::vector<LogEntry>> drained_;
+  Inbox<Work> inbox_;
+  std::vector<Work> drained_;
   Inbox<Given> giving_in_;
   std::vector<Given> drained_giving_;
   std::vector<Given> giving_;  // wait for the last free page

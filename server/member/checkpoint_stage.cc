@@ -16,7 +16,7 @@ constexpr Time kLookAgain = std::chrono::milliseconds(250);
 CheckpointStage::CheckpointStage(Parts parts) : parts_(std::move(parts)) {}
 
 bool CheckpointStage::wanted() const {
-  return parts_.gate.parked() || parts_.store.stats().wal_bytes >= parts_.from_bytes;
+  return parts_.gate.parked() || parts_.store()->stats().wal_bytes >= parts_.from_bytes;
 }
 
 Time CheckpointStage::step() {
@@ -37,28 +37,29 @@ Time CheckpointStage::step() {
 Time CheckpointStage::begin() {
   paused_pass_ = parts_.gate.parked();
   if (paused_pass_) paused_at_ = parts_.clock.monotonic();
-  auto mark = parts_.store.begin_checkpoint();
+  store_ = parts_.store();
+  auto mark = store_->begin_checkpoint();
   if (!mark) {
     fail(mark.error());
     return kWhenWoken;
   }
   if (!*mark) {  // everything is copied already
-    parts_.store.end_checkpoint();
+    std::exchange(store_, nullptr)->end_checkpoint();
     passes_ = 0;
     if (paused_pass_) resume();
     return parts_.clock.monotonic() + kLookAgain;
   }
-  bytes_at_pin_ = parts_.store.stats().wal_bytes;
+  bytes_at_pin_ = parts_.store()->stats().wal_bytes;
   at_ = At::kWaitsForMark;
   log_mark(**mark);
   return kWhenWoken;
 }
 
 Time CheckpointStage::copy() {
-  auto done = parts_.store.run_checkpoint();
+  auto done = store_->run_checkpoint();
   if (!done) {
     if (done.error().code == Code::kResourceExhausted) {  // no room for the database to grow: later
-      parts_.store.end_checkpoint();
+      std::exchange(store_, nullptr)->end_checkpoint();
       at_ = At::kIdle;
       return parts_.clock.monotonic() + kSpaceRetry;
     }
@@ -71,7 +72,7 @@ Time CheckpointStage::copy() {
 }
 
 Time CheckpointStage::end() {
-  parts_.store.end_checkpoint();
+  std::exchange(store_, nullptr)->end_checkpoint();
   at_ = At::kIdle;
   if (mark_.applied > parts_.entries_kept) {
     WalStage::Job job;
@@ -83,7 +84,7 @@ Time CheckpointStage::end() {
     resume();
     return parts_.clock.monotonic() + kLookAgain;
   }
-  const uint64_t wal_bytes = parts_.store.stats().wal_bytes;
+  const uint64_t wal_bytes = parts_.store()->stats().wal_bytes;
   const uint64_t left = wal_bytes - std::min(wal_bytes, bytes_at_pin_);
   if (left <= parts_.pause_below_bytes || ++passes_ >= kPassesBesideTraffic) {
     parts_.gate.ask();

@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "base/world.h"
@@ -26,7 +27,7 @@ class CheckpointStage final : public Stage {
   struct Parts {
     Clock& clock;
     Failure& failure;
-    store::Store& store;
+    std::function<std::shared_ptr<store::Store>()> store;  // returns the active generation
     PauseGate& gate;
     std::function<void(WalStage::Job)> log;  // to the wal stage
     std::function<void()> wake_apply;
@@ -51,6 +52,7 @@ class CheckpointStage final : public Stage {
   bool wanted() const;
 
   Parts parts_;
+  std::shared_ptr<store::Store> store_;  // of the running pass
   At at_ = At::kIdle;
   bool paused_pass_ = false;  // apply stands still for the pass that is running
   int passes_ = 0;            // beside the traffic, since the -wal last started anew

@@ -26,7 +26,7 @@ struct DataFolder {
   std::unique_ptr<FileLock> lock;
   std::unique_ptr<wal::Wal> wal;
   wal::WalContents contents;
-  std::unique_ptr<store::Store> store;
+  std::shared_ptr<store::Store> store;
   // The others remember it: a member that comes back with another folder has forgotten what it promised, and is not let
   // in. etcd refuses such a start, too ("has already been bootstrapped").
   uint64_t id = 0;

@@ -13,12 +13,12 @@ constexpr Time kSoon = std::chrono::milliseconds(3);  // while the start waits f
 Time MemberOf::housekeeping(Time now) {
   if (failure_.failed()) return kWhenWoken;
   // Damage that a watch's read of history met, or any other that nobody reported.
-  if (Status sound = folder_.store->sound(); !sound) {
+  if (Status sound = active_.store()->sound(); !sound) {
     failure_.report(sound.error());
     return kWhenWoken;
   }
   const RaftStatus raft = loop_->status();
-  const bool in_term = mvcc_->published().applied_term == raft.term;
+  const bool in_term = active_.published().applied_term == raft.term;
   if (raft.leader == raft::kNobody || !in_term) return now + (announced_.load() ? kHousekeepingEvery : kSoon);
   announce();
   watch_space();
@@ -27,7 +27,7 @@ Time MemberOf::housekeeping(Time now) {
 }
 
 void MemberOf::compact_automatically(Time now) {
-  const auto revision = compactor_.tick(now, mvcc_->published().revision);
+  const auto revision = compactor_.tick(now, active_.published().revision);
   if (!revision) return;
   conclavepb::Entry command;
   command.mutable_compaction()->set_revision(*revision);
@@ -69,13 +69,13 @@ bool MemberOf::refused_for_space(const conclavepb::Entry& command) const {
 
 // Without free pages: they are used before the file grows, so it stays within the quota, and a compaction makes room at
 // once, however much of it is given back to the file system.
-bool MemberOf::over_quota() const { return folder_.store->stats().size_in_use_bytes > options_.quota_bytes; }
+bool MemberOf::over_quota() const { return active_.store()->stats().size_in_use_bytes > options_.quota_bytes; }
 
 void MemberOf::watch_space() {
   if (!over_quota() || raising_alarm_.load() || has_space_alarm()) return;
   log_warn(
       "the store is larger than --quota-backend-bytes: writes are refused from now on. Compact, then disarm the alarm",
-      {{"size_in_use_bytes", folder_.store->stats().size_in_use_bytes}, {"quota_bytes", options_.quota_bytes}});
+      {{"size_in_use_bytes", active_.store()->stats().size_in_use_bytes}, {"quota_bytes", options_.quota_bytes}});
   raising_alarm_ = true;
   raise_space_alarm([this] { raising_alarm_ = false; });
 }

@@ -72,12 +72,15 @@ void Loop::fetch_failed() {
   call([this](Time) { node_.fetch_failed(); });
 }
 
-void Loop::install(raft::SnapshotPoint point, raft::Membership membership, std::function<void(bool)> done) {
-  call([this, point, membership = std::move(membership), done = std::move(done)](Time) {
-    const Status installed = node_.install(point.index, point.term, membership);
-    if (!installed) log_info("a snapshot is not needed any more", {{"index", point.index}});
-    closing_ = installed.has_value();
-    done(closing_);
+void Loop::install(WalStage::Snapshot snapshot, raft::Membership membership, std::function<void()> not_needed) {
+  call([this, snapshot = std::move(snapshot), membership = std::move(membership),
+        not_needed = std::move(not_needed)](Time) {
+    if (node_.install(snapshot.record.index, snapshot.record.term, membership)) {
+      installing_ = snapshot;
+      return;
+    }
+    log_info("a snapshot is not needed any more", {{"index", snapshot.record.index}});
+    not_needed();
   });
 }
 
@@ -97,7 +100,7 @@ RaftStatus Loop::status() const {
 }
 
 Time Loop::step() {
-  if (parts_.failure.failed() || closing_) return kWhenWoken;
+  if (parts_.failure.failed()) return kWhenWoken;
   const Time now = parts_.clock.monotonic();
   persisted_in_.drain(persisted_);
   if (!persisted_.empty()) node_.persisted(persisted_.back());
@@ -105,7 +108,6 @@ Time Loop::step() {
   take_messages();  // before the clock: after a pause they tell of a leader that a tick would miss
   own_calls_in_.drain(calls_);
   for (const Call& call : calls_) call(now);
-  if (closing_) return kWhenWoken;
   calls_in_.drain(calls_);  // keepalives first: after a pause none of them may lose against an expiry
   for (const Call& call : calls_) call(now);
   take_forwarded(now);
@@ -206,6 +208,7 @@ void Loop::hand_over() {
     if (ready->persists()) {
       WalStage::Job job;
       job.batch = ready->batch;
+      if (ready->snapshot) job.snapshot = std::exchange(installing_, std::nullopt);
       job.hard_state = ready->hard_state;
       job.entries = std::move(ready->entries);
       job.messages = std::move(ready->messages_after_sync);

@@ -93,9 +93,9 @@ class Loop final : public Stage {
   // No answer: it cannot be made.
   void snapshot_made(uint64_t to, std::optional<raft::SnapshotPoint> point);
   void fetch_failed();
-  // A store with the state of a snapshot is complete. `done(true)`: it is to be put in force, after this member was
-  // closed; the loop does nothing any more.
-  void install(raft::SnapshotPoint point, raft::Membership membership, std::function<void(bool)> done);
+  // A store with the state of a snapshot is ready. `snapshot` goes to the wal stage, unless the log has caught up
+  // meanwhile: then `not_needed` is called.
+  void install(WalStage::Snapshot snapshot, raft::Membership membership, std::function<void()> not_needed);
 
   RaftStatus status() const;
   uint64_t term() const { return term_.load(std::memory_order_relaxed); }
@@ -196,7 +196,7 @@ class Loop final : public Stage {
   };
   std::optional<Transfer> transfer_;
   std::optional<Time> removed_since_;
-  bool closing_ = false;  // a snapshot is being put in place
+  std::optional<WalStage::Snapshot> installing_;  // until the next Ready
 
   std::atomic<bool> whole_quorum_{false};
   std::atomic<uint64_t> term_{0};

@@ -79,19 +79,8 @@ Status MemberOf::open() {
   if (founding) TRY(bootstrap(*founding));
   if (folder_.lacks_founding) TRY(log_founding({}));
   if (options_.force_new_cluster) TRY(go_on_alone());
-  const auto members = applier_->members();
-  const auto own = std::ranges::find(members, member_id(), &apply::Member::id);
-  if (own != members.end() && own->folder_id != 0 && own->folder_id != folder_.id) {
-    return ::fail(Code::kFailedPrecondition, options_.data_dir + ": " + other_folder(member_id()));
-  }
-  if (own == members.end()) {
-    const bool removed = std::ranges::binary_search(applier_->removed_members(), member_id());
-    return ::fail(Code::kFailedPrecondition,
-                  options_.data_dir + ": " +
-                      (removed ? kErrorRemoved
-                               : "the store does not know the member whose Raft log this is. Log and store are of "
-                                 "different members"));
-  }
+  TRY_ASSIGN(const auto membership, apply::Members::parse(folder_.store->meta().membership));
+  TRY(check_membership(membership));
   build_stages();
   next_request_ = world_.random.next() | 1;
   lease_prefix_ = world_.random.next() >> 49;
@@ -101,24 +90,39 @@ Status MemberOf::open() {
   log_info("member opened", {{"data_dir", options_.data_dir},
                              {"member_id", member_id()},
                              {"cluster_id", cluster_id()},
-                             {"members", members.size()},
+                             {"members", membership.list().size()},
                              {"applied_index", folder_.store->meta().applied_index},
                              {"revision", folder_.store->meta().revision},
-                             {"keys", mvcc_->key_count()},
+                             {"keys", active_.key_count()},
                              {"leases", leases_.size()}});
+  folder_.store.reset();
+  return {};
+}
+
+Status MemberOf::check_membership(const apply::Members& membership) const {
+  const auto members = membership.list();
+  const auto own = std::ranges::find(members, member_id(), &apply::Member::id);
+  if (own != members.end() && own->folder_id != 0 && own->folder_id != folder_.id) {
+    return ::fail(Code::kFailedPrecondition, options_.data_dir + ": " + other_folder(member_id()));
+  }
+  if (own == members.end()) {
+    const bool removed = std::ranges::binary_search(membership.removed(), member_id());
+    return ::fail(Code::kFailedPrecondition,
+                  options_.data_dir + ": " +
+                      (removed ? kErrorRemoved
+                               : "the store does not know the member whose Raft log this is. Log and store are of "
+                                 "different members"));
+  }
   return {};
 }
 
 Status MemberOf::open_parts() {
-  TRY_ASSIGN(const auto rows, folder_.store->load_leases());
-  leases_.load(rows);
-  const auto attach = [this](std::string_view key, int64_t lease) { leases_.attach(lease, key); };
-  TRY_ASSIGN(mvcc_, mvcc::Mvcc::open(*folder_.store, {.cache_bytes = options_.cache_bytes / 3}, attach));
-  leases_.commit();
-  hub_ = watch::Hub::make(*mvcc_, {.watcher_buffer_bytes = options_.watcher_buffer_bytes,
-                                   .progress_interval = options_.watch_progress_interval});
+  TRY_ASSIGN(auto loaded, IndexedStore::load(folder_.store, options_, leases_));
+  active_.replace(std::move(loaded));
+  hub_ = watch::Hub::make(active_, {.watcher_buffer_bytes = options_.watcher_buffer_bytes,
+                                    .progress_interval = options_.watch_progress_interval});
   applier_ = std::make_unique<apply::Applier>(apply::Applier::Parts{
-      .store = *folder_.store, .mvcc = *mvcc_, .leases = leases_, .hub = *hub_, .member_id = member_id()});
+      .store = *folder_.store, .mvcc = active_, .leases = leases_, .hub = *hub_, .member_id = member_id()});
   return {};
 }
 
@@ -194,7 +198,6 @@ void MemberOf::build_stages() {
       .clock = world_.clock,
       .failure = failure_,
       .waiters = waiters_,
-      .store = *folder_.store,
       .applier = *applier_,
       .gate = gate_,
       .commit_seconds = commit_,
@@ -206,7 +209,7 @@ void MemberOf::build_stages() {
   checkpoint_.emplace(CheckpointStage::Parts{
       .clock = world_.clock,
       .failure = failure_,
-      .store = *folder_.store,
+      .store = [this] { return active_.store(); },
       .gate = gate_,
       .log = [this](WalStage::Job job) { wal_->push(std::move(job)); },
       .wake_apply = [this] { apply_->wake(); },
@@ -219,6 +222,18 @@ void MemberOf::build_stages() {
   reads_.emplace();
   build_snapshot_stages();
   build_loop();
+  switch_.emplace(SnapshotSwitch::Parts{
+      .world = world_,
+      .options = options_,
+      .failure = failure_,
+      .active = active_,
+      .applier = *applier_,
+      .receiver = *receiver_,
+      .loop = *loop_,
+      .apply = *apply_,
+      .check_membership = [this](const apply::Members& membership) { return check_membership(membership); },
+      .installed = around_.on_snapshot_installed,
+  });
 }
 
 void MemberOf::build_snapshot_stages() {
@@ -229,7 +244,7 @@ void MemberOf::build_snapshot_stages() {
       .clock = world_.clock,
       .failure = failure_,
       .disk = world_.disk,
-      .store = *folder_.store,
+      .store = [this] { return active_.store(); },
       .data_dir = options_.data_dir,
       .cluster_id = cluster_id(),
       .hold_compaction =
@@ -246,7 +261,7 @@ void MemberOf::build_snapshot_stages() {
       .options = options_,
       .cluster_id = cluster_id(),
       .send = send,
-      .built = [this](const SnapshotReceiver::Built& built) { snapshot_built(built); },
+      .built = [this](SnapshotReceiver::Built built) { switch_->begin(std::move(built)); },
       .failed = [this](const Generation&, const Error&) { loop_->fetch_failed(); },
   });
 }
@@ -274,7 +289,7 @@ void MemberOf::build_loop() {
 }
 
 std::vector<Stage*> MemberOf::stages() {
-  return {&*loop_, &*wal_, &*apply_, &*checkpoint_, &*watch_, &*reads_, &*snapshots_, &*receiver_};
+  return {&*loop_, &*wal_, &*apply_, &*checkpoint_, &*watch_, &*reads_, &*snapshots_, &*receiver_, &*switch_};
 }
 
 void MemberOf::start() {

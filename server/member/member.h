@@ -33,9 +33,8 @@ struct Surroundings {
   // The network of this member; none: a cluster of one that nobody can join.
   std::function<std::unique_ptr<Network>(uint64_t cluster_id, uint64_t member_id, uint64_t folder_id)> network = {};
   AskCluster ask_cluster = {};  // for a member that joins
-  // A newer store lies beside the one in force (a snapshot of the leader's): stop and destroy this member, call
-  // put_in_force() with the generation, and open it again. Told on a stage's thread; nothing is acknowledged after it.
-  std::function<void(const Generation&)> on_replace = {};
+  // Called on the apply stage after a snapshot from the leader has replaced the store.
+  std::function<void()> on_snapshot_installed = [] {};
 };
 
 class Member {

@@ -75,13 +75,4 @@ void MemberOf::make_snapshot(uint64_t to, uint64_t index_min) {
   });
 }
 
-void MemberOf::snapshot_built(const SnapshotReceiver::Built& built) {
-  raft::Membership membership;
-  if (const auto members = apply::Members::parse(built.membership)) membership = membership_of(members->list());
-  loop_->install({built.at.index, built.at.term}, std::move(membership), [this, at = built.at](bool wanted) {
-    if (wanted) return around_.on_replace(at);
-    receiver_->discard();
-  });
-}
-
 }  // namespace member

@@ -11,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "member/active_store.h"
 #include "member/apply_stage.h"
 #include "member/checkpoint_stage.h"
 #include "member/compactor.h"
@@ -20,6 +21,7 @@
 #include "member/read_stage.h"
 #include "member/snapshot_make.h"
 #include "member/snapshot_receive.h"
+#include "member/snapshot_switch.h"
 #include "member/stage_thread.h"
 #include "member/wal_stage.h"
 #include "member/watch_stage.h"
@@ -44,8 +46,8 @@ class MemberOf final : public Member, private Network::Receiver {
   void transfer_leadership(uint64_t to, std::function<void(Status)> done) override;
   void linearize(std::function<void(Status)> done) override;
   bool linearizable_now() const override { return loop_->is_whole_quorum(); }
-  std::unique_ptr<mvcc::Reader> reader() override { return mvcc_->reader(); }
-  int64_t revision() const override { return mvcc_->published().revision; }
+  std::unique_ptr<mvcc::Reader> reader() override { return active_.reader(); }
+  int64_t revision() const override { return active_.published().revision; }
   void keep_alive(int64_t lease, KeptAlive done) override;
   std::optional<int64_t> renew_at_once(int64_t lease) override { return loop_->renew_at_once(lease); }
   void remaining(int64_t lease, Remaining done) override;
@@ -69,6 +71,7 @@ class MemberOf final : public Member, private Network::Receiver {
  private:
   // member.cc
   Status open_parts();
+  Status check_membership(const apply::Members& membership) const;
   Status bootstrap(const Founding& founding);
   Status log_founding(wal::WalBatch batch);
   Status go_on_alone();
@@ -86,7 +89,6 @@ class MemberOf final : public Member, private Network::Receiver {
   void describe_cluster(std::function<void(Bytes)> answer) override;
   void tell_network();
   void make_snapshot(uint64_t to, uint64_t index_min);
-  void snapshot_built(const SnapshotReceiver::Built& built);
 
   // housekeeping.cc
   Time housekeeping(Time now);
@@ -108,9 +110,9 @@ class MemberOf final : public Member, private Network::Receiver {
   Failure failure_;
   Waiters waiters_;
   PauseGate gate_;
-  DataFolder folder_;
+  DataFolder folder_;  // its log and store belong to wal_ and active_ once open() has returned
   lease::Table leases_;
-  std::unique_ptr<mvcc::Mvcc> mvcc_;
+  ActiveStore active_;
   std::unique_ptr<watch::Hub> hub_;
   std::unique_ptr<apply::Applier> applier_;
   std::unique_ptr<Network> network_;
@@ -122,6 +124,7 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<SnapshotMaker> snapshots_;
   std::optional<SnapshotReceiver> receiver_;
   std::optional<Loop> loop_;
+  std::optional<SnapshotSwitch> switch_;
   Compactor compactor_;
   std::deque<StageThread> threads_;
   std::atomic<uint64_t> next_request_{1};

@@ -80,7 +80,7 @@ int64_t MemberOf::new_lease_id() {
 }
 
 void MemberOf::save(std::function<void(Result<SnapshotInfo>)> done) {
-  snapshots_->ask(mvcc_->published().applied_index, std::move(done));
+  snapshots_->ask(active_.published().applied_index, std::move(done));
 }
 
 void MemberOf::read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,
@@ -98,9 +98,9 @@ Member::State MemberOf::state() const {
   state.cluster_id = cluster_id();
   state.member_id = member_id();
   state.raft = loop_->status();
-  state.published = mvcc_->published();
-  state.store = folder_.store->stats();
-  state.keys = mvcc_->key_count();
+  state.published = active_.published();
+  state.store = active_.store()->stats();
+  state.keys = active_.key_count();
   state.proposals_waiting = waiters_.size();
   state.out_of_space = failure_.out_of_space();
   state.is_learner = state.raft.is_learner;

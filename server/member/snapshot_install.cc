@@ -205,10 +205,9 @@ void SnapshotInstall::remove_unfinished(Disk& disk, const Options& options, cons
 }
 
 Status put_in_force(Disk& disk, const Options& options, const Generation& generation, uint64_t applied) {
-  TRY_ASSIGN(const auto lock, lock_data_folder(disk, options.data_dir));
   TRY_ASSIGN(const auto current, read_current(disk, options.data_dir));
   // Whose a mark of the log is follows from this order (log_lacks_generation).
-  if (applied >= generation.index || (current && current->index >= generation.index)) {
+  if (applied >= generation.index || (current && current->index >= generation.index && *current != generation)) {
     return ::fail(Code::kFailedPrecondition, options.data_dir + ": the store has applied index " +
                                                  std::to_string(applied) + " and is not older than the snapshot " +
                                                  generation.name());
@@ -218,6 +217,7 @@ Status put_in_force(Disk& disk, const Options& options, const Generation& genera
 
 Result<Generation> install_snapshot(Disk& disk, const Options& options, const std::string& file, uint64_t cluster_id,
                                     uint64_t applied) {
+  TRY_ASSIGN(const auto lock, lock_data_folder(disk, options.data_dir));
   TRY_ASSIGN(const auto install, SnapshotInstall::begin(disk, options, file, cluster_id));
   for (bool more = true; more;) {
     TRY_ASSIGN(more, install->step());

@@ -4,8 +4,8 @@
 //   build    SnapshotInstall: the folder is made, rows, leases and meta written in bounded transactions with
 //   checkpoints
 //            between, the content's hash computed from the rows and compared, the database synced, its -wal cut
-//   switch   put_in_force(): CURRENT names it. Nobody may append to the log from here on
-//   log      open_data_folder(): the log hears of it, durably; then the old generation is removed
+//   switch   put_in_force(): CURRENT names it. The next batch of the log must record the snapshot
+//   log      the wal stage (after a crash: open_data_folder()) records it; then the old generation is removed
 //
 // A crash before the switch leaves the old state, after it the new one (docs/format-store.md).
 #pragma once
@@ -63,13 +63,12 @@ class SnapshotInstall {
   std::unique_ptr<LiveHash> hash_;
 };
 
-// Makes the generation, which is complete, the one in force. The caller has stopped the member, so that nothing is
-// appended to its log or applied any more; `applied`: of its store. Then open_data_folder() goes on.
-// kFailedPrecondition: what the store has is not older; nothing happened. kUnavailable: another server has taken the
-// folder meanwhile.
+// Makes the complete generation the active one on disk; may be repeated after an error. The caller holds the lock of
+// the data directory. `applied`: of the store that is replaced. kFailedPrecondition: that store is not older; nothing
+// changed.
 Status put_in_force(Disk& disk, const Options& options, const Generation& generation, uint64_t applied);
 
-// Build and switch in one go, for a member that is stopped.
+// Build and switch in one go, for a member that is stopped. kUnavailable: a server is using the data directory.
 Result<Generation> install_snapshot(Disk& disk, const Options& options, const std::string& file, uint64_t cluster_id,
                                     uint64_t applied);
 

@@ -143,7 +143,7 @@ TEST_F(SnapshotInstallTest, AnOlderOneIsRefused) {
   {
     const auto another_server = lock_data_folder(disk_, member_.options.data_dir);
     ASSERT_TRUE(another_server);
-    EXPECT_EQ(put_in_force(disk_, member_.options, {1, 402}, 400).error().code, Code::kUnavailable);
+    EXPECT_EQ(install().error().code, Code::kUnavailable);
   }
   EXPECT_FALSE(put_in_force(disk_, member_.options, {1, 401}, 401)) << "not newer than what was applied";
   open();

@@ -157,11 +157,12 @@ void SnapshotMaker::answer_asks() {
 
 Status SnapshotMaker::begin() {
   parts_.hold_compaction(true);
+  store_ = parts_.store();
   began_ = parts_.clock.monotonic();
   store::Meta meta;
   std::vector<store::LeaseRow> leases;
   {
-    TRY_ASSIGN(const auto txn, parts_.store.read());
+    TRY_ASSIGN(const auto txn, store_->read());
     TRY_ASSIGN(meta, txn->whole_meta());
     TRY_ASSIGN(leases, txn->leases());
   }
@@ -204,7 +205,7 @@ Status SnapshotMaker::read_slice() {
   const Time until = slice_began + kSliceTime;
   int rows = 0;
   bool cut = false;
-  auto txn = parts_.store.read();
+  auto txn = store_->read();
   Status scanned = txn ? (*txn)->scan(next_row_, end_row_, false,
                                       [&](const store::RowView& row) {
                                         writer_->add({.id = row.id,
@@ -238,6 +239,7 @@ Status SnapshotMaker::finish() {
   const uint64_t bytes = writer_->bytes();
   const snapshot::Counts counts = writer_->counts();
   writer_.reset();
+  store_.reset();
   parts_.hold_compaction(false);
   TRY(parts_.disk.rename(unfinished_snapshot_path(parts_.data_dir), snapshot_path(parts_.data_dir, making_)));
   TRY(parts_.disk.sync_directory(snapshot_folder(parts_.data_dir)));
@@ -255,9 +257,10 @@ Status SnapshotMaker::finish() {
 
 void SnapshotMaker::abandon(const Error& error) {
   writer_.reset();
+  store_.reset();
   parts_.hold_compaction(false);
   log_warn("could not make a snapshot", {{"error", error.message}});
-  if (Status sound = parts_.store.sound(); !sound) parts_.failure.report(sound.error());
+  if (Status sound = parts_.store()->sound(); !sound) parts_.failure.report(sound.error());
   const std::string unfinished = unfinished_snapshot_path(parts_.data_dir);
   if (const auto there = parts_.disk.exists(unfinished); there && *there) (void)parts_.disk.remove(unfinished);
   std::deque<Ask> asks;

@@ -30,7 +30,7 @@ class SnapshotMaker final : public Stage {
     Clock& clock;
     Failure& failure;
     Disk& disk;
-    store::Store& store;
+    std::function<std::shared_ptr<store::Store>()> store;  // returns the active generation
     std::string data_dir;
     uint64_t cluster_id = 0;
     // Applier::hold_compaction, and a wake of the apply stage's slices when it ends.
@@ -99,6 +99,7 @@ class SnapshotMaker final : public Stage {
   std::vector<MadeFile> made_;  // oldest first
 
   // The one that is being made.
+  std::shared_ptr<store::Store> store_;  // all rows come from one generation, even if it is replaced meanwhile
   std::unique_ptr<snapshot::Writer> writer_;
   Generation making_;
   store::RowId next_row_ = 0;

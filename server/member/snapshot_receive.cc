@@ -24,7 +24,7 @@ void SnapshotReceiver::take(uint64_t from, Bytes frame) {
 void SnapshotReceiver::unreachable(uint64_t peer) {
   (void)inbox_.push({.kind = Event::Kind::kUnreachable, .peer = peer});
 }
-void SnapshotReceiver::discard() { (void)inbox_.push({.kind = Event::Kind::kDiscard}); }
+bool SnapshotReceiver::discard() { return inbox_.push({.kind = Event::Kind::kDiscard}); }
 
 Time SnapshotReceiver::step() {
   if (parts_.failure.failed()) return kWhenWoken;

@@ -1,5 +1,5 @@
 // The `receive` stage: fetches the snapshot that a leader offers and builds a generation of the store from it, beside
-// everything else. What is built waits for the loop, which asks Raft whether it is still needed and switches.
+// everything else. The `switch` stage (snapshot_switch.h) takes over what is built.
 //
 // A new offer replaces one that is being fetched, and is ignored while one is being built: any committed state will do.
 #pragma once
@@ -33,7 +33,7 @@ class SnapshotReceiver final : public Stage {
     uint32_t piece_bytes = kSnapshotPieceBytesMax;       // not a flag: the simulator makes it small
     std::function<bool(uint64_t to, Bytes frame)> send;  // in the lane of snapshots; false: dropped
     // Both on the stage's thread, each offer gets one of them or is replaced. After `built` the stage does nothing more
-    // until discard(): the member is about to be closed.
+    // until discard().
     std::function<void(Built)> built;
     std::function<void(Generation, Error)> failed;
   };
@@ -43,8 +43,9 @@ class SnapshotReceiver final : public Stage {
   void offer(uint64_t from, const Generation& snapshot);
   void take(uint64_t from, Bytes frame);  // dropped when too many wait: asked for again
   void unreachable(uint64_t peer);
-  // What is being fetched or was built is not needed any more: its space is given back.
-  void discard();
+  // What is being fetched or was built is not needed any more: its space is given back, unless CURRENT names it.
+  // False: the inbox is full; call it again later.
+  bool discard();
 
   Time step() override;
   const char* name() const override { return "receive"; }

@@ -33,7 +33,7 @@ class WakeBatch {
   }
   inline void add(const Stage& stage);
 
-  static constexpr size_t kStagesMax = 8;  // of one member there are fewer
+  static constexpr size_t kStagesMax = 8;  // any further stage is woken immediately
   const Stage* woken_[kStagesMax] = {};
 };
 

@@ -173,7 +173,7 @@ class Machine {
     return {.clock = clock,
             .failure = failure,
             .disk = disk,
-            .store = *folder.store,
+            .store = [this] { return folder.store; },
             .data_dir = options.data_dir,
             .cluster_id = identity_of(options).cluster_id,
             .hold_compaction = [this](bool held) { applier->hold_compaction(held); },

@@ -35,7 +35,7 @@ void WalStage::push(Job job) { CHECK(inbox_.push(std::move(job)), "jobs", kJobsM
 Time WalStage::step() {
   if (failure_.failed()) return kWhenWoken;
   collect();
-  const bool something = last_.has_value() || batch_.mark.has_value();
+  const bool something = has_batch();
   if (something) {
     if (const Time retry = append(); retry != kNow) return retry;
   }
@@ -59,20 +59,38 @@ Time WalStage::step() {
 void WalStage::collect() {
   inbox_.drain(drained_);
   for (Job& job : drained_) waiting_.push_back(std::move(job));
-  if (last_.has_value() || batch_.mark.has_value()) return;
+  if (has_batch()) return;
   size_t bytes = 0;
   while (!waiting_.empty() && bytes < kWalBytesPerSyncMax) {
     Job& job = waiting_.front();
+    if (job.snapshot) {
+      if (has_batch()) return;  // a snapshot empties the log, so it starts a batch of its own
+      collect_snapshot(std::move(*job.snapshot));
+    }
     bytes += bytes_of(job.entries);
     if (job.batch) last_ = job.batch;
     if (job.hard_state) batch_.hard_state = job.hard_state;
     std::move(job.entries.begin(), job.entries.end(), std::back_inserter(batch_.entries));
     std::move(job.messages.begin(), job.messages.end(), std::back_inserter(messages_));
-    if (job.mark) batch_.mark = job.mark;
+    if (job.mark && job.mark->applied >= snapshot_index_) batch_.mark = job.mark;
     if (job.durable) durable_.push_back(std::move(job.durable));
     drop_before_ = std::max(drop_before_, job.drop_before);
     waiting_.pop_front();
   }
+}
+
+void WalStage::collect_snapshot(Snapshot snapshot) {
+  snapshot_index_ = snapshot.record.index;
+  batch_.snapshot = std::move(snapshot.record);
+  batch_.mark = wal::StoreMark{.applied = snapshot_index_, .done = true};  // the new store's -wal is empty
+  prepare_ = std::move(snapshot.prepare);
+  durable_.push_back(std::move(snapshot.durable));
+}
+
+Status WalStage::write() {
+  if (prepare_) TRY(prepare_());
+  prepare_ = nullptr;
+  return wal_->append(batch_);
 }
 
 Time WalStage::append() {
@@ -81,7 +99,7 @@ Time WalStage::append() {
     finish();
     return kNow;
   }
-  if (auto appended = wal_->append(batch_); !appended) {
+  if (auto appended = write(); !appended) {
     if (appended.error().code != Code::kResourceExhausted) {
       failure_.report(appended.error());
       return kWhenWoken;

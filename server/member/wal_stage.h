@@ -19,9 +19,16 @@ namespace member {
 
 class WalStage final : public Stage {
  public:
+  struct Snapshot {
+    wal::SnapshotRecord record;
+    // Runs after all earlier jobs are durable and before the record is written. Repeated while the disk is full.
+    std::function<Status()> prepare;
+    std::function<void()> durable;
+  };
   struct Job {
     // A hand-over of the loop's, or
     std::optional<raft::BatchNumber> batch;
+    std::optional<Snapshot> snapshot;
     std::optional<HardState> hard_state;
     std::vector<LogEntry> entries;
     std::vector<raft::Message> messages;  // to be sent when all of that is durable; or
@@ -43,7 +50,10 @@ class WalStage final : public Stage {
   void seal();  // after the stage has stopped
 
  private:
+  bool has_batch() const { return last_.has_value() || batch_.mark.has_value() || !durable_.empty(); }
   void collect();
+  void collect_snapshot(Snapshot snapshot);
+  Status write();
   Time append();
   void finish();
 
@@ -59,10 +69,12 @@ class WalStage final : public Stage {
   std::vector<Job> drained_;
   std::deque<Job> waiting_;
   wal::WalBatch batch_;
+  std::function<Status()> prepare_;
   std::optional<raft::BatchNumber> last_;
   std::vector<std::function<void()>> durable_;
   std::vector<raft::Message> messages_;
   uint64_t drop_before_ = 0;
+  uint64_t snapshot_index_ = 0;  // a mark below it belongs to a replaced store and must not be logged
   bool full_told_ = false;
 };
 

@@ -65,7 +65,7 @@ class Observer final : public http::StreamHandler {
   void read_on(http::Sink& sink) {
     const auto& message = response_->message;
     if (message.watch_id() != watch_ || next_event_ >= message.events_size()) {
-      if (message.watch_id() == watch_ && message.canceled()) watch_ = 0;  // compacted: what is now, is news enough
+      if (message.watch_id() == watch_ && message.canceled()) unwatch();  // compacted: what is now, is news enough
       response_.reset();
       return;
     }

@@ -286,7 +286,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       if (message.events().empty() && !message.canceled()) continue;
       const auto found = watching_.find(message.watch_id());
       if (found == watching_.end()) continue;
-      if (!message.canceled()) stream_->cancel(message.watch_id());
+      stream_->cancel(message.watch_id());  // a compacted watch keeps its id until it is cancelled, too
       look(forget(found));
     }
   }

@@ -48,6 +48,11 @@ foreach(case stop:5 kill:5 pause:9 partition:7 lease:4 members:1 disk:1 stuck:1)
     LABELS process TIMEOUT 300 RESOURCE_LOCK cluster ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endforeach()
 
+add_test(NAME process_snapshot_clients COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/snapshot_clients_test.py
+                                               $<TARGET_FILE:conclave>)
+set_tests_properties(process_snapshot_clients PROPERTIES
+  LABELS process TIMEOUT 300 RESOURCE_LOCK cluster ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
 # A rolling restart under load, of one member and of three: the build against itself. Two builds: by hand (docs/cluster.md).
 add_test(NAME process_upgrade COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py
                                       $<TARGET_FILE:conclave> $<TARGET_FILE:conclave> 1)

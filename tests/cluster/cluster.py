@@ -87,7 +87,8 @@ class Member(Server):
     def took_snapshot(self, since):
         """By its log, of which this much was there before."""
         said = self.log()[since:]
-        return "a store was built from a snapshot" in said and "the state of a snapshot is put in place" in said
+        installed = ("snapshot installed", "the state of a snapshot is put in place")  # the second: release 0.1.0
+        return "a store was built from a snapshot" in said and any(text in said for text in installed)
 
     def alive(self):
         return self.process is not None and self.process.poll() is None

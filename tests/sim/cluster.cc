@@ -169,30 +169,16 @@ void Cluster::run_member(const Machine::Choice& choice) {
                                   [&choice](const auto& node) { return node->machine.get() == choice.machine; });
   const auto index = static_cast<size_t>(found - nodes_.begin());
   const char* what = choice.machine->stage_name(choice.stage);
+  const uint64_t installed = choice.machine->snapshots_installed();
   choice.machine->run(choice.stage);
+  replacements_ += choice.machine->snapshots_installed() - installed;
   note(index, what);
   if (choice.machine->disk().power_cut()) {
     crash(index, nodes_[index]->loss);
-  } else if (choice.machine->wants_replacement()) {
-    replace(index);
   } else if (choice.machine->failure()) {
     kill(index);
   }
   after_step(index, what);
-}
-
-// It has got a snapshot: closed, put in force, opened again at once. The power may go in the middle of it.
-void Cluster::replace(size_t index) {
-  note(index, "replace");
-  before_down(index);
-  Node& node = *nodes_[index];
-  const Status replaced = node.machine->replace(node.options);
-  down(index, std::chrono::nanoseconds(0));
-  if (node.machine->disk().power_cut()) return crash(index, node.loss);
-  ++replacements_;
-  if (!replaced && replaced.error().code != Code::kResourceExhausted && replaced.error().code != Code::kDataLoss) {
-    fault("member " + std::to_string(index) + " cannot be replaced: " + replaced.error().message);
-  }
 }
 
 std::optional<size_t> Cluster::leader() {

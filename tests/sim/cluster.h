@@ -93,7 +93,6 @@ class Cluster {
   void down(size_t index, std::chrono::nanoseconds for_so_long);
   void start_the_wanted();
   void run_member(const Machine::Choice& choice);
-  void replace(size_t index);
   void note(size_t node, const char* what);
 
   std::vector<std::unique_ptr<Node>> nodes_;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "member/snapshot_install.h"
-
 namespace sim {
 
 Machine::Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDisk> disk, DiskTime disk_time)
@@ -29,15 +27,13 @@ Machine::Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDi
 
 Status Machine::open(const member::Options& options, const Connections& connections) {
   failure_.reset();
-  replacement_.reset();
   metrics_ = std::make_unique<metrics::Registry>();
   local_clock_.used = {};
-  TRY_ASSIGN(member_,
-             member::Member::open(world_, options, *metrics_,
-                                  {.on_failure = [this](const Error& error) { failure_ = error; },
-                                   .network = connections.network,
-                                   .ask_cluster = connections.ask_cluster,
-                                   .on_replace = [this](const member::Generation& with) { replacement_ = with; }}));
+  TRY_ASSIGN(member_, member::Member::open(world_, options, *metrics_,
+                                           {.on_failure = [this](const Error& error) { failure_ = error; },
+                                            .network = connections.network,
+                                            .ask_cluster = connections.ask_cluster,
+                                            .on_snapshot_installed = [this] { ++snapshots_installed_; }}));
   member_->watches().set_header([](etcdserverpb::ResponseHeader*) {});
   const member::Time ready = local_clock_.monotonic();  // a start takes as long as its disk calls
   local_clock_.used = {};
@@ -61,13 +57,6 @@ void Machine::close() {
   member_->stop();
   slots_.clear();
   member_.reset();
-}
-
-Status Machine::replace(const member::Options& options) {
-  const uint64_t applied = member_->state().published.applied_index;
-  close();
-  disk_->restart();
-  return member::put_in_force(*disk_, options, *std::exchange(replacement_, std::nullopt), applied);
 }
 
 void Machine::collect(std::vector<Choice>& ready, member::Time& next) {

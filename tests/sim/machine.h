@@ -42,9 +42,7 @@ class Machine {
   void kill();
   // Stops it in order.
   void close();
-  // The member wants to be replaced by what it was sent: closes it and puts that in force. Then it is to be opened.
-  bool wants_replacement() const { return replacement_.has_value(); }
-  Status replace(const member::Options& options);
+  uint64_t snapshots_installed() const { return snapshots_installed_; }
 
   member::Member& member() { return *member_; }
   bool is_open() const { return member_ != nullptr; }
@@ -91,7 +89,7 @@ class Machine {
   World world_;
   std::unique_ptr<metrics::Registry> metrics_;
   std::optional<Error> failure_;
-  std::optional<member::Generation> replacement_;
+  uint64_t snapshots_installed_ = 0;
   std::unique_ptr<member::Member> member_;
   std::vector<Slot> slots_;
 };
