@@ -4,7 +4,7 @@ conclave_library(member
   SOURCES active_store.cc apply_stage.cc checkpoint_stage.cc compactor.cc data_folder.cc forward.cc founding.cc generation.cc
           housekeeping.cc lease_keeper.cc loop.cc loop_requests.cc member.cc member_network.cc member_requests.cc
           parked.cc reconfig.cc restore.cc saved_snapshot.cc snapshot_chunk.cc snapshot_fetch.cc snapshot_files.cc
-          snapshot_install.cc snapshot_make.cc snapshot_receive.cc snapshot_switch.cc stage_thread.cc
+          snapshot_install.cc snapshot_make.cc snapshot_receive.cc snapshot_switch.cc space.cc stage_thread.cc
           waiters.cc wal_stage.cc watch_stage.cc
   DEPS base api raft wal snapshot store mvcc lease watch apply metrics
   LIBS OpenSSL::Crypto absl::flat_hash_map)

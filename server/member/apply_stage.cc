@@ -93,7 +93,7 @@ Time ApplyStage::apply_batch() {
     }
     if (!std::exchange(full_told_, true)) {
       parts_.failure.out_of_space(true);
-      log_error("the disk of the store is full: writes wait until there is space",
+      log_error("the disk of the store is full: writes are rejected until there is space",
                 {{"error", applied.error().message}});
     }
     return parts_.clock.monotonic() + kSpaceRetry;

@@ -14,6 +14,8 @@ class Failure {
  public:
   // Set before anything runs. Called once, on the thread that found the failure; must not block.
   std::function<void(const Error&)> on_failure = [](const Error&) {};
+  // The same, each time that the log or the store finds its disk full.
+  std::function<void()> on_out_of_space = [] {};
 
   // It has to stop for another reason.
   void stop(const Error& error) {
@@ -33,7 +35,10 @@ class Failure {
   bool failed() const { return failed_.load(); }
 
   // A full disk is no failure: what it holds up goes on when there is space. But it is told (health).
-  void out_of_space(bool is) { out_of_space_.fetch_add(is ? 1 : -1); }
+  void out_of_space(bool is) {
+    out_of_space_.fetch_add(is ? 1 : -1);
+    if (is) on_out_of_space();
+  }
   bool out_of_space() const { return out_of_space_.load() > 0; }
 
  private:

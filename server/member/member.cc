@@ -64,6 +64,7 @@ MemberOf::MemberOf(World& world, const Options& options, metrics::Registry& metr
     waiters_.fail_all({Code::kUnavailable, kErrorStopped});
     around_.on_failure(error);
   };
+  failure_.on_out_of_space = [this] { waiters_.fail_waiting({Code::kUnavailable, kErrorDiskFullInFlight}); };
 }
 
 MemberOf::~MemberOf() { stop(); }

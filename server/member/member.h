@@ -94,7 +94,7 @@ class Member {
     size_t proposals_waiting = 0;
     bool ready = false;  // has a leader and serves clients
     bool is_learner = false;
-    bool out_of_space = false;  // a disk is full: writes wait until it is not
+    bool out_of_space = false;  // a disk is full: writes are rejected until there is space
   };
   virtual State state() const = 0;
   virtual uint64_t term() const = 0;

@@ -3,6 +3,7 @@
 //   member_requests.cc   what clients ask for
 //   member_network.cc    what other members send
 //   housekeeping.cc      what a member does by itself from time to time
+//   space.cc             the quota and a full disk
 #pragma once
 
 #include <atomic>
@@ -79,7 +80,7 @@ class MemberOf final : public Member, private Network::Receiver {
   void build_stages();
   void build_snapshot_stages();
   void build_loop();
-  void submit(Command command, Done done, Wanted wanted);
+  void submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes = 0);
 
   // member_network.cc
   void on_frame(uint64_t from, Network::Lane lane, Bytes frame) override;
@@ -93,12 +94,16 @@ class MemberOf final : public Member, private Network::Receiver {
   // housekeeping.cc
   Time housekeeping(Time now);
   void announce();
+  void compact_automatically(Time now);
+
+  // space.cc
+  // Returns the bytes added to reserved_bytes_, or nothing if the command would exceed the quota.
+  std::optional<int64_t> reserve_quota(const conclavepb::Entry& command);
   void watch_space();
   bool has_space_alarm() const;
   void raise_space_alarm(std::function<void()> done);  // `done` when it is raised, or cannot be
-  void compact_automatically(Time now);
-  bool refused_for_space(const conclavepb::Entry& command) const;
-  bool over_quota() const;
+  bool over_quota(int64_t added_bytes) const;
+  Error disk_full_error() const;
 
   World& world_;
   const Options options_;
@@ -130,6 +135,7 @@ class MemberOf final : public Member, private Network::Receiver {
   std::atomic<uint64_t> next_request_{1};
   uint64_t lease_prefix_ = 0;  // drawn at each start, 15 bits: other members count from somewhere else
   std::atomic<uint64_t> next_lease_{1};
+  std::atomic<int64_t> reserved_bytes_{0};  // of the quota, by writes in flight
   // Housekeeping, on the watch stage.
   std::atomic<bool> announced_{false};
   std::atomic<bool> announcing_{false};

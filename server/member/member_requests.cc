@@ -4,12 +4,13 @@
 
 namespace member {
 
-void MemberOf::submit(Command command, Done done, Wanted wanted) {
+void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes) {
   const uint64_t id = command.request_id;
   waiters_.add({.command = command,
                 .deadline = world_.clock.monotonic() + options_.request_timeout(),
                 .done =
-                    [this, done = std::move(done)](Result<apply::Message> response) {
+                    [this, reserved_bytes, done = std::move(done)](Result<apply::Message> response) {
+                      reserved_bytes_.fetch_sub(reserved_bytes);
                       if (!response) failed_.add();
                       done(std::move(response));
                     },
@@ -18,13 +19,16 @@ void MemberOf::submit(Command command, Done done, Wanted wanted) {
   if (command.data->size() > raft::kWireEntryBytesMax) {
     return waiters_.complete(id, ::fail(Code::kInvalidArgument, kErrorTooLarge));
   }
+  // Checked after add(): if the disk fills up later, the waiter is failed with the others.
+  if (failure_.out_of_space()) return waiters_.complete(id, ::fail(disk_full_error()));
   if (!loop_->propose(std::move(command))) {
     waiters_.complete(id, ::fail(Code::kResourceExhausted, kErrorTooManyRequests));
   }
 }
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
-  if (refused_for_space(command)) {
+  const auto reserved_bytes = reserve_quota(command);
+  if (!reserved_bytes) {
     auto refuse = [done = std::move(done)] { done(::fail(Code::kResourceExhausted, kErrorNoSpace)); };
     // Who is refused asks for the alarms next.
     return has_space_alarm() ? refuse() : raise_space_alarm(std::move(refuse));
@@ -35,7 +39,7 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
   command.set_proposer(member_id());
   command.set_wall_ms(std::chrono::duration_cast<std::chrono::milliseconds>(world_.clock.wall()).count());
   submit({.request_id = id, .data = std::make_shared<const Bytes>(command.SerializeAsString())}, std::move(done),
-         std::move(wanted));
+         std::move(wanted), *reserved_bytes);
 }
 
 void MemberOf::change_membership(conclavepb::MembershipChange change, Done done, Wanted wanted) {

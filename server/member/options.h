@@ -80,5 +80,9 @@ inline constexpr const char* kErrorRemoved =
     "empty --data-dir";
 inline constexpr const char* kErrorTransferTimeout = "etcdserver: request timed out, leader transfer took too long";
 inline constexpr const char* kErrorNoSpace = "etcdserver: mvcc: database space exceeded";
+inline constexpr const char* kErrorDiskFullRejected =
+    "etcdserver: no space left on this member's disk; the request was not applied";
+inline constexpr const char* kErrorDiskFullInFlight =
+    "etcdserver: no space left on this member's disk; the request may still be applied";
 
 }  // namespace member

@@ -61,14 +61,21 @@ void Waiters::expire(Time now) {
   for (Done& done : late) done(::fail(Code::kUnavailable, kErrorTimeout));
 }
 
-void Waiters::fail_all(const Error& error) {
+void Waiters::fail_waiting(const Error& error) {
   std::unordered_map<uint64_t, Waiter> all;
   {
     MutexLock lock(mutex_);
-    ended_ = error;
     all.swap(waiters_);
   }
   for (auto& [id, waiter] : all) waiter.done(::fail(error));
+}
+
+void Waiters::fail_all(const Error& error) {
+  {
+    MutexLock lock(mutex_);
+    ended_ = error;
+  }
+  fail_waiting(error);
 }
 
 size_t Waiters::size() const {

@@ -43,7 +43,8 @@ class Waiters {
   // A command that nobody has taken yet, to be proposed now. None when it must not happen any more, because its time is
   // up or its client gave up; that was told then.
   std::optional<Command> untaken(uint64_t request_id, Time now);
-  void expire(Time now);              // fails what waits too long: it may still happen
+  void expire(Time now);  // fails what waits too long: it may still happen
+  void fail_waiting(const Error& error);
   void fail_all(const Error& error);  // and everything that comes after
   size_t size() const;
 

@@ -106,7 +106,7 @@ Time WalStage::append() {
     }
     if (!std::exchange(full_told_, true)) {
       failure_.out_of_space(true);
-      log_error("the Raft log finds no room on its disk, or no free descriptor: writes wait until there is",
+      log_error("the Raft log finds no room on its disk, or no free descriptor: writes are rejected until there is",
                 {{"error", appended.error().message}});
     }
     return clock_.monotonic() + kSpaceRetry;

@@ -33,7 +33,7 @@ void serializable_read(Context& context, Verdict verdict) { verdict(read_failure
 void linearizable_read(Context& context, Verdict verdict) {
   const auto state = context.member.state();
   if (state.raft.leader == raft::kNobody) return verdict(member::kErrorNoLeader);
-  if (state.out_of_space) return verdict("the disk is full: writes wait for space");
+  if (state.out_of_space) return verdict("the disk is full: writes are rejected");
   if (!state.ready) return verdict(member::kErrorTimeout);
   context.member.linearize([&context, verdict = std::move(verdict)](const Status& status) {
     verdict(status ? read_failure(context) : status.error().message);

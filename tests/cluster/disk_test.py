@@ -134,13 +134,16 @@ def full_disk_is_told_and_waited_for(program, make_space):
             status, answer = write(f"full/{i}")
             if status != 200:
                 break
-        assert answer.get("message") == "etcdserver: request timed out", (status, answer)
+        assert answer.get("message") == "etcdserver: no space left on this member's disk; the request may still be applied", answer
+        status, answer = write("rejected")
+        assert answer.get("message") == "etcdserver: mvcc: database space exceeded", (status, answer)
         assert server.process.poll() is None, server.log()[-2000:]
         is_told(server)
         assert value_of(server, "before/7") == "v" * 2000, "reads are served"
         space.free(server)
         eventually(lambda: get(server, "/health")[0] == 200, 5, "healthy after there is space again")
         assert write("after")[0] == 200
+        assert value_of(server, "rejected") is None
 
         server.kill()
         server.start()

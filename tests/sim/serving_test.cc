@@ -152,9 +152,9 @@ class FullDisk : public testing::Test {
   }
   void expect_told() {
     EXPECT_EQ(service_->get("/health").body,
-              "{\"health\":\"false\",\"reason\":\"RANGE ERROR:the disk is full: writes wait for space\"}\n");
+              "{\"health\":\"false\",\"reason\":\"RANGE ERROR:the disk is full: writes are rejected\"}\n");
     EXPECT_THAT(service_->get("/readyz").body,
-                HasSubstr("[-]linearizable_read failed: the disk is full: writes wait for space"));
+                HasSubstr("[-]linearizable_read failed: the disk is full: writes are rejected"));
     EXPECT_EQ(service_->get("/readyz").status, 503);
     EXPECT_EQ(service_->get("/livez").status, 200) << "a new start would not help";
     EXPECT_EQ(service_->get("/health", "serializable=true").status, 200) << "reads are served";
@@ -174,18 +174,18 @@ TEST_P(FullDiskOf, IsToldAndWritesGoOnWhenThereIsSpaceAgain) {
   expect_told();
   EXPECT_EQ(value_of("before"), "1");
 
-  ASSERT_TRUE(sim_.run_until([&] { return service_->answer(first).has_value(); }, std::chrono::seconds(10)));
-  EXPECT_EQ(service_->answer(first)->error().message, "etcdserver: request timed out");
+  ASSERT_TRUE(service_->answer(first).has_value()) << "fails as soon as the disk is found full";
+  EXPECT_EQ(service_->answer(first)->error(), (Error{Code::kUnavailable, member::kErrorDiskFullInFlight}));
   const uint64_t second = service_->send("/v3/kv/put", put_of("second", "2"));
-  EXPECT_FALSE(sim_.run_until([&] { return service_->answer(second).has_value(); }, std::chrono::seconds(2)));
+  ASSERT_TRUE(service_->answer(second).has_value());
+  EXPECT_EQ(service_->answer(second)->error(), (Error{Code::kResourceExhausted, member::kErrorNoSpace}));
+  EXPECT_FALSE(health_becomes(200, std::chrono::seconds(10)));
   ASSERT_FALSE(sim_.failure()) << sim_.failure()->message;
   expect_told();
 
   sim_.disk.clear_faults();
   ASSERT_TRUE(health_becomes(200, std::chrono::seconds(2))) << service_->get("/health").body;
   EXPECT_EQ(service_->get("/readyz").status, 200);
-  ASSERT_TRUE(sim_.run_until([&] { return service_->answer(second).has_value(); }, std::chrono::seconds(2)));
-  EXPECT_TRUE(*service_->answer(second)) << "it only waited";
   EXPECT_TRUE(service_->call("/v3/kv/put", put_of("third", "3")));
 
   service_.reset();
@@ -193,7 +193,7 @@ TEST_P(FullDiskOf, IsToldAndWritesGoOnWhenThereIsSpaceAgain) {
   sim_.disk.cut_power();
   sim_.disk.crash(sim_.random, MemoryDisk::Loss::kEverything);
   open();
-  for (const auto& [key, value] : {std::pair("before", "1"), {"second", "2"}, {"third", "3"}}) {
+  for (const auto& [key, value] : {std::pair("before", "1"), {"first", "1"}, {"second", ""}, {"third", "3"}}) {
     EXPECT_EQ(value_of(key), value) << key;
   }
 }
@@ -201,19 +201,21 @@ TEST_P(FullDiskOf, IsToldAndWritesGoOnWhenThereIsSpaceAgain) {
 // Both disks are full; that one of them has space again does not make the member well.
 TEST_F(FullDisk, IsToldUntilBothDisksHaveSpace) {
   fill("data/store");
-  const uint64_t first = service_->send("/v3/kv/put", put_of("first", "1"));
-  ASSERT_TRUE(health_becomes(503, std::chrono::seconds(2)));
+  const uint64_t committed = sim_.member().state().raft.commit_index;
+  service_->send("/v3/kv/put", put_of("first", "1"));
+  ASSERT_TRUE(
+      sim_.run_until([&] { return sim_.member().state().raft.commit_index > committed; }, std::chrono::seconds(2)));
   fill("data/wal");
-  const uint64_t second = service_->send("/v3/kv/put", put_of("second", "2"));
+  service_->send("/v3/kv/put", put_of("second", "2"));  // accepted: the store has not tried to write yet
+  ASSERT_TRUE(health_becomes(503, std::chrono::seconds(2)));
   EXPECT_FALSE(health_becomes(200, std::chrono::seconds(1)));
   sim_.disk.clear_faults();
   fill("data/store");
   EXPECT_FALSE(health_becomes(200, std::chrono::seconds(2)));
   sim_.disk.clear_faults();
   EXPECT_TRUE(health_becomes(200, std::chrono::seconds(2)));
-  const Status none = ::fail(Code::kUnknown, "no answer");
-  EXPECT_TRUE(service_->answer(first).value_or(none));
-  EXPECT_TRUE(service_->answer(second).value_or(none));
+  EXPECT_EQ(value_of("first"), "1");
+  EXPECT_EQ(value_of("second"), "2");
 }
 
 // Not ready, which is told with its reason, and ready by itself later.
@@ -268,10 +270,14 @@ class Quota : public testing::Test {
     ASSERT_TRUE(becomes_ready(sim_));
     service_.emplace(sim_);
   }
-  // Puts until the quota is used up; the alarm is not raised yet.
+  // Puts until the quota is used up; the alarm is not raised yet. A put with ignore_value stores the value again, which
+  // the size of its request does not reveal.
   void use_up() {
+    ASSERT_TRUE(service_->call("/v3/kv/put", put_of("fill/0", std::string(20'000, 'x'))));
+    auto again = put_of("fill/0", "");
+    again.set_ignore_value(true);
     while (sim_.member().state().store.size_in_use_bytes <= sim_.member().options().quota_bytes) {
-      ASSERT_TRUE(service_->call("/v3/kv/put", put_of("fill/" + std::to_string(filled_++), std::string(20'000, 'x'))));
+      ASSERT_TRUE(service_->call("/v3/kv/put", again));
     }
     ASSERT_TRUE(sim_.member().alarms().empty()) << "another seed";
   }
@@ -289,7 +295,6 @@ class Quota : public testing::Test {
 
   Simulation sim_{1};
   std::optional<Service> service_;
-  int filled_ = 0;
 };
 
 TEST_F(Quota, IsCheckedBeforeProposing) {
@@ -310,6 +315,15 @@ TEST_F(Quota, IsCheckedBeforeProposing) {
 
   EXPECT_THAT(service_->get("/health").body, HasSubstr("ALARM NOSPACE"));
   EXPECT_TRUE(service_->call("/v3/kv/range", range_of("fill/0"))) << "reading goes on";
+}
+
+TEST_F(Quota, CountsTheRequestAndThoseInFlight) {
+  const std::string value(100'000, 'x');
+  ASSERT_TRUE(service_->call("/v3/kv/put", put_of("applied", value)));
+  const uint64_t in_flight = service_->send("/v3/kv/put", put_of("in flight", value));
+  expect_refused(service_->call("/v3/kv/put", put_of("too much", value)));
+  EXPECT_TRUE(service_->answer(in_flight).value());
+  EXPECT_LE(sim_.member().state().store.size_in_use_bytes, sim_.member().options().quota_bytes);
 }
 
 TEST_F(Quota, LeavesAWayBack) {

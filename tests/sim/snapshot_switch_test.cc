@@ -73,6 +73,8 @@ TEST(SnapshotSwitch, WaitsForSpaceToWriteCurrent) {
                                  .repeat = true});
   scenario.cluster.network.heal_all();
   ASSERT_TRUE(scenario.until([&] { return scenario.member(lagging).state().out_of_space; }));
+  EXPECT_EQ(scenario.write(lagging, command::put("key", "value")).error(),
+            (Error{Code::kUnavailable, member::kErrorDiskFullRejected}));
   scenario.fill(10, 100);
   EXPECT_EQ(scenario.cluster.replacements(), 0U);
 

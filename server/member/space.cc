@@ -1,0 +1,88 @@
+// Rejects writes for which there is no space: under --quota-backend-bytes, or on the disk.
+#include <algorithm>
+
+#include "base/log.h"
+#include "member/member_of.h"
+
+namespace member {
+namespace {
+
+constexpr int64_t kRowOverheadBytes = 64;  // of a key-value or lease row, besides key and value
+
+int64_t growth_of(const etcdserverpb::PutRequest& put) {
+  return kRowOverheadBytes + static_cast<int64_t>(put.key().size() + put.value().size());
+}
+
+// Either branch may run, so the larger one counts.
+int64_t growth_of(const etcdserverpb::TxnRequest& txn) {
+  int64_t largest = 0;
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    int64_t bytes = 0;
+    for (const auto& operation : *branch) {
+      if (operation.has_request_put()) bytes += growth_of(operation.request_put());
+      if (operation.has_request_txn()) bytes += growth_of(operation.request_txn());
+    }
+    largest = std::max(largest, bytes);
+  }
+  return largest;
+}
+
+// Zero for deletes, compactions and the like: they must pass, or a full store could never shrink.
+int64_t growth_of(const conclavepb::Entry& command) {
+  if (command.has_put()) return growth_of(command.put());
+  if (command.has_txn()) return growth_of(command.txn());
+  return command.has_lease_grant() ? kRowOverheadBytes : 0;
+}
+
+}  // namespace
+
+std::optional<int64_t> MemberOf::reserve_quota(const conclavepb::Entry& command) {
+  const int64_t growth = growth_of(command);
+  if (growth == 0) return 0;
+  // Of many competing conditional transactions only one writes. Reserving for each could raise a false alarm.
+  const int64_t reserved = command.txn().compare().empty() ? growth : 0;
+  if (!over_quota(reserved_bytes_.fetch_add(reserved) + growth)) return reserved;
+  reserved_bytes_.fetch_sub(reserved);
+  return std::nullopt;
+}
+
+// Free pages do not count: they are reused before the file grows, so a compaction makes room immediately.
+bool MemberOf::over_quota(int64_t added_bytes) const {
+  return active_.store()->stats().size_in_use_bytes + added_bytes > options_.quota_bytes;
+}
+
+void MemberOf::watch_space() {
+  if (!over_quota(0) || raising_alarm_.load() || has_space_alarm()) return;
+  raising_alarm_ = true;
+  raise_space_alarm([this] { raising_alarm_ = false; });
+}
+
+bool MemberOf::has_space_alarm() const {
+  for (const auto& alarm : applier_->alarms()) {
+    if (alarm.memberid() == member_id() && alarm.alarm() == etcdserverpb::NOSPACE) return true;
+  }
+  return false;
+}
+
+void MemberOf::raise_space_alarm(std::function<void()> done) {
+  conclavepb::Entry command;
+  command.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+  command.mutable_alarm()->set_memberid(member_id());
+  command.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
+  propose(std::move(command), [this, done = std::move(done)](const Result<apply::Message>& raised) {
+    if (raised) {
+      log_warn(
+          "--quota-backend-bytes is exhausted: writes are rejected. Compact, then disarm the NOSPACE alarm",
+          {{"size_in_use_bytes", active_.store()->stats().size_in_use_bytes}, {"quota_bytes", options_.quota_bytes}});
+    }
+    done();
+  });
+}
+
+// Other members may have space, and clients fail over only on kUnavailable.
+Error MemberOf::disk_full_error() const {
+  if (applier_->members().size() == 1) return {Code::kResourceExhausted, kErrorNoSpace};
+  return {Code::kUnavailable, kErrorDiskFullRejected};
+}
+
+}  // namespace member
