@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
@@ -112,10 +113,10 @@ class RealFile : public File {
     const unsigned flags =
         SYNC_FILE_RANGE_WRITE | (wait ? SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WAIT_AFTER : 0);
     const int done = ::sync_file_range(fd_.get(), static_cast<off64_t>(offset), static_cast<off64_t>(length), flags);
-    // Some file systems have no such call; then sync() does it all.
-    if (done < 0 && errno != ENOSYS && errno != EINVAL && errno != ESPIPE && errno != EINTR) {
-      return failed("write out", path_);
-    }
+    if (done == 0) return {};
+    // Some file systems lack this call and some sandboxes deny it; then sync() does all the work.
+    constexpr std::array kUnsupported = {ENOSYS, EOPNOTSUPP, EPERM, EACCES, EINVAL, ESPIPE, EINTR};
+    if (std::ranges::find(kUnsupported, errno) == kUnsupported.end()) return failed("write out", path_);
     return {};
   }
 

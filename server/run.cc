@@ -16,11 +16,13 @@
 #include "base/world.h"
 #include "call_metrics.h"
 #include "config/initial_cluster.h"
+#include "data_guard.h"
 #include "http/server.h"
 #include "member/member.h"
 #include "peer/network.h"
 #include "rpc/context.h"
 #include "rpc/watch.h"
+#include "service_manager.h"
 
 namespace {
 
@@ -30,7 +32,8 @@ constexpr auto kStopPatience = std::chrono::milliseconds(600);
 constexpr auto kReadyPatience = std::chrono::seconds(3);
 constexpr int kWakeMain = SIGUSR1;  // the member has something to tell; otherwise it means nothing
 constexpr timespec kReadyPoll{.tv_sec = 0, .tv_nsec = 1'000'000};
-constexpr timespec kMemoryPoll{.tv_sec = 1, .tv_nsec = 0};
+constexpr timespec kServingPoll{.tv_sec = 1, .tv_nsec = 0};
+constexpr auto kDataCheckInterval = std::chrono::milliseconds(500);  // at least
 
 std::vector<std::string> texts(const std::vector<config::Url>& urls) {
   std::vector<std::string> out;
@@ -167,19 +170,35 @@ void hand_over(member::Member& member) {
 
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, http::Server& clients,
-           const std::vector<http::Server*>& other_ports, const MemberEnd& end) {
+           const std::vector<http::Server*>& other_ports, MemberEnd& end) {
   const sigset_t signals = stop_signals();
+  Clock& clock = real_world().clock;
+  const auto begin = clock.monotonic();
+  DataGuard guard(real_world().disk, member.options());
+  auto check_data_at = begin;
+  const auto check_data = [&] {
+    if (clock.monotonic() < check_data_at) return;
+    check_data_at = clock.monotonic() + kDataCheckInterval;
+    if (const Status present = guard.check(); !present) {
+      member.refuse();
+      end.fail(present.error());
+    }
+  };
+  check_data();
   for (http::Server* port : other_ports) port->start();
   member.start();
   context.large->start();
   context.turns->start();
   int signal = -1;
-  Clock& clock = real_world().clock;
-  const auto begin = clock.monotonic();
   bool serving = false;
-  const auto is_over = [&] { return signal >= 0 && (signal != kWakeMain || end.error()); };
+  const auto wait = [&](const timespec& timeout) {
+    signal = sigtimedwait(&signals, nullptr, &timeout);
+    if (signal == SIGHUP) log_info("ignoring SIGHUP; send SIGTERM to stop the member");
+    check_data();
+  };
+  const auto is_over = [&] { return signal == SIGTERM || signal == SIGINT || end.error(); };
   while (!is_over() && !member.state().ready) {
-    signal = sigtimedwait(&signals, nullptr, &kReadyPoll);
+    wait(kReadyPoll);
     if (!serving && clock.monotonic() > begin + kReadyPatience) {
       log_warn("not ready yet: clients are answered as far as that goes, and health says so");
       clients.start();
@@ -189,27 +208,21 @@ void serve(member::Member& member, rpc::Context& context, http::Server& clients,
   if (!is_over()) {
     if (!serving) clients.start();
     log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
+    notify_service_manager("READY=1");
     FreedMemory freed;
     while (!is_over()) {
-      signal = sigtimedwait(&signals, nullptr, &kMemoryPoll);
+      wait(kServingPoll);
       freed.look(clients.counters().requests_bytes + context.large->stats().bytes);
     }
   }
   log_end(signal, end);
+  notify_service_manager("STOPPING=1");
   if (!end.error()) hand_over(member);
   context.turns->stop();
   clients.stop(kStopPatience, [&member] { member.refuse(); });
   for (http::Server* port : other_ports) port->stop(std::chrono::milliseconds(0));
   context.large->stop();
   member.stop();
-}
-
-// What --listen-metrics-urls answer, of what clients are answered.
-void add_metrics_routes(http::Router& to, const http::Router& from) {
-  for (const char* path : {"/health", "/livez", "/metrics", "/readyz"}) {
-    const auto* endpoint = from.find_path(path);
-    if (endpoint != nullptr && endpoint->plain != nullptr) to.plain(*endpoint->plain);
-  }
 }
 
 }  // namespace
@@ -295,7 +308,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_version(peer_routes);
   rpc::add_peer_info(peer_routes, context);
   add_call_metrics(metrics, client_routes, clients);
-  add_metrics_routes(metrics_routes, client_routes);
+  rpc::add_health(metrics_routes, context);
+  metrics_routes.plain(*client_routes.find_path("/metrics")->plain);
   std::vector<http::Server*> other_ports = {&peers};  // the member's network hands it what is no member
   if (!options.listen_metrics_urls.empty()) other_ports.push_back(&metrics_server);
   serve(**member, context, clients, other_ports, end);

@@ -13,10 +13,6 @@ namespace {
 
 constexpr Generation kFirstGeneration;
 
-std::string wal_folder(const Options& options) {
-  return options.wal_dir.empty() ? options.data_dir + "/wal" : options.wal_dir;
-}
-
 Status only_generation_hint(Disk& disk, const std::string& data_dir) {
   std::string names;
   if (auto listed = disk.list(data_dir + "/store")) {
@@ -107,6 +103,10 @@ Status check_together(const Options& options, const DataFolder& folder) {
 }
 
 }  // namespace
+
+std::string wal_folder(const Options& options) {
+  return options.wal_dir.empty() ? options.data_dir + "/wal" : options.wal_dir;
+}
 
 Result<std::unique_ptr<FileLock>> lock_data_folder(Disk& disk, const std::string& data_dir) {
   auto lock = disk.lock(data_dir + "/LOCK");

@@ -35,6 +35,8 @@ struct DataFolder {
   bool lacks_founding = false;
 };
 
+std::string wal_folder(const Options& options);
+
 // kUnavailable: another server uses the folder.
 Result<std::unique_ptr<FileLock>> lock_data_folder(Disk& disk, const std::string& data_dir);
 

@@ -12,6 +12,13 @@ add_library(stuck_disk MODULE stuck_disk.cc)
 target_link_libraries(stuck_disk PRIVATE conclave_options ${CMAKE_DL_LIBS})
 set_target_properties(stuck_disk PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
+add_library(denied_write_out MODULE denied_write_out.cc)
+target_link_libraries(denied_write_out PRIVATE conclave_options)
+set_target_properties(denied_write_out PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_test(NAME process_operations COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/operations_test.py
+                                         $<TARGET_FILE:conclave> $<TARGET_FILE:denied_write_out>)
+set_tests_properties(process_operations PROPERTIES LABELS process TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
 # Kills and holds of a run of ctest; the full counts of the release checklist are the scripts' defaults.
 set(CONCLAVE_TEST_KILLS 100 CACHE STRING "SIGKILLs of the kill test")
 set(CONCLAVE_TEST_HOLDS 1000 CACHE STRING "Holds of each process in the lock test")
