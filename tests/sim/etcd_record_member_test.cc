@@ -140,6 +140,7 @@ void join(Scenario& scenario, size_t node) {
   machine.options.initial_cluster.push_back({machine.options.name, machine.options.peer_urls});
   machine.joining = true;
   scenario.start(node);
+  ASSERT_TRUE(scenario.until([&] { return scenario.cluster.is_up(node) && scenario.member(node).state().ready; }));
   ASSERT_TRUE(scenario.await_equal());
 }
 
