@@ -44,6 +44,10 @@ class GrpcCall final : public ReplyTarget, public std::enable_shared_from_this<G
   void cancel_stream(const char* why);  // Unavailable; a unary call is let finish
   bool needs_leader() const { return needs_leader_; }
 
+  // The response headers were written, not merely queued.
+  void on_response_started() { response_started_ = true; }
+  bool response_started() const { return response_started_; }
+
   // The body of the answer.
   size_t body_bytes() const { return body_bytes_; }
   bool body_ends() const { return outcome_.has_value(); }
@@ -116,6 +120,7 @@ class GrpcCall final : public ReplyTarget, public std::enable_shared_from_this<G
 
   // The answer.
   bool headed_ = false;
+  bool response_started_ = false;
   std::vector<Piece> body_;
   size_t body_first_ = 0;   // pieces before it are taken
   size_t body_offset_ = 0;  // taken of body_[body_first_]

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "http/grpc_call.h"
@@ -21,8 +22,9 @@ const nghttp2_option* options() {
     nghttp2_option_set_no_auto_window_update(option, 1);  // windows open as messages are taken
     nghttp2_option_set_no_http_messaging(option, 1);      // it refuses the `:authority: http://a:2379` of etcdctl 3.4
     nghttp2_option_set_no_closed_streams(option, 1);      // it keeps as many as may be open, for priorities
-    // A client that cancels what takes too long does not get near this; by default it is 33 a second.
-    nghttp2_option_set_stream_reset_rate_limit(option, kHttp2ResetsAtOnce, kHttp2ResetsPerSecond);
+    // Disabled in favour of on_reset(). nghttp2's limiter counts answered streams too, and keeps accepting streams
+    // between queueing its GOAWAY and sending it. Every other GOAWAY from nghttp2 stops new streams immediately.
+    nghttp2_option_set_stream_reset_rate_limit(option, UINT64_MAX, UINT64_MAX);
     return option;
   }();
   return made;
@@ -113,7 +115,10 @@ GrpcCall* Http2Connection::find(int32_t id) {
   return at == calls_.end() ? nullptr : at->second.get();
 }
 
+// Clients retry streams above a GOAWAY's id, so these must never run (RFC 9113, section 8.7). nghttp2 delivers them
+// until the GOAWAY is written, and closes them then.
 int Http2Connection::on_begin(int32_t id) {
+  if (refusing_) return 0;
   calls_.emplace(id, std::make_shared<GrpcCall>(*this, id));
   return 0;
 }
@@ -125,9 +130,13 @@ int Http2Connection::on_header(int32_t id, std::string_view name, std::string_vi
 }
 
 void Http2Connection::on_frame(const nghttp2_frame& frame) {
-  if (frame.hd.type == NGHTTP2_PING && (frame.hd.flags & NGHTTP2_FLAG_ACK) != 0 && stopping_) return refuse_calls();
+  if (frame.hd.type == NGHTTP2_PING && (frame.hd.flags & NGHTTP2_FLAG_ACK) != 0 && stopping_) {
+    refuse_calls(NGHTTP2_NO_ERROR);
+    return cancel_streams(kErrorStopped, /*needing_leader=*/false);
+  }
   const auto call = calls_.find(frame.hd.stream_id);
   if (call == calls_.end()) return;
+  if (frame.hd.type == NGHTTP2_RST_STREAM) return on_reset(*call->second);
   const auto kept = call->second;  // it may end within
   const bool head = frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST;
   if (head) kept->on_headers();
@@ -139,6 +148,15 @@ void Http2Connection::on_frame(const nghttp2_frame& frame) {
   } else if (++empty_frames_ == kHttp2EmptyFramesMax) {  // they cost the client little, and mean nothing
     (void)nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
   }
+}
+
+// A token bucket against rapid resets. Cancelling an answered stream is how gRPC clients normally end it.
+void Http2Connection::on_reset(const GrpcCall& call) {
+  if (call.response_started()) return;
+  const auto now = IoThread::Clock::now();
+  const std::chrono::duration<double> elapsed = now - std::exchange(last_reset_, now);
+  resets_left_ = std::min<double>(kHttp2ResetsAtOnce, resets_left_ + elapsed.count() * kHttp2ResetsPerSecond) - 1;
+  if (resets_left_ < 0) refuse_calls(NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
 void Http2Connection::on_data(int32_t id, std::string_view data) {
@@ -244,6 +262,13 @@ int Http2Connection::send_data(GrpcCall& call, const uint8_t* head, size_t lengt
 
 // A client that has not ended its request is told that nobody will read the rest.
 void Http2Connection::on_sent(const nghttp2_frame& frame) {
+  // The ping of begin_stop(). Queued any earlier, it would overtake the GOAWAY.
+  if (frame.hd.type == NGHTTP2_GOAWAY && stopping_ && !refusing_) {
+    (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
+  }
+  if (frame.hd.type == NGHTTP2_HEADERS) {
+    if (GrpcCall* call = find(frame.hd.stream_id)) call->on_response_started();
+  }
   const bool last = (frame.hd.type == NGHTTP2_HEADERS || frame.hd.type == NGHTTP2_DATA) &&
                     (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
   if (!last || nghttp2_session_get_stream_remote_close(session_, frame.hd.stream_id) != 0) return;
@@ -281,7 +306,7 @@ void Http2Connection::after_write() {
   if (queued_ == 0) stall_deadline_ = IoThread::Clock::time_point::max();
   progress_ = false;
   if (more || !out_.empty()) return;
-  if (refusing_ && calls_.empty()) return abort();
+  if (stopping_ && refusing_ && calls_.empty()) return abort();
   if (nghttp2_session_want_read(session_) == 0) linger();
 }
 
@@ -309,17 +334,15 @@ void Http2Connection::on_abort() {
 void Http2Connection::begin_stop() {
   stopping_ = true;
   (void)nghttp2_submit_shutdown_notice(session_);
-  (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
   cancel_streams(kErrorStopped, /*needing_leader=*/false);
   unsettle();
 }
 
-void Http2Connection::refuse_calls() {
+void Http2Connection::refuse_calls(uint32_t error_code) {
   if (refusing_) return;
   refusing_ = true;
   (void)nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),
-                              NGHTTP2_NO_ERROR, nullptr, 0);
-  cancel_streams(kErrorStopped, /*needing_leader=*/false);
+                              error_code, nullptr, 0);
 }
 
 void Http2Connection::cancel_streams(const char* why, bool needing_leader) {

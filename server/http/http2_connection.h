@@ -62,6 +62,7 @@ class Http2Connection final : public Connection {
   int on_begin(int32_t id);
   int on_header(int32_t id, std::string_view name, std::string_view value);
   void on_frame(const nghttp2_frame& frame);
+  void on_reset(const GrpcCall& call);
   void on_data(int32_t id, std::string_view data);
   void on_sent(const nghttp2_frame& frame);
   void on_closed(int32_t id);
@@ -69,7 +70,7 @@ class Http2Connection final : public Connection {
   int send_data(GrpcCall& call, const uint8_t* frame_head, size_t length);
   void tell_ready();
   void linger();
-  void refuse_calls();
+  void refuse_calls(uint32_t error_code);  // sends GOAWAY; calls in flight complete
   void cancel_streams(const char* why, bool needing_leader);
 
   nghttp2_session* session_ = nullptr;
@@ -81,6 +82,8 @@ class Http2Connection final : public Connection {
   bool refusing_ = false;   // none are taken; closed after the last one
   bool lingering_ = false;  // all is out; the client gets time to read it
   int empty_frames_ = 0;
+  double resets_left_ = kHttp2ResetsAtOnce;
+  IoThread::Clock::time_point last_reset_;
   size_t kept_ = 0;
   size_t queued_ = 0;
   bool progress_ = false;  // some of what is queued went out since the last look

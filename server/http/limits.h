@@ -56,7 +56,7 @@ inline constexpr std::chrono::milliseconds kAcceptPause{100};      // after runn
 inline constexpr std::chrono::seconds kLogPeriod{30};              // between two log lines about the same trouble
 
 // HTTP/2.
-inline constexpr uint64_t kHttp2ResetsAtOnce = 10'000;  // by the client
+inline constexpr uint64_t kHttp2ResetsAtOnce = 10'000;  // by the client, of streams without a response
 inline constexpr uint64_t kHttp2ResetsPerSecond = 1'000;
 inline constexpr int kHttp2EmptyFramesMax = 10'000;             // of data, one after another
 inline constexpr size_t kHttp2CallsAtOnce = 64;                 // unary ones of one connection, before others' turn
