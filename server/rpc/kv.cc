@@ -1,6 +1,7 @@
 // KV: range, put, delete, txn, compaction. Checks the shape; reads are answered here, writes go through the log.
 #include <algorithm>
 #include <optional>
+#include <thread>
 
 #include "apply/read_txn.h"
 #include "apply/shape.h"
@@ -103,16 +104,40 @@ class LargeTxn final : public LargeRead {
 
 // As with_reader(), for what may be large.
 template <class Read, class Request>
-void read_large(Context& context, bool serializable, std::shared_ptr<const Request> request, http::Reply reply) {
+void read_large(Context& context, bool serializable, std::shared_ptr<const Request> request, http::Reply reply,
+                const ConnectionId& connection) {
   if (serializable || context.member.linearizable_now()) {
-    return context.large->submit(std::make_unique<Read>(context, std::move(request)), std::move(reply));
+    return context.large->submit(std::make_unique<Read>(context, std::move(request)), std::move(reply), connection);
   }
   auto shared = std::make_shared<http::Reply>(std::move(reply));
-  context.member.linearize([&context, shared, request = std::move(request)](Status status) mutable {
+  context.member.linearize([&context, shared, connection, request = std::move(request)](Status status) mutable {
     if (!status) return shared->send(::fail(std::move(status.error())));
-    context.large->submit(std::make_unique<Read>(context, std::move(request)), std::move(*shared));
+    context.large->submit(std::make_unique<Read>(context, std::move(request)), std::move(*shared), connection);
   });
 }
+
+// Sends the response of a small read. A connection stops starting calls while its output is full, which bounds the
+// responses made on its io thread. Reads that waited for a read index have all started by then, so they use the budget.
+class SmallReadSender {
+ public:
+  SmallReadSender(Context& context, ConnectionId connection) : context_(context), connection_(std::move(connection)) {}
+
+  template <class Read, class Request>
+  void send(const std::shared_ptr<const Request>& request, const http::Message& response, http::Reply reply) const {
+    const bool waited = std::this_thread::get_id() != io_thread_;
+    if (!waited || context_.large == nullptr || response.ByteSizeLong() <= kUnbudgetedBytes) {
+      return reply.send_now(response);
+    }
+    context_.large->send_or_submit(response, std::make_unique<Read>(context_, request), std::move(reply), connection_);
+  }
+
+ private:
+  static constexpr size_t kUnbudgetedBytes = 4096;
+
+  Context& context_;
+  ConnectionId connection_;
+  std::thread::id io_thread_ = std::this_thread::get_id();
+};
 
 void range(Context& context, http::UnaryCall call) {
   auto request = call.take<RangeRequest>();
@@ -121,17 +146,18 @@ void range(Context& context, http::UnaryCall call) {
   const bool serializable = request->serializable();
   std::shared_ptr<const RangeRequest> shared = std::move(request);
   if (context.large != nullptr && !SizeEstimate(context).is_small(*shared)) {
-    return read_large<LargeRange>(context, serializable, std::move(shared), std::move(call.reply));
+    return read_large<LargeRange>(context, serializable, std::move(shared), std::move(call.reply), call.info.peer);
   }
+  SmallReadSender sender(context, std::move(call.info.peer));
   with_reader(context, call.info.io_thread, serializable, std::move(call.reply),
-              [&context, shared](mvcc::Reader& reader, http::Reply reply) {
+              [&context, shared, sender = std::move(sender)](mvcc::Reader& reader, http::Reply reply) {
                 RangeResponse response;
                 if (auto read = reader.range(*shared, &response); !read) {
                   return refuse_read(context, std::move(reply), read.error());
                 }
                 context.header.fill(response.mutable_header());
                 response.mutable_header()->set_revision(reader.at().revision);
-                reply.send_now(response);
+                sender.send<LargeRange>(shared, response, std::move(reply));
               });
 }
 
@@ -155,19 +181,21 @@ void delete_range(Context& context, http::UnaryCall call) {
   propose<DeleteRangeResponse>(context, std::move(command), std::move(call.reply));
 }
 
-void read_txn(Context& context, size_t io_thread, std::shared_ptr<const TxnRequest> request, http::Reply reply) {
+void read_txn(Context& context, const http::CallInfo& info, std::shared_ptr<const TxnRequest> request,
+              http::Reply reply) {
   if (SizeEstimate estimate(context); context.large != nullptr && !is_small(estimate, *request)) {
     const bool serializable = apply::is_serializable(*request);  // before the request is moved
-    return read_large<LargeTxn>(context, serializable, std::move(request), std::move(reply));
+    return read_large<LargeTxn>(context, serializable, std::move(request), std::move(reply), info.peer);
   }
-  with_reader(context, io_thread, apply::is_serializable(*request), std::move(reply),
-              [&context, request](mvcc::Reader& reader, http::Reply answer) {
+  SmallReadSender sender(context, info.peer);
+  with_reader(context, info.io_thread, apply::is_serializable(*request), std::move(reply),
+              [&context, request, sender = std::move(sender)](mvcc::Reader& reader, http::Reply answer) {
                 TxnResponse response;
                 if (auto read = apply::read_txn(reader, *request, &response); !read) {
                   return refuse_read(context, std::move(answer), read.error());
                 }
                 context.header.fill(response.mutable_header());
-                answer.send_now(response);
+                sender.send<LargeTxn>(request, response, std::move(answer));
               });
 }
 
@@ -178,7 +206,7 @@ void txn(Context& context, http::UnaryCall call) {
   }
   context.counters.txns.add();
   if (apply::is_read_only(*request)) {
-    return read_txn(context, call.info.io_thread, std::move(request), std::move(call.reply));
+    return read_txn(context, call.info, std::move(request), std::move(call.reply));
   }
   if (auto fits = check_size(context, *request); !fits) return call.reply.send(::fail(fits.error()));
   conclavepb::Entry command;

@@ -1,6 +1,9 @@
 #include "rpc/large_reads.h"
 
+#include <chrono>
 #include <deque>
+#include <iterator>
+#include <map>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -14,21 +17,47 @@ namespace {
 
 constexpr int kRestartsMax = 16;  // each needs a compaction that passes before the first part is made
 constexpr int kFreshInARow = 4;   // then one that goes on has its turn
+// A cancelled call does not notify the pool. Delayed responses are checked after this much idle time or work.
+constexpr std::chrono::milliseconds kCancelCheckPeriod{100};
+constexpr uint64_t kCancelCheckTurns = 1024;
 
-// One answer. In one queue, or in the hands of a pool's thread, or known to its parts only.
+// One response, owned by a queue or by the thread that runs it. Never destroyed under the pool's mutex.
 struct Work {
   std::unique_ptr<LargeRead> read;
   http::Reply reply;
   http::PartsEncoder encoder;
+  std::shared_ptr<ResponseBudget::Charge> charge;  // shared with its unsent parts; guarded by the pool's mutex
+  size_t encoder_bytes = 0;                        // the encoder's share of the charge
   int restarts = 0;
-  size_t bytes_sent = 0;
-  // Under the pool's mutex.
-  bool seated = false;
-  size_t bytes = 0;     // of parts on their way
-  bool parked = false;  // until one of them has arrived
-  bool done = false;    // all is sent; the seat is kept until it has arrived
+  bool sent_part = false;
+  bool was_deferred = false;
+  uint64_t blocked_at = 0;  // in turns
+
+  ResponseBudget::Step next_step() const {
+    if (read->whole()) return ResponseBudget::Step::kWhole;
+    if (read->refills_stream()) return ResponseBudget::Step::kRefill;
+    if (sent_part) return ResponseBudget::Step::kStream;
+    return encoder_bytes > 0 ? ResponseBudget::Step::kGrow : ResponseBudget::Step::kStart;
+  }
 };
-using WorkPtr = std::shared_ptr<Work>;
+using WorkPtr = std::unique_ptr<Work>;
+using WorkQueue = std::deque<WorkPtr>;
+
+WorkPtr make_work(std::unique_ptr<LargeRead> read, http::Reply reply, ConnectionId connection) {
+  auto work = std::make_unique<Work>();
+  work->read = std::move(read);
+  work->encoder = http::PartsEncoder(reply.codec());
+  work->reply = std::move(reply);
+  work->charge = std::make_shared<ResponseBudget::Charge>();
+  work->charge->connection = std::move(connection);
+  return work;
+}
+
+WorkPtr pop_work(WorkQueue& queue) {
+  WorkPtr work = std::move(queue.front());
+  queue.pop_front();
+  return work;
+}
 
 }  // namespace
 
@@ -40,7 +69,11 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
     for (size_t i = 0; i < kThreads; ++i) {
       threads_.emplace_back([this, i] {
         begin_thread(("read-large-" + std::to_string(i)).c_str());
-        while (WorkPtr work = take()) run(std::move(work));
+        while (WorkPtr work = take()) {
+          run(std::move(work));
+          MutexLock lock(mutex_);
+          --running_;
+        }
       });
     }
   }
@@ -57,22 +90,22 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
   }
 
   void drop_queues() {
-    std::deque<WorkPtr> dropped[4];  // answered outside of the lock
+    WorkQueue dropped[3];  // answered outside of the lock
+    BlockedQueues blocked;
     MutexLock lock(mutex_);
     dropped[0].swap(fresh_);
     dropped[1].swap(going_on_);
-    dropped[2].swap(standing_);
-    dropped[3].swap(large_);
+    dropped[2].swap(deferred_);
+    blocked.swap(blocked_);
+    blocked_count_ = 0;
   }
 
-  void submit(std::unique_ptr<LargeRead> read, http::Reply reply) {
-    auto work = std::make_shared<Work>();
-    work->read = std::move(read);
-    work->encoder = http::PartsEncoder(reply.codec());
-    work->reply = std::move(reply);
+  void submit(WorkPtr work) {
     {
       MutexLock lock(mutex_);
-      if (!stopping_ && waiting() < kWaitingMax) {
+      // Blocked responses count only against requests that would join them.
+      const size_t ahead = blocked_.contains(key_of(*work)) ? waiting() : waiting() - blocked_count_;
+      if (!stopping_ && ahead < kWaitingMax) {
         fresh_.push_back(std::move(work));
         changed_.notify_one();
         return;
@@ -81,32 +114,130 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
     work->reply.fail(Code::kResourceExhausted, member::kErrorTooManyRequests);
   }
 
+  void send_or_submit(const http::Message& response, WorkPtr work) {
+    bool allowed = false;
+    {
+      MutexLock lock(mutex_);
+      allowed = budget_.allows(*work->charge, ResponseBudget::Step::kStart);
+    }
+    if (!allowed) return submit(std::move(work));
+    work->encoder.add(response);
+    send(std::move(work), /*last=*/true);
+  }
+
   Stats stats() const {
     MutexLock lock(mutex_);
-    return {.waiting = waiting(), .seated = seated_, .bytes = bytes_};
+    return {.waiting = waiting(), .bytes = budget_.bytes(), .busy = runnable() || running_ > 0};
   }
 
  private:
+  // The budget treats all responses with the same key alike, so only the first of each queue needs checking.
+  using BlockedKey = std::pair<const http::Peer*, ResponseBudget::Step>;
+  using BlockedQueues = std::map<BlockedKey, WorkQueue>;
+  static BlockedKey key_of(const Work& work) { return {work.charge->connection.get(), work.next_step()}; }
+
   size_t waiting() const REQUIRES(mutex_) {
-    return fresh_.size() + going_on_.size() + standing_.size() + large_.size();
+    return fresh_.size() + going_on_.size() + deferred_.size() + blocked_count_;
   }
+
+  // --- Scheduling
+
+  bool has_queued() const REQUIRES(mutex_) { return !fresh_.empty() || !going_on_.empty() || may_resume_deferred(); }
+  bool runnable() const REQUIRES(mutex_) { return has_queued() || oldest_allowed() != nullptr; }
 
   WorkPtr take() {
     MutexLock lock(mutex_);
-    while (!stopping_ && fresh_.empty() && going_on_.empty()) changed_.wait(mutex_);
-    if (stopping_) return nullptr;
-    const bool prefers_fresh = fresh_in_a_row_ < kFreshInARow;
-    auto& queue = going_on_.empty() || (prefers_fresh && !fresh_.empty()) ? fresh_ : going_on_;
-    fresh_in_a_row_ = &queue == &fresh_ ? fresh_in_a_row_ + 1 : 0;
-    WorkPtr work = std::move(queue.front());
-    queue.pop_front();
+    while (!stopping_) {
+      if (WorkPtr work = next()) {
+        ++running_;
+        if (waiting() > 0) changed_.notify_one();
+        return work;
+      }
+      if (waiting() == 0) {
+        changed_.wait(mutex_);
+        continue;
+      }
+      const auto woken = [this]() REQUIRES(mutex_) { return stopping_ || runnable(); };
+      if (!changed_.wait_for(mutex_, kCancelCheckPeriod, woken)) requeue_cancelled();
+    }
+    return nullptr;
+  }
+
+  // Takes from the queues in rotation. Null: nothing can run.
+  WorkPtr next() REQUIRES(mutex_) {
+    constexpr uint64_t kRound = kFreshInARow + 2;
+    for (uint64_t i = 0; i < kRound || has_queued(); ++i) {
+      if (++turn_ % kCancelCheckTurns == 0) requeue_cancelled();
+      if (may_resume_deferred()) going_on_.push_back(pop_work(deferred_));
+      const uint64_t position = turn_ % kRound;
+      if (WorkPtr work = position == 0 ? unblock() : first_allowed(position == 1 ? going_on_ : fresh_)) return work;
+    }
+    return nullptr;
+  }
+
+  // Moves the responses ahead of it to blocked_.
+  WorkPtr first_allowed(WorkQueue& queue) REQUIRES(mutex_) {
+    while (!queue.empty()) {
+      WorkPtr work = pop_work(queue);
+      if (!work->reply.wanted() || work->charge->overdraft != ResponseBudget::Overdraft::kNone) return work;
+      const BlockedKey key = key_of(*work);
+      if (!blocked_.contains(key) && budget_.allows(*work->charge, key.second)) {
+        budget_.begin(*work->charge, key.second);
+        return work;
+      }
+      work->blocked_at = turn_;
+      blocked_[key].push_back(std::move(work));
+      ++blocked_count_;
+    }
+    return nullptr;
+  }
+
+  const Work* oldest_allowed() const REQUIRES(mutex_) {
+    const Work* oldest = nullptr;
+    for (const auto& [key, queue] : blocked_) {
+      const Work& work = *queue.front();
+      if (oldest != nullptr && oldest->blocked_at <= work.blocked_at) continue;
+      if (budget_.allows(*work.charge, key.second)) oldest = &work;
+    }
+    return oldest;
+  }
+
+  WorkPtr unblock() REQUIRES(mutex_) {
+    const Work* oldest = oldest_allowed();
+    if (oldest == nullptr) return nullptr;
+    const auto queue = blocked_.find(key_of(*oldest));
+    WorkPtr work = pop_work(queue->second);
+    if (queue->second.empty()) blocked_.erase(queue);
+    --blocked_count_;
+    budget_.begin(*work->charge, work->next_step());
     return work;
   }
 
+  bool may_resume_deferred() const REQUIRES(mutex_) {
+    return !deferred_.empty() && going_on_.size() < kInterleavedMax && !budget_.exhausted();
+  }
+
+  // Their next turn releases them.
+  void requeue_cancelled() REQUIRES(mutex_) {
+    requeue_cancelled(deferred_);
+    for (auto at = blocked_.begin(); at != blocked_.end();) {
+      blocked_count_ -= requeue_cancelled(at->second);
+      at = at->second.empty() ? blocked_.erase(at) : std::next(at);
+    }
+  }
+
+  size_t requeue_cancelled(WorkQueue& queue) REQUIRES(mutex_) {
+    for (WorkPtr& work : queue) {
+      if (!work->reply.wanted()) fresh_.push_back(std::move(work));
+    }
+    return std::erase(queue, nullptr);
+  }
+
+  // --- Producing
+
   // One turn: makes one part and sends it.
   void run(WorkPtr work) {
-    if (!work->reply.wanted()) return leave(std::move(work));
-    if (work->read->whole() && !has_room(work)) return;
+    if (!work->reply.wanted()) return discard(*work);
     const auto reader = parts_.reader();
     bool last = false;
     const size_t enough = work->encoder.size() + kPartBytes;
@@ -116,8 +247,7 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
       last = *read;
       if (!last && work->read->one_piece_a_turn()) return wait_for_turn(std::move(work));
     }
-    if (last) work->encoder.close();
-    if (!last && !sit_down(work)) return;
+    if (!last && must_defer(*work)) return defer(std::move(work));
     if (!last && !work->encoder.divisible()) return grow(std::move(work));
     send(std::move(work), last);
   }
@@ -127,132 +257,93 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
     if (work->encoder.size() <= http::kGrpcMessageBytesMax) return wait_for_turn(std::move(work));
     work->reply.fail(Code::kResourceExhausted, "grpc: trying to send message larger than max (more than " +
                                                    std::to_string(http::kGrpcMessageBytesMax) + ")");
-    leave(std::move(work));
+    discard(*work);
   }
 
   void wait_for_turn(WorkPtr work) {
     MutexLock lock(mutex_);
+    charge_encoder(*work);
     going_on_.push_back(std::move(work));
-    changed_.notify_one();
   }
 
   void failed(WorkPtr work, const Error& error) {
     // A compaction passed after the first piece, or the request asks for what is compacted: then the next try says so.
     const bool passed = error.message == mvcc::kErrorCompacted && work->encoder.size() > 0;
-    if (passed && work->bytes_sent == 0 && work->restarts++ < kRestartsMax) {
+    discard(*work);
+    if (passed && !work->sent_part && work->restarts++ < kRestartsMax) {
       work->read->restart();
-      work->encoder = http::PartsEncoder(work->encoder.codec());
       return wait_for_turn(std::move(work));
     }
     if (error.code == Code::kDataLoss) parts_.damaged(error);
     work->reply.send(::fail(error));
-    leave(std::move(work));
   }
 
-  // False: it stands in line, and will begin again.
-  bool sit_down(const WorkPtr& work) {
+  // For a response that needs more parts.
+  bool must_defer(const Work& work) const {
+    if (work.next_step() != ResponseBudget::Step::kStart) return false;
     MutexLock lock(mutex_);
-    if (work->seated) return true;
-    if (seated_ < kSeats) {
-      ++seated_;
-      return work->seated = true;
-    }
+    return budget_.exhausted() || (!work.was_deferred && going_on_.size() >= kInterleavedMax);
+  }
+
+  void defer(WorkPtr work) {
+    discard(*work);
     work->read->restart();
-    work->encoder = http::PartsEncoder(work->encoder.codec());
-    standing_.push_back(work);
-    return false;
-  }
-
-  // False: it waits until there is.
-  bool has_room(const WorkPtr& work) {
+    work->was_deferred = true;
     MutexLock lock(mutex_);
-    if (bytes_ < kBytesMax) return true;
-    large_.push_back(work);
-    return false;
+    deferred_.push_back(std::move(work));
   }
 
   void send(WorkPtr work, bool last) {
-    auto encoded = new http::Encoded{work->encoder.codec(), work->encoder.take()};
-    const size_t bytes = encoded->bytes.size();
-    work->bytes_sent += bytes;
+    if (last) work->encoder.close();
     {
       MutexLock lock(mutex_);
-      bytes_ += bytes;
-      work->bytes += bytes;
-      work->done = last;
+      charge_encoder(*work);
+      if (last) budget_.complete(*work->charge);
     }
+    work->encoder_bytes = 0;
+    work->sent_part = true;
     // The last owner of the part is the connection, when it has written it or is closed.
-    std::shared_ptr<const http::Encoded> part(encoded, [pool = shared_from_this(), work, bytes](const auto* gone) {
+    const auto on_drop = [pool = shared_from_this(), charge = work->charge](const http::Encoded* gone) {
+      const size_t bytes = gone->bytes.size();
       delete gone;
-      pool->arrived(work, bytes);
-    });
-    work->reply.send_part(std::move(part), last);
-    if (last) return;
-    MutexLock lock(mutex_);
-    if (may_go_on(*work)) {
-      going_on_.push_back(std::move(work));
-      changed_.notify_one();
-    } else {
-      work->parked = true;  // its parts know it, and there is at least one
-    }
+      pool->release(*charge, bytes);
+    };
+    work->reply.send_part({new http::Encoded{work->encoder.codec(), work->encoder.take()}, on_drop}, last);
+    if (!last) wait_for_turn(std::move(work));
   }
 
-  // One part always; more while half of the room that is left is more than what this one has taken of it.
-  bool may_go_on(const Work& work) const REQUIRES(mutex_) {
-    if (work.bytes == 0) return true;
-    return bytes_ < kBytesMax && work.bytes + kPartBytes <= (kBytesMax - bytes_) / 2;
+  // --- Accounting
+
+  void charge_encoder(Work& work) REQUIRES(mutex_) {
+    const size_t before = std::exchange(work.encoder_bytes, work.encoder.size());
+    budget_.resize(*work.charge, work.charge->bytes - before + work.encoder_bytes);
+  }
+
+  // Frees the bytes that were encoded but not sent.
+  void discard(Work& work) {
+    work.encoder = http::PartsEncoder(work.encoder.codec());
+    release(*work.charge, std::exchange(work.encoder_bytes, 0));
   }
 
   // On any thread, in the midst of a connection's work: nothing may be answered here.
-  void arrived(const WorkPtr& work, size_t bytes) {
+  void release(ResponseBudget::Charge& charge, size_t bytes) {
     MutexLock lock(mutex_);
-    bytes_ -= bytes;
-    work->bytes -= bytes;
-    if (work->done && work->bytes == 0) stand_up(*work);
-    if (work->parked && may_go_on(*work)) {
-      work->parked = false;
-      going_on_.push_back(work);
-      changed_.notify_one();
-    }
-    if (bytes_ >= kBytesMax) return;
-    for (WorkPtr& waited : large_) {
-      fresh_.push_back(std::move(waited));
-      changed_.notify_one();
-    }
-    large_.clear();
-  }
-
-  // It will send no more. What is still on its way keeps its seat.
-  void leave(WorkPtr work) {
-    const http::Reply dropped = std::move(work->reply);
-    MutexLock lock(mutex_);
-    work->done = true;
-    if (work->bytes == 0) stand_up(*work);
-  }
-
-  void stand_up(Work& work) REQUIRES(mutex_) {
-    if (!std::exchange(work.seated, false)) return;
-    if (standing_.empty()) {
-      --seated_;
-      return;
-    }
-    standing_.front()->seated = true;
-    going_on_.push_back(std::move(standing_.front()));
-    standing_.pop_front();
-    changed_.notify_one();
+    budget_.resize(charge, charge.bytes - bytes);
+    if (waiting() > 0) changed_.notify_one();
   }
 
   const Parts parts_;
   std::vector<std::thread> threads_;
   mutable Mutex mutex_;
   Condition changed_;
-  std::deque<WorkPtr> fresh_ GUARDED_BY(mutex_);     // to begin
-  std::deque<WorkPtr> going_on_ GUARDED_BY(mutex_);  // have their turn again
-  std::deque<WorkPtr> standing_ GUARDED_BY(mutex_);  // wait for a seat
-  std::deque<WorkPtr> large_ GUARDED_BY(mutex_);     // wait for room
-  size_t seated_ GUARDED_BY(mutex_) = 0;
-  size_t bytes_ GUARDED_BY(mutex_) = 0;
-  int fresh_in_a_row_ GUARDED_BY(mutex_) = 0;
+  ResponseBudget budget_ GUARDED_BY(mutex_);
+  WorkQueue fresh_ GUARDED_BY(mutex_);        // to begin
+  WorkQueue going_on_ GUARDED_BY(mutex_);     // have their turn again
+  WorkQueue deferred_ GUARDED_BY(mutex_);     // long responses that will start again; they hold no parts
+  BlockedQueues blocked_ GUARDED_BY(mutex_);  // waiting for the budget; no queue is empty
+  size_t blocked_count_ GUARDED_BY(mutex_) = 0;
+  size_t running_ GUARDED_BY(mutex_) = 0;
+  uint64_t turn_ GUARDED_BY(mutex_) = 0;
   bool stopping_ GUARDED_BY(mutex_) = false;
 };
 
@@ -260,8 +351,12 @@ LargeReads::LargeReads(Parts parts) : pool_(std::make_shared<Pool>(std::move(par
 LargeReads::~LargeReads() { stop(); }
 void LargeReads::start() { pool_->start(); }
 void LargeReads::stop() { pool_->stop(); }
-void LargeReads::submit(std::unique_ptr<LargeRead> read, http::Reply reply) {
-  pool_->submit(std::move(read), std::move(reply));
+void LargeReads::submit(std::unique_ptr<LargeRead> read, http::Reply reply, ConnectionId connection) {
+  pool_->submit(make_work(std::move(read), std::move(reply), std::move(connection)));
+}
+void LargeReads::send_or_submit(const http::Message& response, std::unique_ptr<LargeRead> read, http::Reply reply,
+                                ConnectionId connection) {
+  pool_->send_or_submit(response, make_work(std::move(read), std::move(reply), std::move(connection)));
 }
 LargeReads::Stats LargeReads::stats() const { return pool_->stats(); }
 

@@ -2,11 +2,9 @@
 // bytes. Each answer is made in parts of some hundred KiB, one after another for all that are under way, so that a
 // short one does not wait for a long one.
 //
-// Memory: a part is charged until its socket has taken it. An answer of more than one part needs one of kSeats first,
-// which it keeps until all is with the client; others wait for one, and keep nothing meanwhile. With a seat an answer
-// may always have one part waiting, and more while there is room in kBytesMax; so a client that reads slowly holds up
-// itself only. (A client that takes next to nothing is cut off: http's kPartsProgressBytes.) What can only be made as a
-// whole is begun while there is room.
+// Memory: a part is charged to its connection (response_budget.h) until the socket has taken it. A response that is
+// over budget waits without holding a thread, a reader or a concurrency slot. (A client that reads almost nothing is
+// disconnected: http's kPartsProgressBytes.)
 //
 // Threads: any may submit. What becomes of an answer is the business of one thread of the pool at a time. Must outlive
 // the server's stop(): a part that is dropped tells the pool.
@@ -20,6 +18,7 @@
 #include "base/result.h"
 #include "http/handler.h"
 #include "mvcc/mvcc.h"
+#include "rpc/response_budget.h"
 
 namespace rpc {
 
@@ -33,6 +32,8 @@ class LargeRead {
   virtual void restart() = 0;
   // It is one large piece: to be begun only while there is room.
   virtual bool whole() const { return false; }
+  // It replaces a stream message that was consumed: charged to the budget, but never delayed by it.
+  virtual bool refills_stream() const { return false; }
   // Others have their turn after each piece, and the next one has a reader of its own: much is read, little is sent.
   virtual bool one_piece_a_turn() const { return false; }
 };
@@ -40,10 +41,9 @@ class LargeRead {
 class LargeReads {
  public:
   static constexpr size_t kThreads = 2;
-  static constexpr size_t kSeats = 32;
-  static constexpr size_t kWaitingMax = 20'000;          // beyond: "etcdserver: too many requests"
-  static constexpr size_t kPartBytes = 512 * 1024;       // from here on a part is sent
-  static constexpr size_t kBytesMax = 64 * 1024 * 1024;  // of parts on their way, before each answer has only one
+  static constexpr size_t kInterleavedMax = 32;     // runnable multi-part responses; further ones start later
+  static constexpr size_t kWaitingMax = 20'000;     // beyond: "etcdserver: too many requests"
+  static constexpr size_t kPartBytes = 512 * 1024;  // from here on a part is sent
 
   struct Parts {
     std::function<std::unique_ptr<mvcc::Reader>()> reader;
@@ -57,12 +57,16 @@ class LargeReads {
   void start();
   void stop();  // what is not done by then is answered with Unavailable, or cut off
 
-  void submit(std::unique_ptr<LargeRead> read, http::Reply reply);
+  // Omit `connection` only if a delay would save no memory: the response is tiny, or it already exists.
+  void submit(std::unique_ptr<LargeRead> read, http::Reply reply, ConnectionId connection = nullptr);
+  // Sends `response` from the calling thread if the budget allows. Otherwise `read` produces it again later.
+  void send_or_submit(const http::Message& response, std::unique_ptr<LargeRead> read, http::Reply reply,
+                      ConnectionId connection);
 
   struct Stats {
-    size_t waiting = 0;  // to begin, for a seat, for room, or for their turn
-    size_t seated = 0;
-    size_t bytes = 0;  // of parts on their way
+    size_t waiting = 0;  // for a thread or for the budget
+    size_t bytes = 0;    // being assembled or waiting for a socket
+    bool busy = false;   // a response is being produced, or can be
   };
   Stats stats() const;
 

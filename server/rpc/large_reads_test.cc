@@ -16,6 +16,8 @@ using etcdserverpb::RangeResponse;
 // A client: parts stay with it until take(), as in a socket that is not read.
 class Client final : public http::ReplyTarget {
  public:
+  explicit Client(http::Codec codec) : codec_(codec) {}
+  http::Codec codec() const override { return codec_; }
   void answer(uint64_t, http::Answer answer) override {
     MutexLock lock(mutex_);
     if (!answer) error_ = answer.error();
@@ -72,6 +74,7 @@ class Client final : public http::ReplyTarget {
   }
 
  private:
+  const http::Codec codec_;
   mutable Mutex mutex_;
   std::deque<std::shared_ptr<const http::Encoded>> parts_ GUARDED_BY(mutex_);
   bool ended_ GUARDED_BY(mutex_) = false;
@@ -126,23 +129,48 @@ class NoReader final : public mvcc::Reader {
   mvcc::Published at_;
 };
 
-// By twice as many as there are: the others wait, and keep nothing.
-bool all_seats_taken(const LargeReads::Stats& now) {
-  return now.seated == LargeReads::kSeats && now.waiting == LargeReads::kSeats;
-}
-
 constexpr size_t kPieceBytes = 200'000 + 20;  // in JSON, at most
+constexpr size_t kPartBytesMax = LargeReads::kPartBytes + kPieceBytes;
 
 class LargeReadsTest : public testing::Test {
  protected:
   void SetUp() override { large_.start(); }
-  std::shared_ptr<Client> submit(std::unique_ptr<LargeRead> read) {
-    auto client = std::make_shared<Client>();
-    large_.submit(std::move(read), http::Reply(client, 1));
+  using Clients = std::vector<std::shared_ptr<Client>>;
+  static ConnectionId connect() { return std::make_shared<http::Peer>(); }
+  std::shared_ptr<Client> submit(std::unique_ptr<LargeRead> read, ConnectionId connection = connect()) {
+    auto client = std::make_shared<Client>(codec_);
+    large_.submit(std::move(read), http::Reply(client, 1), std::move(connection));
     return client;
   }
   std::shared_ptr<Client> submit(int pieces, bool whole = false) {
     return submit(std::make_unique<Pieces>(pieces, whole));
+  }
+  // Without `shared`, each has its own connection.
+  Clients submit_many(size_t count, int pieces, bool whole = false, const ConnectionId& shared = nullptr) {
+    Clients clients(count);
+    for (auto& client : clients) client = submit(std::make_unique<Pieces>(pieces, whole), shared ? shared : connect());
+    return clients;
+  }
+  // Waits until only a client can cause further progress.
+  LargeReads::Stats settle() {
+    return wait_until([](const auto& now) { return !now.busy; });
+  }
+  void expect_served(int pieces, bool whole = false) { expect_all_complete({submit(pieces, whole)}, pieces); }
+  void expect_all_complete(Clients clients, int pieces) {
+    const std::string complete = expected(pieces);
+    while (!clients.empty()) {
+      settle();
+      size_t parts = 0;
+      for (auto& client : clients) {
+        parts += client->parts();
+        client->take();
+        if (client->ended()) {
+          EXPECT_TRUE(std::exchange(client, nullptr)->take_all() == complete);
+        }
+      }
+      ASSERT_GT(parts, 0u) << "clients that read make no progress";
+      std::erase(clients, nullptr);
+    }
   }
   template <class Condition>
   LargeReads::Stats wait_until(Condition&& holds) {
@@ -153,10 +181,10 @@ class LargeReadsTest : public testing::Test {
     }
   }
   void wait_idle() {
-    wait_until([](const auto& now) { return now.bytes == 0 && now.seated == 0 && now.waiting == 0; });
+    wait_until([](const auto& now) { return now.bytes == 0 && !now.busy && now.waiting == 0; });
   }
-  static std::string expected(int pieces) {
-    http::PartsEncoder all;
+  std::string expected(int pieces) const {
+    http::PartsEncoder all(codec_);
     Pieces read(pieces);
     NoReader reader;
     while (!*read.next(reader, all)) {
@@ -165,6 +193,7 @@ class LargeReadsTest : public testing::Test {
     return all.take();
   }
 
+  http::Codec codec_ = http::Codec::kJson;
   Error damage_{};
   LargeReads large_{{.reader = [] { return std::make_unique<NoReader>(); },
                      .damaged = [this](const Error& error) { damage_ = error; }}};
@@ -174,61 +203,108 @@ TEST_F(LargeReadsTest, AShortAnswerIsOnePart) {
   const auto client = submit(2);
   while (!client->ended()) std::this_thread::yield();
   EXPECT_EQ(client->parts(), 1u);
-  EXPECT_EQ(large_.stats().seated, 0u);
   EXPECT_EQ(client->take_all(), expected(2));
   wait_idle();
 }
 
 TEST_F(LargeReadsTest, ALongOneWaitsForItsClient) {
   const auto client = submit(400);
-  const auto stats = wait_until([](const auto& now) { return now.bytes > LargeReads::kBytesMax / 4; });
-  EXPECT_FALSE(client->ended());
-  EXPECT_EQ(stats.seated, 1u);
-  client->take();  // alone it runs ahead, and goes on
-  wait_until([](const auto& now) { return now.bytes > LargeReads::kBytesMax / 4; });
-  EXPECT_LE(large_.stats().bytes, LargeReads::kBytesMax);
+  for (int round = 0; round < 2; ++round) {
+    const size_t ahead = settle().bytes;
+    EXPECT_GE(ahead, ResponseBudget::kConnectionBytes / 2);
+    EXPECT_LE(ahead, ResponseBudget::kConnectionBytes);
+    EXPECT_FALSE(client->ended());
+    client->take();
+  }
   EXPECT_EQ(client->take_all(), expected(400));
   wait_idle();
 }
 
 TEST_F(LargeReadsTest, AllTogetherHoldALimitedAmount) {
-  std::vector<std::shared_ptr<Client>> clients;
-  for (size_t i = 0; i < 2 * LargeReads::kSeats; ++i) clients.push_back(submit(30));
-  const auto stats = wait_until(all_seats_taken);
-  EXPECT_LE(stats.bytes, LargeReads::kBytesMax + LargeReads::kSeats * (LargeReads::kPartBytes + kPieceBytes));
-  const auto quick = submit(2);
-  EXPECT_EQ(quick->take_all(), expected(2)) << "a short one does not wait for a seat";
-  // Whoever reads gets on, though others do not.
-  size_t done = 0;
-  for (const auto& client : clients) {
-    if (client->parts() == 0) continue;
-    EXPECT_EQ(client->take_all(), expected(30));
-    if (++done == 3) break;
-  }
-  for (const auto& client : clients) EXPECT_EQ(client->take_all(), expected(30));
+  auto clients = submit_many(2 * LargeReads::kInterleavedMax, 30);
+  EXPECT_LE(settle().bytes, ResponseBudget::kPressureBytes + clients.size() * kPartBytesMax);
+  expect_served(2);
+  expect_served(30);
+  expect_all_complete(std::move(clients), 30);
   wait_idle();
 }
 
-TEST_F(LargeReadsTest, AClientThatIsGoneLeavesItsSeat) {
-  std::vector<std::shared_ptr<Client>> clients;
-  for (size_t i = 0; i < LargeReads::kSeats; ++i) clients.push_back(submit(30));
-  wait_until([](const auto& now) { return now.seated == LargeReads::kSeats && now.waiting == 0; });
-  const auto next = submit(30);
-  wait_until([](const auto& now) { return now.waiting == 1; });
-  clients[7]->vanish();
-  EXPECT_EQ(next->take_all(), expected(30));
-  for (const auto& client : clients) client->vanish();
+TEST_F(LargeReadsTest, AnUnreadConnectionDelaysOnlyItself) {
+  codec_ = http::Codec::kGrpc;
+  for (const bool whole : {false, true}) {
+    auto unread = submit_many(40, 20, whole, connect());
+    EXPECT_LE(settle().bytes,
+              ResponseBudget::kConnectionBytes + LargeReads::kThreads * kPartBytesMax + 20 * kPieceBytes);
+    expect_served(7);
+    expect_served(7, /*whole=*/true);
+    expect_served(150);  // needs an overdraft
+    expect_all_complete(std::move(unread), 20);
+    wait_idle();
+  }
+}
+
+TEST_F(LargeReadsTest, AnExhaustedBudgetDelaysOnlyLongResponses) {
+  codec_ = http::Codec::kGrpc;
+  const auto unread = submit_many(ResponseBudget::kProcessBytes / 450'000 + 1, 3);
+  const size_t held = settle().bytes;
+  const auto delayed = submit(7);
+  EXPECT_EQ(settle().bytes, held);
+  EXPECT_FALSE(delayed->ended());
+  expect_served(2);
+  for (const auto& client : unread) client->vanish();
+  expect_all_complete({delayed}, 7);
   wait_idle();
+}
+
+TEST_F(LargeReadsTest, BlockedCallsDoNotFillTheQueueForOthersAndCanBeCancelled) {
+  codec_ = http::Codec::kGrpc;
+  const auto connection = connect();
+  const auto unread = submit_many(1, 250, /*whole=*/true, connection);
+  settle();
+  const auto blocked = submit_many(LargeReads::kWaitingMax, 1, /*whole=*/true, connection);
+  EXPECT_EQ(settle().waiting, LargeReads::kWaitingMax);
+  EXPECT_EQ(submit_many(1, 1, /*whole=*/true, connection)[0]->error(), member::kErrorTooManyRequests);
+  expect_served(7);
+  for (const auto& client : blocked) client->vanish();
+  wait_until([](const auto& now) { return now.waiting == 0; });
+  unread[0]->vanish();
+  wait_idle();
+}
+
+TEST_F(LargeReadsTest, ResponsesOverBudgetAreProducedAgainLater) {
+  codec_ = http::Codec::kGrpc;
+  RangeResponse response;
+  response.add_kvs()->set_value(std::string(150'000, 'a'));
+  const auto connection = connect();
+  Clients clients(400);
+  for (auto& client : clients) {
+    client = std::make_shared<Client>(codec_);
+    large_.send_or_submit(response, std::make_unique<Pieces>(1), http::Reply(client, 1), connection);
+  }
+  EXPECT_LE(settle().bytes, ResponseBudget::kConnectionBytes + kPieceBytes);
+  expect_all_complete(std::move(clients), 1);
+  wait_idle();
+}
+
+TEST_F(LargeReadsTest, ClientsThatAreGoneReleaseTheirMemory) {
+  for (const auto codec : {http::Codec::kJson, http::Codec::kGrpc}) {
+    codec_ = codec;
+    const auto clients = submit_many(8, 30, /*whole=*/false, connect());
+    EXPECT_GT(settle().waiting, 0u);
+    for (const auto& client : clients) client->vanish();
+    wait_idle();
+  }
 }
 
 TEST_F(LargeReadsTest, WholeOnesAreBegunWhileThereIsRoom) {
   constexpr int kPieces = 100;
-  std::vector<std::shared_ptr<Client>> clients;
-  for (int i = 0; i < 10; ++i) clients.push_back(submit(kPieces, /*whole=*/true));
-  const auto stats = wait_until([](const auto& now) { return now.bytes >= LargeReads::kBytesMax; });
-  EXPECT_LE(stats.bytes, LargeReads::kBytesMax + LargeReads::kThreads * kPieces * kPieceBytes);
+  codec_ = http::Codec::kGrpc;
+  auto clients = submit_many(20, kPieces, /*whole=*/true);
+  const auto stats = settle();
+  EXPECT_LE(stats.bytes, ResponseBudget::kPressureBytes + ResponseBudget::kOverdraftBytes +
+                             LargeReads::kThreads * kPieces * kPieceBytes);
   EXPECT_GE(stats.waiting, 4u);
-  for (const auto& client : clients) EXPECT_EQ(client->take_all(), expected(kPieces));
+  expect_all_complete(std::move(clients), kPieces);
   wait_idle();
 }
 
@@ -260,15 +336,10 @@ TEST_F(LargeReadsTest, DamageIsTold) {
 }
 
 TEST_F(LargeReadsTest, StopAnswersWhatIsLeft) {
-  std::vector<std::shared_ptr<Client>> clients;
-  for (size_t i = 0; i < 2 * LargeReads::kSeats; ++i) clients.push_back(submit(100));
-  wait_until(all_seats_taken);
+  const auto clients = submit_many(2 * LargeReads::kInterleavedMax, 100);
+  settle();
   large_.stop();
-  size_t answered = 0;
-  for (const auto& client : clients) {
-    if (client->error() == member::kErrorStopped) ++answered;
-  }
-  EXPECT_GE(answered, LargeReads::kSeats) << "those that were not begun; the others' connections are closed";
+  for (const auto& client : clients) EXPECT_EQ(client->error(), member::kErrorStopped);
   for (const auto& client : clients) client->vanish();
   const auto late = submit(1);
   EXPECT_EQ(late->error(), member::kErrorTooManyRequests);

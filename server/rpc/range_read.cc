@@ -25,7 +25,11 @@ bool RangeRead::in_key_order() const {
 
 bool RangeRead::in_one_piece() const { return request_->sort_target() == Request::VALUE && !request_->count_only(); }
 
-void RangeRead::restart() { begun_ = false; }
+void RangeRead::restart() {
+  begun_ = false;
+  std::string().swap(keys_);  // the next attempt may be far off
+  std::vector<size_t>().swap(ends_);
+}
 
 Result<bool> RangeRead::next(mvcc::Reader& reader, int keys_max, Response* part) {
   CHECK(keys_max > 0);

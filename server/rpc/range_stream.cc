@@ -35,10 +35,16 @@ Status check(const RangeRequest& request) {
 // turns: the next message is asked for when the one before was taken.
 class Reading final : public http::ReplyTarget, public std::enable_shared_from_this<Reading> {
  public:
-  Reading(Context& context, std::shared_ptr<const RangeRequest> request, std::shared_ptr<http::ServerStream> stream)
-      : context_(context), pages_(context, std::move(request)), stream_(std::move(stream)) {}
+  Reading(Context& context, std::shared_ptr<const RangeRequest> request, std::shared_ptr<http::ServerStream> stream,
+          ConnectionId connection)
+      : context_(context),
+        pages_(context, std::move(request)),
+        stream_(std::move(stream)),
+        connection_(std::move(connection)) {}
 
-  void ask() { context_.large->submit(std::make_unique<Page>(shared_from_this()), http::Reply(shared_from_this(), 1)); }
+  void ask() {
+    context_.large->submit(std::make_unique<Page>(shared_from_this()), http::Reply(shared_from_this(), 1), connection_);
+  }
   void cancel() { wanted_.store(false, std::memory_order_release); }
 
   struct Message {
@@ -75,6 +81,8 @@ class Reading final : public http::ReplyTarget, public std::enable_shared_from_t
       return true;
     }
     void restart() override {}  // it is one piece
+    bool whole() const override { return reading_->pages_.in_one_piece(); }
+    bool refills_stream() const override { return reading_->started_; }
 
    private:
     const std::shared_ptr<Reading> reading_;
@@ -84,6 +92,7 @@ class Reading final : public http::ReplyTarget, public std::enable_shared_from_t
     RangeStreamResponse response;
     RangeResponse& part = *response.mutable_range_response();
     TRY_ASSIGN(const bool last, pages_.next(reader, &part));
+    started_ = true;
     if (part.has_header()) header_ = part.header();
     part.clear_header();
     if (last) *part.mutable_header() = header_;
@@ -95,8 +104,10 @@ class Reading final : public http::ReplyTarget, public std::enable_shared_from_t
 
   Context& context_;
   RangePages pages_;
+  bool started_ = false;
   etcdserverpb::ResponseHeader header_;
   const std::shared_ptr<http::ServerStream> stream_;
+  const ConnectionId connection_;
   std::atomic<bool> wanted_{true};
   Mutex mutex_;
   std::shared_ptr<const http::Encoded> message_ GUARDED_BY(mutex_);
@@ -105,15 +116,16 @@ class Reading final : public http::ReplyTarget, public std::enable_shared_from_t
 
 class RangeStream final : public http::StreamHandler {
  public:
-  RangeStream(Context& context, std::shared_ptr<http::ServerStream> stream)
-      : context_(context), stream_(std::move(stream)) {}
+  RangeStream(Context& context, std::shared_ptr<http::ServerStream> stream, ConnectionId connection)
+      : context_(context), stream_(std::move(stream)), connection_(std::move(connection)) {}
   ~RangeStream() override { on_cancel(); }
 
   void on_message(http::MessagePtr message) override {
+    if (std::exchange(requested_, true)) return;  // further messages would each queue a read
     const auto& sent = static_cast<const RangeRequest&>(*message);
     if (Status sound = check(sent); !sound) return stream_->finish(std::move(sound));
     context_.counters.ranges.add();
-    reading_ = std::make_shared<Reading>(context_, std::make_shared<RangeRequest>(sent), stream_);
+    reading_ = std::make_shared<Reading>(context_, std::make_shared<RangeRequest>(sent), stream_, connection_);
     if (sent.serializable() || context_.member.linearizable_now()) return reading_->ask();
     context_.member.linearize([reading = reading_, stream = stream_](Status status) {
       if (!status) return stream->finish(std::move(status));
@@ -142,6 +154,8 @@ class RangeStream final : public http::StreamHandler {
  private:
   Context& context_;
   const std::shared_ptr<http::ServerStream> stream_;
+  const ConnectionId connection_;
+  bool requested_ = false;
   std::shared_ptr<Reading> reading_;
 };
 
@@ -152,7 +166,7 @@ void add_range_stream(http::Router& router, Context& context) {
                  .paths = {},  // etcd's gateway does not have it either
                  .request = &RangeRequest::default_instance(),
                  .open = [&context](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
-                   return std::make_unique<RangeStream>(context, std::move(start.stream));
+                   return std::make_unique<RangeStream>(context, std::move(start.stream), std::move(start.info.peer));
                  },
                  .single_request = true});
 }
