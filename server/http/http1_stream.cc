@@ -150,7 +150,9 @@ void Http1Connection::stream_head(int status, std::string_view type, std::string
   HeadOptions options;
   options.status = status;
   options.content_type = type;
-  options.more = more;
+  // Without this, nginx holds messages back until its buffer is full.
+  const std::string headers = std::string(more) + "X-Accel-Buffering: no\r\n";
+  options.more = headers;
   options.http_1_1 = http_1_1_;
   options.chunked = http_1_1_;
   if (!http_1_1_) keep_alive_ = false;  // the end of the answer is the end of the connection
