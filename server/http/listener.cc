@@ -1,7 +1,5 @@
 #include "http/listener.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -37,46 +35,14 @@ Status bind_and_listen(int socket, const sockaddr* address, socklen_t size, cons
   return {};
 }
 
-Result<Bound> bind_tcp(const addrinfo& info, const std::string& url) {
-  Bound bound;
-  bound.socket = ::socket(info.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (bound.socket < 0) return fail(failed(url, std::strerror(errno)).error());
-  const int on = 1;
-  const int off = 0;
-  ::setsockopt(bound.socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-  if (info.ai_family == AF_INET6) ::setsockopt(bound.socket, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-  if (Status status = bind_and_listen(bound.socket, info.ai_addr, info.ai_addrlen, url); !status) {
-    ::close(bound.socket);
-    return fail(status.error());
-  }
-  return bound;
-}
-
-Result<Bound> bind_host(const std::string& url, std::string_view rest) {
+Result<Bound> bind_host(const std::string& url, std::string_view rest, const std::vector<std::string>& all_urls) {
   const auto at = split_host_port(rest);
   if (!at) return fail(invalid(url, "it must be " + std::string(scheme_of(url)) + "://host:port").error());
-  addrinfo hints{};
-  hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const char* host = at->host.empty() ? nullptr : at->host.c_str();
-  if (const int error = ::getaddrinfo(host, at->port.c_str(), &hints, &found); error != 0) {
-    return fail(invalid(url, ::gai_strerror(error)).error());
-  }
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
-  // As Go: one address, an IPv4 one first, so that "localhost" and port 0 mean one port.
-  const addrinfo* chosen = found;
-  for (const addrinfo* info = found; info != nullptr; info = info->ai_next) {
-    if (info->ai_family == AF_INET) {
-      chosen = info;
-      break;
-    }
-  }
-  TRY_ASSIGN(Bound bound, bind_tcp(*chosen, url));
-  sockaddr_storage address{};
-  socklen_t size = sizeof(address);
-  ::getsockname(bound.socket, reinterpret_cast<sockaddr*>(&address), &size);
-  bound.url = url.substr(0, url.find("://") + 3) + address_text(address);
+  const auto opened = listen_tcp(at->host, at->port, kListenBacklog, all_urls);
+  if (!opened) return fail(opened.error().code, "cannot listen on " + url + ": " + opened.error().message);
+  Bound bound;
+  bound.socket = opened->socket;
+  bound.url = url.substr(0, url.find("://") + 3) + opened->address;
   return bound;
 }
 
@@ -115,18 +81,6 @@ Result<Bound> bind_unix(const std::string& url, std::string_view path) {
 
 }  // namespace
 
-std::string address_text(const sockaddr_storage& address) {
-  char host[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  const socklen_t size = address.ss_family == AF_INET6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in);
-  if (::getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host, sizeof(host), port, sizeof(port),
-                    NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "unknown";
-  }
-  if (address.ss_family == AF_INET6) return "[" + std::string(host) + "]:" + port;
-  return std::string(host) + ":" + port;
-}
-
 std::optional<HostPort> split_host_port(std::string_view rest) {
   if (rest.ends_with('/')) rest.remove_suffix(1);
   std::string_view host;
@@ -148,13 +102,13 @@ std::optional<HostPort> split_host_port(std::string_view rest) {
   return HostPort{std::string(host), std::string(rest)};
 }
 
-Result<Bound> bind_url(const std::string& url) {
+Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls) {
   const std::string scheme(scheme_of(url));
   if (scheme != "http" && scheme != "https" && scheme != "unix" && scheme != "unixs") {
     return fail(invalid(url, "the scheme must be http, https, unix or unixs").error());
   }
   const std::string_view rest = std::string_view(url).substr(scheme.size() + 3);
-  TRY_ASSIGN(Bound bound, scheme.starts_with("http") ? bind_host(url, rest) : bind_unix(url, rest));
+  TRY_ASSIGN(Bound bound, scheme.starts_with("http") ? bind_host(url, rest, all_urls) : bind_unix(url, rest));
   if (scheme.ends_with("s")) bound.speaks = Speaks::kTls;
   return bound;
 }
@@ -177,7 +131,7 @@ Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls) {
       both.other_url = std::string(scheme_of(url)) + both.url.substr(both.url.find("://"));
       continue;
     }
-    auto bound = bind_url(url);
+    auto bound = bind_url(url, urls);
     if (!bound) {
       for (const Bound& one : all) unbind(one);
       return fail(std::move(bound.error()));

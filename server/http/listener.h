@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/listen_socket.h"
 #include "base/result.h"
 #include "http/handler.h"
 
@@ -33,11 +34,9 @@ struct HostPort {
 };
 // "host:port", "[::1]:port"; a "/" may follow.
 std::optional<HostPort> split_host_port(std::string_view text);
-// "127.0.0.1:80", "[::1]:80"
-std::string address_text(const sockaddr_storage& address);
 
-// Binds what a URL names.
-Result<Bound> bind_url(const std::string& url);
+// Binds what a URL names. For `all_urls` see listen_tcp().
+Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls);
 // All of them or, with an error, none. http and https of one address share its socket.
 Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls);
 void unbind(const Bound& bound);
