@@ -12,6 +12,7 @@ conclave_library(http SOURCES ${sources} DEPS base LIBS protobuf::libprotobuf Bo
 
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc test_*.cc)
 conclave_test(http_test SOURCES ${tests} DEPS http api LABELS threads)
+target_link_options(http_test PRIVATE LINKER:--wrap=fsync)  # for self_signed_test.cc
 conclave_fuzzer(json_fuzz SOURCES json_fuzz.cc DEPS http api)
 conclave_fuzzer(http1_fuzz SOURCES http1_fuzz.cc DEPS http api)
 conclave_fuzzer(http2_fuzz SOURCES http2_fuzz.cc test_grpc_client.cc test_client.cc DEPS http api)

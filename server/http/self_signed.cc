@@ -1,4 +1,5 @@
 // The certificate of --auto-tls.
+#include <fcntl.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -19,10 +20,29 @@ namespace {
 template <class T>
 using Owned = std::unique_ptr<T, void (*)(T*)>;
 
+// Makes the creation, renaming or removal of `path` durable.
+Status sync_parent(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  const std::string parent = slash == std::string::npos ? "." : path.substr(0, slash + 1);
+  const int directory = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int error = directory >= 0 && ::fsync(directory) == 0 ? 0 : errno;
+  if (directory >= 0) ::close(directory);
+  if (error != 0) return fail(Code::kUnavailable, parent + ": cannot be synced: " + std::strerror(error));
+  return {};
+}
+
+// A power failure can leave an unsynced file empty.
+bool has_content(const std::string& path) {
+  struct stat status {};
+  return ::access(path.c_str(), R_OK) == 0 && ::stat(path.c_str(), &status) == 0 && status.st_size > 0;
+}
+
 Status make_folder(const std::string& path) {
   for (size_t slash = path.find('/', 1);; slash = path.find('/', slash + 1)) {
     const std::string folder = path.substr(0, slash);
-    if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) {
+    if (::mkdir(folder.c_str(), 0700) == 0) {
+      TRY(sync_parent(folder));
+    } else if (errno != EEXIST) {
       return fail(Code::kUnavailable, folder + ": cannot be made: " + std::strerror(errno));
     }
     if (slash == std::string::npos) return {};
@@ -34,12 +54,13 @@ template <class Write>
 Status write_file(const std::string& path, mode_t mode, Write write) {
   const std::string draft = path + ".tmp";
   ::unlink(draft.c_str());
-  const Owned<BIO> file(BIO_new_file(draft.c_str(), "wx"), BIO_free_all);
-  if (file == nullptr || ::chmod(draft.c_str(), mode) != 0 || write(file.get()) != 1 || BIO_flush(file.get()) != 1 ||
+  const int descriptor = ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  const Owned<BIO> file(descriptor < 0 ? nullptr : BIO_new_fd(descriptor, BIO_CLOSE), BIO_free_all);
+  if (file == nullptr || ::fchmod(descriptor, mode) != 0 || write(file.get()) != 1 || ::fsync(descriptor) != 0 ||
       ::rename(draft.c_str(), path.c_str()) != 0) {
     return fail(Code::kUnavailable, path + ": cannot be written: " + std::strerror(errno));
   }
-  return {};
+  return sync_parent(path);
 }
 
 void add_extension(X509* certificate, int id, const std::string& value) {
@@ -63,8 +84,10 @@ std::string names_of(const std::vector<std::string>& hosts) {
 
 Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std::string>& hosts, int years) {
   SelfSigned made{folder + "/cert.pem", folder + "/key.pem"};
-  if (::access(made.cert_file.c_str(), R_OK) == 0 && ::access(made.key_file.c_str(), R_OK) == 0) return made;
+  if (has_content(made.cert_file) && has_content(made.key_file)) return made;
   TRY(make_folder(folder));
+  // A crash must not leave the old certificate beside the new key.
+  if (::unlink(made.cert_file.c_str()) == 0) TRY(sync_parent(made.cert_file));
   const Owned<EVP_PKEY> key(EVP_EC_gen("P-256"), EVP_PKEY_free);
   const Owned<X509> certificate(X509_new(), X509_free);
   uint64_t serial = 0;
