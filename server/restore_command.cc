@@ -25,6 +25,7 @@ constexpr const char* kUsage =
     "\n"
     "Makes the data folder of a new cluster's member from what `etcdctl snapshot save` got from a conclave server.\n"
     "Restore every member from the same file, then start them with the same flags.\n"
+    "The data directory must be absent or empty. If a restore is interrupted, run it again.\n"
     "\n"
     "  --bump-revision    add this to the revision, so that it does not go back for clients of the old cluster\n"
     "  --mark-compacted   compact everything up to there, so that their caches and watches begin anew; goes with it\n"
@@ -132,5 +133,12 @@ int snapshot_command(int argc, const char* const* argv) {
               data_dir.c_str(), static_cast<long long>(restored.revision),
               static_cast<unsigned long long>(restored.member_id),
               static_cast<unsigned long long>(restored.cluster_id));
+  if (command->what.bump_revision == 0) {
+    std::fprintf(stderr,
+                 "conclave: warning: revisions go back to %lld. Clients that saw later revisions can miss watch events "
+                 "or keep stale caches, and fencing tokens can repeat. To prevent this, restore with "
+                 "--bump-revision 1000000000 --mark-compacted\n",
+                 static_cast<long long>(restored.revision));
+  }
   return 0;
 }

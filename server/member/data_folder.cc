@@ -108,6 +108,8 @@ std::string wal_folder(const Options& options) {
   return options.wal_dir.empty() ? options.data_dir + "/wal" : options.wal_dir;
 }
 
+std::string restore_marker_path(const std::string& data_dir) { return data_dir + "/RESTORING"; }
+
 Result<std::unique_ptr<FileLock>> lock_data_folder(Disk& disk, const std::string& data_dir) {
   auto lock = disk.lock(data_dir + "/LOCK");
   if (lock || lock.error().code != Code::kUnavailable) return lock;
@@ -139,6 +141,13 @@ Result<DataFolder> open_data_folder(World& world, const Options& options) {
   DataFolder folder;
   TRY(create_folder(world.disk, options.data_dir));
   TRY_ASSIGN(folder.lock, lock_data_folder(world.disk, options.data_dir));
+  TRY_ASSIGN(const bool restoring, world.disk.exists(restore_marker_path(options.data_dir)));
+  if (restoring) {
+    return ::fail(
+        Code::kFailedPrecondition,
+        options.data_dir +
+            ": a snapshot restore into this data directory was interrupted; run `conclave snapshot restore` again");
+  }
   TRY_ASSIGN(const bool has_log, wal::Wal::exists(world.disk, wal_folder(options)));
   if (!has_log) {
     TRY(make_store(world, options, folder));
@@ -166,6 +175,8 @@ Result<DataFolder> open_data_folder(World& world, const Options& options) {
   TRY(find_folder_id(world, options, folder));
   folder.lacks_founding = is_without_founding(folder);
   if (!folder.lacks_founding) TRY(check_together(options, folder));
+  // A restore may have been killed before it synced the removal of its marker, which must not reappear.
+  if (folder.contents.last_index() == kFoundingIndex) TRY(world.disk.sync_directory(options.data_dir));
   TRY(remove_leftovers(world.disk, options, *generation));
   return folder;
 }

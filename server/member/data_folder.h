@@ -1,6 +1,7 @@
 // The data folder: who may use it, whose it is, and which store generation is in force.
 //
 //   <data-dir>/LOCK                     held while the server runs
+//   <data-dir>/RESTORING                exists while a snapshot restore is incomplete (restore.h)
 //   <data-dir>/FOLDER                   one line: a number drawn when the folder was made, and a checksum
 //   <data-dir>/CURRENT                  one line: the generation's folder and a checksum
 //   <data-dir>/store/<term>-<index>/    one generation of the store
@@ -36,6 +37,8 @@ struct DataFolder {
 };
 
 std::string wal_folder(const Options& options);
+
+std::string restore_marker_path(const std::string& data_dir);
 
 // kUnavailable: another server uses the folder.
 Result<std::unique_ptr<FileLock>> lock_data_folder(Disk& disk, const std::string& data_dir);

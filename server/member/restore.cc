@@ -15,6 +15,7 @@ namespace member {
 namespace {
 
 constexpr size_t kCopiedBytes = 1 << 20;
+constexpr const char* kUnwrappedName = "RESTORING.snap";
 
 // What a client saved, without padding and hash.
 Status unwrap(Disk& disk, const Restoring& what, const std::string& to) {
@@ -76,36 +77,42 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   return mark;
 }
 
-Status check_empty(Disk& disk, const std::string& data_dir) {
-  TRY_ASSIGN(const bool there, disk.exists(data_dir));
-  if (!there) return {};
+// Accepts an empty directory (false) or one with an interrupted restore (true).
+Result<bool> check_target(Disk& disk, const std::string& data_dir) {
+  TRY_ASSIGN(const bool interrupted, disk.exists(restore_marker_path(data_dir)));
+  if (interrupted) return true;
   TRY_ASSIGN(const auto names, disk.list(data_dir));
-  if (names.empty()) return disk.remove_directory(data_dir);
-  return ::fail(Code::kFailedPrecondition, "data-dir \"" + data_dir + "\" not empty or could not be read");
+  for (const std::string& name : names) {
+    if (name == "lost+found" || name == "LOCK") continue;
+    return ::fail(Code::kFailedPrecondition, "data-dir \"" + data_dir + "\" not empty or could not be read");
+  }
+  return false;
 }
 
-std::string folder_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  if (slash == std::string::npos) return ".";
-  return slash == 0 ? "/" : path.substr(0, slash);
+// Removes only the names that fill_directory() creates.
+Status remove_partial_restore(Disk& disk, const std::string& data_dir) {
+  TRY_ASSIGN(const auto names, disk.list(data_dir));
+  for (const std::string& name : names) {
+    if (name == "store" || name == "wal") TRY(disk.remove_directory(data_dir + "/" + name));
+    for (const char* file : {kUnwrappedName, "CURRENT", "CURRENT.new", "FOLDER", "FOLDER.new"}) {
+      if (name == file) TRY(disk.remove(data_dir + "/" + name));
+    }
+  }
+  return disk.sync_directory(data_dir);
 }
 
-}  // namespace
+// After an error, returns the directory to its earlier state. If that fails too, the marker stays.
+Status roll_back_restore(Disk& disk, const std::string& data_dir, bool existed, bool was_marked) {
+  TRY(remove_partial_restore(disk, data_dir));
+  if (was_marked) return {};
+  TRY(disk.remove(restore_marker_path(data_dir)));
+  return existed ? disk.sync_directory(data_dir) : disk.remove_directory(data_dir);
+}
 
-Result<RestoredFolder> restore(World& world, const Options& options, const Restoring& what) {
+Result<RestoredFolder> fill_directory(World& world, const Options& inner, const Founding& founding,
+                                      const Restoring& what) {
   Disk& disk = world.disk;
-  TRY_ASSIGN(const Founding founding, found(options, {}));
-  Options inner = options;
-  while (inner.data_dir.size() > 1 && inner.data_dir.back() == '/') inner.data_dir.pop_back();
-  const std::string target = inner.data_dir;
-  inner.data_dir += ".restoring";
-  inner.wal_dir.clear();
-  TRY(check_empty(disk, target));
-  TRY_ASSIGN(const bool left, disk.exists(inner.data_dir));
-  if (left) TRY(disk.remove_directory(inner.data_dir));
-  TRY(create_folder(disk, inner.data_dir));
-
-  const std::string file = inner.data_dir + "/snapshot";
+  const std::string file = inner.data_dir + "/" + kUnwrappedName;
   TRY(unwrap(disk, what, file));
   TRY_ASSIGN(const Generation generation, install(disk, inner, file));
   TRY(disk.remove(file));
@@ -125,8 +132,41 @@ Result<RestoredFolder> restore(World& world, const Options& options, const Resto
   TRY(folder.wal->append(batch));
   TRY(folder.wal->seal());
   folder = {};
-  TRY(disk.rename(inner.data_dir, target));
-  TRY(disk.sync_directory(folder_of(target)));
+  TRY(disk.sync_directory(inner.data_dir));
+  return restored;
+}
+
+}  // namespace
+
+Result<RestoredFolder> restore(World& world, const Options& options, const Restoring& what) {
+  Disk& disk = world.disk;
+  TRY_ASSIGN(const Founding founding, found(options, {}));
+  Options inner = options;
+  while (inner.data_dir.size() > 1 && inner.data_dir.back() == '/') inner.data_dir.pop_back();
+  inner.wal_dir.clear();
+  const std::string& data_dir = inner.data_dir;
+  TRY_ASSIGN(const bool existed, disk.exists(data_dir));
+  TRY(create_folder(disk, data_dir));
+  // Checked before locking too, so that an unrelated directory gets no LOCK file.
+  if (const auto usable = check_target(disk, data_dir); !usable) return ::fail(usable.error());
+  TRY_ASSIGN(const auto lock, lock_data_folder(disk, data_dir));
+  TRY_ASSIGN(const bool was_marked, check_target(disk, data_dir));
+  {
+    TRY_ASSIGN(const auto marker, disk.open(restore_marker_path(data_dir), OpenMode::kCreate));
+    TRY(marker->sync());
+  }
+  TRY(disk.sync_directory(data_dir));
+  if (was_marked) TRY(remove_partial_restore(disk, data_dir));
+
+  auto restored = fill_directory(world, inner, founding, what);
+  if (!restored) {
+    if (const Status undone = roll_back_restore(disk, data_dir, existed, was_marked); !undone) {
+      restored.error().message += "; cleaning up also failed: " + undone.error().message;
+    }
+    return restored;
+  }
+  TRY(disk.remove(restore_marker_path(data_dir)));
+  TRY(disk.sync_directory(data_dir));
   return restored;
 }
 

@@ -1,8 +1,9 @@
 // Makes the data folder of a new cluster's member from a snapshot that a client saved (rpc/snapshot.h), or from a file
 // out of another member's snap folder. Every member of the new cluster is made of the same file with the same options.
 //
-// All is built in "<data-dir>.restoring" and gets its name at the end: a crash leaves nothing that a server would start
-// with.
+// The data directory is filled in place, so it can be a mount point or a symlink, or have a read-only parent. A marker
+// file exists until the contents are durable: a server refuses a marked directory, and another restore starts over in
+// it.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,7 @@ struct RestoredFolder {
 };
 
 // Errors: kFailedPrecondition (the folder is not empty), kDataLoss (the file is damaged, cut off, or none of ours),
-// kInvalidArgument (the options name no such member), the disk's.
+// kInvalidArgument (the options name no such member), kUnavailable (the directory is locked), the disk's.
 Result<RestoredFolder> restore(World& world, const Options& options, const Restoring& what);
 
 }  // namespace member
