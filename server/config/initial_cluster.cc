@@ -157,6 +157,10 @@ std::vector<std::string> addresses_of(const std::string& host) {
 }
 
 Status check_first_start(const Options& options, const Resolve& resolve, std::vector<std::string>& warnings) {
+  if (options.name.find_first_of(",=") != std::string::npos) {
+    return refuse("--name: illegal value \"" + options.name +
+                  "\"; legal: a name without ',' or '=', which are the separators of --initial-cluster");
+  }
   TRY(options.initial_cluster_legal);
   const auto self = std::find_if(options.initial_cluster.begin(), options.initial_cluster.end(),
                                  [&](const InitialMember& member) { return member.name == options.name; });

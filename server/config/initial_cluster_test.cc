@@ -180,3 +180,13 @@ TEST(AddressesOf, KnowsThisMachine) {
 }
 
 }  // namespace
+
+TEST(MemberName, SeparatorsAreRefusedAtTheFirstStartOnly) {
+  for (const char* flag : {"--name=a,b", "--name=a=b"}) {
+    const config::Options parsed = config::test::options({flag});  // the only check for an existing data directory
+    std::vector<std::string> warnings;
+    const Status checked = config::check_first_start(parsed, config::addresses_of, warnings);
+    ASSERT_FALSE(checked) << flag;
+    EXPECT_THAT(checked.error().message, testing::HasSubstr("--name: illegal value"));
+  }
+}
