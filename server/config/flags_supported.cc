@@ -318,8 +318,9 @@ std::vector<Flag> make_flags_supported() {
 
       works(kOurs, "cache-bytes", Kind::kNumber, "67108864", "Memory of all caches together.",
             "whole bytes from 1048576", store_number(&Options::cache_bytes, kCacheBytesMin, kInt64Max)),
-      works(kOurs, "io-threads", Kind::kNumber, "half of the processors", "Threads that serve connections.",
-            "a whole number from 1 to 64", store_number(&Options::io_threads, 1, kIoThreadsMax)),
+      works(kOurs, "io-threads", Kind::kNumber, "half of the processors",
+            "Threads that serve connections. The default respects the cgroup CPU quota.", "a whole number from 1 to 64",
+            store_number(&Options::io_threads, 1, kIoThreadsMax)),
   };
 }
 

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "config/flag.h"
+#include "config/processors.h"
 #include "config/version.h"
 
 namespace config {
@@ -115,7 +116,7 @@ Result<Parsed> parse(int argc, const char* const* argv, const char* const* envir
     return parsed;
   }
   Draft draft;
-  const unsigned processors = std::thread::hardware_concurrency();
+  const unsigned processors = limit_to_cpu_quota(std::thread::hardware_concurrency());
   draft.options.io_threads = std::clamp(processors / 2, 1U, 64U);
   std::vector<Given> all;
   read_environment(environ, all, draft.warnings);
