@@ -14,4 +14,5 @@ conclave_test(member_snapshot_test
   SOURCES saved_snapshot_test.cc snapshot_chunk_test.cc snapshot_fetch_test.cc snapshot_install_test.cc
           snapshot_make_test.cc snapshot_receive_test.cc
   DEPS member)
+conclave_test(member_restore_test SOURCES restore_test.cc DEPS member)
 conclave_test(member_snapshot_crash_test SOURCES snapshot_crash_test.cc DEPS member LABELS slow TIMEOUT 300)

@@ -117,6 +117,21 @@ TEST_F(Streams, ARangeComesInPiecesThatMakeUpTheAnswerOfRange) {
   EXPECT_EQ(stream->outcome()->error(), (Error{Code::kOutOfRange, mvcc::kErrorFutureRevision}));
 }
 
+TEST_F(Streams, ACancelledRangeReleasesItsUnsentPage) {
+  member.whole_quorum = true;
+  stream = std::make_shared<Stream>();
+  auto handler =
+      std::move(*router.find_name("/etcdserverpb.KV/RangeStream")->stream->open({.stream = stream, .info = {}}));
+  auto request = std::make_unique<RangeRequest>();
+  request->set_key("k");
+  handler->on_message(std::move(request));
+  while (!stream->woken.load()) std::this_thread::yield();
+  large.stop();
+  EXPECT_GT(large.stats().bytes, 0u);
+  handler.reset();
+  EXPECT_EQ(large.stats().bytes, 0u);
+}
+
 // As in etcd, where an order that is not named does not keep a range from being sorted.
 TEST_F(Streams, ARangeIsSortedByATargetWithoutAnOrder) {
   member.whole_quorum = true;

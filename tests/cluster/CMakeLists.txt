@@ -43,6 +43,12 @@ add_test(NAME process_lock_killed COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_
 set_tests_properties(process_kill process_disk process_descriptors process_front_end process_leaderless process_services process_stop process_tls process_lock_contend process_lock_killed PROPERTIES
   LABELS process TIMEOUT 600 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
+foreach(name goaway listen restore unread)
+  add_test(NAME process_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
+                                        $<TARGET_FILE:conclave>)
+  set_tests_properties(process_${name} PROPERTIES LABELS process TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+endforeach()
+
 # Several members. Each with a number of rounds that takes ctest less than a minute; the scripts' defaults are the
 # release checklist's. One at a time: they measure how long elections take.
 foreach(case stop:5 kill:5 pause:9 partition:7 lease:4 members:1 disk:1 stuck:1)

@@ -120,7 +120,7 @@ def readers_that_do_not_read_cost_little(program):
                 idle[-1].sendall(raw_post("/v3/kv/range", EVERYTHING))
             time.sleep(3)  # nothing is to happen: the time is for the memory to grow in
         small.check()
-        # 32 of them hold a part or some; the others wait, and so does everybody else who wants as much.
+        # Each of them holds a few parts at most.
         assert small.memory_max < before + 350, f"{before} MB before, {small.memory_max} MB"
         for client in idle:
             client.close()
