@@ -38,6 +38,7 @@ set(CONCLAVE_SDK_SOURCES
   src/metrics.cc
   src/mutex.cc
   src/options.cc
+  src/prepared_txn.cc
   src/probes.cc
   src/random.cc
   src/removal.cc

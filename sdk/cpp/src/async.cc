@@ -5,6 +5,7 @@
 #include "async_calls.h"
 #include "codec.h"
 #include "core.h"
+#include "prepared_txn.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -95,8 +96,8 @@ void start_remove(const std::shared_ptr<Core>& core, std::string_view key, const
 
 void start_commit(const std::shared_ptr<Core>& core, const Txn& txn, const CallOptions& call,
                   Callback<TxnResult> done) {
-  start(core, {internal::path::kTxn, Effect::kOnce, internal::encode_txn(txn, core->keys())}, call,
-        &internal::decode_txn, std::move(done));
+  auto prepared = internal::prepare_txn(txn, core->keys());
+  start(core, {internal::path::kTxn, Effect::kOnce, std::move(prepared.body)}, call, prepared.decode, std::move(done));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "codec.h"
 #include "core.h"
 #include "http/transport.h"
+#include "prepared_txn.h"
 #include "retry.h"
 
 namespace conclave {
@@ -116,9 +117,10 @@ Result<DeleteResult> Client::del(std::string_view key, DeleteOptions options) co
 
 Result<TxnResult> Client::commit(const Txn& txn, CallOptions call) const {
   auto& core = *handle_->core();
-  auto reply = core.call(internal::path::kTxn, internal::encode_txn(txn, core.keys()), Effect::kOnce, call);
+  auto prepared = internal::prepare_txn(txn, core.keys());
+  auto reply = core.call(internal::path::kTxn, std::move(prepared.body), Effect::kOnce, call);
   if (!reply) return fail(std::move(reply.error()));
-  return internal::decode_txn(reply->json, core.keys());
+  return prepared.decode(reply->json, core.keys());
 }
 
 Result<PutResult> Client::update(std::string_view key, const UpdateFunction& change, UpdateOptions options) const {

@@ -95,6 +95,7 @@ Status Hold::created(const TxnResult& result) {
     mod_ = number(existing->kvs.front().mod_revision);
   }
   if (revision_ == 0) return fail(Code::kInternal, "the server's answer has no key");
+  existed_at(result.revision);
   return {};
 }
 
@@ -153,6 +154,7 @@ Result<std::optional<KeyValue>> Hold::predecessor(TimePoint deadline, const std:
   if (!result) return fail(std::move(result.error()));
   if (!result->succeeded) return fail(removed_by_others().error());
   at = result->revision;
+  existed_at(at);
   const auto* range = result->results.empty() ? nullptr : result->results.front().range();
   if (range == nullptr) return fail(Code::kInternal, "the server's answer has no range");
   if (range->kvs.empty()) return std::optional<KeyValue>();
@@ -189,8 +191,12 @@ Result<TxnResult> Hold::commit(const Txn& txn, const CallOptions& call) const {
   if (removed_) return fail(aborted("was given back").error());
   if (!session_->held()) return fail(lost_error().error());
   Core& core = session_->core();
-  auto outer = encode_txn(Txn().when(compare::create_revision(name_.key) == revision_).then(op::txn(txn)), core.keys());
-  auto reply = core.call(path::kTxn, std::move(outer), Effect::kOnce, call);
+  // The linearizable range keeps a member from checking ownership against its local, possibly stale, state.
+  Txn fenced;
+  fenced.when(compare::create_revision(name_.key) == revision_)
+      .then(op::txn(txn))
+      .otherwise(op::range({.key = name_.key, .count_only = true}));
+  auto reply = core.call(path::kTxn, encode_txn(fenced, core.keys()), Effect::kOnce, call);
   if (!reply) return fail(std::move(reply.error()));
   auto result = decode_txn(reply->json, core.keys());
   if (!result) return result;

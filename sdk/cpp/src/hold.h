@@ -52,6 +52,7 @@ class Hold {
   // answer, whose first operation was the put of the key, or a get where it existed; not_created(): there is no key.
   Result<TxnResult> run(const Txn& txn, TimePoint deadline, const std::stop_token& stop);
   Status created(const TxnResult& result);
+  void existed_at(Revision revision) { verified_ = number(revision); }
   void not_created() { sent_ = false; }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
   Status lost_error() const;
@@ -64,6 +65,7 @@ class Hold {
   const LockName& name() const { return name_; }
   const std::string& key() const { return name_.key; }
   std::int64_t revision() const { return revision_; }  // at which the key was created
+  std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
 
  private:
   Result<std::optional<KeyValue>> predecessor(TimePoint deadline, const std::stop_token& stop, Revision& at);
@@ -80,7 +82,8 @@ class Hold {
   bool alone_ = false;         // no older key existed when it was created
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
-  std::int64_t mod_ = 0;       // of the key as last seen
+  std::int64_t verified_ = 0;
+  std::int64_t mod_ = 0;  // of the key as last seen
 };
 
 }  // namespace conclave::inline v1::internal

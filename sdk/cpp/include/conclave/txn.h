@@ -5,6 +5,7 @@
 //   auto result = client.commit(txn);  // result->succeeded, result->results
 //
 // The `call` members of the options given to operations must be left alone: a transaction has one deadline, commit's.
+// Compares are linearizable, unless the transaction has operations and all of them are serializable ranges.
 #pragma once
 
 #include <cstdint>
