@@ -11,6 +11,7 @@ conclave_sdk_test(sdk_leader_view_process_test SOURCES src/leader_view_process_t
 conclave_sdk_test(sdk_candidate_process_test SOURCES src/candidate_process_test.cc src/candidate_end_process_test.cc
                   PROCESS)
 conclave_sdk_test(sdk_shared_mutex_process_test SOURCES src/shared_mutex_process_test.cc PROCESS)
+conclave_sdk_test(sdk_ownership_process_test SOURCES src/ownership_process_test.cc PROCESS)
 conclave_sdk_test(sdk_async_process_test SOURCES src/async_process_test.cc PROCESS)
 conclave_sdk_test(sdk_barrier_process_test SOURCES src/barrier_process_test.cc PROCESS)
 conclave_sdk_test(sdk_queue_process_test SOURCES src/queue_process_test.cc PROCESS)

@@ -7,6 +7,7 @@
 #include "conclave/barrier.h"
 #include "core.h"
 #include "hold.h"
+#include "ownership.h"
 #include "session_core.h"
 
 namespace conclave {
@@ -43,10 +44,14 @@ class Presence::Impl {
         session_(hold->session().shared_from_this()),
         name_(hold->name()),
         ready_(ready),
-        hold_(std::move(hold)) {}
+        ownership_(std::make_shared<internal::Ownership>(*hold)),
+        hold_(std::move(hold)) {
+    ownership_->start();
+  }
+  ~Impl() { ownership_->end(); }
 
-  std::stop_token lost() const { return session_->lost(); }
-  bool held() const { return hold_ != nullptr && session_->held(); }
+  std::stop_token lost() const { return ownership_->lost(); }
+  bool held() const { return hold_ != nullptr && ownership_->held(); }
   Status leave(const CallOptions& call);
 
  private:
@@ -56,7 +61,8 @@ class Presence::Impl {
   const std::shared_ptr<internal::Handle> handle_;
   const std::shared_ptr<internal::SessionCore> session_;
   const LockName name_;
-  const Revision ready_;        // when all had come; who came later waits for the next round
+  const Revision ready_;  // when all had come; who came later waits for the next round
+  const std::shared_ptr<internal::Ownership> ownership_;
   std::unique_ptr<Hold> hold_;  // null once left
 };
 
@@ -93,6 +99,7 @@ Status Presence::Impl::step(const Client& client, const RangeResult& inside, Tim
 Status Presence::Impl::leave(const CallOptions& call) {
   if (session_->core().forked()) return fail(internal::Core::forked_error());
   if (!hold_) return fail(Code::kAborted, "the barrier was left before");
+  ownership_->end();
   const TimePoint deadline = internal::deadline_of(call, std::nullopt);
   const AnyStop either{call.stop, session_->lost()};
   const Client client = Access::client(handle_);
@@ -116,8 +123,8 @@ Status Presence::Impl::leave(const CallOptions& call) {
   }
   if (empty && hold_) done = remove(deadline, either.token());  // it was removed by somebody: this tells
   hold_ = nullptr;
-  if (!empty && !session_->held()) return fail(session_->loss());
-  return done;
+  if (!empty && !session_->held()) done = fail(session_->loss());
+  return ownership_->observe(std::move(done));
 }
 
 Presence::Presence(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -185,6 +192,7 @@ Result<Revision> DoubleBarrier::Impl::wait_for_ready(Hold& own, Revision at, Tim
                 deadline, stop);
     if (!result) return fail(std::move(result.error()));
     if (!result->succeeded) return fail(own.removed_by_others().error());
+    own.existed_at(result->revision);
     const RangeResult* ready = range_at(*result, 0);
     if (ready != nullptr && !ready->kvs.empty() && number(ready->kvs.front().mod_revision) > own.revision())
       return ready->kvs.front().mod_revision;

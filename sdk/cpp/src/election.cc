@@ -49,13 +49,13 @@ bool Leadership::held() const { return impl_->hold_ != nullptr && impl_->ownersh
 Status Leadership::proclaim(std::string value, CallOptions call) {
   if (impl_->forked()) return fail(internal::Core::forked_error());
   if (!impl_->hold_) return fail(Code::kAborted, kGivenBack);
-  return impl_->hold_->proclaim(value, call);
+  return impl_->ownership_->observe(impl_->hold_->proclaim(value, call));
 }
 
 Result<TxnResult> Leadership::commit(const Txn& txn, CallOptions call) const {
   if (impl_->forked()) return fail(internal::Core::forked_error());
   if (!impl_->hold_) return fail(Code::kAborted, kGivenBack);
-  return impl_->hold_->commit(txn, call);
+  return impl_->ownership_->observe(impl_->hold_->commit(txn, call));
 }
 
 Status Leadership::resign(CallOptions call) {
@@ -64,7 +64,7 @@ Status Leadership::resign(CallOptions call) {
   impl_->ownership_->end();
   auto removed = impl_->hold_->remove(call);
   impl_->hold_ = nullptr;  // what is not certain goes on in the background
-  return removed;
+  return impl_->ownership_->observe(std::move(removed));
 }
 
 class Election::Impl {

@@ -5,6 +5,7 @@
 #include "claim.h"
 #include "hold.h"
 #include "lock_impl.h"
+#include "ownership.h"
 #include "session_core.h"
 
 namespace conclave {
@@ -20,12 +21,17 @@ class Lock::Impl {
         session_(hold->session().shared_from_this()),
         token_(Token{hold->revision()}),
         key_(hold->key()),
-        hold_(std::move(hold)) {}
+        ownership_(std::make_shared<internal::Ownership>(*hold)),
+        hold_(std::move(hold)) {
+    ownership_->start();
+  }
+  ~Impl() { ownership_->end(); }
 
   const std::shared_ptr<internal::Handle> handle_;
   const std::shared_ptr<SessionCore> session_;
   const Token token_;
   const std::string key_;
+  const std::shared_ptr<internal::Ownership> ownership_;
   std::unique_ptr<Hold> hold_;  // null once given back
 };
 
@@ -40,21 +46,22 @@ Lock::~Lock() = default;
 
 Token Lock::token() const { return impl_->token_; }
 const std::string& Lock::key() const { return impl_->key_; }
-std::stop_token Lock::lost() const { return impl_->session_->lost(); }
-bool Lock::held() const { return impl_->hold_ != nullptr && impl_->session_->held(); }
+std::stop_token Lock::lost() const { return impl_->ownership_->lost(); }
+bool Lock::held() const { return impl_->hold_ != nullptr && impl_->ownership_->held(); }
 
 Result<TxnResult> Lock::commit(const Txn& txn, CallOptions call) const {
   if (impl_->session_->core().forked()) return fail(internal::Core::forked_error());
   if (!impl_->hold_) return fail(Code::kAborted, "the lock was given back");
-  return impl_->hold_->commit(txn, call);
+  return impl_->ownership_->observe(impl_->hold_->commit(txn, call));
 }
 
 Status Lock::unlock(CallOptions call) {
   if (impl_->session_->core().forked()) return fail(internal::Core::forked_error());
   if (!impl_->hold_) return fail(Code::kAborted, "the lock was given back");
+  impl_->ownership_->end();
   auto removed = impl_->hold_->remove(call);
   impl_->hold_ = nullptr;  // what is not certain goes on in the background
-  return removed;
+  return impl_->ownership_->observe(std::move(removed));
 }
 
 class Mutex::Impl {

@@ -6,17 +6,46 @@
 
 namespace conclave::inline v1::internal {
 
+namespace {
+constexpr std::chrono::milliseconds kWatchKeyAfter{250};
+constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only behind a slow stop callback
+}  // namespace
+
 Ownership::Ownership(const Hold& hold)
-    : session_(hold.session().shared_from_this()), key_(hold.key()), revision_(hold.revision()) {}
+    : session_(hold.session().shared_from_this()),
+      key_(hold.key()),
+      revision_(hold.revision()),
+      watch_from_(Revision{hold.verified() + 1}) {}
 
 void Ownership::start() {
-  on_session_lost_.emplace(session_->lost(), Fire{lost_});
-  watch_ = std::make_shared<WatchCore>(session_->core().shared_from_this(),
-                                       WatchOptions{.key = key_, .from = Revision{revision_ + 1}, .puts = false});
-  watch_->set_listener([weak = weak_from_this()] {
+  on_session_lost_.emplace(session_->lost(), Fire{weak_from_this()});
+  std::scoped_lock lock(mutex_);
+  timer_ = session_->core().loop().at(after(kWatchKeyAfter), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->watch();
+  });
+}
+
+void Ownership::watch() {
+  const auto watch = std::make_shared<WatchCore>(session_->core().shared_from_this(),
+                                                 WatchOptions{.key = key_, .from = watch_from_, .puts = false});
+  watch->set_listener([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->follow();
   });
-  watch_->start();
+  {
+    std::scoped_lock lock(mutex_);
+    if (ended_ || gone_) return;
+    watch_ = watch;
+  }
+  watch->start();
+}
+
+void Ownership::await_loss() {
+  const std::stop_token token = lost();
+  if (session_->held()) {
+    if (ended_) return;
+    gone();
+  }
+  pause_until(after(kLossSignalledWithin), token);
 }
 
 void Ownership::end() {
@@ -25,13 +54,14 @@ void Ownership::end() {
   {
     std::scoped_lock lock(mutex_);
     ended_ = true;
+    session_->core().loop().cancel(timer_);
     watch = std::move(watch_);
     call = std::move(call_);
   }
   if (call) call->cancel(Code::kCancelled, "it is not needed any more");
   if (!watch) return;
   watch->set_listener(nullptr);
-  watch->end({.code = Code::kFailedPrecondition, .message = "the term is over"});
+  watch->end({.code = Code::kFailedPrecondition, .message = "the hold has ended"});
 }
 
 std::string Ownership::why() const { return gone_ ? "its key was removed" : "the session is lost: " + session_->why(); }

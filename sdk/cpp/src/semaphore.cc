@@ -121,6 +121,7 @@ Result<Semaphore::Impl::Older> Semaphore::Impl::look(Hold& own, TimePoint deadli
               deadline, stop);
   if (!result) return fail(std::move(result.error()));
   if (!result->succeeded) return fail(own.removed_by_others().error());
+  own.existed_at(result->revision);
   const RangeResult* all = range_at(*result, 0);
   if (all == nullptr) return fail(Code::kInternal, "the server's answer has no range");
   return older_than(own, *all, result->revision);

@@ -55,8 +55,8 @@ class [[nodiscard]] Presence {
   Presence& operator=(Presence&&) noexcept;
   ~Presence();
 
-  std::stop_token lost() const;  // the session's
-  bool held() const;             // exact: reads the clock
+  std::stop_token lost() const;  // fires when the session is lost, or within 1 s after the key is deleted
+  bool held() const;             // neither lost nor left; reads the session's clock
 
   // Waits until all who were inside have left or are lost, without limit unless `call` sets one. A wait that ends early
   // has left all the same. kAborted: the session is lost.

@@ -43,7 +43,7 @@ class [[nodiscard]] Leadership {
 
   Token token() const;             // create revision of the key; stays readable
   const std::string& key() const;  // without the client's key_prefix
-  // Fires when the session is lost, or as soon as the server tells that somebody removed the key; on a thread of its
+  // Fires when the session is lost, or within 1 s after another client deletes the key; on a thread of its
   // own. Not by resign().
   std::stop_token lost() const;
   bool held() const;  // neither lost nor resigned; reads the session's clock

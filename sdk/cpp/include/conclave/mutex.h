@@ -4,7 +4,7 @@
 //   Mutex mutex{session, "locks/orders/42"};
 //   auto lock = mutex.lock({.timeout = 30s, .stop = stop});
 //   if (!lock) return fail(lock.error());
-//   ... lock->lost() fires, lock->held() turns false, when the session is lost ...
+//   ... lock->lost() fires, lock->held() turns false, when the session is lost or the key is deleted ...
 //
 // A lock is a promise about time. Pass token() to what you protect, or write through commit(), to be safe against your
 // own pauses too.
@@ -38,11 +38,12 @@ class [[nodiscard]] Lock {
 
   Token token() const;             // create revision of the key; stays readable
   const std::string& key() const;  // without the client's key_prefix
-  std::stop_token lost() const;    // the session's
-  bool held() const;               // exact: reads the clock
+  // Fires when the session is lost, or within 1 s after another client deletes the key. Unlocking does not fire it.
+  std::stop_token lost() const;
+  bool held() const;  // neither lost nor unlocked; reads the session's clock
 
   // Runs `txn` only if this lock is still held, in one step on the server; `succeeded` speaks of the user's compares
-  // only. No longer held: kAborted, nothing happened.
+  // only. No longer held: kAborted, nothing happened. Always linearizable, even with serializable ranges.
   Result<TxnResult> commit(const Txn& txn, CallOptions call = {}) const;
 
   // Deletes the key of this very hold. kAborted (nothing happened) if the lock was lost before, so that one who never

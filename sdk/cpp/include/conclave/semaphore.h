@@ -4,7 +4,7 @@
 //   Semaphore exports{session, "semaphores/exports", 3};
 //   auto permit = exports.acquire({.timeout = 30s});
 //   if (!permit) return fail(permit.error());
-//   ... permit->lost() fires, permit->held() turns false, when the session is lost ...
+//   ... permit->lost() fires, permit->held() turns false, when the session is lost or the key is deleted ...
 //   return permit->unlock();
 //
 // A permit is a Lock (mutex.h) that others have too: commit() writes only while this permit is held, unlock() gives it
