@@ -40,6 +40,7 @@ set(CONCLAVE_SDK_SOURCES
   src/options.cc
   src/prepared_txn.cc
   src/probes.cc
+  src/proxy_reply.cc
   src/random.cc
   src/removal.cc
   src/result.cc

@@ -160,6 +160,7 @@ const Json& header(const Json& answer) {
 }
 }  // namespace
 
+bool has_header(const Json& answer) { return header(answer).is_object(); }
 Revision header_revision(const Json& answer) { return Revision{header(answer)["revision"].integer()}; }
 std::uint64_t header_cluster(const Json& answer) { return header(answer)["cluster_id"].unsigned_integer(); }
 

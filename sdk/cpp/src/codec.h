@@ -49,6 +49,7 @@ ServerStatus decode_status(const Json& answer);
 // The error in the gateway's envelope, of a call or in a stream; nothing if this is none.
 std::optional<Error> decode_error(const Json& answer);
 
+bool has_header(const Json& answer);           // true of every successful response and stream message of a member
 Revision header_revision(const Json& answer);  // both also of a stream's message
 std::uint64_t header_cluster(const Json& answer);
 

@@ -8,9 +8,13 @@ namespace conclave::inline v1::internal {
 
 Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   if (reply.status == 0 || !reply.failure.empty()) return Finding::kSilent;
-  if (reply.status != kHttpOk) return Finding::kAnswers;
   const auto json = Json::parse(reply.body);
-  if (!json || !json->has("header")) return Finding::kAnswers;
+  std::scoped_lock lock(mutex_);
+  if (ended_) return Finding::kSilent;  // endpoints_ may have been destroyed
+  // The login failed, and no member has responded to it.
+  if (!reply.sent && !endpoints_.connected()) return Finding::kProxyReply;
+  if (json && decode_error(*json)) return Finding::kAnswers;
+  if (!json || reply.status != kHttpOk || !has_header(*json)) return Finding::kProxyReply;
   if (!endpoints_.belongs(member, header_cluster(*json))) return Finding::kSilent;  // as good as
   return decode_status(*json).leader_id == 0 ? Finding::kNoLeader : Finding::kAnswers;
 }

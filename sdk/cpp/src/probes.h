@@ -19,8 +19,9 @@ class Probes : public std::enable_shared_from_this<Probes> {
  public:
   enum class Finding : std::uint8_t {
     kAnswers,
-    kNoLeader,  // answers, but is cut off from the others or waits for an election
-    kSilent,    // no answer within `limit`, or no connection
+    kNoLeader,    // answers, but is cut off from the others or waits for an election
+    kProxyReply,  // the response does not come from a member
+    kSilent,      // no answer within `limit`, or no connection
   };
   using Then = std::function<void(Finding)>;
 

@@ -5,6 +5,7 @@
 
 #include "codec.h"
 #include "core.h"
+#include "proxy_reply.h"
 
 namespace conclave::inline v1::internal {
 
@@ -99,15 +100,19 @@ Call::Failure Call::classify(const HttpReply& reply) const {
   const auto parsed = Json::parse(reply.body);
   auto error = parsed ? decode_error(*parsed) : std::nullopt;
   if (!error) {  // not the gateway: something between it and us
-    failure.error.code = Code::kUnavailable;
-    failure.error.message = "HTTP status " + std::to_string(reply.status) + " without etcd's error";
-    failure.repeat = true;
-    failure.bad_member = true;
-    failure.may_have_happened = true;
+    failure.error = proxy_error(reply.status, reply.body);
+    failure.error.endpoint = endpoint;
+    failure.inconclusive = true;
+    failure.bad_member = failure.error.code != Code::kInvalidArgument;
+    failure.may_have_happened = failure.error.outcome != Outcome::kNeverWorks;
+    // A background unlock has no caller to report to, and giving up would leave the lock taken while its session lives.
+    failure.repeat =
+        failure.may_have_happened || (request_.background && request_.deadline == kNever && failure.bad_member);
     return failure;
   }
   failure.error = std::move(*error);
   failure.error.endpoint = endpoint;
+  failure.inconclusive = !reply.sent;  // the error of a failed login
   failure.unknown = core_->login() != nullptr && Login::concerns(failure.error);
   const bool refused = refused_before_proposal(failure.error);
   const bool transient = failure.error.code == Code::kUnavailable || failure.error.code == Code::kDeadlineExceeded;
@@ -135,7 +140,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
                            .bad_member = true,
                            .may_have_happened = true});
     }
-    if (json && !decode_error(*json)) {
+    if (json && has_header(*json) && !decode_error(*json)) {
       core_->endpoints().good(endpoint_);
       return finish(lock, Reply{.json = std::move(*json),
                                 .endpoint = core_->endpoints().url(endpoint_),
@@ -149,7 +154,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
 void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
   if (failure.bad_member) {
     core_->endpoints().bad(endpoint_);
-  } else {
+  } else if (!failure.inconclusive) {
     core_->endpoints().good(endpoint_);
   }
   if (failure.unknown && !logged_in_again_) return log_in_again();

@@ -67,9 +67,10 @@ class Call : public std::enable_shared_from_this<Call> {
     bool repeat = false;      // may be repeated, if nothing can have happened or the effect allows it
     bool bad_member = false;  // others should be tried first
     bool may_have_happened = false;
-    bool unsent = false;   // nobody was reached
-    bool dead = false;     // the member went away, or was found hanging
-    bool unknown = false;  // the member does not know our token
+    bool unsent = false;        // nobody was reached
+    bool dead = false;          // the member went away, or was found hanging
+    bool inconclusive = false;  // the response is no evidence of a working member
+    bool unknown = false;       // the member does not know our token
   };
 
   void attempt();
