@@ -54,6 +54,7 @@ set(CONCLAVE_SDK_SOURCES
   src/watch.cc
   src/watch_core.cc
   src/watch_hub.cc
+  src/watch_hub_failover.cc
   src/watch_hub_messages.cc
   src/watch_relist.cc
 )
@@ -117,6 +118,7 @@ if(CONCLAVE_TRANSPORT STREQUAL beast)
 endif()
 conclave_sdk_test(sdk_client_test SOURCES src/client_test.cc src/watch_core_test.cc)
 conclave_sdk_test(sdk_failover_test SOURCES src/failover_test.cc)
+conclave_sdk_test(sdk_proxy_reply_test SOURCES src/proxy_reply_test.cc)
 conclave_sdk_test(sdk_observe_process_test SOURCES src/observe_process_test.cc PROCESS)
 if(CONCLAVE_TESTS)
   find_package(spdlog REQUIRED)

@@ -29,4 +29,5 @@ endfunction()
 
 conclave_cluster_test(sdk_testing_process_test SOURCES testing/cluster_test.cc)
 conclave_cluster_test(sdk_black_hole_process_test SOURCES src/black_hole_test.cc)
+conclave_cluster_test(sdk_follower_fault_process_test SOURCES src/follower_fault_test.cc)
 conclave_cluster_test(sdk_soak_process_test SOURCES src/soak_test.cc)

@@ -35,7 +35,7 @@ void Connection::tell() {
 std::string Connection::why(ConnectionState state) const {
   if (state == ConnectionState::kConnected) return "all members in use answer";
   if (state == ConnectionState::kClosed) return Core::closed_error().message;
-  std::string text = "no answer from";
+  std::string text = "unreachable or without a leader:";
   const std::uint64_t failing = core_.endpoints().failing();
   for (std::size_t i = 0; i < core_.endpoints().size(); ++i)
     if ((failing >> i & 1) != 0) text += ' ' + core_.endpoints().url(i);

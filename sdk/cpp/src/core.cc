@@ -36,7 +36,10 @@ Credentials credentials_of(const ClientOptions& options, const std::shared_ptr<S
 
 std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets) {
   auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
-  core->endpoints_.set_listener([raw = core.get()] { raw->connection_.changed(); });
+  core->endpoints_.set_listener([raw = core.get()] {
+    raw->connection_.changed();
+    raw->watches_.endpoints_changed();
+  });
   if (core->login_) core->login_->attach(core);
   if (core->secrets_) {
     core->secrets_->set_reporter([weak = std::weak_ptr<Core>(core)](LogLevel level, std::string text) {

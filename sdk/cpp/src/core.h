@@ -49,6 +49,7 @@ class SessionCore;
 // Times that tests shorten.
 struct Tuning {
   std::chrono::milliseconds watch_quiet{15000};  // a watch silent for this long is opened anew beside the old stream
+  std::chrono::milliseconds watch_probe{2000};   // the member of a stream that is silent for this long is probed
   std::chrono::milliseconds watch_create{2000};  // a member that has not accepted a watch by then is left
   std::chrono::milliseconds watch_gather{5000};  // what streams live longer than this become one
   std::size_t watch_queue_bytes = 8u << 20;      // what a reader has not taken yet; more, and the stream is let go

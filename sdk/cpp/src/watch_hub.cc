@@ -17,6 +17,9 @@ constexpr const char* kProgress = "{\"progress_request\":{}}\n";
 constexpr std::chrono::milliseconds kShare{20};  // with kSmallStreams streams, new watches wait so long for each other
 constexpr int kBusyFactor = 4;                   // a busy stream is opened anew so much later than a silent one
 constexpr std::size_t kEndedMax = 16;            // watches that ended, but not their stream, beyond those that did not
+constexpr const char* kUnconfirmed =
+    "was not confirmed in time: the member is unresponsive, or a proxy buffers the response (nginx: set "
+    "\"proxy_buffering off\")";
 
 }  // namespace
 
@@ -76,9 +79,10 @@ void WatchHub::erase(After& after, std::uint64_t id) {
 }
 
 // The first try after a failure is on another member at once, where there is one.
-void WatchHub::lose(After& after, std::uint64_t id) {
+void WatchHub::lose(After& after, std::uint64_t id, const Failure& failure) {
   const CarrierPtr carrier = find(id);
   if (!carrier) return;
+  report(*carrier, failure);
   const TimePoint now = BootClock::now();
   if (carrier->asked == 0 && carrier->opened_at + core_.tuning().watch_gather < now) works();
   core_.endpoints().bad(carrier->endpoint);
@@ -146,7 +150,8 @@ void WatchHub::begin(After& after, bool renewal) {
   if (!endpoints.any_untried(failed_)) failed_ = 0;
   const auto carrier = std::make_shared<Carrier>();
   carrier->id = ++last_id_;
-  carrier->endpoint = endpoints.choose(failed_);
+  const std::uint64_t avoided = failed_ | endpoints.failing();
+  carrier->endpoint = endpoints.choose(endpoints.any_untried(avoided) ? avoided : failed_);
   carrier->renewal = renewal;
   carrier->known = core_.history().known();
   carrier->creates.assign(after.watches.begin(), after.watches.end());
@@ -189,7 +194,9 @@ void WatchHub::open() {
 }
 
 TimePoint WatchHub::answer_by(const Carrier& carrier) const {
-  return carrier.heard_at + core_.tuning().watch_create +
+  const Endpoints& endpoints = core_.endpoints();
+  const bool leaving = carrier.suspect && endpoints.any_untried(endpoints.failing());
+  return carrier.heard_at + (leaving ? core_.tuning().call_quiet : core_.tuning().watch_create) +
          (carrier.renewal ? kProgressDelay : std::chrono::milliseconds(0));
 }
 
@@ -234,10 +241,10 @@ void WatchHub::renew(After& after, TimePoint now) {
 void WatchHub::check_later() {
   TimePoint next = gather_at();
   for (const auto& [id, carrier] : carriers_)
-    if (movable(*carrier)) next = std::min(next, renew_at(*carrier));
+    if (movable(*carrier)) next = std::min({next, renew_at(*carrier), fail_over_at(*carrier)});
   next = std::max(next, not_before_);
   for (const auto& [id, carrier] : carriers_)
-    if (carrier->asked > 0) next = std::min(next, answer_by(*carrier));
+    next = std::min({next, probe_at(*carrier), carrier->asked > 0 ? answer_by(*carrier) : kNever});
   if (next == kNever || (checking_ != 0 && checking_at_ <= next)) return;
   if (checking_ != 0) core_.loop().cancel(checking_);
   checking_at_ = next;
@@ -253,8 +260,10 @@ void WatchHub::check() {
     std::vector<std::uint64_t> late;
     for (const auto& [id, carrier] : carriers_)
       if (carrier->asked > 0 && answer_by(*carrier) <= now) late.push_back(id);
-    for (const std::uint64_t id : late) lose(after, id);
-    if (now >= not_before_) renew(after, now);
+    for (const std::uint64_t id : late) lose(after, id, {.cause = kUnconfirmed});
+    if (now >= not_before_) fail_over(after, now);
+    if (now >= not_before_ && !after.fresh) renew(after, now);
+    plan_probes(after, now);
     check_later();
   });
 }

@@ -3,6 +3,7 @@
 
 #include "codec.h"
 #include "core.h"
+#include "proxy_reply.h"
 #include "watch_core.h"
 #include "watch_hub.h"
 
@@ -30,7 +31,7 @@ void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
   const bool fits = carrier->lines.add(
       piece, [&](std::string_view line) { good = good && (line.empty() || on_line(*carrier, line)); });
   if (!fits) end_all(*carrier, {.code = Code::kInternal, .message = "a watch message without an end"});
-  if (!good) change([&](After& after) { lose(after, id); });
+  if (!good) change([&](After& after) { lose(after, id, carrier->failure); });
 }
 
 void WatchHub::on_done(std::uint64_t id, const HttpReply& reply) {
@@ -41,20 +42,34 @@ void WatchHub::on_done(std::uint64_t id, const HttpReply& reply) {
   }
   if (!carrier) return;
   if (reply.status != 0 && reply.status != kHttpOk) {
-    const auto parsed = Json::parse(reply.body);
-    if (parsed && refused(*carrier, *parsed)) return;
+    if (on_error(*carrier, reply.status, reply.body)) return;
+  } else if (reply.failure.empty() && !carrier->lines.partial().empty()) {
+    if (on_error(*carrier, kHttpOk, carrier->lines.partial())) return;
+  } else {
+    unusable(*carrier, {.cause = reply.status == 0 ? "could not be opened" : "ended", .detail = reply.failure});
   }
-  change([&](After& after) { lose(after, id); });
+  change([&](After& after) { lose(after, id, carrier->failure); });
 }
 
-// What will never work ends the watches.
-bool WatchHub::refused(const Carrier& carrier, const Json& answer) {
-  auto error = decode_error(answer);
-  if (!error || !permanent(error->code)) return false;
-  error->outcome = Outcome::kNeverWorks;
-  error->endpoint = core_.endpoints().url(carrier.endpoint);
-  end_all(carrier, *error);
+// `body` is not a watch response. A permanent error ends the watches, and the stream with them.
+bool WatchHub::on_error(Carrier& carrier, int status, std::string_view body) {
+  const auto parsed = Json::parse(body);
+  const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
+  Error error = from_member ? *from_member : proxy_error(status, body);
+  if (!permanent(error.code)) {
+    if (!from_member) return unusable(carrier, {.cause = "got an invalid response", .detail = error.message});
+    return unusable(carrier, {.cause = "failed", .detail = printable_excerpt(error.message)});
+  }
+  error.outcome = Outcome::kNeverWorks;
+  error.endpoint = core_.endpoints().url(carrier.endpoint);
+  if (!from_member && error.code != Code::kInvalidArgument) core_.endpoints().bad(carrier.endpoint);
+  end_all(carrier, error);
   return true;
+}
+
+bool WatchHub::unusable(Carrier& carrier, Failure failure) {
+  carrier.failure = std::move(failure);
+  return false;
 }
 
 void WatchHub::end_all(const Carrier& carrier, const Error& why) {
@@ -64,8 +79,7 @@ void WatchHub::end_all(const Carrier& carrier, const Error& why) {
 
 bool WatchHub::on_line(Carrier& carrier, std::string_view line) {
   const auto message = Json::parse(line);
-  if (message && refused(carrier, *message)) return true;
-  if (!message || !message->has("result")) return false;
+  if (!message || !message->has("result") || !has_header(*message)) return on_error(carrier, kHttpOk, line);
   const Json& result = (*message)["result"];
   if (result["created"].boolean()) return on_created(carrier, result);
   if (!std::exchange(carrier.works, true)) change([this](After&) { works(); });
@@ -83,8 +97,9 @@ bool WatchHub::on_line(Carrier& carrier, std::string_view line) {
 
 // The answers come in the order of the requests.
 bool WatchHub::on_created(Carrier& carrier, const Json& result) {
-  if (carrier.answered == carrier.creates.size()) return false;
-  if (!core_.endpoints().belongs(carrier.endpoint, header_cluster(result))) return false;
+  if (carrier.answered == carrier.creates.size()) return unusable(carrier, {.cause = "confirmed an unknown watch"});
+  if (!core_.endpoints().belongs(carrier.endpoint, header_cluster(result)))
+    return unusable(carrier, {.cause = "reached a member of another cluster"});
   core_.endpoints().good(carrier.endpoint);
   const Revision revision = header_revision(result);
   core_.history().heard(revision, carrier.known, false);
@@ -94,6 +109,8 @@ bool WatchHub::on_created(Carrier& carrier, const Json& result) {
     const auto found = seats_.find(watch.get());
     if (found == seats_.end() || found->second.asked != carrier.id) return;
     counts = true;
+    carrier.suspect = false;
+    report_recovery(carrier);
     --carrier.asked;
     ++carrier.carried;
     found->second.asked = 0;
@@ -119,7 +136,7 @@ bool WatchHub::on_cancelled(Carrier& carrier, const Json& result) {
     watch->on_compacted(carrier.id, compacted);
     return true;
   }
-  if (!result["created"].boolean()) return false;  // a server that is going away
+  if (!result["created"].boolean()) return unusable(carrier, {.cause = "was cancelled by the member"});
   watch->refuse(carrier.id, {.code = Code::kInvalidArgument,
                              .outcome = Outcome::kNeverWorks,
                              .message = result["cancel_reason"].text(),

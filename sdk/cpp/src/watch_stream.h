@@ -33,6 +33,8 @@ class LineCutter {
     return partial_.size() <= kWatchMessageBytesMax;
   }
 
+  std::string_view partial() const { return partial_; }  // the bytes after the last complete line
+
  private:
   std::string partial_;
 };

@@ -38,7 +38,7 @@ struct LogLine {
 };
 
 enum class ConnectionState : std::uint8_t {
-  kConnecting,  // no member has answered lately
+  kConnecting,  // no member has responded lately, or none has a leader
   kConnected,
   kClosed,
   kDegraded,          // calls are answered, but a member failed and has not recovered yet

@@ -82,7 +82,7 @@ class [[nodiscard]] Watch {
 
   // How long ago a member last said that there was nothing more to tell than what is here (next() may still have to
   // hand it out). Where nothing happens it says so every 15 s; a larger value means that the watch is cut off or
-  // behind.
+  // behind, or that no member has a leader.
   std::chrono::milliseconds lag() const;
 
   void close();  // next() then gives kFailedPrecondition

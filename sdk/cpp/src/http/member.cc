@@ -21,6 +21,7 @@ namespace {
 constexpr std::chrono::seconds kIdleForWritesMax{10};
 constexpr std::chrono::seconds kIdleMax{25};  // cpprestsdk drops its own after 30 s to 60 s
 constexpr std::size_t kIdleConnectionsMax = 16;
+constexpr const char* kRequireLeader = "Grpc-Metadata-Hasleader";
 
 int port_of(const web::uri& url) {
   if (url.port() > 0) return url.port();
@@ -54,13 +55,15 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
   std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) override {
     auto exchange =
         std::make_shared<HttpExchange>(StreamRequest{.path = path, .head = std::move(body)}, nullptr, std::move(done));
-    if (is_write(path)) exchange->set_header("Grpc-Metadata-Hasleader", "true");  // it refuses at once
+    if (is_write(path)) exchange->set_header(kRequireLeader, "true");  // it refuses at once
     admit(exchange, false, [self = shared_from_this(), exchange, fresh] { self->run(exchange, fresh); });
     return exchange;
   }
 
   std::shared_ptr<Stream> stream(StreamRequest request, StreamData data, HttpDone done) override {
     auto exchange = std::make_shared<HttpExchange>(std::move(request), std::move(data), std::move(done));
+    // A member without a leader refuses or ends the stream instead of leaving it silent.
+    exchange->set_header(kRequireLeader, "true");
     admit(exchange, true, [self = shared_from_this(), exchange] {
       exchange->start(self->dialer_->dial(), [self, exchange = exchange.get()](HttpExchange::After after) {
         const bool broke = after != HttpExchange::After::kReusable && exchange->sent() && !exchange->over();
