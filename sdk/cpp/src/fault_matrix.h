@@ -35,6 +35,8 @@ enum Object : std::size_t {
   kConfig,
   kInformer,
   kC,
+  kWatchOnly,
+  kLockWaiter,
   kObjects
 };
 
@@ -81,6 +83,9 @@ std::unique_ptr<Probe> registry_probe(const Client& client, const Client& other,
 std::unique_ptr<Probe> discovery_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
 std::unique_ptr<Probe> config_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
 std::unique_ptr<Probe> informer_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
+// Each of these two needs a client that nothing else uses.
+std::unique_ptr<Probe> watch_only_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
+std::unique_ptr<Probe> lock_waiter_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
 // In sdk/c/tests. It opens a client of its own, from the endpoints.
 std::unique_ptr<Probe> c_probe(const std::vector<std::string>& endpoints, std::chrono::seconds ttl);
 

@@ -1,7 +1,10 @@
 // What is held: watches, sessions, locks, leaderships.
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
+#include <thread>
 #include <utility>
 
 #include "conclave/mutex.h"
@@ -9,6 +12,7 @@
 #include "conclave/watch.h"
 #include "fault_matrix_insist.h"
 #include "test_candidate.h"
+#include "test_wait.h"
 
 namespace conclave::matrix {
 
@@ -17,11 +21,12 @@ namespace {
 // Each change is a number, one higher than the last: one that is missing, or comes twice, is seen.
 class WatchProbe : public Probe {
  public:
-  WatchProbe(const Client& client, const Client& other) : watch_(Watch::open(client, {.key = "watched"}).or_throw()) {
+  WatchProbe(const Client& client, const Client& other, std::string key)
+      : key_(std::move(key)), watch_(Watch::open(client, {.key = key_}).or_throw()) {
     watch_.wait_ready({.timeout = std::chrono::seconds(30)}).or_throw();
     meanwhile(other);
   }
-  void meanwhile(const Client& other) override { write(other, "watched", std::to_string(++written_)); }
+  void meanwhile(const Client& other) override { write(other, key_, std::to_string(++written_)); }
   Seen look(Verdict, const Client& other, Clock::time_point until) override {
     meanwhile(other);
     Seen seen;
@@ -34,7 +39,7 @@ class WatchProbe : public Probe {
       }
       if (batch->gap) {
         seen.verdict = Verdict::kAnew;
-        const auto now = other.get("watched", {.call = rest(until)});  // as a program is told to
+        const auto now = other.get(key_, {.call = rest(until)});  // as a program is told to
         if (now && *now) read = std::stoi((*now)->value);
       }
       if (batch->revision <= last_ && !batch->gap) seen.trouble += "a revision came twice; ";
@@ -53,6 +58,7 @@ class WatchProbe : public Probe {
   }
 
  private:
+  const std::string key_;
   Watch watch_;
   int written_ = 0;
   Revision last_{};
@@ -153,6 +159,47 @@ class MutexProbe : public Probe {
   StoppedAt lost_;
 };
 
+// Waits for a lock that the other client releases after the fault.
+class LockWaiterProbe : public Probe {
+ public:
+  LockWaiterProbe(const Client& client, const Client& other, std::chrono::seconds ttl)
+      : holder_(Session::open(other, {.ttl = 4 * kTimeout, .call = {.timeout = kTimeout}}).or_throw()),
+        held_(Mutex(holder_, kName).lock({.timeout = kTimeout}).or_throw()),
+        session_(Session::open(client, {.ttl = ttl, .call = {.timeout = kTimeout}}).or_throw()),
+        waiter_([this](const std::stop_token& stop) { result_.set_value(wait(stop)); }) {
+    if (!testing::keys_become(other, kName, 2)) throw std::runtime_error("the lock waiter did not enqueue");
+  }
+
+  Seen look(Verdict expected, const Client&, Clock::time_point until) override {
+    if (expected != Verdict::kLost) held_.unlock(rest(until)).or_throw();
+    if (seen_.wait_until(until) != std::future_status::ready) return {.trouble = "it is still waiting"};
+    Seen seen = seen_.get();
+    if (expected != Verdict::kLost || !acquired_) return seen;
+    // A restored cluster can grant the lock before the client has detected the restore.
+    if (const auto at = StoppedAt(acquired_->lost()).wait(until)) seen = {.verdict = Verdict::kLost, .at = *at};
+    return seen;
+  }
+
+ private:
+  Seen wait(const std::stop_token& stop) {
+    auto lock = Mutex(session_, kName).lock({.stop = stop});
+    Seen seen{.verdict = lock ? Verdict::kGoesOn : Verdict::kLost, .at = Clock::now()};
+    if (!lock && lock.error().code != Code::kAborted) seen.trouble = to_string(lock.error());
+    if (lock) acquired_ = std::move(*lock);
+    return seen;
+  }
+
+  static constexpr const char* kName = "awaited";
+  static constexpr std::chrono::seconds kTimeout{30};
+  Session holder_;
+  Lock held_;
+  Session session_;
+  std::optional<Lock> acquired_;
+  std::promise<Seen> result_;
+  std::future<Seen> seen_ = result_.get_future();
+  std::jthread waiter_;
+};
+
 class ElectionProbe : public Probe {
  public:
   ElectionProbe(const Client& client, std::chrono::seconds ttl)
@@ -184,7 +231,13 @@ class ElectionProbe : public Probe {
 }  // namespace
 
 std::unique_ptr<Probe> watch_probe(const Client& client, const Client& other, std::chrono::seconds) {
-  return std::make_unique<WatchProbe>(client, other);
+  return std::make_unique<WatchProbe>(client, other, "watched");
+}
+std::unique_ptr<Probe> watch_only_probe(const Client& client, const Client& other, std::chrono::seconds) {
+  return std::make_unique<WatchProbe>(client, other, "only watched");
+}
+std::unique_ptr<Probe> lock_waiter_probe(const Client& client, const Client& other, std::chrono::seconds ttl) {
+  return std::make_unique<LockWaiterProbe>(client, other, ttl);
 }
 std::unique_ptr<Probe> session_probe(const Client& client, const Client&, std::chrono::seconds ttl) {
   return std::make_unique<SessionProbe>(client, ttl);

@@ -38,6 +38,7 @@ using Play =
 struct Scene {
   int members = 1;
   bool one_endpoint = false;  // the program knows the victim only
+  bool follower = false;      // the victim is a follower instead of the leader
   Play play;
 };
 
@@ -70,6 +71,14 @@ Scene scene(const std::string& fault) {
   if (fault == "BlackHole")
     return {.members = 3, .play = [](Cluster& cluster, int victim, auto, const auto&) {
               return at_once([&] { cluster.black_hole(victim); });
+            }};
+  if (fault == "FrozenFollower")
+    return {.members = 3, .follower = true, .play = [](Cluster& cluster, int victim, auto, const auto&) {
+              return at_once([&] { cluster.pause(victim); });
+            }};
+  if (fault == "Partitioned")
+    return {.members = 3, .follower = true, .play = [](Cluster& cluster, int victim, auto, const auto&) {
+              return at_once([&] { cluster.partition(victim); });
             }};
   if (fault == "LeaderChange")
     return {.members = 3, .play = [](Cluster& cluster, int, auto, const auto&) {
@@ -118,7 +127,7 @@ void check(const Fault& fault, std::ostream& report) {
   const Scene scene = matrix::scene(fault.id);
   ASSERT_TRUE(scene.play) << fault.id << " is in the table, but is not played";
   Cluster cluster = start_cluster(scene.members);
-  const int victim = cluster.leader().or_throw();
+  const int victim = (cluster.leader().or_throw() + (scene.follower ? 1 : 0)) % scene.members;
   const Client client = client_at(cluster, victim, scene.one_endpoint);
   ClientOptions others = cluster.options();
   if (scene.members > 1) others.endpoints.erase(others.endpoints.begin() + victim);
@@ -129,6 +138,8 @@ void check(const Fault& fault, std::ostream& report) {
     probes.push_back(make(client, other, fault.ttl));
   probes.push_back(
       c_probe(scene.one_endpoint ? std::vector{cluster.endpoint(victim)} : cluster.endpoints(), fault.ttl));
+  for (const auto& make : {watch_only_probe, lock_waiter_probe})
+    probes.push_back(make(client_at(cluster, victim, scene.one_endpoint), other, fault.ttl));
 
   const Times times = scene.play(cluster, victim, fault.ttl, [&] {
     for (const auto& probe : probes) probe->meanwhile(other);
