@@ -94,16 +94,9 @@ bool may_write_twice(const Operations& operations) {
 }
 
 template <class Test>
-bool all_ranges(const TxnRequest& request, const Test& test) {
-  for (const Operations* branch : {&request.success(), &request.failure()}) {
-    for (const RequestOp& operation : *branch) {
-      const bool fine = operation.has_request_range()
-                            ? test(operation.request_range())
-                            : operation.has_request_txn() && all_ranges(operation.request_txn(), test);
-      if (!fine) return false;
-    }
-  }
-  return true;
+bool all_operations(const TxnRequest& request, const Test& test) {
+  return std::all_of(request.success().begin(), request.success().end(), test) &&
+         std::all_of(request.failure().begin(), request.failure().end(), test);
 }
 
 }  // namespace
@@ -148,11 +141,16 @@ bool has_put(const TxnRequest& request) {
 }
 
 bool is_read_only(const TxnRequest& request) {
-  return all_ranges(request, [](const auto&) { return true; });
+  return all_operations(request, [](const RequestOp& op) {
+    return op.has_request_txn() ? is_read_only(op.request_txn()) : op.has_request_range();
+  });
 }
 
 bool is_serializable(const TxnRequest& request) {
-  return all_ranges(request, [](const auto& range) { return range.serializable(); });
+  if (request.success().empty() && request.failure().empty()) return false;
+  return all_operations(request, [](const RequestOp& op) {
+    return op.has_request_txn() ? is_serializable(op.request_txn()) : op.request_range().serializable();
+  });
 }
 
 }  // namespace apply

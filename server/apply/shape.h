@@ -41,7 +41,8 @@ bool has_put(const etcdserverpb::TxnRequest& request);
 
 // Nothing but ranges, on every level: may be answered from a read view (apply/read_txn.h) and need not be proposed.
 bool is_read_only(const etcdserverpb::TxnRequest& request);
-// All of them serializable: the read view need not be confirmed by the cluster. True for a txn without operations.
+// All of them serializable: the read view need not be confirmed by the cluster. Only a range can request that,
+// so the result is false if the transaction, or one nested in it, has no operations.
 bool is_serializable(const etcdserverpb::TxnRequest& request);
 
 }  // namespace apply

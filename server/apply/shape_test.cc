@@ -141,7 +141,9 @@ TEST(Shape, ReadOnlyAndSerializable) {
   RangeRequest fast = range("a");
   fast.set_serializable(true);
   EXPECT_TRUE(is_read_only(txn({}, {})));
-  EXPECT_TRUE(is_serializable(txn({}, {})));
+  EXPECT_FALSE(is_serializable(txn({}, {})));
+  EXPECT_FALSE(is_serializable(txn({}, {op(txn({}, {}))})));
+  EXPECT_FALSE(is_serializable(txn({}, {op(fast), op(txn({}, {}))})));
   EXPECT_TRUE(is_read_only(txn({}, {op(range("a"))}, {op(txn({}, {op(fast)}))})));
   EXPECT_FALSE(is_serializable(txn({}, {op(range("a"))}, {op(txn({}, {op(fast)}))})));
   EXPECT_TRUE(is_serializable(txn({}, {op(fast)}, {op(txn({}, {op(fast)}))})));
