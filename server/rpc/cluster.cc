@@ -50,6 +50,9 @@ Result<std::vector<std::string>> peer_urls(const Urls& given) {
     urls.push_back(url->text);
   }
   std::sort(urls.begin(), urls.end());
+  if (const auto repeated = std::adjacent_find(urls.begin(), urls.end()); repeated != urls.end()) {
+    return ::fail(Code::kInvalidArgument, std::string(kErrorBadUrls) + ": " + *repeated + " is given twice");
+  }
   return urls;
 }
 
