@@ -10,6 +10,7 @@ namespace member {
 namespace {
 
 constexpr int kDamagedMax = 2;
+constexpr uint32_t kLossCheckBytes = 1;
 constexpr Time kAfterBreak = std::chrono::milliseconds(500);  // a connection that broke is not there again at once
 
 }  // namespace
@@ -89,8 +90,8 @@ Time SnapshotFetch::step(Time now, std::vector<Outgoing>& out) {
 }
 
 void SnapshotFetch::ask(Time now, std::vector<Outgoing>& out) {
-  const auto send = [&](uint64_t offset) {
-    const PieceRequest request{.snapshot = options_.snapshot, .offset = offset, .bytes = bytes_at(offset)};
+  const auto send = [&](uint64_t offset, uint32_t bytes) {
+    const PieceRequest request{.snapshot = options_.snapshot, .offset = offset, .bytes = bytes};
     out.push_back({options_.from, encode(request)});
   };
   const bool overdue =
@@ -100,15 +101,17 @@ void SnapshotFetch::ask(Time now, std::vector<Outgoing>& out) {
                                          std::to_string(options_.from) + " does not answer"});
   }
   for (Asked& asked : asked_) {
-    if (asked.until > now) continue;
+    const bool lost = asked.step == Asked::Step::kLost;
+    if (!lost && asked.until > now) continue;
     asked.until = now + options_.answer_within;
-    send(asked.offset);
+    asked.step = lost ? Asked::Step::kRequested : Asked::Step::kChecking;
+    send(asked.offset, lost ? bytes_at(asked.offset) : kLossCheckBytes);
   }
   // The first answer tells the length of the file; until then only one is asked for.
   const auto window = static_cast<size_t>(file_bytes_ ? options_.window : 1);
   while (asked_.size() + early_.size() < window && (!file_bytes_ || next_ < *file_bytes_)) {
     asked_.push_back({next_, now + options_.answer_within});
-    send(next_);
+    send(next_, bytes_at(next_));
     next_ += bytes_at(next_);
   }
 }
@@ -131,8 +134,13 @@ void SnapshotFetch::take(uint64_t from, BytesView frame, Time now) {
     file_bytes_ = answer->file_bytes;
     next_ = written_ + bytes_at(written_);
   }
-  if (answer->file_bytes != *file_bytes_ || answer->bytes.size() != bytes_at(answer->offset)) return;
-  asked_.erase(asked);
+  if (answer->file_bytes != *file_bytes_) return;
+  if (answer->bytes.size() != bytes_at(answer->offset)) {
+    if (asked->step == Asked::Step::kChecking) asked->step = Asked::Step::kLost;
+    return;
+  }
+  // Later pieces were queued behind this one.
+  for (auto later = asked_.erase(asked); later != asked_.end(); ++later) later->until = now + options_.answer_within;
   attempts_ = 0;
   pause_until_.reset();
   if (!answer->bytes.empty()) early_[answer->offset] = std::move(answer->bytes);

@@ -4,6 +4,9 @@
 // A few requests are on their way at a time, which is all the back-pressure there is. What arrives is written in order,
 // so that the length of the file says how far it got, and a fetch that was cut off goes on from there, also after a
 // restart. At the end the file is verified from its first byte to its last; one that fails is fetched anew, once.
+//
+// An overdue piece may only be slow, so it is not requested again at once. A request for its first byte follows it on
+// the same connection; if that byte arrives before the piece, the piece was lost.
 #pragma once
 
 #include <deque>
@@ -28,7 +31,7 @@ class SnapshotFetch {
     Generation snapshot = {};
     uint32_t piece_bytes = kSnapshotPieceBytesMax;
     int window = 4;                                     // requests on their way
-    Time answer_within = std::chrono::seconds(5);       // then it is asked for again
+    Time answer_within = std::chrono::seconds(5);       // without any piece; then loss is checked for
     int attempts_max = 20;                              // of that without any progress, then it has failed
     Time space_retry = std::chrono::milliseconds(500);  // when the disk is full
   };
@@ -63,7 +66,8 @@ class SnapshotFetch {
  private:
   struct Asked {
     uint64_t offset = 0;
-    Time until{};  // when it is asked for again
+    Time until{};  // when it is overdue
+    enum class Step : uint8_t { kRequested, kChecking, kLost } step = Step::kRequested;
   };
   Status open();
   void fail(Error error);

@@ -44,13 +44,15 @@ void Node::on_heartbeat_response(const Message& message) {
   }
   // Rounds of heartbeats for reads may follow each other within microseconds: they say nothing about what is lost.
   if (std::exchange(progress->heartbeat_tick, now_) == now_) return;
-  progress->probe_sent = false;
+  if (progress->probe_sent) progress->check_due = true;
   if (progress->state != Progress::State::kReplicate || progress->inflight.empty()) return;
-  // An append or its answer was lost: start over behind what is known. (A full window would never move again.) What has
-  // arrived may only be waiting for a slow disk there, and is not worth sending twice soon.
+  // An append or its response may be lost, and a full window would never move again. Heartbeats overtake appends, so
+  // they cannot distinguish loss from a slow link or disk; an empty append can (send_appends).
   const bool has_arrived = message.log_index >= progress->inflight.front().last_index;
   const uint32_t heartbeats_max = has_arrived ? kHeartbeatsWithoutAnswerMax : kHeartbeatsWithoutArrivalMax;
-  if (++progress->heartbeats_without_progress >= heartbeats_max) progress->begin_probe();
+  if (++progress->heartbeats_without_progress < heartbeats_max) return;
+  progress->heartbeats_without_progress = 0;
+  progress->check_due = true;
 }
 
 // Small, and never behind entries: they go out whatever the limits of messages in flight say.

@@ -6,9 +6,9 @@
 
 namespace raft {
 
-// After so many answered heartbeats without progress an append counts as lost,
+// After so many answered heartbeats without progress the leader checks whether an append was lost,
 constexpr uint32_t kHeartbeatsWithoutArrivalMax = 3;
-// and one that has arrived as never to be answered.
+// or, if it has arrived, whether its response was.
 constexpr uint32_t kHeartbeatsWithoutAnswerMax = 10;
 // A member that was silent for so many election timeouts while a snapshot was on its way to it starts over, and nothing
 // is kept in memory for it any more.
@@ -16,7 +16,7 @@ constexpr uint64_t kSnapshotSilenceElectionsMax = 10;
 
 struct Progress {
   enum class State : uint8_t {
-    kProbe,      // where the logs agree is not known: one message at a time, repeated with the heartbeats
+    kProbe,      // where the logs agree is not known: one message at a time, checked on with the heartbeats
     kReplicate,  // known: entries are sent ahead of the answers, up to the limit of messages in flight
     kSnapshot,   // what it needs is not in memory: no entries until it has a snapshot
   };
@@ -31,7 +31,8 @@ struct Progress {
   uint64_t commit_sent = 0;
   uint64_t commit_known = 0;                 // there
   uint64_t read_round = 0;                   // the last round of heartbeats it has answered
-  bool probe_sent = false;                   // kProbe: waiting for the answer or the next heartbeat's
+  bool probe_sent = false;                   // kProbe: waiting for the answer
+  bool check_due = false;                    // send an empty append to detect loss
   uint32_t heartbeats_without_progress = 0;  // kReplicate, with appends in flight; ticks in which one was answered
   uint64_t heartbeat_tick = 0;               // when one was answered last
   std::deque<InFlight> inflight = {};        // kReplicate: each append that is not answered
@@ -75,6 +76,7 @@ struct Progress {
     state = to;
     next = match + 1;
     probe_sent = false;
+    check_due = false;
     heartbeats_without_progress = 0;
     inflight.clear();
     inflight_bytes = 0;

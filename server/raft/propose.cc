@@ -111,8 +111,14 @@ void Node::step_down_if_removed() {
 }
 
 void Node::release_if_caught_up(Progress& progress) const {
-  const bool has_caught_up = progress.match + config_.kept.entries_max / 2 >= log_.last_index();
-  if (progress.state == Progress::State::kReplicate && has_caught_up) progress.keep_above = 0;
+  if (progress.keep_above == 0 || progress.state != Progress::State::kReplicate) return;
+  // The missing entries must fit within both ordinary limits, or trimming would force a second snapshot.
+  if (progress.match + config_.kept.entries_max / 2 < log_.last_index()) return;
+  uint64_t missing_bytes = 0;
+  for (uint64_t index = std::max(progress.match, log_.base_index()) + 1; index <= log_.last_index(); ++index) {
+    missing_bytes += entry_bytes(log_.at(index));
+  }
+  if (missing_bytes <= config_.kept.bytes_max / 2) progress.keep_above = 0;
 }
 
 void Node::trim_log() {

@@ -1,6 +1,7 @@
 // Appends and the commit index (paper, 5.3 and 5.4.2).
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/check.h"
 #include "raft/node.h"
@@ -153,6 +154,9 @@ void Node::send_appends() {
 
 // A slow member costs nothing here: entries go out of memory without regard to it, and then it needs a snapshot. That
 // is said when it can be reached, since making one for a member that is down would be for nothing.
+//
+// Entries are never resent on a timer. An empty append follows them on the same connection instead: the member
+// acknowledges it if they arrived and rejects it if they were lost.
 void Node::send_appends(uint64_t to, Progress& progress) {
   while (progress.state != Progress::State::kSnapshot) {
     if (progress.next <= log_.base_index()) {
@@ -164,14 +168,16 @@ void Node::send_appends(uint64_t to, Progress& progress) {
     const bool probing = progress.state == Progress::State::kProbe;
     const bool is_full = progress.inflight.size() >= config_.inflight_messages_max ||
                          progress.inflight_bytes >= config_.inflight_bytes_max;
-    if (probing ? progress.probe_sent : is_full) return;
-    const bool has_entries = progress.next <= log_.last_index();
-    if (!has_entries && progress.commit_sent >= commit_ && !probing) return;
+    const bool paused = probing ? progress.probe_sent : is_full;
+    const bool has_entries = !paused && progress.next <= log_.last_index();
+    const bool has_news = !paused && (has_entries || probing || progress.commit_sent < commit_);
+    const bool check_due = std::exchange(progress.check_due, false);
+    if (!has_news && !check_due) return;
     Message message = message_to(to, MessageType::kAppend);
     message.log_index = progress.next - 1;
     message.log_term = *log_.term_at(message.log_index);
     message.commit = commit_;
-    message.entries = log_.slice(progress.next, log_.last_index(), config_.message_bytes_max);
+    if (has_entries) message.entries = log_.slice(progress.next, log_.last_index(), config_.message_bytes_max);
     progress.commit_sent = commit_;
     if (probing) {
       progress.probe_sent = true;
