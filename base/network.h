@@ -38,8 +38,8 @@ class Network {
     virtual void on_frame(uint64_t from, Lane lane, Bytes frame) = 0;
     // A send failed or a connection broke: what was sent since may be lost.
     virtual void on_unreachable(uint64_t peer) = 0;
-    // Peers say that this member was removed from the cluster; it must not go on.
-    virtual void on_removed() = 0;
+    // `peer` refuses this member as removed from the cluster.
+    virtual void on_removed(uint64_t peer) = 0;
     // Peers remember another data folder of this member: it has forgotten what it promised and must not go on.
     virtual void on_other_folder() = 0;
     // For a stranger that asks who the cluster is (a new member before it joins). `answer` is called at most once, now

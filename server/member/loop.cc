@@ -61,6 +61,16 @@ void Loop::unreachable(uint64_t peer) {
   call([this, peer](Time) { node_.messages_lost(peer); });
 }
 
+// One refusal proves nothing: a member started with --force-new-cluster refuses all others. After a real removal, any
+// majority of the remaining voters is enough to stop this member.
+void Loop::refused_as_removed(uint64_t peer) {
+  call([this, peer](Time) {
+    removed_by_.insert(peer);
+    if (!node_.membership().every_quorum_includes(removed_by_)) return;
+    parts_.failure.stop({Code::kFailedPrecondition, kErrorRemoved});
+  });
+}
+
 void Loop::snapshot_made(uint64_t to, std::optional<raft::SnapshotPoint> point) {
   call([this, to, point](Time) {
     const Status offered = point ? node_.offer_snapshot(to, point->index, point->term) : Status();

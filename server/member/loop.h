@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -90,6 +91,8 @@ class Loop final : public Stage {
   void receive_forwarded(uint64_t from, Bytes frame);
   size_t forwarded_bytes() const { return forwarded_bytes_.load(std::memory_order_relaxed); }  // that wait; any thread
   void unreachable(uint64_t peer);
+  // Stops this member once no quorum is possible without the peers that refuse it.
+  void refused_as_removed(uint64_t peer);
   // No answer: it cannot be made.
   void snapshot_made(uint64_t to, std::optional<raft::SnapshotPoint> point);
   void fetch_failed();
@@ -197,6 +200,7 @@ class Loop final : public Stage {
   std::optional<Transfer> transfer_;
   std::optional<Time> removed_since_;
   std::optional<WalStage::Snapshot> installing_;  // until the next Ready
+  std::set<uint64_t> removed_by_;                 // peers that refuse this member as removed
 
   std::atomic<bool> whole_quorum_{false};
   std::atomic<uint64_t> term_{0};

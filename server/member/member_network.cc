@@ -37,7 +37,7 @@ void MemberOf::on_unreachable(uint64_t peer) {
   receiver_->unreachable(peer);
 }
 
-void MemberOf::on_removed() { failure_.stop({Code::kFailedPrecondition, kErrorRemoved}); }
+void MemberOf::on_removed(uint64_t peer) { loop_->refused_as_removed(peer); }
 
 void MemberOf::on_other_folder() { failure_.stop({Code::kFailedPrecondition, other_folder(member_id())}); }
 

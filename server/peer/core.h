@@ -68,7 +68,8 @@ struct Core {
   LogLimit log_limit;
   std::minstd_rand jitter;  // so that members do not dial in step; nothing else hangs on it
   Network::Receiver* receiver = nullptr;
-  bool told_removed = false;
+  std::set<uint64_t> removed_by;  // peers already reported to on_removed()
+  bool told_other_folder = false;
   std::function<void(uint64_t peer)> on_life;     // it has just connected: dial it without waiting
   std::function<void(uint64_t peer)> on_silence;  // its control connection is dead: so are the others
   // A stranger that knows the cluster and this member says where it is reached. True: it counts as a peer from now on.

@@ -47,18 +47,18 @@ void Link::refused(const Answer& answer) {
     case Verdict::kRemoved:
       if (log_due("removed")) {
         log_error(
-            "peers say that this member was removed from the cluster; to take part again, empty its data folder and "
-            "add it as a new member",
+            "a peer reports that this member was removed from the cluster, by `member remove` or because the peer was "
+            "started with --force-new-cluster; this member continues while a quorum is possible without such peers",
             {{"peer", peer}, {"own_id", own}});
       }
-      if (!std::exchange(core_.told_removed, true)) core_.receiver->on_removed();
+      if (core_.removed_by.insert(peer_).second) core_.receiver->on_removed(peer_);
       return;
     case Verdict::kOtherFolder:
       if (log_due("folder")) {
         log_error("peers know this member by another data folder, which has what it promised",
                   {{"peer", peer}, {"own_id", own}});
       }
-      if (!std::exchange(core_.told_removed, true)) core_.receiver->on_other_folder();
+      if (!std::exchange(core_.told_other_folder, true)) core_.receiver->on_other_folder();
       return;
     case Verdict::kTooNew:
       if (!log_due("version")) return;

@@ -56,7 +56,7 @@ void Recorder::on_unreachable(uint64_t peer) {
   MutexLock lock(mutex_);
   unreachable_.push_back(peer);
 }
-void Recorder::on_removed() {
+void Recorder::on_removed(uint64_t) {
   MutexLock lock(mutex_);
   ++removed_;
 }

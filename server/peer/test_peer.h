@@ -36,7 +36,7 @@ class Recorder final : public Network::Receiver {
   };
   void on_frame(uint64_t from, Lane lane, Bytes frame) override;
   void on_unreachable(uint64_t peer) override;
-  void on_removed() override;
+  void on_removed(uint64_t) override;
   void on_other_folder() override;
   void describe_cluster(std::function<void(Bytes)> answer) override { describe(std::move(answer)); }
 

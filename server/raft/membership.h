@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "base/check.h"
@@ -16,6 +17,11 @@ struct Membership {
   bool is_voter(uint64_t id) const { return std::binary_search(voters.begin(), voters.end(), id); }
   bool is_learner(uint64_t id) const { return std::binary_search(learners.begin(), learners.end(), id); }
   bool contains(uint64_t id) const { return is_voter(id) || is_learner(id); }
+  // Whether every majority of the voters includes one of `ids`.
+  bool every_quorum_includes(const std::set<uint64_t>& ids) const {
+    const auto others = std::count_if(voters.begin(), voters.end(), [&ids](uint64_t id) { return !ids.contains(id); });
+    return static_cast<size_t>(others) <= voters.size() / 2;
+  }
   friend bool operator==(const Membership&, const Membership&) = default;
 };
 

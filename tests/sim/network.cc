@@ -237,7 +237,7 @@ void SimulatedNetwork::deliver(const Event& event) {
   if (event.kind != Kind::kFrame) {
     note(event, 2);
     if (endpoint == nullptr) return;
-    if (event.kind == Kind::kRemoved) return endpoint->receiver_->on_removed();
+    if (event.kind == Kind::kRemoved) return endpoint->receiver_->on_removed(event.from_id);
     if (event.kind == Kind::kOtherFolder) return endpoint->receiver_->on_other_folder();
     endpoint->telling_.erase(event.from_id);
     return endpoint->receiver_->on_unreachable(event.from_id);
@@ -262,7 +262,8 @@ void SimulatedNetwork::deliver(const Event& event) {
   if (endpoint->removed_.contains(event.from_id)) {
     note(event, 3);
     if (sender != nullptr) {
-      post({.kind = Kind::kRemoved, .endpoint = sender->number_, .to = sender->node_}, clock_.monotonic());
+      post({.kind = Kind::kRemoved, .endpoint = sender->number_, .to = sender->node_, .from_id = event.to_id},
+           clock_.monotonic());
     }
     return;
   }

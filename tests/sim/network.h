@@ -102,7 +102,7 @@ class SimulatedNetwork {
     uint64_t sender = 0;    // endpoint of a frame
     Node from = 0;
     Node to = 0;
-    uint64_t from_id = 0;  // kFrame: the sender's; kUnreachable: the peer's
+    uint64_t from_id = 0;  // kFrame: the sender's; kUnreachable, kRemoved: the peer's
     uint64_t to_id = 0;    // kFrame: for whom it is
     Lane lane = Lane::kControl;
     std::shared_ptr<const Bytes> frame = {};

@@ -21,7 +21,7 @@ struct Heard : Network::Receiver {
     if (answer) answer(from);
   }
   void on_unreachable(uint64_t peer) override { unreachable.push_back(peer); }
-  void on_removed() override { ++removed; }
+  void on_removed(uint64_t) override { ++removed; }
   void on_other_folder() override { ++removed; }
   void describe_cluster(std::function<void(Bytes)> tell) override {
     if (later) {
