@@ -24,6 +24,12 @@ class Network {
   static constexpr int kLanes = 4;
   static constexpr size_t kFrameBytesMax = 64 << 20;
 
+  // What a joining member requests from an existing one.
+  enum class Question : uint8_t {
+    kMembers,    // the current member list; normally needs a leader
+    kLocalView,  // the member lists in its own store and log, which may be stale
+  };
+
   struct Peer {
     uint64_t id = 0;
     std::vector<std::string> urls = {};  // "http://host:port"; tried in turn. Names are resolved at each attempt.
@@ -44,7 +50,7 @@ class Network {
     virtual void on_other_folder() = 0;
     // For a stranger that asks who the cluster is (a new member before it joins). `answer` is called at most once, now
     // or later, on any thread, with what is opaque here; empty: this member cannot tell.
-    virtual void describe_cluster(std::function<void(Bytes)> answer) = 0;
+    virtual void describe_cluster(Question question, std::function<void(Bytes)> answer) = 0;
   };
 
   virtual ~Network() = default;

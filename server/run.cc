@@ -278,7 +278,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
                                         .take_http = [&peers](int socket) { peers.adopt(socket); }},
                                        metrics);
            },
-       .ask_cluster = [](const std::vector<std::string>& urls) { return peer::ask_cluster(urls); }});
+       .ask_cluster = [](const auto& urls, Network::Question question) { return peer::ask_cluster(urls, question); }});
   if (!member) return failed(member.error());
   readers.serve(**member);
   serving = member->get();

@@ -8,6 +8,7 @@
 
 #include "api/rpc.pb.h"
 #include "base/check.h"
+#include "member/local_view.h"
 
 namespace member {
 namespace {
@@ -66,6 +67,29 @@ Founding found_new(const Options& options) {
   return founding;
 }
 
+// Needs no leader. Empty if the reachable members cannot prove which id this member has.
+std::optional<Founding> found_by_local_views(const Options& options, const AskCluster& ask) {
+  std::vector<LocalView> views;
+  for (const auto& other : options.initial_cluster) {
+    if (other.name == options.name) continue;
+    const auto answer = ask(other.peer_urls, Network::Question::kLocalView);
+    auto view = answer ? decode_local_view(as_bytes(*answer)) : std::nullopt;
+    if (!view) continue;
+    views.push_back(std::move(*view));
+    const std::vector<apply::Member>& members = newest_applied(views).members;
+    for (const apply::Member& member : members) {
+      const bool has_started = !member.name.empty();  // with another data directory
+      if (has_started || !same_urls(member.peer_urls, options.peer_urls) || !proves_membership(views, member.id)) {
+        continue;
+      }
+      return Founding{.identity = {.cluster_id = views.front().cluster_id, .member_id = member.id},
+                      .members = members,
+                      .joins = true};
+    }
+  }
+  return std::nullopt;
+}
+
 Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
   std::vector<std::string> others;
   for (const auto& member : options.initial_cluster) {
@@ -75,9 +99,15 @@ Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
     return ::fail(Code::kInvalidArgument,
                   "--initial-cluster-state=existing: --initial-cluster names no other member to ask for the cluster");
   }
-  TRY_ASSIGN(const Bytes answer, ask(others));
+  if (auto founding = found_by_local_views(options, ask)) return std::move(*founding);
+  const auto answer = ask(others, Network::Question::kMembers);
+  if (!answer) {
+    // The others may have applied this member's addition meanwhile, and lost their quorum by it.
+    if (auto founding = found_by_local_views(options, ask)) return std::move(*founding);
+    return ::fail(answer.error());
+  }
   etcdserverpb::MemberListResponse list;
-  if (!list.ParseFromString(answer) || list.header().cluster_id() == 0) {
+  if (!list.ParseFromString(*answer) || list.header().cluster_id() == 0) {
     return ::fail(Code::kUnavailable, "the cluster at " + joined(others) + " does not say who its members are");
   }
   Founding founding;

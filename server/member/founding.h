@@ -7,6 +7,7 @@
 
 #include "apply/members.h"
 #include "base/bytes.h"
+#include "base/network.h"
 #include "base/result.h"
 #include "member/options.h"
 #include "raft/membership.h"
@@ -29,7 +30,7 @@ struct Founding {
 };
 
 // Asks a member at one of `urls` for its describe_cluster().
-using AskCluster = std::function<Result<Bytes>(const std::vector<std::string>& urls)>;
+using AskCluster = std::function<Result<Bytes>(const std::vector<std::string>& urls, Network::Question question)>;
 
 // Members that start apart agree: ids follow from URLs and token, as etcd's do. For one that joins: kUnavailable when
 // nobody answers, kFailedPrecondition when it was not added before.

@@ -66,10 +66,12 @@ TEST(Founding, OneThatJoinsAsksTheOthersWhoItIs) {
       {.id = 11, .name = "a", .peer_urls = {"http://10.0.0.1:2380"}, .client_urls = {"http://c"}},
       {.id = 33, .name = "", .peer_urls = {"http://10.0.0.3:2380"}, .client_urls = {}, .is_learner = true}};
   std::vector<std::string> asked;
-  const auto joined = found(options, [&](const std::vector<std::string>& urls) -> Result<Bytes> {
-    asked = urls;
-    return describe(77, members);
-  });
+  const auto joined =
+      found(options, [&](const std::vector<std::string>& urls, Network::Question question) -> Result<Bytes> {
+        if (question == Network::Question::kLocalView) return ::fail(Code::kUnavailable, "not understood");
+        asked = urls;
+        return describe(77, members);
+      });
   ASSERT_TRUE(joined) << joined.error().message;
   EXPECT_EQ(asked, (std::vector<std::string>{"http://10.0.0.1:2380", "http://10.0.0.2:2380", "http://10.0.1.2:2380"}));
   EXPECT_EQ(joined->identity, (wal::Identity{.cluster_id = 77, .member_id = 33}));
@@ -80,7 +82,9 @@ TEST(Founding, OneThatJoinsAsksTheOthersWhoItIs) {
 TEST(Founding, OneThatWasNotAddedOrFindsNobodyIsTold) {
   Options options = options_of("c");
   options.join_existing = true;
-  const auto answer = [](Result<Bytes> bytes) { return [bytes](const std::vector<std::string>&) { return bytes; }; };
+  const auto answer = [](Result<Bytes> bytes) {
+    return [bytes](const std::vector<std::string>&, Network::Question) { return bytes; };
+  };
   const auto stranger =
       found(options, answer(describe(77, {{.id = 11, .name = "a", .peer_urls = {"http://z"}, .client_urls = {}}})));
   EXPECT_EQ(stranger.error().code, Code::kFailedPrecondition);

@@ -104,6 +104,14 @@ void Loop::certain_members(std::function<void(const std::vector<apply::Member>&)
   if (!taken) done({});
 }
 
+void Loop::member_lists(const std::function<void(std::vector<MemberList>)>& done) {
+  const bool taken = calls_in_.push([this, done](Time) {
+    if (applied_index_ != node_.applied_index()) return done({});  // a snapshot is being installed
+    done(member_lists_of({applied_index_, parts_.members()}, node_.log(), node_.commit_index()));
+  });
+  if (!taken) done({});
+}
+
 RaftStatus Loop::status() const {
   MutexLock lock(status_mutex_);
   return status_;

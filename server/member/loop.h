@@ -16,6 +16,7 @@
 #include "member/failure.h"
 #include "member/forward.h"
 #include "member/lease_keeper.h"
+#include "member/local_view.h"
 #include "member/options.h"
 #include "member/parked.h"
 #include "member/stage.h"
@@ -78,6 +79,8 @@ class Loop final : public Stage {
   bool read_index(std::function<void(Status)> done);
   // `done` with the members if this one can tell without a leader, else with none; on this thread.
   void certain_members(std::function<void(const std::vector<apply::Member>&)> done);
+  // `done` with LocalView::lists, or with none if they are unavailable at the moment.
+  void member_lists(const std::function<void(std::vector<MemberList>)>& done);
   // `done` when another member leads, or the attempt is over.
   bool transfer_leadership(uint64_t to, std::function<void(Status)> done);
   void refuse(const Error& error);  // the reads, keepalives and questions that wait by now

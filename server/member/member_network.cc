@@ -44,7 +44,12 @@ void MemberOf::on_other_folder() { failure_.stop({Code::kFailedPrecondition, oth
 // Not from what is applied here so far: one that was removed and added again must not hear of its former id, under
 // which it has voted and acknowledged what it has forgotten. But a second voter joins while there is no majority
 // without it.
-void MemberOf::describe_cluster(std::function<void(Bytes)> answer) {
+void MemberOf::describe_cluster(Network::Question question, std::function<void(Bytes)> answer) {
+  if (question == Network::Question::kLocalView) {
+    return loop_->member_lists([this, answer = std::move(answer)](std::vector<MemberList> lists) {
+      answer(encode(LocalView{cluster_id(), member_id(), std::move(lists)}));
+    });
+  }
   loop_->certain_members([this, answer = std::move(answer)](const std::vector<apply::Member>& certain) {
     if (!certain.empty()) return answer(describe(cluster_id(), certain));
     linearize([this, answer](const Status& status) {

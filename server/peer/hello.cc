@@ -119,7 +119,9 @@ Result<Hello> parse_hello(BytesView preamble, BytesView body) {
   TRY(check(preamble, body, kHelloBodyBytes));
   const auto kind = load_integer<uint8_t>(body, 0);
   const auto lane = load_integer<uint8_t>(body, 1);
-  if (kind > static_cast<uint8_t>(Hello::Kind::kAsk)) return fail(Code::kUnknown, "a kind of hello of a later version");
+  if (kind > static_cast<uint8_t>(Hello::Kind::kAskLocalView)) {
+    return fail(Code::kUnknown, "a kind of hello of a later version");
+  }
   if (lane >= Network::kLanes) return fail(Code::kUnknown, "a lane of a later version");
   Hello hello{.kind = static_cast<Hello::Kind>(kind),
               .lane = static_cast<Network::Lane>(lane),

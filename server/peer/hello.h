@@ -19,8 +19,9 @@ inline constexpr uint8_t kMagicFirst = 0xc7;  // no letter: HTTP begins with one
 
 struct Hello {
   enum class Kind : uint8_t {
-    kLane = 0,  // frames of one lane follow
-    kAsk = 1,   // who is your cluster? The ids may be 0
+    kLane = 0,          // frames of one lane follow
+    kAsk = 1,           // who is your cluster? The ids may be 0
+    kAskLocalView = 2,  // the same, for Network::Question::kLocalView
   };
   Kind kind = Kind::kLane;
   Network::Lane lane = Network::Lane::kControl;

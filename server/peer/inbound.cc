@@ -94,7 +94,7 @@ void Inbound::judge() {
     hello_ = *hello;
     answer = judge(hello_);
   }
-  if (answer.verdict == Verdict::kAccepted && hello_.kind == Hello::Kind::kAsk) return describe_cluster();
+  if (answer.verdict == Verdict::kAccepted && hello_.kind != Hello::Kind::kLane) return describe_cluster();
   if (answer.verdict == Verdict::kAccepted) {
     phase_ = Phase::kFrames;
     since_ = SteadyClock::now();
@@ -119,7 +119,7 @@ Answer Inbound::judge(const Hello& hello) const {
     answer.text = std::move(why);
     return answer;
   };
-  if (hello.kind == Hello::Kind::kAsk) return answer;
+  if (hello.kind != Hello::Kind::kLane) return answer;
   if (hello.cluster != answer.cluster) {
     return refuse(Verdict::kWrongCluster,
                   "it is of cluster " + id_text(hello.cluster) + ", this is cluster " + id_text(answer.cluster));
@@ -146,7 +146,8 @@ Answer Inbound::judge(const Hello& hello) const {
 void Inbound::describe_cluster() {
   phase_ = Phase::kAsked;
   since_ = SteadyClock::now();
-  core_.receiver->describe_cluster([&io = core_.io, weak = weak_from_this()](Bytes description) {
+  const auto question = hello_.kind == Hello::Kind::kAsk ? Network::Question::kMembers : Network::Question::kLocalView;
+  core_.receiver->describe_cluster(question, [&io = core_.io, weak = weak_from_this()](Bytes description) {
     asio::post(io, [weak, description = std::move(description)]() mutable {
       if (const auto self = weak.lock()) self->say_cluster(std::move(description));
     });

@@ -214,13 +214,15 @@ std::unique_ptr<Network> make_network(Options options, metrics::Registry& metric
   return std::make_unique<TcpNetwork>(std::move(options), metrics);
 }
 
-Result<Bytes> ask_cluster(const std::vector<std::string>& urls, std::chrono::milliseconds timeout) {
+Result<Bytes> ask_cluster(const std::vector<std::string>& urls, Network::Question question,
+                          std::chrono::milliseconds timeout) {
+  const auto kind = question == Network::Question::kMembers ? Hello::Kind::kAsk : Hello::Kind::kAskLocalView;
   Error last{Code::kUnavailable, "no URL to ask"};
   for (const std::string& url : urls) {
     asio::io_context io;
     Resolver resolver(io);
     Result<Bytes> found = fail(Code::kUnavailable, "not asked");
-    const auto dial = Dial::start(io, resolver, {.url = url, .hello = {.kind = Hello::Kind::kAsk}, .timeout = timeout},
+    const auto dial = Dial::start(io, resolver, {.url = url, .hello = {.kind = kind}, .timeout = timeout},
                                   [&](Result<Dialed> dialed) {
                                     if (!dialed) {
                                       found = fail(dialed.error());

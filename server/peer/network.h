@@ -71,6 +71,7 @@ std::unique_ptr<Network> make_network(Options options, metrics::Registry& metric
 // Blocking, for one who has no identity yet: asks a member at one of `urls` who the cluster is (its
 // describe_cluster()); about `timeout` for each URL. kUnavailable: none of them can tell.
 Result<Bytes> ask_cluster(const std::vector<std::string>& urls,
+                          Network::Question question = Network::Question::kMembers,
                           std::chrono::milliseconds timeout = std::chrono::seconds(5));
 
 }  // namespace peer

@@ -206,8 +206,8 @@ TEST(Network, WhoIsAskedMayTakeItsTime) {
 TEST(Network, AskingNobodyTakesItsTimeAndSaysWhy) {
   const auto silent = Listener::bind({"http://127.0.0.1:0"});
   ASSERT_TRUE(silent);
-  const auto found =
-      ask_cluster({"http://127.0.0.1:1", "https://127.0.0.1:1", (*silent)->urls()[0]}, std::chrono::milliseconds(50));
+  const auto found = ask_cluster({"http://127.0.0.1:1", "https://127.0.0.1:1", (*silent)->urls()[0]},
+                                 Network::Question::kMembers, std::chrono::milliseconds(50));
   ASSERT_FALSE(found);
   EXPECT_EQ(found.error().code, Code::kUnavailable);
   EXPECT_THAT(found.error().message, HasSubstr((*silent)->urls()[0]));

@@ -38,7 +38,7 @@ class Recorder final : public Network::Receiver {
   void on_unreachable(uint64_t peer) override;
   void on_removed(uint64_t) override;
   void on_other_folder() override;
-  void describe_cluster(std::function<void(Bytes)> answer) override { describe(std::move(answer)); }
+  void describe_cluster(Network::Question, std::function<void(Bytes)> answer) override { describe(std::move(answer)); }
 
   // Run on the network's thread; to be set before anything comes. `hook` at each frame, after it was noted.
   std::function<void()> hook;

@@ -49,8 +49,9 @@ Status Cluster::start(size_t index) {
     endpoint->set_id(member_id, folder_id);
     return endpoint;
   };
-  connections.ask_cluster = [this, place](const std::vector<std::string>& urls) {
-    return network.ask_cluster(place, urls);
+  connections.ask_cluster = [this, place](const std::vector<std::string>& urls, Network::Question question) {
+    return question == Network::Question::kMembers ? network.ask_cluster(place, urls)
+                                                   : network.ask_local_view(place, urls);
   };
   Status opened = node.machine->open(node.options, connections);
   if (!opened) {

@@ -73,13 +73,30 @@ Result<Bytes> SimulatedNetwork::ask_cluster(Node from, const std::vector<std::st
     return fail(Code::kUnavailable, "the member that was asked cannot tell");
   }
   if (asked != nullptr) return fail(Code::kUnavailable, "no answer yet");
+  EndpointOf* other = reachable_at(from, urls);
+  if (other == nullptr) return fail(Code::kUnavailable, "no member answers");
+  asked = std::make_shared<Asked>(Asked{.endpoint = other->number_});
+  other->receiver_->describe_cluster(Network::Question::kMembers,
+                                     [asked](Bytes answer) { asked->answer = std::move(answer); });
+  return asked->answer ? ask_cluster(from, urls) : fail(Code::kUnavailable, "no answer yet");
+}
+
+Result<Bytes> SimulatedNetwork::ask_local_view(Node from, const std::vector<std::string>& urls) {
+  EndpointOf* other = reachable_at(from, urls);
+  if (other == nullptr) return fail(Code::kUnavailable, "no member answers");
+  std::shared_ptr<Bytes>& view = views_[from][other->number_];
+  if (view == nullptr) view = std::make_shared<Bytes>();
+  other->receiver_->describe_cluster(Network::Question::kLocalView,
+                                     [view](Bytes answer) { *view = std::move(answer); });
+  if (view->empty()) return fail(Code::kUnavailable, "no answer yet");
+  return *view;
+}
+
+SimulatedNetwork::EndpointOf* SimulatedNetwork::reachable_at(Node from, const std::vector<std::string>& urls) {
   EndpointOf* other = listening_at(urls);
   const bool answers = other != nullptr && !paused_.contains(other->node_) &&
                        !is_cut(from, other->node_, Lane::kControl) && !is_cut(other->node_, from, Lane::kControl);
-  if (!answers) return fail(Code::kUnavailable, "no member answers");
-  asked = std::make_shared<Asked>(Asked{.endpoint = other->number_});
-  other->receiver_->describe_cluster([asked](Bytes answer) { asked->answer = std::move(answer); });
-  return asked->answer ? ask_cluster(from, urls) : fail(Code::kUnavailable, "no answer yet");
+  return answers ? other : nullptr;
 }
 
 SimulatedNetwork::EndpointOf* SimulatedNetwork::find(uint64_t endpoint) {

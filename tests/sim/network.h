@@ -64,8 +64,14 @@ class SimulatedNetwork {
   // As a machine that is no member yet asks. Nobody may wait here: kUnavailable until there is an answer, ask again
   // later. Each answer is given once.
   Result<Bytes> ask_cluster(Node from, const std::vector<std::string>& urls);
+  // Sends a request and returns the latest response to an earlier one, so that repeated attempts can collect the views
+  // of several members.
+  Result<Bytes> ask_local_view(Node from, const std::vector<std::string>& urls);
   // The machine waits for no answer any more.
-  void ask_no_more(Node from) { asked_.erase(from); }
+  void ask_no_more(Node from) {
+    asked_.erase(from);
+    views_.erase(from);
+  }
 
   // Of all that is sent from now on; it does not wait for what is still under way.
   void set_quality(const Quality& quality);
@@ -123,6 +129,7 @@ class SimulatedNetwork {
   void deliver(const Event& event);
   void tell_unreachable(EndpointOf& endpoint, uint64_t peer, Time within);
   EndpointOf* listening_at(const std::vector<std::string>& urls);
+  EndpointOf* reachable_at(Node from, const std::vector<std::string>& urls);
   EndpointOf* find(uint64_t endpoint);
   const Quality& quality_of(Lane lane) const;
   bool happens(uint32_t per_million) { return random_.below(1'000'000) < per_million; }
@@ -135,6 +142,7 @@ class SimulatedNetwork {
   std::map<uint64_t, EndpointOf*> endpoints_;
   uint64_t next_endpoint_ = 1;
   std::map<Node, std::shared_ptr<Asked>> asked_;
+  std::map<Node, std::map<uint64_t, std::shared_ptr<Bytes>>> views_;  // by requester and responding endpoint
   std::set<std::tuple<Node, Node, Lane>> cuts_;
   std::set<Node> paused_;
   std::map<Node, std::vector<Event>> held_;

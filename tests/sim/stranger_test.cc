@@ -56,7 +56,7 @@ class Stranger final : public Network::Receiver {
   void on_unreachable(uint64_t) override {}
   void on_removed(uint64_t) override {}
   void on_other_folder() override {}
-  void describe_cluster(std::function<void(Bytes)>) override {}
+  void describe_cluster(Network::Question, std::function<void(Bytes)>) override {}
 
   uint64_t asked = 0;
   std::vector<std::string> refused;
