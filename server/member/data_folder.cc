@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/advice.h"
 #include "base/log.h"
 #include "member/founding.h"
 #include "member/generation.h"
@@ -33,9 +34,10 @@ Status make_store(World& world, const Options& options, DataFolder& folder) {
   TRY_ASSIGN(const bool there, world.disk.exists(path));
   TRY_ASSIGN(const auto current, read_current(world.disk, options.data_dir));
   const auto log_is_elsewhere = [&] {
-    return ::fail(Code::kFailedPrecondition,
-                  wal_folder(options) + ": there is no Raft log here, but the store in " + options.data_dir +
-                      " has applied entries of one. Give the right --wal-dir, or restore the log from a backup");
+    return ::fail(
+        Code::kFailedPrecondition,
+        wal_folder(options) + ": there is no Raft log here, but the store in " + options.data_dir +
+            " has applied entries of one. Give the right --wal-dir if the log still exists. " CONCLAVE_RECOVERY_ADVICE);
   };
   if (current && *current != kFirstGeneration) return log_is_elsewhere();  // a snapshot was installed
   if (there) {
@@ -81,8 +83,7 @@ Status check_limits(const Options& options, const wal::WalContents& contents) {
   return ::fail(Code::kDataLoss, wal_folder(options) + ": the Raft log has reached " + (of_term ? "term " : "index ") +
                                      std::to_string(of_term ? term : index) +
                                      ", which no cluster does by itself: another program has spoken to the peer port, "
-                                     "or the log is damaged. Remove this member from the cluster and add it again with "
-                                     "an empty data folder, or restore a backup");
+                                     "or the log is damaged. " CONCLAVE_RECOVERY_ADVICE);
 }
 
 Status check_together(const Options& options, const DataFolder& folder) {
@@ -91,13 +92,13 @@ Status check_together(const Options& options, const DataFolder& folder) {
     return ::fail(Code::kDataLoss, wal_folder(options) + ": the Raft log ends at index " +
                                        std::to_string(folder.contents.last_index()) + ", but the store in " +
                                        options.data_dir + " has applied index " + std::to_string(applied) +
-                                       ": the log has lost its end. Restore both from one backup");
+                                       ": the log has lost its end. " CONCLAVE_RECOVERY_ADVICE);
   }
   if (applied < folder.contents.base_index) {
     return ::fail(Code::kDataLoss, options.data_dir + ": the store has applied index " + std::to_string(applied) +
                                        ", but the Raft log begins after index " +
                                        std::to_string(folder.contents.base_index) +
-                                       ": the store is older than its log. Restore both from one backup");
+                                       ": the store is older than its log. " CONCLAVE_RECOVERY_ADVICE);
   }
   return {};
 }

@@ -157,7 +157,7 @@ std::string other_folder(uint64_t member_id) {
   return "member " + hex_text(member_id) +
          " has already been bootstrapped: it took part in the cluster with another data folder, and what it promised "
          "is in that one. Start it with that folder, or remove the member, add it again and start it with "
-         "--initial-cluster-state=existing and an empty --data-dir";
+         "--initial-cluster-state=existing and a new --data-dir";
 }
 
 raft::Membership membership_of(const std::vector<apply::Member>& members) {

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <vector>
 
+#include "base/advice.h"
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/log.h"
@@ -90,7 +91,7 @@ Result<std::optional<Generation>> read_current(Disk& disk, const std::string& da
                   path + ": damaged: it does not match its own checksum. If there is exactly one folder in " +
                       data_dir +
                       "/store, write its name here again (the message of a start with CURRENT removed helps); "
-                      "otherwise restore a backup");
+                      "otherwise it cannot be repaired. " CONCLAVE_RECOVERY_ADVICE);
   }
   return generation;
 }
@@ -104,11 +105,11 @@ Status log_generation(wal::Wal& wal, wal::WalContents& contents, const Generatio
                       const std::string& where) {
   const auto [term, index] = generation;
   if (store.applied_index != index || store.applied_term != term) {
-    return ::fail(Code::kDataLoss, where + ": CURRENT names generation " + generation.name() +
-                                       ", whose store has applied index " + std::to_string(store.applied_index) +
-                                       ", but the Raft log has never heard of it: the log is older than the store. "
-                                       "Remove this member from the cluster and add it again with an empty data "
-                                       "folder, or restore a backup");
+    return ::fail(
+        Code::kDataLoss,
+        where + ": CURRENT names generation " + generation.name() + ", whose store has applied index " +
+            std::to_string(store.applied_index) +
+            ", but the Raft log has never heard of it: the log is older than the store. " CONCLAVE_RECOVERY_ADVICE);
   }
   const bool in_log = index > contents.base_index && index <= contents.last_index() &&
                       contents.entries[index - contents.base_index - 1].term == term;

@@ -158,8 +158,10 @@ Status MemberOf::log_founding(wal::WalBatch batch) {
 // --force-new-cluster: this member's word counts alone from here on. What it has is kept, also what was never
 // committed; changes of the membership among that are dropped.
 Status MemberOf::go_on_alone() {
-  log_warn("--force-new-cluster: this member goes on alone. The others must never be started with their data again",
-           {{"member_id", member_id()}, {"members_dropped", applier_->members().size() - 1}});
+  log_warn(
+      "--force-new-cluster: this member goes on alone. If a majority of the others is running, they continue as a "
+      "separate cluster and the data diverges; keep all data directories until one cluster is chosen",
+      {{"member_id", member_id()}, {"members_dropped", applier_->members().size() - 1}});
   TRY(applier_->leave_alone(member_id()));
   wal::WalBatch batch;  // from the first change on: what is written there supersedes all behind it
   for (LogEntry& entry : folder_.contents.entries) {

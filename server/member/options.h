@@ -76,8 +76,9 @@ inline constexpr const char* kErrorDeadline = "context deadline exceeded";  // G
 inline constexpr const char* kErrorCancelled = "context canceled";
 inline constexpr const char* kErrorNoLeader = "etcdserver: no leader";
 inline constexpr const char* kErrorRemoved =
-    "this member was removed from the cluster. To use the machine again, add it as a new member and start it with an "
-    "empty --data-dir";
+    "this member was removed from the cluster, by `member remove` or by --force-new-cluster on another member. Keep "
+    "its data directory until the remaining cluster is healthy and has all data. To use the machine again, add it as a "
+    "new member and start it with a new --data-dir";
 inline constexpr const char* kErrorTransferTimeout = "etcdserver: request timed out, leader transfer took too long";
 inline constexpr const char* kErrorNoSpace = "etcdserver: mvcc: database space exceeded";
 inline constexpr const char* kErrorDiskFullRejected =

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/advice.h"
+
 namespace store {
 
 inline constexpr const char* kDatabaseName = "store.db";
@@ -34,9 +36,7 @@ inline constexpr uint64_t frame_offset(uint64_t frame) { return kWalHeaderBytes 
 inline constexpr uint64_t wal_bytes_of(uint64_t frames) { return frames == 0 ? 0 : frame_offset(frames + 1); }
 
 inline constexpr const char* kAdviceDamage =
-    "; the disk has changed or lost data: remove this member from the cluster and add it again with an empty data "
-    "folder, "
-    "or restore a backup";
+    "; the file is corrupt or cannot be accessed: check the disk and the permissions. " CONCLAVE_RECOVERY_ADVICE;
 
 // An integer as SQLite keeps them on disk.
 inline uint32_t load_big32(const void* from) {

@@ -2,16 +2,14 @@
 
 #include <algorithm>
 
+#include "base/advice.h"
 #include "base/check.h"
 
 namespace wal {
 
 namespace {
 
-constexpr char kAdvice[] =
-    " Nothing was changed. If the disk is sound, restore the file from a copy of it; else let this member go and add "
-    "it again "
-    "with an empty data folder (a single member: restore a snapshot).";
+constexpr char kAdvice[] = " Nothing was changed. " CONCLAVE_RECOVERY_ADVICE ".";
 
 tl::unexpected<Error> damaged(const std::string& path, uint64_t offset, const std::string& what) {
   return fail(Code::kDataLoss, "write-ahead log " + path + " is damaged at offset " + std::to_string(offset) + ": " +
