@@ -149,9 +149,9 @@ TEST(Refusal, RemovedMemberHearsItOnce) {
   }
   a.know({b.as_peer()}, {3});
   b.know({a.as_peer()}, {3});
-  EXPECT_TRUE(eventually([&] { return c.got().removed() > 0; }));
+  EXPECT_TRUE(eventually([&] { return c.got().removed() >= 2; }));
   EXPECT_TRUE(eventually([&] { return c.got().unreachable(1) >= 4 && c.got().unreachable(2) >= 4; }));
-  EXPECT_EQ(c.got().removed(), 1);
+  EXPECT_EQ(c.got().removed(), 2) << "once for each peer";
   EXPECT_TRUE(a.deliver(2, Lane::kControl, "the others go on"));
 }
 

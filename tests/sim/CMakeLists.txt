@@ -4,7 +4,7 @@ conclave_library(sim SOURCES machine.cc simulation.cc workload.cc DEPS sim_netwo
 target_include_directories(conclave_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 conclave_library(sim_cluster
   SOURCES cluster.cc cluster_clients.cc cluster_faults.cc cluster_invariants.cc cluster_locks.cc
-          cluster_membership.cc cluster_run.cc cluster_sessions.cc records.cc
+          cluster_membership.cc cluster_run.cc cluster_sessions.cc records.cc requests.cc
   DEPS sim history)
 conclave_test(sim_power_test SOURCES power_test.cc DEPS sim LABELS sim TIMEOUT 900)
 conclave_test(sim_damage_test SOURCES damage_test.cc DEPS sim LABELS sim TIMEOUT 900)
@@ -14,6 +14,8 @@ conclave_test(sim_cluster_test SOURCES cluster_test.cc DEPS sim_cluster LABELS s
 conclave_test(sim_cut_points_test
   SOURCES cut_points_test.cc cut_points.cc scenario.cc watch_client.cc
   DEPS sim_cluster LABELS sim TIMEOUT 900)
+conclave_test(sim_recovery_test
+  SOURCES quorum_test.cc slow_link_test.cc scenario.cc watch_client.cc DEPS sim_cluster LABELS sim TIMEOUT 900)
 conclave_test(sim_parked_test SOURCES parked_test.cc scenario.cc watch_client.cc DEPS sim_cluster LABELS sim)
 conclave_test(sim_stranger_test SOURCES stranger_test.cc scenario.cc watch_client.cc DEPS sim_cluster LABELS sim)
 conclave_test(sim_etcd_record_test

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "apply/read_txn.h"
+#include "apply/shape.h"
 #include "mvcc/mvcc.h"
 
 namespace sim {
@@ -13,78 +15,6 @@ using Kind = history::Request::Kind;
 
 constexpr const char* kFrom = "k";  // the keys of these clients
 constexpr const char* kTo = "l";
-
-history::Answer answer_of(const etcdserverpb::RangeResponse& response) {
-  history::Answer answer;
-  for (const auto& kv : response.kvs()) answer.kvs.push_back(key_value_of(kv));
-  return answer;
-}
-history::Answer answer_of(const etcdserverpb::PutResponse& response) {
-  history::Answer answer;
-  if (response.has_prev_kv()) answer.kvs.push_back(key_value_of(response.prev_kv()));
-  return answer;
-}
-history::Answer answer_of(const etcdserverpb::DeleteRangeResponse& response) {
-  history::Answer answer;
-  for (const auto& kv : response.prev_kvs()) answer.kvs.push_back(key_value_of(kv));
-  answer.deleted = response.deleted();
-  return answer;
-}
-history::Answer answer_of(const etcdserverpb::ResponseOp& response) {
-  if (response.has_response_put()) return answer_of(response.response_put());
-  if (response.has_response_delete_range()) return answer_of(response.response_delete_range());
-  return answer_of(response.response_range());
-}
-
-void fill(const history::Request& request, etcdserverpb::RangeRequest& out) {
-  out.set_key(request.key);
-  out.set_range_end(request.end);
-  out.set_revision(request.revision);
-}
-void fill(const history::Request& request, etcdserverpb::PutRequest& out) {
-  out.set_key(request.key);
-  out.set_value(request.value);
-  out.set_prev_kv(request.previous);
-}
-void fill(const history::Request& request, etcdserverpb::DeleteRangeRequest& out) {
-  out.set_key(request.key);
-  out.set_range_end(request.end);
-  out.set_prev_kv(request.previous);
-}
-void fill(const history::Request& request, etcdserverpb::RequestOp& out) {
-  if (request.kind == Kind::kPut) return fill(request, *out.mutable_request_put());
-  if (request.kind == Kind::kDelete) return fill(request, *out.mutable_request_delete_range());
-  fill(request, *out.mutable_request_range());
-}
-
-conclavepb::Entry command_of(const Operation& operation) {
-  conclavepb::Entry command;
-  if (operation.compares.empty() && operation.success.size() == 1) {
-    const history::Request& request = operation.success[0];
-    if (request.kind == Kind::kPut) {
-      fill(request, *command.mutable_put());
-    } else {
-      fill(request, *command.mutable_delete_range());
-    }
-    return command;
-  }
-  auto& txn = *command.mutable_txn();
-  for (const history::Compare& compare : operation.compares) {
-    auto& out = *txn.add_compare();
-    out.set_key(compare.key);
-    out.set_result(etcdserverpb::Compare::EQUAL);
-    if (compare.target == history::Compare::Target::kValue) {
-      out.set_target(etcdserverpb::Compare::VALUE);
-      out.set_value(compare.value);
-    } else {
-      out.set_target(etcdserverpb::Compare::MOD);
-      out.set_mod_revision(compare.number);
-    }
-  }
-  for (const history::Request& request : operation.success) fill(request, *txn.add_success());
-  for (const history::Request& request : operation.failure) fill(request, *txn.add_failure());
-  return command;
-}
 
 }  // namespace
 
@@ -117,10 +47,14 @@ void Clients::begin(size_t client, size_t node) {
   waiting_[ticket] = {client, node, record_.operations.size()};
   one.busy = true;
   record_.operations.push_back(operation);
-  if (may_write(operation)) {
+  const bool is_single = operation.compares.empty() && operation.success.size() == 1 && operation.failure.empty();
+  auto& txn = waiting_[ticket].txn;
+  if (!is_single || cluster_.random.below(8) == 0) txn = txn_of(operation, cluster_.random);
+  // Transactions are routed by the server's own predicates, as in rpc/kv.cc.
+  if (txn ? !apply::is_read_only(*txn) : may_write(operation)) {
     send_write(ticket, node, operation);
   } else {
-    send_read(ticket, node, operation);
+    send_read(ticket, node, txn ? apply::is_serializable(*txn) : operation.serializable);
   }
 }
 
@@ -132,7 +66,7 @@ void Clients::choose(size_t client, Operation& operation) {
     return history::Request{.kind = Kind::kPut, .key = to, .value = std::move(value), .previous = random.below(4) == 0};
   };
   const std::string one = key();
-  switch (random.below(13)) {
+  switch (random.below(17)) {
     case 0:
     case 1:
     case 2:
@@ -161,6 +95,11 @@ void Clients::choose(size_t client, Operation& operation) {
     }
     case 9:
       return choose_old_read(operation);
+    case 10:
+    case 11:
+    case 12:
+    case 13:
+      return choose_txn(client, operation);
     default: {
       history::Compare compare{.key = one};
       const auto& seen = clients_[client].seen;
@@ -176,6 +115,36 @@ void Clients::choose(size_t client, Operation& operation) {
       operation.failure = {{.kind = Kind::kGet, .key = one}};
     }
   }
+}
+
+// Up to two compares of any kind, and up to two requests in each branch.
+void Clients::choose_txn(size_t client, Operation& operation) {
+  SeededRandom& random = cluster_.random;
+  for (uint64_t left = random.below(3); left > 0; --left) {
+    const std::string key = kFrom + std::to_string(random.below(kKeys));
+    const auto found = clients_[client].seen.find(key);
+    const history::KeyValue last = found != clients_[client].seen.end() ? found->second : history::KeyValue{};
+    const int64_t numbers[] = {0, last.mod_revision, last.create_revision, last.version};  // by Target
+    const uint64_t target = random.below(std::size(numbers));
+    operation.compares.push_back({.key = key,
+                                  .target = static_cast<history::Compare::Target>(target),
+                                  .relation = static_cast<history::Compare::Relation>(random.below(4)),
+                                  .number = numbers[target],
+                                  .value = last.value});
+  }
+  if (random.below(4) == 0) return;
+  const bool writes = random.below(2) == 0;
+  for (auto* branch : {&operation.success, &operation.failure}) {
+    const uint64_t first = random.below(kKeys);  // distinct keys: writing one twice is refused
+    for (uint64_t left = random.below(3); left > 0; --left) {
+      history::Request& request = branch->emplace_back();
+      request.key = kFrom + std::to_string((first + left) % kKeys);
+      if (writes) request.kind = static_cast<Kind>(random.below(3));
+      if (request.kind == Kind::kPut) request.value = "v" + std::to_string(next_value_++);
+    }
+  }
+  const bool has_requests = !operation.success.empty() || !operation.failure.empty();
+  operation.serializable = !writes && has_requests && random.below(3) == 0;
 }
 
 // Often of the compacted revision itself: there shows what a compaction took that it had to leave.
@@ -197,7 +166,13 @@ void Clients::send_write(uint64_t ticket, size_t node, const Operation& operatio
       refused(ticket, answer.error());
     }
   };
-  cluster_.member(node).propose(command_of(operation), done, [wanted = waiting.wanted] { return *wanted; });
+  conclavepb::Entry command;
+  if (waiting.txn) {
+    *command.mutable_txn() = *waiting.txn;
+  } else {
+    command = command_of(operation);
+  }
+  cluster_.member(node).propose(std::move(command), done, [wanted = waiting.wanted] { return *wanted; });
 }
 
 void Clients::look_for_leader(size_t node) {
@@ -218,8 +193,8 @@ void Clients::give_up(size_t client) {
   }
 }
 
-void Clients::send_read(uint64_t ticket, size_t node, const Operation& operation) {
-  if (operation.serializable) return read_now(ticket, node);
+void Clients::send_read(uint64_t ticket, size_t node, bool serializable) {
+  if (serializable) return read_now(ticket, node);
   cluster_.member(node).linearize([this, ticket, node](const Status& may) {
     if (may) {
       read_now(ticket, node);
@@ -232,9 +207,13 @@ void Clients::send_read(uint64_t ticket, size_t node, const Operation& operation
 void Clients::read_now(uint64_t ticket, size_t node) {
   const auto waiting = waiting_.find(ticket);
   if (waiting == waiting_.end()) return;
-  etcdserverpb::RangeRequest request;
-  fill(record_.operations[waiting->second.operation].success[0], request);
   const auto reader = cluster_.member(node).reader();
+  if (const auto& txn = waiting->second.txn) {
+    etcdserverpb::TxnResponse response;
+    if (auto read = apply::read_txn(*reader, *txn, &response); !read) return refused(ticket, read.error());
+    return answered(ticket, response);
+  }
+  const etcdserverpb::RangeRequest request = range_of(record_.operations[waiting->second.operation]);
   etcdserverpb::RangeResponse response;
   if (auto read = reader->range(request, &response); !read) return refused(ticket, read.error());
   response.mutable_header()->set_revision(reader->at().revision);
@@ -245,22 +224,10 @@ void Clients::answered(uint64_t ticket, const google::protobuf::Message& respons
   const auto waiting = waiting_.find(ticket);
   if (waiting == waiting_.end()) return;  // given up meanwhile
   Operation& operation = record_.operations[waiting->second.operation];
-  if (const auto* put = dynamic_cast<const etcdserverpb::PutResponse*>(&response)) {
-    operation.revision = put->header().revision();
-    operation.answers.push_back(answer_of(*put));
-  } else if (const auto* erased = dynamic_cast<const etcdserverpb::DeleteRangeResponse*>(&response)) {
-    operation.revision = erased->header().revision();
-    operation.answers.push_back(answer_of(*erased));
-  } else if (const auto* range = dynamic_cast<const etcdserverpb::RangeResponse*>(&response)) {
-    operation.revision = range->header().revision();
-    operation.answers.push_back(answer_of(*range));
-  } else if (const auto* txn = dynamic_cast<const etcdserverpb::TxnResponse*>(&response)) {
-    operation.revision = txn->header().revision();
-    operation.succeeded = txn->succeeded();
-    for (const auto& part : txn->responses()) operation.answers.push_back(answer_of(part));
-  } else {
-    return cluster_.fault("an answer of another kind: " + response.GetTypeName());
+  if (!record_response(response, operation)) {
+    return cluster_.fault("a response does not match its request: " + response.ShortDebugString());
   }
+  if (const auto& txn = waiting->second.txn) txns_.count(operation, *txn);
   known_ = std::max(known_, operation.revision);
   auto& seen = clients_[waiting->second.client].seen;
   for (size_t i = 0; i < operation.answers.size() && i < operation.taken().size(); ++i) {

@@ -13,6 +13,7 @@
 #include "sim/cluster.h"
 #include "sim/cluster_invariants.h"
 #include "sim/records.h"
+#include "sim/requests.h"
 
 namespace sim {
 
@@ -40,7 +41,8 @@ class Clients {
   bool learn_events();
   const history::Events& events() const { return events_; }
   uint64_t acknowledged() const { return acknowledged_; }
-  uint64_t parked() const { return parked_; }  // writes that waited for a leader and were acknowledged
+  const TxnCounts& txns() const { return txns_; }  // that were answered
+  uint64_t parked() const { return parked_; }      // writes that waited for a leader and were acknowledged
   uint64_t given_up_parked() const { return given_up_parked_; }  // those must never happen
 
  private:
@@ -54,17 +56,19 @@ class Clients {
     size_t node = 0;
     size_t operation = 0;  // in the record
     std::shared_ptr<bool> wanted = std::make_shared<bool>(true);
-    bool was_parked = false;  // its member had no leader when it was asked to write,
-    bool is_parked = false;   // and has had none since
+    bool was_parked = false;                           // its member had no leader when it was asked to write,
+    bool is_parked = false;                            // and has had none since
+    std::optional<etcdserverpb::TxnRequest> txn = {};  // if it is sent as one
   };
 
   std::optional<size_t> some_member();
   void begin(size_t client, size_t node);
   void choose(size_t client, history::Operation& operation);
+  void choose_txn(size_t client, history::Operation& operation);
   void choose_old_read(history::Operation& operation);
   void send_write(uint64_t ticket, size_t node, const history::Operation& operation);
   void give_up(size_t client);
-  void send_read(uint64_t ticket, size_t node, const history::Operation& operation);
+  void send_read(uint64_t ticket, size_t node, bool serializable);
   void read_now(uint64_t ticket, size_t node);
   void answered(uint64_t ticket, const google::protobuf::Message& response);
   void refused(uint64_t ticket, const Error& error);
@@ -80,6 +84,7 @@ class Clients {
   uint64_t next_client_ = 1;
   uint64_t next_value_ = 1;
   uint64_t acknowledged_ = 0;
+  TxnCounts txns_;
   uint64_t parked_ = 0;
   uint64_t given_up_parked_ = 0;
   history::Events events_;

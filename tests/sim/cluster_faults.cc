@@ -19,7 +19,8 @@ Faults::Kinds Faults::some(SeededRandom& random) {
           .bad_network = maybe(),
           .slow_disk = maybe(),
           .failing_disk = random.below(4) == 0,
-          .full_disk = random.below(4) == 0};
+          .full_disk = random.below(4) == 0,
+          .slow_link = maybe()};
 }
 
 void Faults::act() {
@@ -27,7 +28,7 @@ void Faults::act() {
   SeededRandom& random = cluster_.random;
   const size_t node = random.below(cluster_.size());
   const bool open = cluster_.node(node).is_open();
-  const uint64_t kind = random.below(9);
+  const uint64_t kind = random.below(10);
   const auto count = [this](bool is) {
     injected_ += is;
     return is;
@@ -56,6 +57,9 @@ void Faults::act() {
       return;
     case 7:
       if (count(kinds_.failing_disk && open)) failing_disk(node);
+      return;
+    case 8:
+      if (count(kinds_.slow_link && cluster_.size() > 1)) slow_link(node);
       return;
     default:
       if (count(kinds_.full_disk && open)) full_disk(node);
@@ -119,6 +123,14 @@ void Faults::bad_network() {
     }
   }
   cluster_.network.set_quality(quality);
+}
+
+// 10 to 160 kB/s: around the rate at which the clients write.
+void Faults::slow_link(size_t node) {
+  ++slow_links_;
+  if (cluster_.random.below(2) == 0) cluster_.network.lift_bandwidth_limits();
+  cluster_.network.limit_bandwidth(static_cast<SimulatedNetwork::Node>(node),
+                                   uint64_t{10'000} << cluster_.random.below(5));
 }
 
 void Faults::slow_disk(size_t node) {
@@ -190,6 +202,7 @@ void Faults::heal() {
   cut_until_ = {};
   cluster_.network.heal_all();
   cluster_.network.set_quality({});
+  cluster_.network.lift_bandwidth_limits();
 }
 
 }  // namespace sim

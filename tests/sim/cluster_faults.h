@@ -1,5 +1,6 @@
 // What goes wrong in a simulated cluster: power cuts at any disk call, killed and paused processes, slow, failing and
-// full disks, partitions in one or both directions, bad networks. As the seed decides, and all healed on demand.
+// full disks, partitions in one or both directions, bad networks, slow links. As the seed decides, and all healed on
+// demand.
 #pragma once
 
 #include <chrono>
@@ -22,6 +23,7 @@ class Faults {
     bool slow_disk = true;
     bool failing_disk = true;
     bool full_disk = true;
+    bool slow_link = true;
   };
   static Kinds some(SeededRandom& random);
 
@@ -33,12 +35,14 @@ class Faults {
   // Everything works from now on.
   void heal();
   uint64_t injected() const { return injected_; }
+  uint64_t slow_links() const { return slow_links_; }
 
  private:
   void power(size_t node);
   void pause(size_t node);
   void partition(size_t node);
   void bad_network();
+  void slow_link(size_t node);
   void slow_disk(size_t node);
   void failing_disk(size_t node);
   void full_disk(size_t node);
@@ -46,6 +50,7 @@ class Faults {
   Cluster& cluster_;
   const Kinds kinds_;
   uint64_t injected_ = 0;
+  uint64_t slow_links_ = 0;
   std::map<size_t, std::chrono::nanoseconds> paused_until_;
   std::map<size_t, std::chrono::nanoseconds> full_until_;
   std::chrono::nanoseconds cut_until_{};

@@ -34,7 +34,34 @@ const apply::Member* Membership::find(const View& view, size_t node) const {
   return found == view.end() ? nullptr : &*found;
 }
 
+bool Membership::continue_outage(Outage& outage) {
+  if (outage.victim) {
+    if (!cluster_.is_up(outage.joiner) || cluster_.member(outage.joiner).state().published.applied_index == 0) {
+      return true;
+    }
+    cluster_.node(*outage.victim).wanted = true;
+    ++joins_without_quorum_;
+    return false;
+  }
+  std::vector<size_t> started;  // voters
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    const apply::Member* member = find(outage.view, node);
+    if (member == nullptr || member->is_learner || node == outage.joiner) continue;
+    if (member->name.empty()) return false;
+    started.push_back(node);
+  }
+  if (started.size() != kVotersMin || !spare_.contains(outage.joiner)) return false;
+  const size_t victim = outage.victim.emplace(started[cluster_.random.below(started.size())]);
+  cluster_.node(victim).wanted = false;
+  if (cluster_.node(victim).is_open()) cluster_.kill(victim);
+  join(outage.joiner, outage.view);
+  cluster_.node(outage.joiner).start_at += std::chrono::milliseconds(cluster_.random.below(3000));
+  return true;
+}
+
 void Membership::act() {
+  if (outage_ && continue_outage(*outage_)) return;
+  outage_.reset();
   look();
   if (!view_) return;
   const View view = *view_;
@@ -113,7 +140,7 @@ void Membership::change(const View& view) {
       if (member != nullptr || !spare_.contains(node)) return;
       change.set_kind(Change::ADD);
       change.set_id(random.next() | 1);
-      change.set_is_learner(true);
+      change.set_is_learner(random.below(2) == 0);
       for (const std::string& url : cluster_.node(node).options.peer_urls) change.add_peer_urls(url);
       break;
     case 2:
@@ -128,21 +155,25 @@ void Membership::change(const View& view) {
       change.set_id(member->id);
     }
   }
-  ask(*through, std::move(change));
+  ask(*through, node, std::move(change));
 }
 
-void Membership::ask(size_t through, Change change) {
+void Membership::ask(size_t through, size_t node, Change change) {
+  const bool adds_voter = change.kind() == Change::ADD && !change.is_learner();
   asked_until_ = cluster_.clock.monotonic() + kPatience;
-  cluster_.member(through).change_membership(std::move(change), [this](const Result<apply::Message>& done) {
-    asked_until_ = {};
-    changes_ += done.has_value();
-    view_.reset();
-    known_at_ = cluster_.clock.monotonic();
-  });
+  cluster_.member(through).change_membership(std::move(change),
+                                             [this, through, node, adds_voter](const Result<apply::Message>& done) {
+                                               if (done && adds_voter && !outage_)
+                                                 outage_ = Outage{node, cluster_.member(through).members()};
+                                               asked_until_ = {};
+                                               changes_ += done.has_value();
+                                               view_.reset();
+                                               known_at_ = cluster_.clock.monotonic();
+                                             });
 }
 
 bool Membership::is_settled() const {
-  if (!view_ || cluster_.clock.monotonic() < asked_until_) return false;
+  if (outage_ || !view_ || cluster_.clock.monotonic() < asked_until_) return false;
   for (size_t node = 0; node < cluster_.size(); ++node) {
     const bool is_member = find(*view_, node) != nullptr;
     if (is_member == spare_.contains(node) || (is_member && !cluster_.is_up(node))) return false;

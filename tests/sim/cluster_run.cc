@@ -50,6 +50,9 @@ class Run {
     result_.parked = clients_.parked();
     result_.given_up_parked = clients_.given_up_parked();
     result_.faults_injected = faults_.injected();
+    result_.txns = clients_.txns();
+    result_.slow_links = faults_.slow_links();
+    result_.joins_without_quorum = membership_.joins_without_quorum();
     result_.leaders = invariants_.leaders();
     result_.contents_compared = invariants_.contents_compared();
     result_.membership_changes = membership_.changes();
@@ -123,7 +126,9 @@ class Run {
                        " s: " + what);
       }
     };
+    membership_.stop();
     wait("no leader", seconds(30), [this] {
+      if (options_.members > 0 && cluster_.random.below(20) == 0) membership_.act();  // a quorum may need a joiner
       const auto leader = cluster_.leader();
       return leader && cluster_.member(*leader).state().published.applied_term == cluster_.member(*leader).term();
     });
@@ -132,7 +137,6 @@ class Run {
       return clients_.is_idle();
     });
     if (options_.members > 0) {
-      membership_.stop();
       wait("machines that are neither in nor out", seconds(60), [this] {
         if (cluster_.random.below(20) == 0) membership_.act();
         return membership_.is_settled();

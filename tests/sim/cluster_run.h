@@ -38,6 +38,9 @@ struct RunResult {
   uint64_t contents_compared = 0;
   uint64_t membership_changes = 0;
   uint64_t replacements = 0;  // members that took a snapshot's store
+  TxnCounts txns;
+  uint64_t slow_links = 0;
+  uint64_t joins_without_quorum = 0;
   history::Record record;
 };
 

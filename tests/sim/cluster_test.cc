@@ -1,6 +1,7 @@
 // A cluster under random faults: safety after every step, and every client's history in the end. CONCLAVE_SIM_SEEDS,
 // CONCLAVE_SIM_FIRST as in seeds.h.
 #include <fstream>
+#include <iostream>
 
 #include "sim/cluster_run.h"
 #include "sim/seeds.h"
@@ -25,7 +26,28 @@ void expect_sound(const RunOptions& options, const RunResult& result) {
   }
 }
 
+// What the runs of one test exercised.
+struct Coverage {
+  uint64_t runs = 0;
+  TxnCounts txns;
+  uint64_t slow_links = 0;
+  uint64_t joins_without_quorum = 0;
+
+  void add(const RunResult& result) {
+    ++runs;
+    txns += result.txns;
+    slow_links += result.slow_links;
+    joins_without_quorum += result.joins_without_quorum;
+  }
+  void print() const {
+    std::cout << runs << " runs: " << txns.all << " transactions answered (" << txns.empty << " empty, "
+              << txns.compare_only << " compare-only, " << txns.read_only << " read-only, " << txns.nested
+              << " nested), " << slow_links << " slow links, " << joins_without_quorum << " joins without a quorum\n";
+  }
+};
+
 TEST(Cluster, IsLinearizableUnderRandomFaults) {
+  Coverage coverage;
   uint64_t steps = 0;
   uint64_t operations = 0;
   uint64_t acknowledged = 0;
@@ -39,6 +61,7 @@ TEST(Cluster, IsLinearizableUnderRandomFaults) {
       const RunOptions options{.seed = seed, .nodes = nodes};
       const RunResult result = run_cluster(options);
       expect_sound(options, result);
+      coverage.add(result);
       steps += result.steps;
       operations += result.operations;
       acknowledged += result.acknowledged;
@@ -55,9 +78,14 @@ TEST(Cluster, IsLinearizableUnderRandomFaults) {
               static_cast<unsigned long long>(faults), static_cast<unsigned long long>(replacements));
   std::printf("%llu writes waited for a leader and were acknowledged, %llu were given up before\n",
               static_cast<unsigned long long>(parked), static_cast<unsigned long long>(given_up_parked));
+  coverage.print();
   EXPECT_GT(acknowledged, operations / 10);  // a single seed may have little luck
   EXPECT_GT(faults, 0U);
   if (setting("CONCLAVE_SIM_SEEDS", 0) == 1) return;
+  EXPECT_GT(coverage.txns.empty, 0U);
+  EXPECT_GT(coverage.txns.compare_only, 0U);
+  EXPECT_GT(coverage.txns.read_only, 0U);
+  EXPECT_GT(coverage.txns.nested, 0U);
   EXPECT_GT(parked, 0U);
   EXPECT_GT(given_up_parked, 0U);
 }
@@ -65,25 +93,32 @@ TEST(Cluster, IsLinearizableUnderRandomFaults) {
 // A machine that was removed and added again must not hear of its old id from a member that lags: its empty log would
 // vote for what had promised more. At seed 189 two members then led one history, at seed 95 one never caught up.
 TEST(Cluster, MembersComeAndGo) {
+  Coverage coverage;
   uint64_t changes = 0;
   uint64_t replacements = 0;
   for_seeds(6, [&](uint64_t seed) {
     const RunOptions options{.seed = seed, .nodes = 5, .members = 3, .steps = 80'000};
     const RunResult result = run_cluster(options);
     expect_sound(options, result);
+    coverage.add(result);
     changes += result.membership_changes;
     replacements += result.replacements;
   });
   std::printf("%llu changes of the membership, %llu snapshots\n", static_cast<unsigned long long>(changes),
               static_cast<unsigned long long>(replacements));
+  coverage.print();
   if (setting("CONCLAVE_SIM_SEEDS", 0) == 1) return;  // need not have everything in it
   EXPECT_GT(changes, 0U);
+  EXPECT_GT(coverage.slow_links, 0U);
+  EXPECT_GT(coverage.joins_without_quorum, 0U);
   EXPECT_GT(replacements, 0U);
 }
 
 TEST(Cluster, WithoutFaultsEverythingIsAnswered) {
   const RunOptions options{
-      .seed = 1, .nodes = 3, .faults = Faults::Kinds{false, false, false, false, false, false, false, false, false}};
+      .seed = 1,
+      .nodes = 3,
+      .faults = Faults::Kinds{false, false, false, false, false, false, false, false, false, false}};
   const RunResult result = run_cluster(options);
   expect_sound(options, result);
   EXPECT_EQ(result.faults_injected, 0U);

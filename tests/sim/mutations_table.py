@@ -13,6 +13,8 @@ RAFT_AND_CLUSTER = ("raft", "cluster")
 MEMBER = ("power", "cluster", "damage")
 CLUSTER = ("cluster",)
 RECORD = ("record",)
+LINKS = ("links",)
+QUORUM = ("quorum",)
 MEMBERS = ("members", "cluster")  # with members that come and go, and so with more snapshots
 
 TABLE = [
@@ -127,7 +129,24 @@ TABLE = [
          "reader() override { return opened_early_ ? std::move(opened_early_) : mvcc_->reader(); }\n"
          "  std::unique_ptr<mvcc::Reader> opened_early_;"),
     ]),
+    Mutation("stale_compare_only_txn", "a transaction without ranges is served as a serializable read", CLUSTER, [
+        ("server/apply/shape.cc", "  if (request.success().empty() && request.failure().empty()) return false;\n", ""),
+    ]),
     # --- Between members
+    Mutation("appends_resent_on_timer", "entries in flight are resent after three heartbeats", LINKS, [
+        ("server/raft/heartbeat.cc", "  progress->heartbeats_without_progress = 0;\n  progress->check_due = true;",
+         "  progress->begin_probe();"),
+    ]),
+    Mutation("probe_resent_on_timer", "a probe's entries are resent with every heartbeat", LINKS, [
+        ("server/raft/heartbeat.cc", "if (progress->probe_sent) progress->check_due = true;",
+         "progress->probe_sent = false;"),
+    ]),
+    Mutation("pieces_resent_on_timer", "an overdue snapshot piece is requested again in full", LINKS, [
+        ("server/member/snapshot_fetch.cc", "kLossCheckBytes = 1;", "kLossCheckBytes = kSnapshotPieceBytesMax;"),
+    ]),
+    Mutation("joins_by_stale_view", "a joining member trusts the local view of any one member", QUORUM, [
+        ("server/member/local_view.cc", " || !membership.every_quorum_includes(witnesses)", ""),
+    ]),
     Mutation("described_without_read", "who takes part is told from what this member has applied so far", RECORD, [
         ("server/member/member_network.cc",
          "    linearize([this, answer](const Status& status) {\n"

@@ -174,7 +174,10 @@ bool SimulatedNetwork::send(EndpointOf& from, const Network::Peer& to, Lane lane
     tell_unreachable(from, to.id, std::chrono::milliseconds(1));
     return false;
   }
-  const Quality& quality = quality_of(lane);
+  Quality quality = quality_of(lane);
+  if (const auto limit = bandwidth_.find(target->node_); limit != bandwidth_.end()) {
+    quality.bytes_per_second = std::min(quality.bytes_per_second, limit->second);
+  }
   Link& link = links_[{from.node_, target->node_, lane}];
   const Time now = clock_.monotonic();
   const auto waiting = static_cast<double>((std::max(link.busy_until, now) - now).count());
@@ -184,6 +187,7 @@ bool SimulatedNetwork::send(EndpointOf& from, const Network::Peer& to, Lane lane
   }
   ++stats_.sent;
   stats_.bytes += frame.size();
+  bytes_to_[target->node_] += frame.size();
   Event event{.endpoint = target->number_,
               .sender = from.number_,
               .from = from.node_,

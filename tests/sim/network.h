@@ -76,6 +76,10 @@ class SimulatedNetwork {
   // Of all that is sent from now on; it does not wait for what is still under way.
   void set_quality(const Quality& quality);
   void set_quality(Lane lane, const Quality& quality);
+  // Limits each lane towards `to` (each is a connection of its own), whatever the quality says.
+  void limit_bandwidth(Node to, uint64_t bytes_per_second) { bandwidth_[to] = bytes_per_second; }
+  void lift_bandwidth_limits() { bandwidth_.clear(); }
+  uint64_t bytes_sent_to(Node to) const { return bytes_to_.contains(to) ? bytes_to_.at(to) : 0; }
   // Frames from one to the other get lost, those under way too, until heal(). The sender hears that the other one is
   // unreachable after up to kUnreachableAfter.
   void cut(Node from, Node to, Lane lane) { cuts_.insert({from, to, lane}); }
@@ -139,6 +143,8 @@ class SimulatedNetwork {
   SeededRandom random_;
   Quality quality_;
   std::map<Lane, Quality> lane_quality_;
+  std::map<Node, uint64_t> bandwidth_;
+  std::map<Node, uint64_t> bytes_to_;
   std::map<uint64_t, EndpointOf*> endpoints_;
   uint64_t next_endpoint_ = 1;
   std::map<Node, std::shared_ptr<Asked>> asked_;

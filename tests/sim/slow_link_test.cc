@@ -1,0 +1,84 @@
+// A member that catches up over a slow link is sent each byte about once.
+#include <iostream>
+
+#include "sim/scenario.h"
+
+namespace sim {
+namespace {
+
+class SlowLink : public testing::Test {
+ protected:
+  static constexpr size_t kValueBytes = 100'000;
+
+  static void use_production_sizes(member::Options& options) {
+    const member::Options production;
+    options.store_wal_bytes_max = production.store_wal_bytes_max;
+    options.log_segment_bytes = 1 << 20;
+    options.checkpoint_from_bytes = 4 << 20;
+  }
+
+  void SetUp() override {
+    leader_ = scenario_.await_leader();
+    behind_ = static_cast<SimulatedNetwork::Node>(scenario_.follower(leader_));
+    ASSERT_TRUE(scenario_.await_equal());
+    scenario_.stop(behind_);
+  }
+  void put(int count) {
+    for (int i = 0; i < count; ++i) scenario_.must(leader_, command::put("k", std::string(kValueBytes, 'x')));
+    written_ += static_cast<uint64_t>(count) * kValueBytes;
+  }
+  void restart_with(uint64_t bytes_per_second) {
+    scenario_.cluster.network.limit_bandwidth(behind_, bytes_per_second);
+    scenario_.start(behind_);
+  }
+  void expect_caught_up(uint64_t snapshots) {
+    EXPECT_TRUE(scenario_.until([this] { return scenario_.all_equal(); }, std::chrono::seconds(300)));
+    const uint64_t sent = scenario_.cluster.network.bytes_sent_to(behind_);
+    std::cout << written_ << " bytes missed, " << sent << " sent\n";
+    EXPECT_GE(sent, written_);
+    EXPECT_LE(sent, written_ * 3 / 2);
+    EXPECT_EQ(scenario_.cluster.replacements(), snapshots);
+  }
+
+  Scenario scenario_{{.nodes = 3, .options = use_production_sizes}};
+  size_t leader_ = 0;
+  SimulatedNetwork::Node behind_ = 0;
+  uint64_t written_ = 0;
+};
+
+TEST_F(SlowLink, EntriesAreSentOnce) {
+  put(100);
+  restart_with(2'000'000);
+  expect_caught_up(0);
+}
+
+// A new leader has to find where the logs agree, and its probe takes a hundred heartbeats to arrive.
+TEST_F(SlowLink, AProbeIsSentOnce) {
+  put(20);
+  scenario_.cluster.kill(leader_);
+  scenario_.await_leader();
+  restart_with(100'000);
+  expect_caught_up(0);
+}
+
+// Each piece takes longer than the fetch's timeout.
+TEST_F(SlowLink, SnapshotPiecesAreSentOnce) {
+  put(180);
+  restart_with(150'000);
+  expect_caught_up(1);
+}
+
+// More is written during the transfer than the leader ordinarily keeps in memory.
+TEST_F(SlowLink, OneSnapshotIsEnoughUnderSteadyWrites) {
+  put(260);
+  restart_with(2'000'000);
+  for (int i = 0; i < 300; ++i) {
+    put(1);
+    scenario_.run_for(std::chrono::milliseconds(50));
+  }
+  EXPECT_EQ(scenario_.cluster.replacements(), 1U) << "installed while the writes continued";
+  expect_caught_up(1);
+}
+
+}  // namespace
+}  // namespace sim
