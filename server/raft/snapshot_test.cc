@@ -169,6 +169,40 @@ TEST(Snapshot, TheLogIsNotKeptForItForever) {
   EXPECT_EQ(progress.keep_above, 0u);
 }
 
+// Few entries, but more bytes than are ordinarily kept or fit into the window.
+TEST(Snapshot, TheLogIsKeptUntilTheMemberHasCaughtUpInBytes) {
+  Config config = TestCluster::small();
+  config.kept.bytes_max = 1000;
+  TestCluster cluster(TestCluster::all_voters(3), 3, 1, config);
+  cluster.elect(1);
+  cluster.crash(3);
+  cluster.tick_all(10);
+  const auto write = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      ASSERT_TRUE(cluster.propose(1, {Bytes(300, 'x')}));
+      cluster.settle();
+    }
+  };
+  write(10);
+  cluster.start(3);
+  TestMember& lagging = cluster.members.at(3);
+  lagging.apply_stands_still = true;
+  cluster.tick_all(3);
+  write(30);
+  cluster.on_delivery = [&](const Message& message, bool) {  // it slows down right after the snapshot
+    if (message.to == 3 && !message.entries.empty()) lagging.disk_stands_still = true;
+  };
+  lagging.apply_stands_still = false;
+  cluster.tick_all(1);
+  write(1);
+  cluster.on_delivery = nullptr;
+  lagging.disk_stands_still = false;
+  cluster.tick_all(20);
+  EXPECT_EQ(cluster.installs, 1u);
+  EXPECT_EQ(lagging.stored, cluster.node(1).last_index());
+  EXPECT_EQ(cluster.node(1).progress().at(3).keep_above, 0u);
+}
+
 TEST(Snapshot, ForASilentMemberNothingIsKept) {
   Config config = TestCluster::small();
   config.kept.entries_max = 3;

@@ -63,7 +63,8 @@ endforeach()
 
 add_test(NAME process_snapshot_clients COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/snapshot_clients_test.py
                                                $<TARGET_FILE:conclave>)
-set_tests_properties(process_snapshot_clients PROPERTIES
+add_test(NAME process_quorum COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/quorum_test.py $<TARGET_FILE:conclave>)
+set_tests_properties(process_quorum process_snapshot_clients PROPERTIES
   LABELS process TIMEOUT 300 RESOURCE_LOCK cluster ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # A rolling restart under load, of one member and of three: the build against itself. Two builds: by hand (docs/cluster.md).

@@ -250,8 +250,7 @@ TABLE = [
          "deadlines_.rebuild(table_.list(), now - std::chrono::seconds(2));"),
     ]),
     Mutation("lease_forgets_renewal", "a renewal does not move the deadline", MEMBER, [
-        ("server/lease/deadlines.cc", "  lease.deadline = now + seconds(lease.ttl);\n  lease.next_checkpoint",
-         "  lease.next_checkpoint"),
+        ("server/lease/deadlines.cc", "  lease.deadline = std::max(lease.deadline, now + seconds(lease.ttl));\n", ""),
     ]),
     # --- Watches and compaction
     Mutation("watch_joins_one_off", "a watch that caught up joins the tip one revision late", MEMBER, [

@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""Reads and membership operations at the edge of a quorum, with real processes: quorum_test.py PROGRAM [CASE...]"""
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from cluster import Cluster, eventually
+from server import b64
+
+
+def txn_without_ranges_is_not_stale(program):
+    with Cluster(program, proxied=True) as cluster:
+        follower = cluster.followers()[0]
+        other = next(member for member in cluster if member is not follower)
+        eventually(lambda: follower.put("x", "old"), 15, "a put")
+        cluster.isolate([follower])
+        eventually(lambda: other.put("x", "new"), 15, "a put")
+        flat = {"compare": [{"key": b64("x"), "target": "VALUE", "result": "EQUAL", "value": b64("old")}]}
+        stale_range = {"request_range": {"key": b64("x"), "serializable": True}}
+        shapes = [flat, {}, {"success": [{"request_txn": flat}]}, {"success": [stale_range, {"request_txn": flat}]}]
+        with ThreadPoolExecutor(len(shapes)) as pool:
+            for code, answer in pool.map(lambda txn: follower.post("/v3/kv/txn", txn, timeout=30), shapes):
+                assert code == 503, f"a partitioned member answered: {answer}"
+        code, answer = follower.post("/v3/kv/txn", {**flat, "success": [stale_range]})
+        assert code == 200 and answer["succeeded"], answer
+
+
+def added_member_restores_quorum(program):
+    with Cluster(program, flags=["--strict-reconfig-check=false"]) as cluster:
+        leader = cluster.leader()
+        eventually(lambda: leader.put("x", "1"), 15, "a put")
+        added = cluster.make("", "existing")
+        added.initial = cluster.initial()
+        code, answer = leader.post("/v3/cluster/member/add", {"peerURLs": [added.peer_url]}, timeout=15)
+        assert code == 200, answer
+        cluster.forget(leader)
+        added.start()
+        eventually(lambda: added.put("y", "2"), 15, "a put")
+        assert added.read("x")["count"] == "1"
+
+
+def majority_survives_force_new_cluster(program):
+    with Cluster(program) as cluster:
+        forced = cluster.followers()[0]
+        others = [member for member in cluster if member is not forced]
+        forced.kill()
+        forced.flags.append("--force-new-cluster")
+        forced.start()
+        eventually(lambda: all("was removed" in member.log() for member in others), 15, "both are refused")
+        others[0].kill()
+        others[0].start()
+        eventually(lambda: others[1].put("x", "majority"), 15, "a put")
+        assert others[0].read("x")["count"] == "1"
+        assert "kvs" not in forced.read("x")
+
+
+def repeated_peer_url_is_refused(program):
+    with Cluster(program, 1) as cluster:
+        member = cluster.leader()
+        twice = [cluster.make("", "existing").peer_url] * 2
+        for path, body in (("add", {"isLearner": True}), ("update", {"ID": member.member_id})):
+            code, answer = member.post(f"/v3/cluster/member/{path}", {**body, "peerURLs": twice})
+            assert code == 400 and "is given twice" in answer["message"], answer
+        members = member.post("/v3/cluster/member/list", {})[1]["members"]
+        assert [one["peerURLs"] for one in members] == [[member.peer_url]], members
+
+
+def main():
+    cases = {case.__name__: case for case in (txn_without_ranges_is_not_stale, added_member_restores_quorum,
+                                              majority_survives_force_new_cluster, repeated_peer_url_is_refused)}
+    for name in sys.argv[2:] or cases:
+        cases[name](sys.argv[1])
+        print(f"{name}: ok", flush=True)
+
+
+if __name__ == "__main__":
+    main()
