@@ -284,15 +284,17 @@ KeyHistory project(const std::string& key, const std::vector<const Operation*>& 
       if (!operation->compares.empty() && !operation->failure.empty()) {
         one.branches.push_back(branch_of(key, *operation, false, values));
       }
-      for (const Request& request : operation->success) {
-        if (request.kind != Request::Kind::kPut || request.key != key) continue;
-        const auto seen = sightings.find(request.value);
-        if (seen == sightings.end() || puts(operation->failure, request)) continue;
-        one.branches.resize(1);
-        one.must = true;
-        one.returned = seen->second.by;
-        one.revision = seen->second.revision;
-        one.writes = true;
+      for (const bool held : {true, false}) {
+        for (const Request& request : held ? operation->success : operation->failure) {
+          if (request.kind != Request::Kind::kPut || request.key != key) continue;
+          const auto seen = sightings.find(request.value);
+          if (seen == sightings.end() || puts(held ? operation->failure : operation->success, request)) continue;
+          one.branches = {branch_of(key, *operation, held, values)};
+          one.must = true;
+          one.returned = seen->second.by;
+          one.revision = seen->second.revision;
+          one.writes = true;
+        }
       }
       one.kind = kinds.emplace(signature_of(one), static_cast<uint32_t>(kinds.size())).first->second;
     }

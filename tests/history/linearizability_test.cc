@@ -45,6 +45,16 @@ TEST(Linearizability, WithoutAnAnswerItMayHappenLateOrNever) {
   EXPECT_TRUE(bad({open, get(2, 3, "a", {kv("a", "1")}), erase(4, 5, "a", 1), get(6, 7, "a", {kv("a", "1")})}));
 }
 
+TEST(Linearizability, AnUnansweredTransactionMayHaveWrittenInItsFailureBranch) {
+  const auto unless = [](const std::string& expected) {
+    Operation txn = unknown(swap(2, 3, "a", expected, "2", false));
+    txn.success.swap(txn.failure);
+    return std::vector{put(0, 1, "a", "1", 2), txn, get(4, 5, "a", {kv("a", "2", 9, 2, 2)}, 9)};
+  };
+  EXPECT_TRUE(check(unless("other")).ok());
+  EXPECT_TRUE(bad(unless("1")));
+}
+
 TEST(Linearizability, ARefusedOperationNeverHappens) {
   Operation refused = put(0, 1, "a", "1");
   refused.outcome = Outcome::kFailed;
