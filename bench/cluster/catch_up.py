@@ -17,6 +17,7 @@ from cluster import Cluster  # noqa: E402
 VALUE = "x" * 100_000
 CHUNK_BYTES = 16_384
 SECONDS_MAX = 120
+BURST_SECONDS = 0.05  # makes up for sleeps that end late
 
 
 class SlowLink:
@@ -31,7 +32,8 @@ class SlowLink:
             while data := await reader.read(CHUNK_BYTES):
                 if link[1] == self.receiver:
                     self.bytes += len(data)
-                    self.busy_until = max(self.busy_until, time.monotonic()) + len(data) / self.bytes_per_second
+                    begins = max(self.busy_until, time.monotonic() - BURST_SECONDS)
+                    self.busy_until = begins + len(data) / self.bytes_per_second
                     await asyncio.sleep(self.busy_until - time.monotonic())
                 writer.write(data)
                 await writer.drain()
