@@ -12,7 +12,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "cluster"))
-from cluster import Cluster  # noqa: E402
+from cluster import Cluster
 
 VALUE = "x" * 100_000
 CHUNK_BYTES = 16_384

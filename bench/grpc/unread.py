@@ -11,7 +11,6 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/cluster"))
 from cluster import Cluster
 from http2 import Http2, field
-
 from server import Server, b64
 
 VALUE_BYTES = 100_000

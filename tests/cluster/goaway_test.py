@@ -5,7 +5,6 @@ import sys
 import unittest
 
 from http2 import ACK, DATA, GOAWAY, PING, Http2, cancel, field, frame, message
-
 from server import Server, b64, unb64
 
 

@@ -6,9 +6,8 @@ import sys
 import unittest
 from pathlib import Path
 
-from services_test import save
-
 from server import Server, b64
+from services_test import save
 
 NOBODY = 65534
 

@@ -5,7 +5,6 @@ from contextlib import closing
 
 from cluster import Cluster, eventually
 from http2 import HEADERS, WINDOW_MAX, WINDOW_UPDATE, Http2, field, frame
-
 from server import Server, b64
 
 MEGABYTE = 1_000_000
