@@ -59,5 +59,22 @@ TEST(LocalView, TruncatedInputIsRefused) {
     EXPECT_FALSE(decode_local_view(as_bytes(whole).first(size))) << size;
 }
 
+// Members of different releases exchange these bytes, so they never change.
+TEST(LocalViewFormat, MatchesTheGoldenBytes) {
+  using namespace std::string_literals;
+  const Bytes golden =
+      "\x07\0\0\0\0\0\0\0"                    // cluster id
+      "\x02\0\0\0\0\0\0\0"                    // member id
+      "\x09\0\0\0\0\0\0\0"                    // log index
+      "\x14\0\0\0"                            // length of the MemberListResponse
+      "\x0a\x02\x08\x07"                      // its header
+      "\x12\x0e\x08\x02\x1a\x0ahttp://m:1"s;  // its member
+  apply::Member member;
+  member.id = 2;
+  member.peer_urls = {"http://m:1"};
+  EXPECT_EQ(encode(LocalView{7, 2, {{9, {member}}}}), golden);
+  EXPECT_EQ(encode(decode_local_view(as_bytes(golden)).value_or(LocalView{})), golden);
+}
+
 }  // namespace
 }  // namespace member
