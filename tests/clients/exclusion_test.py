@@ -49,6 +49,8 @@ def contend(kind, server, programs, etcdctl, count):
             _, found = server.post("/v3/kv/range", {"key": b64(key)})
             end = time.monotonic_ns()
             leads.send_signal(signal.SIGINT)  # it resigns
+            leads.communicate(timeout=SECONDS)  # closing the pipe first could kill it with SIGPIPE
+        assert leads.returncode == 0, "etcdctl elect ended with %d" % leads.returncode
         return "%s %d %d" % (found["kvs"][0]["create_revision"], begin, end)
 
     def watched(act, *arguments):
