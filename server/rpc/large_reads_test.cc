@@ -289,7 +289,7 @@ TEST_F(LargeReadsTest, ResponsesOverBudgetAreProducedAgainLater) {
 TEST_F(LargeReadsTest, ClientsThatAreGoneReleaseTheirMemory) {
   for (const auto codec : {http::Codec::kJson, http::Codec::kGrpc}) {
     codec_ = codec;
-    const auto clients = submit_many(8, 30, /*whole=*/false, connect());
+    const auto clients = submit_many(20, 30, /*whole=*/false, connect());
     EXPECT_GT(settle().waiting, 0u);
     for (const auto& client : clients) client->vanish();
     wait_idle();

@@ -34,7 +34,10 @@ class RangePages {
     }
     return last;
   }
-  void restart() { read_.restart(); }
+  void restart() {
+    read_.restart();
+    keys_max_ = 0;
+  }
   bool in_one_piece() const { return read_.in_one_piece(); }
 
  private:
