@@ -186,6 +186,9 @@ TEST(ProxyReply, WatchThatIsNeverConfirmedIsLoggedOnce) {
     const Watch watch = Watch::open(client, {.key = "k"}).or_throw();
     EXPECT_TRUE(eventually([&] { return proxy.requests() >= 4 && log.count() > 0; }));
     ASSERT_EQ(log.count(), 1) << status;
+    const Status ready = watch.wait_ready({.timeout = 1ms});
+    ASSERT_FALSE(ready);
+    EXPECT_NE(ready.error().message.find(text), std::string::npos) << ready.error().message;
   }
 }
 

@@ -20,9 +20,10 @@ std::size_t weight(const WatchBatch& batch) {
   return bytes;
 }
 
+// Releases `lock` on a timeout.
 template <class Ready>
-Status wait(std::unique_lock<std::mutex>& lock, std::condition_variable_any& wake, TimePoint deadline,
-            const std::stop_token& stop, Ready ready) {
+Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condition_variable_any& wake,
+            TimePoint deadline, const std::stop_token& stop, Ready ready) {
   if (deadline == kNever) {
     wake.wait(lock, stop, ready);
   } else {
@@ -30,7 +31,9 @@ Status wait(std::unique_lock<std::mutex>& lock, std::condition_variable_any& wak
   }
   if (ready()) return {};
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, "nothing came in time");
+  lock.unlock();  // the hub's mutex comes before a watch's
+  const std::string cause = hub.last_failure();
+  return fail(Code::kDeadlineExceeded, cause.empty() ? "nothing came in time" : "timed out: " + cause);
 }
 
 }  // namespace
@@ -216,7 +219,8 @@ Result<WatchBatch> WatchCore::next(TimePoint deadline, const std::stop_token& st
   if (core_->forked()) return fail(Core::forked_error());
   {
     std::unique_lock lock(mutex_);
-    if (auto waited = wait(lock, wake_, deadline, stop, [this] { return !queue_.empty() || end_; }); !waited)
+    if (auto waited = wait(core_->watches(), lock, wake_, deadline, stop, [this] { return !queue_.empty() || end_; });
+        !waited)
       return fail(std::move(waited.error()));
     if (queue_.empty()) return fail(*end_);
   }
@@ -226,7 +230,8 @@ Result<WatchBatch> WatchCore::next(TimePoint deadline, const std::stop_token& st
 Status WatchCore::wait_ready(TimePoint deadline, const std::stop_token& stop) {
   if (core_->forked()) return fail(Core::forked_error());
   std::unique_lock lock(mutex_);
-  if (auto waited = wait(lock, wake_, deadline, stop, [this] { return ready_ || end_; }); !waited) return waited;
+  if (auto waited = wait(core_->watches(), lock, wake_, deadline, stop, [this] { return ready_ || end_; }); !waited)
+    return waited;
   if (!ready_) return fail(*end_);
   return {};
 }

@@ -51,6 +51,7 @@ class WatchHub {
   void forget(const WatchCore* watch);
   TimePoint heard_at(const WatchCore* watch) const;  // when its stream said something last
   void endpoints_changed();                          // may be called with any mutex held
+  std::string last_failure() const;                  // empty once a stream is established again
 
  private:
   // Where a watch is. Both zero: it waits for a stream.
@@ -161,6 +162,7 @@ class WatchHub {
   std::uint64_t last_id_ = 0;
   std::uint64_t failed_ = 0;                                     // members, a bit for each, since something worked
   std::set<std::pair<std::size_t, std::string_view>> reported_;  // endpoint and cause
+  std::string last_failure_;
   Backoff backoff_;
   TimePoint not_before_{};  // for new streams
   Loop::TimerId opening_ = 0;

@@ -67,16 +67,21 @@ void WatchHub::probe(std::size_t endpoint) {
 }
 
 void WatchHub::report(const Carrier& carrier, const Failure& failure) {
-  if (!reported_.emplace(carrier.endpoint, failure.cause).second) return;
-  std::string text = "watch stream to " + core_.endpoints().url(carrier.endpoint) + ' ';
-  text += failure.cause;
-  if (!failure.detail.empty()) text += ": " + failure.detail;
-  core_.log(LogLevel::kWarning, std::move(text));
+  last_failure_ = "watch stream to " + core_.endpoints().url(carrier.endpoint) + ' ';
+  last_failure_ += failure.cause;
+  if (!failure.detail.empty()) last_failure_ += ": " + failure.detail;
+  if (reported_.emplace(carrier.endpoint, failure.cause).second) core_.log(LogLevel::kWarning, last_failure_);
+}
+
+std::string WatchHub::last_failure() const {
+  std::scoped_lock lock(mutex_);
+  return last_failure_;
 }
 
 void WatchHub::report_recovery(const Carrier& carrier) {
   if (reported_.empty()) return;
   reported_.clear();
+  last_failure_.clear();
   core_.log(LogLevel::kInfo, "watch stream to " + core_.endpoints().url(carrier.endpoint) + " is established");
 }
 
