@@ -48,7 +48,7 @@ void Link::refused(const Answer& answer) {
       if (log_due("removed")) {
         log_error(
             "a peer reports that this member was removed from the cluster, by `member remove` or because the peer was "
-            "started with --force-new-cluster; this member continues while a quorum is possible without such peers",
+            "started with --force-new-cluster; this member stops unless a quorum is possible without such peers",
             {{"peer", peer}, {"own_id", own}});
       }
       if (core_.removed_by.insert(peer_).second) core_.receiver->on_removed(peer_);
