@@ -73,9 +73,9 @@ def measure(program: str, members: int, megabytes: int, connections: int, calls:
 def main() -> None:
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    for name, *case in CASES:
-        first, *others = [measure(program, *case) for program in sys.argv[1:]]
-        print(name)
+    for case in CASES:
+        first, *others = [measure(program, *case[1:]) for program in sys.argv[1:]]
+        print(case[0])
         for what, value in first.items():
             compared = "".join(f" -> {other[what]:.0f} ({other[what] / value:.2g}x)" for other in others)
             print(f"  {what}: {value:.0f}{compared}", flush=True)
