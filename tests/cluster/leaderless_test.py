@@ -7,7 +7,7 @@ leaderless_test.py PROGRAM
 """
 import json, signal, socket, sys, time
 
-from cluster import ELECTION, EVERYTHING, Cluster
+from cluster import ELECTION, EVERYTHING, Cluster, eventually
 from server import b64, unb64
 
 ASKS = b"Grpc-Metadata-Hasleader: true\r\n"
@@ -31,6 +31,15 @@ def until(client, text):
         some = client.recv(65536)
         assert some, f"it ended without {text!r}: {got!r}"
         got += some
+
+
+def was_read(client):
+    """Whether the server has read all that the client sent: the queues at both ends are empty."""
+    ports = {client.getsockname()[1], client.getpeername()[1]}
+    with open("/proc/net/tcp") as table:
+        rows = [line.split() for line in table][1:]
+    queues = [row[4] for row in rows if {int(address[-4:], 16) for address in row[1:3]} == ports]
+    return queues == ["00000000:00000000"] * 2
 
 
 def main(program):
@@ -74,6 +83,7 @@ def main(program):
                 member.kill()
         until(ask(left, b"/v3/watch", WATCH, ASKS), b"etcdserver: no leader")  # once it has noticed
         waiting = [put(left, "k"), ask(left, b"/v3/kv/range", json.dumps({"key": b64("k")}).encode(), b"")]
+        eventually(lambda: all(map(was_read, waiting)), 5, "the member has read both requests")
         begin = time.monotonic()
         assert left.kill(signal.SIGTERM) == 0, left.log()[-1000:]
         stopped = time.monotonic() - begin
