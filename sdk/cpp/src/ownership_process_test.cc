@@ -81,14 +81,15 @@ TEST_F(DeletedKey, UnlockingIsNoLoss) {
 
 // A watch would need a connection of its own.
 TEST_F(DeletedKey, ShortHoldsOpenNoWatch) {
-  const int before = proxy.connections();
   Lock lock = Mutex(session, "held/a").lock().or_throw();
   std::this_thread::sleep_for(10ms);
   EXPECT_TRUE(lock.unlock());
   Leadership leadership = Election(session, "held/b").campaign("v").or_throw();
   std::this_thread::sleep_for(10ms);
   EXPECT_TRUE(leadership.resign());
-  EXPECT_FALSE(eventually([&] { return proxy.connections() > before; }, 500ms));
+  EXPECT_FALSE(eventually([&] { return proxy.watch_requests() > 0; }, 500ms));
+  const Lock long_hold = Mutex(session, "held/c").lock().or_throw();
+  EXPECT_TRUE(eventually([&] { return proxy.watch_requests() > 0; }));
 }
 
 }  // namespace

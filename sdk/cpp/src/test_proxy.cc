@@ -69,6 +69,8 @@ bool TestProxy::forward(int from, int to) {
   char buffer[16384];
   const ssize_t got = ::recv(from, buffer, sizeof buffer, 0);
   if (got <= 0) return false;
+  const std::string_view data(buffer, static_cast<std::size_t>(got));
+  if (data.starts_with("POST /v3/watch")) ++watch_requests_;
   for (ssize_t sent = 0; sent < got;) {
     const ssize_t n = ::send(to, buffer + sent, static_cast<std::size_t>(got - sent), MSG_NOSIGNAL);
     if (n <= 0) return false;

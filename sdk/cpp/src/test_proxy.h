@@ -22,6 +22,7 @@ class TestProxy {
   void kill_connections_silently();
   void black_hole(bool on) { black_hole_ = on; }    // new connections are accepted and carry nothing
   int connections() const { return connections_; }  // ever accepted
+  int watch_requests() const { return watch_requests_; }
 
  private:
   struct Pair {
@@ -30,7 +31,7 @@ class TestProxy {
     bool dead;
   };
   void run();
-  static bool forward(int from, int to);
+  bool forward(int from, int to);
 
   const std::uint16_t to_;
   std::uint16_t port_ = 0;
@@ -38,6 +39,7 @@ class TestProxy {
   std::atomic<bool> stop_{false};
   std::atomic<bool> black_hole_{false};
   std::atomic<int> connections_{0};
+  std::atomic<int> watch_requests_{0};
   std::mutex mutex_;
   std::vector<Pair> pairs_;
   std::thread thread_;
