@@ -38,7 +38,7 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
   auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
   core->endpoints_.set_listener([raw = core.get()] {
     raw->connection_.changed();
-    raw->watches_.endpoints_changed();
+    if (const auto notify = raw->watches_.endpoints_changed.load()) notify(*raw->watches_.hub);
   });
   if (core->login_) core->login_->attach(core);
   if (core->secrets_) {

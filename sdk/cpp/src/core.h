@@ -34,7 +34,6 @@
 #include "rpc.h"
 #include "secrets.h"
 #include "throttle.h"
-#include "watch_hub.h"
 
 namespace conclave::inline v1 {
 class Leadership;
@@ -45,6 +44,14 @@ namespace conclave::inline v1::internal {
 class Hold;
 class Ownership;
 class SessionCore;
+class WatchHub;
+
+// Filled on first use by watch_hub(), so that Core does not depend on the watch layer.
+struct WatchHubSlot {
+  std::once_flag created;
+  std::shared_ptr<WatchHub> hub;
+  std::atomic<void (*)(WatchHub&)> endpoints_changed{nullptr};  // set after `hub`
+};
 
 // Times that tests shorten.
 struct Tuning {
@@ -71,7 +78,6 @@ class Core : public std::enable_shared_from_this<Core> {
   Firing& firing() { return firing_; }
   Endpoints& endpoints() { return endpoints_; }
   History& history() { return history_; }
-  WatchHub& watches() { return watches_; }
   Throttle& lists() { return lists_; }
   Login* login() const { return login_.get(); }  // null without a user
   RetryBudget& budget() { return budget_; }
@@ -109,6 +115,7 @@ class Core : public std::enable_shared_from_this<Core> {
 
  private:
   friend class Call;
+  friend WatchHub& watch_hub(Core& core);
   void forget(Call* call);
   void finished(const CallReport& report, bool by_caller);
   void tell(const CallReport& report);
@@ -127,7 +134,7 @@ class Core : public std::enable_shared_from_this<Core> {
   const std::shared_ptr<Login> login_;
   Endpoints endpoints_;
   History history_{*this};
-  WatchHub watches_{*this};
+  WatchHubSlot watches_;
   Throttle lists_{*this};
   RetryBudget budget_;
   std::shared_ptr<CallbackPool> callbacks_;

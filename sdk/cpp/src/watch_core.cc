@@ -46,7 +46,7 @@ WatchCore::WatchCore(std::shared_ptr<Core> core, WatchOptions options, std::uint
       queued_(next_ - 1),
       fresh_at_(BootClock::now()) {}
 
-WatchCore::~WatchCore() { core_->watches().forget(this); }
+WatchCore::~WatchCore() { watch_hub(*core_).forget(this); }
 
 void WatchCore::start() {
   core_->history().readable(options_.key);
@@ -201,7 +201,7 @@ std::optional<WatchBatch> WatchCore::try_next() {
   if (!paused_ || queue_bytes_ > core_->tuning().watch_queue_bytes / 2) return batch;
   paused_ = false;
   lock.unlock();
-  core_->watches().update(shared_from_this());
+  watch_hub(*core_).update(shared_from_this());
   return batch;
 }
 
@@ -219,7 +219,7 @@ Result<WatchBatch> WatchCore::next(TimePoint deadline, const std::stop_token& st
   if (core_->forked()) return fail(Core::forked_error());
   {
     std::unique_lock lock(mutex_);
-    if (auto waited = wait(core_->watches(), lock, wake_, deadline, stop, [this] { return !queue_.empty() || end_; });
+    if (auto waited = wait(watch_hub(*core_), lock, wake_, deadline, stop, [this] { return !queue_.empty() || end_; });
         !waited)
       return fail(std::move(waited.error()));
     if (queue_.empty()) return fail(*end_);
@@ -230,7 +230,7 @@ Result<WatchBatch> WatchCore::next(TimePoint deadline, const std::stop_token& st
 Status WatchCore::wait_ready(TimePoint deadline, const std::stop_token& stop) {
   if (core_->forked()) return fail(Core::forked_error());
   std::unique_lock lock(mutex_);
-  if (auto waited = wait(core_->watches(), lock, wake_, deadline, stop, [this] { return ready_ || end_; }); !waited)
+  if (auto waited = wait(watch_hub(*core_), lock, wake_, deadline, stop, [this] { return ready_ || end_; }); !waited)
     return waited;
   if (!ready_) return fail(*end_);
   return {};
@@ -238,7 +238,7 @@ Status WatchCore::wait_ready(TimePoint deadline, const std::stop_token& stop) {
 
 std::chrono::milliseconds WatchCore::lag() const {
   if (core_->forked()) return std::chrono::milliseconds::max();
-  const TimePoint heard_at = core_->watches().heard_at(this);
+  const TimePoint heard_at = watch_hub(*core_).heard_at(this);
   std::scoped_lock lock(mutex_);
   const TimePoint fresh_at = at_tip_ ? std::max(fresh_at_, heard_at) : fresh_at_;
   return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - fresh_at);

@@ -19,6 +19,7 @@
 #include "conclave/watch.h"
 #include "core.h"
 #include "known_keys.h"
+#include "watch_hub.h"
 
 namespace conclave::inline v1::internal {
 
@@ -81,7 +82,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
       }
     }
     if (after.cancel) after.cancel->cancel(Code::kCancelled, "it is not needed any more");
-    if (after.wish) core_->watches().update(shared_from_this());
+    if (after.wish) watch_hub(*core_).update(shared_from_this());
     if (after.list) list();
     if (listener) listener();
   }

@@ -23,6 +23,15 @@ constexpr const char* kUnconfirmed =
 
 }  // namespace
 
+WatchHub& watch_hub(Core& core) {
+  WatchHubSlot& slot = core.watches_;
+  std::call_once(slot.created, [&] {
+    slot.hub = std::make_shared<WatchHub>(core);
+    slot.endpoints_changed = [](WatchHub& hub) { hub.endpoints_changed(); };
+  });
+  return *slot.hub;
+}
+
 void WatchHub::update(const std::shared_ptr<WatchCore>& watch) {
   change([&](After& after) {
     const WatchCore::Wish wish = watch->wish();
@@ -169,7 +178,7 @@ void WatchHub::open_later(std::chrono::nanoseconds delay) {
   if (opening_ != 0) return;
   const TimePoint when = std::max(BootClock::now() + delay, not_before_);
   opening_ = core_.loop().at(when, [weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) core->watches().open();
+    if (const auto core = weak.lock()) watch_hub(*core).open();
   });
 }
 
@@ -249,7 +258,7 @@ void WatchHub::check_later() {
   if (checking_ != 0) core_.loop().cancel(checking_);
   checking_at_ = next;
   checking_ = core_.loop().at(next, [weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) core->watches().check();
+    if (const auto core = weak.lock()) watch_hub(*core).check();
   });
 }
 
@@ -278,10 +287,10 @@ void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchC
                     .stream(
                         std::move(request),
                         [weak, id = carrier.id](std::string_view piece) {
-                          if (const auto core = weak.lock()) core->watches().on_data(id, piece);
+                          if (const auto core = weak.lock()) watch_hub(*core).on_data(id, piece);
                         },
                         [weak, id = carrier.id](const HttpReply& reply) {
-                          if (const auto core = weak.lock()) core->watches().on_done(id, reply);
+                          if (const auto core = weak.lock()) watch_hub(*core).on_done(id, reply);
                         });
   if (carrier.renewal) core_.loop().at(after(kProgressDelay), [stream] { stream->finish(); });
   change([&](After& after) {

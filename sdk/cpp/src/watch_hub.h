@@ -170,4 +170,7 @@ class WatchHub {
   TimePoint checking_at_{};
 };
 
+// Returns the hub of `core`, creating it on first use. Thread-safe.
+WatchHub& watch_hub(Core& core);
+
 }  // namespace conclave::inline v1::internal

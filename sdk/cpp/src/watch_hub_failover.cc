@@ -9,7 +9,7 @@ namespace conclave::inline v1::internal {
 void WatchHub::endpoints_changed() {
   if (core_.endpoints().failing() == 0 || core_.endpoints().size() == 1) return;
   core_.loop().post([weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) core->watches().mark_suspects();
+    if (const auto core = weak.lock()) watch_hub(*core).mark_suspects();
   });
 }
 
@@ -62,7 +62,7 @@ void WatchHub::probe(std::size_t endpoint) {
                        const auto core = weak.lock();
                        if (!core) return;
                        core->endpoints().bad(endpoint);
-                       core->watches().mark_suspects();  // no change is signalled if the member was failing already
+                       watch_hub(*core).mark_suspects();  // no change is signalled if the member was failing already
                      });
 }
 
