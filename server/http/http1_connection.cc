@@ -16,6 +16,11 @@ constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 }  // namespace
 
+std::shared_ptr<Connection> make_http1_connection(IoThread& io, int socket, std::shared_ptr<const Peer> peer,
+                                                  bool tcp) {
+  return std::make_shared<Http1Connection>(io, Connection::Socket(io.context(), socket), std::move(peer), tcp);
+}
+
 Http1Connection::~Http1Connection() { CHECK(phase_ == Phase::kClosed); }
 
 void Http1Connection::start() {

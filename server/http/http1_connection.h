@@ -166,4 +166,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   bool pull_again_ = false;     // when the output has drained
 };
 
+// A ConnectionFactory. Every connection starts as HTTP/1.1 and switches when it receives the HTTP/2 preface.
+std::shared_ptr<Connection> make_http1_connection(IoThread& io, int socket, std::shared_ptr<const Peer> peer, bool tcp);
+
 }  // namespace http

@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "http/connection.h"
-#include "http/http1_connection.h"
 #include "http/stream.h"
 
 namespace http {
@@ -148,8 +147,7 @@ void IoThread::run_calls() {
 }
 
 void IoThread::adopt(int socket, std::shared_ptr<const Peer> peer, bool tcp, Speaks speaks, Serves serves) {
-  Connection::Socket owned(context_, socket);
-  const auto connection = std::make_shared<Http1Connection>(*this, std::move(owned), std::move(peer), tcp);
+  const auto connection = shared_.make_connection(*this, socket, std::move(peer), tcp);
   connection->expect(speaks, serves);
   add(connection);
 }

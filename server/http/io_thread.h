@@ -20,16 +20,24 @@
 #include "http/limits.h"
 #include "http/listener.h"
 #include "http/response.h"
-#include "http/server.h"
+#include "http/server_options.h"
 
 namespace http {
 
+class IoThread;
+
+// Creates the protocol handler for an accepted socket, which it then owns.
+using ConnectionFactory = std::shared_ptr<Connection> (*)(IoThread& io, int socket, std::shared_ptr<const Peer> peer,
+                                                          bool tcp);
+
 // What all io threads of a server share. Read-only but for the counters.
 struct Shared {
-  Shared(const Router& the_router, ServerOptions the_options) : router(the_router), options(std::move(the_options)) {}
+  Shared(const Router& the_router, ServerOptions the_options, ConnectionFactory factory)
+      : router(the_router), options(std::move(the_options)), make_connection(factory) {}
 
   const Router& router;
   ServerOptions options;
+  const ConnectionFactory make_connection;
   std::shared_ptr<Tls> tls;  // null: no listener speaks it
   std::atomic<uint64_t> connections_accepted{0};
   std::atomic<uint64_t> connections_refused{0};

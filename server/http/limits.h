@@ -44,7 +44,6 @@ inline constexpr size_t kPassBytesMax = 256 * 1024;
 inline constexpr int kPassCallsMax = 8;
 inline constexpr size_t kPartsProgressBytes = 1024 * 1024;  // of an answer in parts, to be taken in a write_timeout
 inline constexpr size_t kReadBytes = 256 * 1024;            // at once; one buffer per io thread
-inline constexpr size_t kTlsRecordBytes = 16 * 1024;        // encrypted at once; the protocol's limit
 inline constexpr size_t kReadAheadBytesMax = 64 * 1024;     // of later requests, while one is being handled
 inline constexpr size_t kOutputPieceBytes = 64 * 1024;      // larger answers are not copied together
 inline constexpr size_t kIdleBufferBytes = 2 * 1024;        // what an idle connection may keep of each buffer

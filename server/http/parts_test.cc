@@ -7,6 +7,7 @@
 #include <atomic>
 
 #include "http/connection.h"
+#include "http/http1_connection.h"
 #include "http/test_server.h"
 
 namespace http {
@@ -202,7 +203,7 @@ class TurnsTest : public testing::Test {
   }
 
   Router router_;
-  Shared shared_{router_, {}};
+  Shared shared_{router_, {}, make_http1_connection};
   IoThread io_{shared_, 0};
   std::vector<int> sockets_;
   std::string order_;

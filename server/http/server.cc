@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "http/http1_connection.h"
 #include "http/io_thread.h"
 #include "http/listener.h"
 
@@ -90,7 +91,7 @@ class Acceptor {
 
 class Server::Impl {
  public:
-  Impl(const Router& router, ServerOptions options) : shared_(router, std::move(options)) {
+  Impl(const Router& router, ServerOptions options) : shared_(router, std::move(options), make_http1_connection) {
     CHECK(shared_.options.io_threads > 0);
     for (size_t i = 0; i < shared_.options.io_threads; ++i) {
       threads_.push_back(std::make_unique<IoThread>(shared_, i));

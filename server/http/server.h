@@ -13,24 +13,9 @@
 #include "base/result.h"
 #include "http/call_counts.h"
 #include "http/handler.h"
-#include "http/limits.h"
-#include "http/tls_context.h"
+#include "http/server_options.h"
 
 namespace http {
-
-// What a port answers: the first bytes of a connection tell. One that speaks the other is closed.
-enum class Serves : uint8_t { kAll, kGrpc, kHttp1 };
-
-struct ServerOptions {
-  size_t io_threads = 1;
-  Limits limits = {};
-  BatchHooks hooks = {};
-  TlsOptions tls = {};  // for https:// and unixs://
-  // Whether there is a leader; any thread. Calls that say `hasleader: true` are refused while there is none, and their
-  // streams end when there has been none for so long.
-  std::function<bool()> has_leader = {};
-  std::chrono::milliseconds leaderless_max{1000};
-};
 
 class Server {
  public:

@@ -13,6 +13,7 @@
 
 #include "api/rpc.pb.h"
 #include "base/check.h"
+#include "http/http1_connection.h"
 #include "http/io_thread.h"
 
 namespace http::test {
@@ -80,7 +81,7 @@ class FuzzServer {
 
  private:
   Router router;
-  Shared shared{router, {.limits = {.request_bytes_max = 4096, .request_overhead_bytes = 512}}};
+  Shared shared{router, {.limits = {.request_bytes_max = 4096, .request_overhead_bytes = 512}}, make_http1_connection};
   IoThread io{shared, 0};
 };
 

@@ -10,11 +10,12 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "http/limits.h"
 #include "http/tls_session.h"
 
 namespace http {
 namespace {
+
+constexpr std::chrono::seconds kTlsLogInterval{30};  // between repeated warnings
 
 auto refuse(const std::string& file, const std::string& what) {
   const auto error = ERR_peek_error();
@@ -166,7 +167,7 @@ void Tls::refused(const std::string& client, const std::string& why) {
     MutexLock lock(mutex_);
     const auto now = std::chrono::steady_clock::now();
     if (now < next_log_) return;
-    next_log_ = now + kLogPeriod;
+    next_log_ = now + kTlsLogInterval;
   }
   log_warn("a client's TLS handshake failed", {{"client", client}, {"error", why}});
 }

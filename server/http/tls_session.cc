@@ -5,8 +5,6 @@
 
 #include <algorithm>
 
-#include "http/limits.h"
-
 namespace http {
 
 TlsSession::~TlsSession() { SSL_free(ssl_); }

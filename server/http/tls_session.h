@@ -10,6 +10,8 @@ typedef struct ssl_st SSL;
 
 namespace http {
 
+inline constexpr size_t kTlsRecordBytes = size_t{16} * 1024;  // maximum plaintext in one record
+
 class TlsSession {
  public:
   explicit TlsSession(SSL* ssl) : ssl_(ssl) {}  // takes it over
