@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/utf8.h"
 #include "http/json_number.h"
-#include "http/json_text.h"
 #include "http/limits.h"
 
 namespace http::json {

@@ -4,9 +4,9 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "base/json_string.h"
 #include "http/base64.h"
 #include "http/json_table.h"
-#include "http/json_text.h"
 
 namespace http::json {
 namespace {
@@ -130,7 +130,7 @@ class Writer {
         if (value.empty() && !there) return;
         key(field, empty);
         if (field.kind == Kind::kString) {
-          append_string(out_, value);
+          append_json_string(out_, value);
         } else {
           bytes(value);
         }
@@ -205,7 +205,7 @@ class Writer {
       case Kind::kEnum:
         return enumeration(field, reflection.GetRepeatedEnumValue(message, descriptor, i));
       case Kind::kString:
-        return append_string(out_, reflection.GetRepeatedStringReference(message, descriptor, i, &scratch));
+        return append_json_string(out_, reflection.GetRepeatedStringReference(message, descriptor, i, &scratch));
       case Kind::kBytes:
         out_ += '"';
         return bytes(reflection.GetRepeatedStringReference(message, descriptor, i, &scratch));
@@ -260,60 +260,6 @@ void PartsWriter::close(std::string& out) {
   *this = PartsWriter();
 }
 
-void append_string(std::string& out, std::string_view text) {
-  static constexpr char kHex[] = "0123456789abcdef";
-  out += '"';
-  size_t plain = 0;  // start of what has not been copied yet
-  for (size_t i = 0; i < text.size();) {
-    const auto c = static_cast<unsigned char>(text[i]);
-    if (c >= 0x20 && c < 0x80 && c != '"' && c != '\\') {
-      ++i;
-      continue;
-    }
-    if (c >= 0x80) {
-      if (const size_t length = utf8_sequence(text.substr(i)); length > 0) {
-        i += length;
-        continue;
-      }
-    }
-    out.append(text.substr(plain, i - plain));
-    switch (c) {
-      case '"':
-        out += "\\\"";
-        break;
-      case '\\':
-        out += "\\\\";
-        break;
-      case '\b':
-        out += "\\b";
-        break;
-      case '\f':
-        out += "\\f";
-        break;
-      case '\n':
-        out += "\\n";
-        break;
-      case '\r':
-        out += "\\r";
-        break;
-      case '\t':
-        out += "\\t";
-        break;
-      default:
-        if (c >= 0x80) {
-          out += "\xef\xbf\xbd";
-        } else {
-          out += "\\u00";
-          out += kHex[c >> 4];
-          out += kHex[c & 15];
-        }
-    }
-    plain = ++i;
-  }
-  out.append(text.substr(plain));
-  out += '"';
-}
-
 void append_result(std::string& out, const Message& message) {
   out += "{\"result\":";
   append(out, message);
@@ -324,7 +270,7 @@ void append_error(std::string& out, const Error& error) {
   out += "{\"code\":";
   out += std::to_string(static_cast<int>(error.code));
   out += ",\"message\":";
-  append_string(out, error.message);
+  append_json_string(out, error.message);
   out += '}';
 }
 

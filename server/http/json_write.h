@@ -12,8 +12,6 @@
 namespace http::json {
 
 void append(std::string& out, const google::protobuf::Message& message);
-// With quotes. What is not UTF-8 becomes U+FFFD: JSON has no other way to carry it.
-void append_string(std::string& out, std::string_view text);
 // {"result":{...}} and a newline: one message of a stream.
 void append_result(std::string& out, const google::protobuf::Message& message);
 // {"code":5,"message":"..."}

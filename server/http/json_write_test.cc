@@ -5,7 +5,8 @@
 #include <limits>
 
 #include "api/rpc.pb.h"
-#include "http/json_text.h"
+#include "base/json_string.h"
+#include "base/utf8.h"
 
 namespace http::json {
 namespace {
@@ -85,17 +86,17 @@ TEST(JsonWrite, TheMemberOfAOneofIsWrittenEvenWhenZero) {
 
 TEST(JsonWrite, Strings) {
   std::string out;
-  append_string(out, std::string_view("a\"\\\b\f\n\r\t\x01\x1f\x7f/<\0", 14));
+  append_json_string(out, std::string_view("a\"\\\b\f\n\r\t\x01\x1f\x7f/<\0", 14));
   EXPECT_EQ(out, "\"a\\\"\\\\\\b\\f\\n\\r\\t\\u0001\\u001f\x7f/<\\u0000\"");
   out.clear();
-  append_string(out, "h\xc3\xa4 \xf0\x9f\x98\x80 \xe2\x82\xac");
+  append_json_string(out, "h\xc3\xa4 \xf0\x9f\x98\x80 \xe2\x82\xac");
   EXPECT_EQ(out, "\"h\xc3\xa4 \xf0\x9f\x98\x80 \xe2\x82\xac\"");
 }
 
 TEST(JsonWrite, WhatIsNotUtf8IsReplaced) {
   for (const char* bad : {"\xff", "\x80", "\xc3", "\xc0\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe0\x80\x80"}) {
     std::string out;
-    append_string(out, bad);
+    append_json_string(out, bad);
     EXPECT_TRUE(is_utf8(out));
     EXPECT_NE(out.find("\xef\xbf\xbd"), std::string::npos);
   }

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 
+#include "base/url.h"
 #include "http/limits.h"
 
 namespace http {
@@ -35,10 +35,8 @@ Status bind_and_listen(int socket, const sockaddr* address, socklen_t size, cons
   return {};
 }
 
-Result<Bound> bind_host(const std::string& url, std::string_view rest, const std::vector<std::string>& all_urls) {
-  const auto at = split_host_port(rest);
-  if (!at) return fail(invalid(url, "it must be " + std::string(scheme_of(url)) + "://host:port").error());
-  const auto opened = listen_tcp(at->host, at->port, kListenBacklog, all_urls);
+Result<Bound> bind_host(const std::string& url, const Url& at, const std::vector<std::string>& all_urls) {
+  const auto opened = listen_tcp(at.host, std::to_string(at.port), kListenBacklog, all_urls);
   if (!opened) return fail(opened.error().code, "cannot listen on " + url + ": " + opened.error().message);
   Bound bound;
   bound.socket = opened->socket;
@@ -81,35 +79,11 @@ Result<Bound> bind_unix(const std::string& url, std::string_view path) {
 
 }  // namespace
 
-std::optional<HostPort> split_host_port(std::string_view rest) {
-  if (rest.ends_with('/')) rest.remove_suffix(1);
-  std::string_view host;
-  if (rest.starts_with('[')) {
-    const size_t close = rest.find(']');
-    if (close == std::string_view::npos) return std::nullopt;
-    host = rest.substr(1, close - 1);
-    rest.remove_prefix(close + 1);
-  } else {
-    const size_t colon = rest.find(':');
-    host = rest.substr(0, colon);
-    rest.remove_prefix(colon == std::string_view::npos ? rest.size() : colon);
-  }
-  if (!rest.starts_with(':')) return std::nullopt;
-  rest.remove_prefix(1);
-  unsigned port = 0;
-  const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), port);
-  if (error != std::errc() || end != rest.data() + rest.size() || port > 65535) return std::nullopt;
-  return HostPort{std::string(host), std::string(rest)};
-}
-
 Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls) {
-  const std::string scheme(scheme_of(url));
-  if (scheme != "http" && scheme != "https" && scheme != "unix" && scheme != "unixs") {
-    return fail(invalid(url, "the scheme must be http, https, unix or unixs").error());
-  }
-  const std::string_view rest = std::string_view(url).substr(scheme.size() + 3);
-  TRY_ASSIGN(Bound bound, scheme.starts_with("http") ? bind_host(url, rest, all_urls) : bind_unix(url, rest));
-  if (scheme.ends_with("s")) bound.speaks = Speaks::kTls;
+  const auto at = parse_url(url);
+  if (!at) return fail(Code::kInvalidArgument, "cannot listen: " + at.error().message);
+  TRY_ASSIGN(Bound bound, at->is_socket() ? bind_unix(url, at->path) : bind_host(url, *at, all_urls));
+  if (at->is_secure()) bound.speaks = Speaks::kTls;
   return bound;
 }
 

@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,13 +26,6 @@ struct Bound {
   std::string other_url;  // kBoth: the https or unixs one
   std::string unix_path;  // to be removed in the end; empty for TCP
 };
-
-struct HostPort {
-  std::string host;  // without brackets
-  std::string port;
-};
-// "host:port", "[::1]:port"; a "/" may follow.
-std::optional<HostPort> split_host_port(std::string_view text);
 
 // Binds what a URL names. For `all_urls` see listen_tcp().
 Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls);

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 
+#include "base/url.h"
 #include "http/listener.h"
 #include "http/test_server.h"
 
@@ -429,16 +430,16 @@ TEST_F(ServerTest, Ipv6) {
 
 // What an IPv6 address needs of the code, whether or not the machine has one.
 TEST(Listener, ReadsAndWritesIpv6Addresses) {
-  const auto loopback = split_host_port("[::1]:2379");
+  const auto loopback = parse_url("http://[::1]:2379");
   ASSERT_TRUE(loopback);
   EXPECT_EQ(loopback->host, "::1");
-  EXPECT_EQ(loopback->port, "2379");
-  EXPECT_EQ(split_host_port("[fe80::1%lo]:0/")->host, "fe80::1%lo");
-  EXPECT_EQ(split_host_port("[::]:1")->host, "::");
-  EXPECT_EQ(split_host_port("a:1")->host, "a");
+  EXPECT_EQ(loopback->port, 2379);
+  EXPECT_EQ(parse_url("http://[fe80::1%lo]:0")->host, "fe80::1%lo");
+  EXPECT_EQ(parse_url("http://[::]:1")->host, "::");
+  EXPECT_EQ(parse_url("http://a:1")->host, "a");
   for (const char* wrong :
        {"::1:2379", "[::1]", "[::1]2379", "[::1", "[::1]:", "[::1]:x", "[::1]:65536", "[::1]:1/a"}) {
-    EXPECT_FALSE(split_host_port(wrong)) << wrong;
+    EXPECT_FALSE(parse_url(std::string("http://") + wrong)) << wrong;
   }
   sockaddr_storage storage{};
   auto& address = reinterpret_cast<sockaddr_in6&>(storage);
@@ -461,10 +462,12 @@ TEST_F(ServerTest, RefusesUrlsItCannotServe) {
     return status ? "" : status.error().message;
   };
   EXPECT_EQ(refused("https://127.0.0.1:0"), "https needs a certificate and its key");
-  EXPECT_EQ(refused("ftp://x:1"), "cannot listen on ftp://x:1: the scheme must be http, https, unix or unixs");
-  EXPECT_EQ(refused("127.0.0.1:0"), "cannot listen on 127.0.0.1:0: the scheme must be http, https, unix or unixs");
-  EXPECT_EQ(refused("http://127.0.0.1"), "cannot listen on http://127.0.0.1: it must be http://host:port");
-  EXPECT_EQ(refused("http://127.0.0.1:99999"), "cannot listen on http://127.0.0.1:99999: it must be http://host:port");
+  EXPECT_EQ(refused("ftp://x:1"), R"(cannot listen: URL scheme must be http, https, unix, or unixs: "ftp://x:1")");
+  EXPECT_EQ(refused("127.0.0.1:0"), R"(cannot listen: URL scheme must be http, https, unix, or unixs: "127.0.0.1:0")");
+  EXPECT_EQ(refused("http://127.0.0.1"),
+            R"(cannot listen: URL address does not have the form "host:port": "http://127.0.0.1")");
+  EXPECT_EQ(refused("http://127.0.0.1:99999"),
+            R"(cannot listen: URL has no port from 0 to 65535: "http://127.0.0.1:99999")");
   EXPECT_EQ(refused(url_), "cannot listen on " + url_ + ": Address already in use");
 }
 

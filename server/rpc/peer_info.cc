@@ -1,7 +1,6 @@
 // What the peer port answers to tools: /version and /members. Peers themselves join it with clusters of several
 // members.
-#include <array>
-
+#include "base/json_string.h"
 #include "config/version.h"
 #include "rpc/context.h"
 
@@ -9,20 +8,9 @@ namespace rpc {
 namespace {
 
 std::string quoted(const std::string& text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (static_cast<unsigned char>(c) < 0x20) {
-      std::array<char, 8> escape{};
-      std::snprintf(escape.data(), escape.size(), "\\u%04x", static_cast<unsigned>(static_cast<unsigned char>(c)));
-      out += escape.data();
-    } else {
-      out += c;
-    }
-  }
-  return out + '"';
+  std::string out;
+  append_json_string(out, text);
+  return out;
 }
 
 std::string list(const std::vector<std::string>& texts) {

@@ -1,8 +1,6 @@
-#include "http/json_text.h"
+#include "base/utf8.h"
 
 #include <cstring>
-
-namespace http::json {
 
 size_t utf8_sequence(std::string_view text) {
   const auto byte = [&](size_t i) { return static_cast<unsigned char>(text[i]); };
@@ -61,5 +59,3 @@ void append_utf8(std::string& out, uint32_t code_point) {
     put(0x80 | (code_point & 0x3f));
   }
 }
-
-}  // namespace http::json
