@@ -14,6 +14,8 @@ import tempfile
 TREES = ("base", "api", "server", "sdk", "samples", "ctl", "bench", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*(["<])([^">]+)[">]')
 TEST_FILE = re.compile(r"^test_|_(test|fuzz)\.(cc|h|c)$")
+TEST_SUPPORT = ["tests", "sdk/cpp/tests/support"]
+FILES_MAX = 60  # in one source directory
 STANDARD_C = {"assert.h", "errno.h", "stdbool.h", "stddef.h", "stdint.h"}  # what the public C headers may include
 
 
@@ -33,7 +35,8 @@ class Table:
                     self.ban.append((re.compile(pattern), folders.split()))
                 elif ":" in line:
                     folder, _, allowed = line.partition(":")
-                    self.rows[folder] = allowed.split()
+                    self.rows[folder] = [os.path.normpath(os.path.join(folder, place)) if place.startswith("../") else place
+                                         for place in allowed.split()]
                 else:
                     sys.exit(f"{path}:{number}: not understood: {line}")
 
@@ -59,6 +62,10 @@ def within(path, places):
     return any(path == place or path.startswith(place + "/") for place in places)
 
 
+def is_test_code(path):
+    return bool(TEST_FILE.search(os.path.basename(path))) or "tests" in path.split("/") or path.startswith("bench/")
+
+
 def strip_comments(text):
     """The text with comments and string literals blanked out, lines kept."""
     token = re.compile(r'//[^\n]*|/\*.*?\*/|R"([^(\s]*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"', re.S)
@@ -73,7 +80,8 @@ def resolve(root, source, header):
     if parts[0] == "tests":
         places.append("tests")
     if parts[0] in ("sdk", "samples", "ctl", "tests", "bench"):
-        places += ["sdk/cpp/include", "sdk/cpp/src", "sdk/c/include", "sdk/yaml/include", "sdk/schema/include"]
+        places += ["sdk/cpp/include", "sdk/cpp/src", "sdk/cpp/tests", "sdk/c/include",
+                   "sdk/yaml/include", "sdk/schema/include"]
     for place in places:
         path = os.path.normpath(os.path.join(place, header))
         if os.path.isfile(os.path.join(root, path)):
@@ -97,10 +105,12 @@ def check_include(root, table, source, is_test, quote, header):
     target = resolve(root, source, header)
     if target is None:
         return f'"{header}" is no file of ours (includes are relative to the root or to server/)' if quote == '"' else None
+    if is_test_code(target) and not is_test:
+        return f'"{header}" is test code'
     own, theirs = table.row(source), table.row(target)
     if own is None:
         return "this folder has no row in cmake/layers.txt"
-    allowed = table.below(own) + ["tests", "base", "api"] if is_test else table.rows[own]
+    allowed = table.below(own) + TEST_SUPPORT + ["base", "api"] if is_test else table.rows[own]
     if own == theirs or within(target, allowed):
         return None
     return f'"{header}" is above or beside: {own} may include {", ".join(allowed) or "nothing of ours"}'
@@ -112,12 +122,14 @@ def check(root):
     for tree in TREES:
         for folder, folders, names in os.walk(os.path.join(root, tree)):
             folders.sort()
+            if len(names) > FILES_MAX and any(name.endswith((".h", ".cc", ".c", ".py")) for name in names):
+                found.append(f"{os.path.relpath(folder, root)}:1: {len(names)} files; split a directory above {FILES_MAX}")
             for name in sorted(names):
                 if not name.endswith((".h", ".cc", ".c")):
                     continue
                 files += 1
                 source = os.path.relpath(os.path.join(folder, name), root)
-                is_test = bool(TEST_FILE.search(name)) or source.startswith(("tests/", "bench/"))
+                is_test = is_test_code(source)
                 with open(os.path.join(root, source), encoding="utf-8") as text:
                     text = text.read()
                 for number, line in enumerate(text.split("\n"), 1):
@@ -158,6 +170,10 @@ def self_test():
         "tests/sim/disk.h": ("", None, None),
         "base/fine.h": ("inline auto f() { return std::chrono::system_clock::now(); }\n", None, None),
         "sdk/cpp/include/conclave/client.h": ("#include <string>\n#include <cpprest/json.h>\n", 2, "belongs to"),
+        "sdk/cpp/src/client/core.h": ('#include "watch/hub.h"\n', 1, "above or beside"),
+        "sdk/cpp/src/watch/hub.h": ('#include "client/core.h"\n#include "support/wait.h"\n', 2, "is test code"),
+        "sdk/cpp/tests/support/wait.h": ("", None, None),
+        **{f"tests/crowded/{number}.h": ("", None, None) for number in range(FILES_MAX + 1)},
         "samples/order_lock/main.cc": ("#include <conclave/client.h>\n#include \"base/fine.h\"\n", 2, "above or beside"),
     }
     with tempfile.TemporaryDirectory() as root:
@@ -171,6 +187,7 @@ def self_test():
                 out.write(text)
         found, files = check(root)
     expected = {f"{path}:{line}": text for path, (_, line, text) in planted.items() if line}
+    expected["tests/crowded:1"] = "61 files"
     failures = [] if files == len(planted) else [f"read {files} of {len(planted)} files"]
     for place, text in expected.items():
         if not any(line.startswith(place + ": ") and text in line for line in found):

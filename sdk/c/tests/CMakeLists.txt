@@ -61,7 +61,7 @@ target_compile_options(docs_sdk_c PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(docs_sdk_c PRIVATE conclave_c)
 
 # The fault matrix of C++ and C; docs/sdk/faults.md is made from its table.
-set(cpp ${PROJECT_SOURCE_DIR}/sdk/cpp/src)
+set(cpp ${PROJECT_SOURCE_DIR}/sdk/cpp/tests/faults)
 conclave_cluster_test(sdk_fault_matrix_process_test
   SOURCES ${cpp}/fault_matrix_test.cc ${cpp}/fault_matrix_holds.cc ${cpp}/fault_matrix_table.cc
           ${cpp}/fault_matrix_views.cc fault_matrix_c.cc

@@ -7,7 +7,7 @@
 #include <functional>
 #include <string>
 
-#include "test_server.h"
+#include "support/test_server.h"
 
 namespace conclave {
 namespace {

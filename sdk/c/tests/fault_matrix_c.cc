@@ -5,7 +5,7 @@
 #include <stdexcept>
 
 #include "conclave_c/conclave.h"
-#include "fault_matrix.h"
+#include "faults/fault_matrix.h"
 
 namespace conclave::matrix {
 

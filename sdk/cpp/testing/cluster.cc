@@ -10,12 +10,12 @@
 #include <thread>
 #include <utility>
 
-#include "clock.h"
-#include "codec.h"
+#include "codec/codec.h"
 #include "conclave/testing.h"
-#include "fork.h"
 #include "member.h"
-#include "random.h"
+#include "runtime/clock.h"
+#include "runtime/fork.h"
+#include "runtime/random.h"
 
 namespace conclave::testing {
 

@@ -14,7 +14,7 @@
 #include "conclave/registry.h"
 #include "conclave/session.h"
 #include "conclave/watch.h"
-#include "test_cluster.h"
+#include "support/test_cluster.h"
 
 namespace conclave {
 namespace {

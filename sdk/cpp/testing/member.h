@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "codec/json.h"
 #include "conclave/result.h"
-#include "json.h"
 #include "wires.h"
 
 namespace conclave::testing {

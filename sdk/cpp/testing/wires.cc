@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "conclave/result.h"
-#include "thread.h"
+#include "runtime/thread.h"
 
 namespace conclave::testing {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "codec/json.h"
 #include "conclave/result.h"
-#include "json.h"
 #include "place.h"
 #include "rules.h"
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "codec/json.h"
 #include "conclave/result.h"
-#include "json.h"
 
 namespace conclave::inline v1::internal {
 

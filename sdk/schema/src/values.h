@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "json.h"
+#include "codec/json.h"
 
 namespace conclave::inline v1::internal {
 

@@ -18,8 +18,8 @@
 #include "conclave/barrier.h"
 #include "conclave/queue.h"
 #include "conclave/shared_mutex.h"
-#include "test_server.h"
-#include "test_wait.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave {
 namespace {

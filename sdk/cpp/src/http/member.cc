@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "clock.h"
-#include "codec.h"
+#include "codec/codec.h"
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/transport.h"
+#include "runtime/clock.h"
 
 namespace conclave::inline v1::internal {
 

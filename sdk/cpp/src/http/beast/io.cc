@@ -8,9 +8,9 @@
 #include <memory>
 #include <thread>
 
-#include "fork.h"
 #include "http/transport.h"
-#include "thread.h"
+#include "runtime/fork.h"
+#include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
 

@@ -10,9 +10,9 @@
 #include <exception>
 #include <iostream>
 
-#include "fork.h"
 #include "http/transport.h"
-#include "thread.h"
+#include "runtime/fork.h"
+#include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
 

@@ -1,0 +1,96 @@
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <fstream>
+#include <future>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "client/async_calls.h"
+#include "conclave/async.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
+
+namespace conclave {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::eventually;
+using testing::TestServer;
+
+int threads_of_this_process() {
+  std::ifstream status("/proc/self/status");
+  for (std::string line; std::getline(status, line);)
+    if (line.starts_with("Threads:")) return std::stoi(line.substr(8));
+  return -1;
+}
+
+TEST(Async, NeedsNoThreadForEachCall) {
+  constexpr int kCalls = 3 * static_cast<int>(internal::kAsyncCallsMax);
+  TestServer server;
+  const Client client = server.client();
+  (void)client.put("k", "v").or_throw();
+  (void)get_async(client, "k").get().or_throw();
+  server.pause();
+  const int before = threads_of_this_process();
+  std::vector<std::future<Result<PutResult>>> puts;
+  for (int i = 0; i < kCalls; ++i)
+    puts.push_back(put_async(client, "a/" + std::to_string(i), "v", {.call = {.timeout = 60s}}));
+  EXPECT_LE(threads_of_this_process(), before + 4);  // those of the transport, which are made when needed
+  server.resume();
+  for (auto& put : puts) (void)put.get().or_throw();
+  EXPECT_EQ(range_async(client, {.key = "a/", .prefix = true}).get().or_throw().count, kCalls);
+  EXPECT_EQ(remove_async(client, "a/", {.prefix = true}).get().or_throw().deleted, kCalls);
+  auto done = commit_async(client, Txn().when(compare::missing("a/1")).then(op::put("a/1", "new"))).get();
+  EXPECT_TRUE(std::move(done).or_throw().succeeded);
+}
+
+TEST(Async, CallsBackOneAtATimeOnAnotherThread) {
+  constexpr int kCalls = 200;
+  TestServer server;
+  const Client client = server.client();
+  std::atomic<int> called{0};
+  std::atomic<int> inside{0};
+  const auto caller = std::this_thread::get_id();
+  for (int i = 0; i < kCalls; ++i) {
+    put_async(client, "a/" + std::to_string(i), "v", {.call = {.timeout = 60s}}, [&](const Result<PutResult>& stored) {
+      EXPECT_EQ(inside.fetch_add(1), 0);
+      EXPECT_TRUE(stored);
+      EXPECT_NE(std::this_thread::get_id(), caller);
+      inside.fetch_sub(1);
+      ++called;
+    });
+  }
+  EXPECT_TRUE(eventually([&] { return called == kCalls; }, 60s));
+  std::promise<Code> refused;
+  get_async(client, "", {}, [&](const auto& found) { refused.set_value(found.error().code); });
+  EXPECT_EQ(refused.get_future().get(), Code::kInvalidArgument);
+}
+
+TEST(Async, AnswersWhatIsStoppedLateOrClosed) {
+  TestServer server;
+  Client client = server.client();
+  (void)client.put("k", "v").or_throw();
+  server.pause();
+  std::stop_source stop;
+  std::vector<std::future<Result<std::optional<KeyValue>>>> stopped;
+  std::vector<std::future<Result<std::optional<KeyValue>>>> closed;
+  auto late = get_async(client, "k", {.call = {.timeout = 200ms}});
+  for (std::size_t i = 0; i < internal::kAsyncCallsMax; ++i) {  // more than can be under way
+    stopped.push_back(get_async(client, "k", {.call = {.timeout = 60s, .stop = stop.get_token()}}));
+    closed.push_back(get_async(client, "k", {.call = {.timeout = 60s}}));
+  }
+  EXPECT_EQ(late.get().error().code, Code::kDeadlineExceeded);
+  stop.request_stop();
+  for (auto& one : stopped) EXPECT_EQ(one.get().error().code, Code::kCancelled);
+  (void)client.close({.timeout = 100ms});
+  for (auto& one : closed) EXPECT_EQ(one.get().error().code, Code::kFailedPrecondition);
+  EXPECT_EQ(get_async(client, "k").get().error().code, Code::kFailedPrecondition);
+  server.resume();
+}
+
+}  // namespace
+}  // namespace conclave

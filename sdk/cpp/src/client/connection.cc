@@ -1,0 +1,84 @@
+#include "client/connection.h"
+
+#include <utility>
+
+#include "client/core.h"
+
+namespace conclave::inline v1::internal {
+
+void Connection::start() {
+  if (!on_state_) return;
+  for (std::size_t i = 0; i < core_.endpoints().size(); ++i) look_at(i);
+}
+
+ConnectionState Connection::state() const {
+  if (core_.closed()) return ConnectionState::kClosed;
+  if (core_.endpoints().connected())
+    return core_.endpoints().failing() == 0 ? ConnectionState::kConnected : ConnectionState::kDegraded;
+  return cached_views_ > 0 ? ConnectionState::kServingFromCache : ConnectionState::kConnecting;
+}
+
+void Connection::changed() {
+  look_later();
+  if (!on_state_) return;
+  queue_->post([weak = core_.weak_from_this()] {
+    if (const auto core = weak.lock()) core->connection().tell();
+  });
+}
+
+void Connection::tell() {
+  const ConnectionState now = state();
+  if (now == std::exchange(told_, now)) return;
+  on_state_(now, why(now));
+}
+
+std::string Connection::why(ConnectionState state) const {
+  if (state == ConnectionState::kConnected) return "all members in use answer";
+  if (state == ConnectionState::kClosed) return Core::closed_error().message;
+  std::string text = "unreachable or without a leader:";
+  const std::uint64_t failing = core_.endpoints().failing();
+  for (std::size_t i = 0; i < core_.endpoints().size(); ++i)
+    if ((failing >> i & 1) != 0) text += ' ' + core_.endpoints().url(i);
+  return text;
+}
+
+void Connection::look_later() {
+  if (core_.closed() || core_.endpoints().failing() == 0 || looking_.exchange(true)) return;
+  core_.loop().at(after(core_.tuning().member_check), [weak = core_.weak_from_this()] {
+    const auto core = weak.lock();
+    if (!core) return;
+    Connection& self = core->connection();
+    const std::uint64_t failing = core->endpoints().failing();
+    for (std::size_t i = 0; i < core->endpoints().size(); ++i)
+      if ((failing >> i & 1) != 0) self.look_at(i);
+    self.looking_ = false;
+    self.look_later();
+  });
+}
+
+void Connection::look_at(std::size_t member) {
+  core_.probes().ask(member, core_.tuning().probe, [weak = core_.weak_from_this(), member](Probes::Finding finding) {
+    const auto core = weak.lock();
+    if (!core) return;
+    if (finding == Probes::Finding::kAnswers) {
+      core->endpoints().recovered(member);
+    } else {
+      core->endpoints().bad(member);
+    }
+  });
+}
+
+std::shared_ptr<void> Connection::serving_from_cache() {
+  ++cached_views_;
+  changed();
+  return {nullptr, [weak = core_.weak_from_this()](std::nullptr_t) {
+            const auto core = weak.lock();
+            if (!core) return;
+            --core->connection().cached_views_;
+            core->connection().changed();
+          }};
+}
+
+void Connection::end() { queue_->close(); }
+
+}  // namespace conclave::inline v1::internal

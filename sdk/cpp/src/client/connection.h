@@ -1,0 +1,46 @@
+// What Client::state() says and on_state is told. Members that failed are asked again every few seconds until they
+// answer, so that the state is true also while nobody calls. Safe from all threads.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "conclave/client.h"
+#include "runtime/callbacks.h"
+
+namespace conclave::inline v1::internal {
+
+class Core;
+
+class Connection {
+ public:
+  using OnState = std::function<void(ConnectionState, const std::string& why)>;
+
+  Connection(Core& core, OnState on_state, std::unique_ptr<CallbackQueue> queue)
+      : core_(core), on_state_(std::move(on_state)), queue_(std::move(queue)) {}
+
+  void start();  // with a listener the members are asked at once
+  ConnectionState state() const;
+  void changed();  // something that state() looks at
+  // While a view hands out a copy from disk it holds one of these.
+  std::shared_ptr<void> serving_from_cache();
+  void end();  // nobody is told any more
+
+ private:
+  void tell();
+  std::string why(ConnectionState state) const;
+  void look_later();
+  void look_at(std::size_t member);
+
+  Core& core_;
+  const OnState on_state_;
+  const std::unique_ptr<CallbackQueue> queue_;
+  ConnectionState told_ = ConnectionState::kConnecting;  // by the queue only
+  std::atomic<int> cached_views_{0};
+  std::atomic<bool> looking_{false};  // a timer is set
+};
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,311 @@
+#include "client/core.h"
+
+#include <optional>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "codec/codec.h"
+#include "runtime/thread.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+// How long the end of a client waits for background work; the rest of the promised 200 ms is for stopping threads.
+constexpr std::chrono::milliseconds kFarewell{150};
+
+// Whether the revision in the answer's header is as new as the cluster, and not only as the member that answers.
+bool newest_answer(const Request& request) {
+  const std::string_view path = request.path;
+  if (path == path::kRange) return request.body.find("\"serializable\"") == std::string::npos;
+  return path == path::kPut || path == path::kDelete || path == path::kLeaseGrant;
+}
+
+std::shared_ptr<Login> login_of(const ClientOptions& options, const std::shared_ptr<Secrets>& secrets) {
+  return options.user.empty() ? nullptr : std::make_shared<Login>(options.user, secrets);
+}
+
+Credentials credentials_of(const ClientOptions& options, const std::shared_ptr<Secrets>& secrets,
+                           std::shared_ptr<Login> login) {
+  Credentials credentials{.server_name = options.tls.server_name, .authorization = std::move(login)};
+  if (options.endpoints.front().starts_with("https:")) credentials.tls = [secrets] { return secrets->tls(); };
+  return credentials;
+}
+}  // namespace
+
+std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets) {
+  auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
+  core->endpoints_.set_listener([raw = core.get()] {
+    raw->connection_.changed();
+    if (const auto notify = raw->watches_.endpoints_changed.load()) notify(*raw->watches_.hub);
+  });
+  if (core->login_) core->login_->attach(core);
+  if (core->secrets_) {
+    core->secrets_->set_reporter([weak = std::weak_ptr<Core>(core)](LogLevel level, std::string text) {
+      if (const auto core = weak.lock()) core->log(level, std::move(text));
+    });
+  }
+  core->callbacks_->set_reporter([weak = std::weak_ptr<Core>(core)](const std::string& problem) {
+    if (const auto core = weak.lock()) core->log(LogLevel::kWarning, problem);
+  });
+  core->connection_.start();
+  return core;
+}
+
+Core::Core(ClientOptions options, std::shared_ptr<Secrets> secrets)
+    : keys_(std::move(options.key_prefix)),
+      call_timeout_(options.call_timeout),
+      log_(std::move(options.log)),
+      on_call_(std::move(options.on_call)),
+      secrets_(std::move(secrets)),
+      login_(login_of(options, secrets_)),
+      endpoints_(options.endpoints, credentials_of(options, secrets_, login_)),
+      callbacks_(std::make_shared<CallbackPool>(options.callback_threads)),
+      log_queue_(std::make_unique<CallbackQueue>(callbacks_, "log")),
+      call_queue_(std::make_unique<CallbackQueue>(callbacks_, "on_call")),
+      connection_(*this, std::move(options.on_state), std::make_unique<CallbackQueue>(callbacks_, "on_state")) {}
+
+std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
+  return std::make_unique<CallbackQueue>(callbacks_, std::move(name));
+}
+
+void Core::log(LogLevel level, std::string text) {
+  if (!log_) return;
+  log_queue_->post([log = log_, line = LogLine{level, std::move(text)}] {
+    try {
+      log(line);
+    } catch (...) {  // reporting it would call the same function again
+    }
+  });
+}
+
+std::shared_ptr<Call> Core::start(Request request, Done done) {
+  Done heard = [this, known = history_.known(), newest = newest_answer(request),
+                done = std::move(done)](Result<Reply> reply) {  // the call holds us
+    if (reply) history_.heard(header_revision(reply->json), known, newest);
+    done(std::move(reply));
+  };
+  auto call = std::make_shared<Call>(shared_from_this(), std::move(request), std::move(heard));
+  {
+    std::scoped_lock lock(mutex_);
+    calls_.emplace(call.get(), call);
+  }
+  budget_.called(BootClock::now());
+  call->start();
+  return call;
+}
+
+void Core::forget(Call* call) {
+  std::scoped_lock lock(mutex_);
+  calls_.erase(call);
+}
+
+Result<Reply> Core::call(Request request, const std::stop_token& stop) {
+  if (forked()) return fail(forked_error());
+  struct Wait {
+    std::mutex mutex;
+    std::condition_variable done;
+    std::optional<Result<Reply>> result;
+  };
+  const auto wait = std::make_shared<Wait>();
+  request.by_caller = true;
+  const auto call = start(std::move(request), [wait](Result<Reply> result) {
+    std::unique_lock lock(wait->mutex);
+    wait->result = std::move(result);
+    lock.unlock();  // who is woken needs it at once
+    wait->done.notify_one();
+  });
+  const std::stop_callback on_stop(stop, [&call] { call->cancel(Code::kCancelled, "stopped by the caller"); });
+  std::unique_lock lock(wait->mutex);
+  wait->done.wait(lock, [&] { return wait->result.has_value(); });
+  lock.unlock();
+  tell(call->report());
+  return std::move(*wait->result);
+}
+
+Result<Reply> Core::call(const char* path, Result<Json> body, Effect effect, const CallOptions& call) {
+  if (!body) return fail(std::move(body.error()));
+  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+  return this->call(
+      Request{.path = path, .body = body->dump(), .effect = effect, .deadline = deadline_of(call, call_timeout_)},
+      call.stop);
+}
+
+void Core::finished(const CallReport& report, bool by_caller) {
+  metrics_.finished(report);
+  if (!on_call_ || by_caller) return;
+  call_queue_->post([weak = weak_from_this(), report] {
+    if (const auto core = weak.lock()) core->tell(report);
+  });
+}
+
+void Core::tell(const CallReport& report) {
+  thread_local bool telling = false;  // calls made by the hook itself are not told
+  if (!on_call_ || telling) return;
+  telling = true;
+  try {
+    on_call_(report);
+  } catch (...) {
+    log(LogLevel::kWarning, "on_call threw an exception");
+  }
+  telling = false;
+}
+
+std::string Core::metrics_text() {
+  if (forked()) return {};
+  MetricsText text;
+  metrics_.write(text);
+  text.family("conclave_client_state", "gauge", "1 for the state that the client is in.");
+  for (const auto state : {ConnectionState::kConnecting, ConnectionState::kConnected, ConnectionState::kDegraded,
+                           ConnectionState::kServingFromCache, ConnectionState::kClosed})
+    text.sample("state=\"" + std::string(to_string(state)) + "\"", connection_.state() == state ? 1 : 0);
+  text.family("conclave_client_member_failed", "gauge", "1 for a member that failed and has not answered since.");
+  const std::uint64_t failing = endpoints_.failing();
+  for (std::size_t i = 0; i < endpoints_.size(); ++i)
+    text.sample("endpoint=\"" + endpoints_.url(i) + "\"", static_cast<double>(failing >> i & 1));
+  text.family("conclave_client_callback_exceptions_total", "counter", "Callbacks of the program that threw.");
+  text.sample({}, static_cast<double>(callbacks_->thrown()));
+  return text.take();
+}
+
+std::shared_ptr<void> Core::busy() {
+  {
+    std::scoped_lock lock(mutex_);
+    ++busy_;
+  }
+  return {nullptr, [core = shared_from_this()](std::nullptr_t) {
+            std::scoped_lock lock(core->mutex_);
+            if (--core->busy_ == 0) core->idle_.notify_all();
+          }};
+}
+
+std::uint64_t Core::on_close(std::function<void()> end) {
+  std::scoped_lock lock(mutex_);
+  closers_.emplace(++last_number_, std::move(end));
+  return last_number_;
+}
+
+void Core::forget_close(std::uint64_t number) {
+  std::function<void()> dropped;
+  std::scoped_lock lock(mutex_);
+  const auto it = closers_.find(number);
+  if (it == closers_.end()) return;
+  dropped = std::move(it->second);
+  closers_.erase(it);
+}
+
+Error Core::forked_error() {
+  return {.code = Code::kFailedPrecondition,
+          .outcome = Outcome::kNothingHappened,
+          .message = "opened before fork; open a Client of its own in the child"};
+}
+
+Error Core::closed_error() {
+  return {.code = Code::kFailedPrecondition, .outcome = Outcome::kNothingHappened, .message = "client is closed"};
+}
+
+bool Core::on_own_thread() const { return loop_.on_thread() || callbacks_->on_thread(); }
+
+bool Core::wait_idle(TimePoint until, const std::stop_token& stop) {
+  std::unique_lock lock(mutex_);
+  while (busy_ > 0 && !stop.stop_requested()) {
+    const auto now = BootClock::now();
+    if (now >= until) return false;
+    const auto step = std::min<std::chrono::nanoseconds>(until == kNever ? std::chrono::hours(1) : until - now,
+                                                         std::chrono::hours(1));
+    idle_.wait_for(lock, stop, step, [this] { return busy_ == 0; });
+  }
+  return busy_ == 0;
+}
+
+void Core::cancel_calls(bool background_too) {
+  std::vector<std::shared_ptr<Call>> calls;
+  {
+    std::scoped_lock lock(mutex_);
+    for (const auto& [raw, weak] : calls_) {
+      auto call = weak.lock();
+      if (call && (background_too || !call->background())) calls.push_back(std::move(call));
+    }
+  }
+  for (const auto& call : calls) call->cancel(closed_error().code, closed_error().message);
+}
+
+Status Core::close(const CallOptions& call) {
+  if (forked()) return fail(forked_error());
+  if (closed_.exchange(true)) return {};
+  std::map<std::uint64_t, std::function<void()>> closers;
+  {
+    std::scoped_lock lock(mutex_);
+    closers.swap(closers_);
+  }
+  connection_.changed();
+  for (auto& [number, end] : closers) end();
+  cancel_calls(false);
+  if (on_own_thread()) return {};
+  if (wait_idle(deadline_of(call, call_timeout_), call.stop)) return {};
+  return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
+              "closed, but the cluster has not confirmed the end of all sessions: their leases will expire",
+              Outcome::kMayHaveHappened);
+}
+
+void Core::shut_down() {
+  if (stopped_.exchange(true)) return;
+  if (!on_own_thread()) wait_idle(after(kFarewell), {});
+  closed_ = true;
+  cancel_calls(true);
+  probes_->end();
+  if (login_) login_->end();
+  if (secrets_) secrets_->stop();
+  loop_.stop();
+  firing_.stop();
+  connection_.end();
+  call_queue_->close();
+  log_queue_->close();
+  callbacks_->stop();
+}
+
+namespace {
+
+// Clients that end on a thread of their own. The program's end waits for them: they may still call what it has.
+class Endings {
+ public:
+  ~Endings() {
+    if (birthplace_.left()) return;
+    std::unique_lock lock(mutex_);
+    over_.wait(lock, [this] { return running_ == 0; });
+  }
+
+  void add(std::shared_ptr<Core> core) {
+    const std::scoped_lock lock(mutex_);
+    start_thread("conclave-end", [this, core = std::move(core)]() mutable {
+      core->shut_down();
+      core = nullptr;
+      const std::scoped_lock done(mutex_);
+      if (--running_ == 0) over_.notify_all();
+    }).detach();
+    ++running_;
+  }
+
+ private:
+  const Birthplace birthplace_;
+  std::mutex mutex_;
+  std::condition_variable over_;
+  int running_ = 0;
+};
+
+}  // namespace
+
+Handle::~Handle() {
+  if (on_transport_thread()) {
+    static Endings endings;
+    try {  // elsewhere: it waits for answers, which come by this thread
+      endings.add(core_);
+      return;
+    } catch (const std::system_error&) {  // no more threads: then here, and without those answers
+    }
+  }
+  core_->shut_down();
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,182 @@
+// What all objects of one client share: threads, members, calls, and the end of it all.
+//
+// Objects of the public interface hold a Handle; what they run in the background holds the Core only. When the last
+// Handle goes, the Core gives background work (unlocks, revokes) a moment and stops.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <unordered_map>
+
+#include "client/connection.h"
+#include "client/endpoints.h"
+#include "client/history.h"
+#include "client/login.h"
+#include "client/metrics.h"
+#include "client/probes.h"
+#include "client/rpc.h"
+#include "client/secrets.h"
+#include "client/throttle.h"
+#include "codec/key_space.h"
+#include "conclave/call.h"
+#include "conclave/client.h"
+#include "conclave/result.h"
+#include "conclave/session.h"
+#include "runtime/callbacks.h"
+#include "runtime/firing.h"
+#include "runtime/fork.h"
+#include "runtime/loop.h"
+#include "runtime/retry.h"
+
+namespace conclave::inline v1 {
+class Leadership;
+}
+
+namespace conclave::inline v1::internal {
+
+class Hold;
+class Ownership;
+class SessionCore;
+class WatchHub;
+
+// Filled on first use by watch_hub(), so that Core does not depend on the watch layer.
+struct WatchHubSlot {
+  std::once_flag created;
+  std::shared_ptr<WatchHub> hub;
+  std::atomic<void (*)(WatchHub&)> endpoints_changed{nullptr};  // set after `hub`
+};
+
+// Times that tests shorten.
+struct Tuning {
+  std::chrono::milliseconds watch_quiet{15000};  // a watch silent for this long is opened anew beside the old stream
+  std::chrono::milliseconds watch_probe{2000};   // the member of a stream that is silent for this long is probed
+  std::chrono::milliseconds watch_create{2000};  // a member that has not accepted a watch by then is left
+  std::chrono::milliseconds watch_gather{5000};  // what streams live longer than this become one
+  std::size_t watch_queue_bytes = 8u << 20;      // what a reader has not taken yet; more, and the stream is let go
+  std::chrono::milliseconds call_quiet{500};     // a call unanswered for this long: is the member alive?
+  std::chrono::milliseconds probe{750};          // one that has not said so by then hangs
+  std::chrono::milliseconds member_check{5000};  // between two looks at a member that failed
+};
+
+class Core : public std::enable_shared_from_this<Core> {
+ public:
+  // `secrets`: null if there are none.
+  static std::shared_ptr<Core> create(ClientOptions options, std::shared_ptr<Secrets> secrets);
+  Core(ClientOptions options, std::shared_ptr<Secrets> secrets);
+
+  const KeySpace& keys() const { return keys_; }
+  std::chrono::milliseconds call_timeout() const { return call_timeout_; }
+  Tuning& tuning() { return tuning_; }
+  Loop& loop() { return loop_; }
+  Firing& firing() { return firing_; }
+  Endpoints& endpoints() { return endpoints_; }
+  History& history() { return history_; }
+  Throttle& lists() { return lists_; }
+  Login* login() const { return login_.get(); }  // null without a user
+  RetryBudget& budget() { return budget_; }
+  Probes& probes() { return *probes_; }
+  Connection& connection() { return connection_; }
+  Metrics& metrics() { return metrics_; }
+  std::string metrics_text();
+  const std::shared_ptr<CallbackPool>& callbacks() const { return callbacks_; }
+  std::unique_ptr<CallbackQueue> callback_queue(std::string name) const;
+  void log(LogLevel level, std::string text);
+
+  // Asynchronous. The call can be cancelled as long as it is kept.
+  std::shared_ptr<Call> start(Request request, Done done);
+  // Waits in the caller's thread; request.deadline and call.stop end it. Not for the timer thread.
+  Result<Reply> call(Request request, const std::stop_token& stop);
+  // The same for the public calls: deadline from `call`, or call_timeout.
+  Result<Reply> call(const char* path, Result<Json> body, Effect effect, const CallOptions& call);
+
+  // While a token is held, close() and the end of the client wait for it (within their limits).
+  std::shared_ptr<void> busy();
+
+  // `end` runs in close(), on its thread. Take it back with the number given, when the object ends by itself.
+  std::uint64_t on_close(std::function<void()> end);
+  void forget_close(std::uint64_t number);
+
+  // In a forked child: its threads are not there, and its mutexes may be locked for ever. Whoever takes one on behalf
+  // of the user asks first.
+  bool forked() const { return birthplace_.left(); }
+  static Error forked_error();
+  bool closed() const { return closed_ || forked(); }
+  static Error closed_error();
+  Error why_closed() const { return forked() ? forked_error() : closed_error(); }
+  Status close(const CallOptions& call);
+  void shut_down();
+
+ private:
+  friend class Call;
+  friend WatchHub& watch_hub(Core& core);
+  void forget(Call* call);
+  void finished(const CallReport& report, bool by_caller);
+  void tell(const CallReport& report);
+  void cancel_calls(bool background_too);
+  bool wait_idle(TimePoint until, const std::stop_token& stop);
+  bool on_own_thread() const;
+
+  const Birthplace birthplace_;
+  const KeySpace keys_;
+  const std::chrono::milliseconds call_timeout_;
+  const std::function<void(const LogLine&)> log_;
+  const std::function<void(const CallReport&)> on_call_;
+  Metrics metrics_;
+  Tuning tuning_;
+  const std::shared_ptr<Secrets> secrets_;
+  const std::shared_ptr<Login> login_;
+  Endpoints endpoints_;
+  History history_{*this};
+  WatchHubSlot watches_;
+  Throttle lists_{*this};
+  RetryBudget budget_;
+  std::shared_ptr<CallbackPool> callbacks_;
+  std::unique_ptr<CallbackQueue> log_queue_;
+  std::unique_ptr<CallbackQueue> call_queue_;
+  Connection connection_;
+
+  std::atomic<bool> closed_{false};
+  std::atomic<bool> stopped_{false};
+  std::mutex mutex_;
+  std::condition_variable_any idle_;
+  int busy_ = 0;
+  std::uint64_t last_number_ = 0;
+  std::map<std::uint64_t, std::function<void()>> closers_;
+  std::unordered_map<Call*, std::weak_ptr<Call>> calls_;
+
+  Firing firing_;
+  Loop loop_;  // its thread may use all of the above
+  const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, loop_);
+};
+
+class Handle {
+ public:
+  explicit Handle(std::shared_ptr<Core> core) : core_(std::move(core)) {}
+  ~Handle();
+  Handle(const Handle&) = delete;
+  Handle& operator=(const Handle&) = delete;
+  const std::shared_ptr<Core>& core() const { return core_; }
+
+ private:
+  const std::shared_ptr<Core> core_;
+};
+
+struct Access {
+  static const std::shared_ptr<Handle>& handle(const Client& client) { return client.handle_; }
+  static Core& core(const Client& client) { return *client.handle_->core(); }
+  static const std::shared_ptr<Handle>& handle(const Session& session);
+  static const std::shared_ptr<SessionCore>& session(const Session& session);
+  static Client client(std::shared_ptr<Handle> handle) { return Client(std::move(handle)); }
+  // `handle` is null inside a Candidate, which holds its own.
+  static Leadership leadership(std::shared_ptr<Handle> handle, std::unique_ptr<Hold> hold);
+  static const std::shared_ptr<Ownership>& ownership(const Leadership& leadership);
+};
+
+}  // namespace conclave::inline v1::internal

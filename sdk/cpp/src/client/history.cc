@@ -1,0 +1,104 @@
+#include "client/history.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/core.h"
+#include "codec/codec.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+// A client that reads from a lagging member asks no more often than this.
+constexpr std::chrono::seconds kAskEvery{1};
+}  // namespace
+
+History::Known History::known() const {
+  std::scoped_lock lock(mutex_);
+  return {.epoch = last_.epoch, .revision = seen_};
+}
+
+bool History::asking() const {
+  std::scoped_lock lock(mutex_);
+  return asking_;
+}
+
+void History::listen(std::weak_ptr<ResetListener> listener, std::uint64_t epoch) {
+  std::scoped_lock lock(mutex_);
+  if (listeners_.size() >= tidy_at_) {
+    std::erase_if(listeners_, [](const auto& weak) { return weak.expired(); });
+    tidy_at_ = std::max<std::size_t>(64, 2 * listeners_.size());
+  }
+  listeners_.push_back(listener);
+  if (epoch == last_.epoch) return;
+  core_.loop().post([listener = std::move(listener), reset = last_] {
+    if (const auto one = listener.lock()) one->on_reset(reset);
+  });
+}
+
+void History::readable(const std::string& key) {
+  if (key.empty()) return;
+  std::scoped_lock lock(mutex_);
+  key_ = key;
+}
+
+void History::heard(Revision revision, const Known& when_sent, bool newest) {
+  if (number(revision) <= 0) return;  // an answer that does not say
+  std::scoped_lock lock(mutex_);
+  if (const std::uint64_t generation = core_.endpoints().generation(); generation != generation_) {
+    generation_ = generation;
+    return replaced(revision, "the cluster was replaced by one with another history");
+  }
+  if (when_sent.epoch != last_.epoch) return;  // of a history that is over
+  if (number(revision) >= seen_) {
+    seen_ = number(revision);
+  } else if (newest && number(revision) < when_sent.revision) {
+    replaced(revision, "the history was replaced by an older one: revision " + std::to_string(when_sent.revision) +
+                           " was seen, and now " + std::to_string(number(revision)) + " is the newest");
+  } else {
+    ask_soon();
+  }
+}
+
+void History::ask_soon() {
+  if (asking_ || listeners_.empty()) return;
+  asking_ = true;
+  core_.loop().at(std::max(BootClock::now(), asked_at_ + kAskEvery), [weak = core_.weak_from_this()] {
+    if (const auto core = weak.lock()) core->history().ask();
+  });
+}
+
+void History::ask() {
+  std::unique_lock lock(mutex_);
+  asked_at_ = BootClock::now();
+  auto body = encode_range({.key = key_, .count_only = true}, core_.keys());
+  lock.unlock();
+  if (!body) return;  // not with a key
+  core_.start({.path = path::kRange,
+               .body = body->dump(),
+               .effect = Effect::kNone,
+               .deadline = after(core_.call_timeout()),
+               .attempt_max = core_.call_timeout() / 2,
+               .budgeted = false},
+              [weak = core_.weak_from_this()](const Result<Reply>& reply) {  // heard() was told of it already
+                if (const auto core = weak.lock()) core->history().answered(reply);
+              });
+}
+
+void History::answered(const Result<Reply>& reply) {
+  std::scoped_lock lock(mutex_);
+  asking_ = false;
+  if (!reply && reply.error().outcome != Outcome::kNeverWorks) ask_soon();
+}
+
+void History::replaced(Revision revision, std::string why) {
+  core_.log(LogLevel::kError, why);
+  seen_ = number(revision);
+  last_ = {.epoch = last_.epoch + 1, .revision = revision, .why = std::move(why)};
+  core_.loop().post([listeners = listeners_, reset = last_] {
+    for (const auto& listener : listeners)
+      if (const auto one = listener.lock()) one->on_reset(reset);
+  });
+}
+
+}  // namespace conclave::inline v1::internal

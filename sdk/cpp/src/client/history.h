@@ -1,0 +1,78 @@
+// Whether the cluster still has the history that this client has seen.
+//
+// A store that was restored from older data answers with revisions behind those seen before. So does a member that only
+// lags: an answer that is as new as the cluster decides, and is asked for if need be. Another cluster id means another
+// history without asking. Either way whoever listens is told once, and the epoch rises.
+//
+// A restored store whose revision has passed all that was seen before anybody looked cannot be told from the old one.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "conclave/result.h"
+#include "conclave/types.h"
+#include "runtime/clock.h"
+
+namespace conclave::inline v1::internal {
+
+class Core;
+struct Reply;
+
+struct Reset {
+  std::uint64_t epoch = 0;  // of the new history; the first one is 0
+  Revision revision{};      // how far the new one was when that was found out
+  std::string why = {};
+};
+
+class ResetListener {
+ public:
+  // On the timer thread: must not block. Does nothing for one who began in this epoch.
+  virtual void on_reset(const Reset& reset) = 0;
+
+ protected:
+  ~ResetListener() = default;
+};
+
+// Safe from all threads.
+class History {
+ public:
+  explicit History(Core& core) : core_(core) {}
+
+  // What was known when a request left.
+  struct Known {
+    std::uint64_t epoch = 0;
+    std::int64_t revision = 0;
+  };
+  Known known() const;
+  std::uint64_t epoch() const { return known().epoch; }
+  bool asking() const;  // whether a member lags is being found out
+  // `epoch` is the one that what the listener knows comes from; if it is over already, it is told at once.
+  void listen(std::weak_ptr<ResetListener> listener, std::uint64_t epoch);
+  // A key that this client may read, for the question whether a member only lags.
+  void readable(const std::string& key);
+  // What the header of an answer said. `newest`: it is as new as the cluster, not only as the member that gave it.
+  void heard(Revision revision, const Known& when_sent, bool newest);
+
+ private:
+  void ask_soon();  // mutex_ held
+  void ask();
+  void answered(const Result<Reply>& reply);
+  void replaced(Revision revision, std::string why);  // mutex_ held
+
+  Core& core_;
+  mutable std::mutex mutex_;
+  std::int64_t seen_ = 0;         // the newest revision of this history
+  std::uint64_t generation_ = 0;  // of the cluster, as Endpoints counts
+  Reset last_;
+  std::string key_ = std::string(1, '\0');
+  bool asking_ = false;
+  TimePoint asked_at_{};
+  std::vector<std::weak_ptr<ResetListener>> listeners_;
+  std::size_t tidy_at_ = 64;  // as many listeners, and the dead ones go
+};
+
+}  // namespace conclave::inline v1::internal

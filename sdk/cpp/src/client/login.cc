@@ -1,0 +1,141 @@
+#include "client/login.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/core.h"
+#include "codec/codec.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+// A call that is refused for its token is repeated with a new one. A watch would end for good, and be told no more than
+// that it has no permission: so its token is tried first, by a small read, unless it is as new as this.
+constexpr std::chrono::seconds kSureFor{1};
+constexpr const char* kSmallRead = R"({"key":"AA==","serializable":true,"keys_only":true})";
+constexpr const char* kNoAuthentication = "etcdserver: authentication is not enabled";
+constexpr int kHttpBadRequest = 400;
+
+// What a request is told that could not get a token: the server's own words, or that nobody could be asked.
+HttpReply refusal(const Error& error) {
+  if (error.outcome != Outcome::kNeverWorks) return {.failure = "cannot log in: " + error.message};
+  const Json body = Json::object().set("code", static_cast<int>(error.code)).set("message", error.message);
+  return {.status = kHttpBadRequest, .body = body.dump()};
+}
+
+}  // namespace
+
+bool Login::concerns(const Error& error) {
+  return error.message == "etcdserver: invalid auth token" || error.message == "etcdserver: user name is empty" ||
+         error.message == "etcdserver: revision of auth store is old";
+}
+
+void Login::get(const std::string& path, bool lasting, Then then) {
+  if (path == path::kAuthenticate) return then({});
+  std::unique_lock lock(mutex_);
+  if (ended_) {
+    lock.unlock();
+    return then({.refusal = HttpReply{.failure = Core::closed_error().message}});
+  }
+  const bool sure = obtained_at_ > doubted_at_ && BootClock::now() - obtained_at_ < kSureFor;
+  if (known_ && (sure || !lasting)) {
+    std::string token = token_;
+    lock.unlock();
+    return then({.token = std::move(token)});
+  }
+  if (const auto core = known_ ? core_.lock() : nullptr) {
+    lock.unlock();
+    core->start({.path = path::kRange, .body = kSmallRead, .deadline = after(core->call_timeout()), .budgeted = false},
+                [self = shared_from_this(), then = std::move(then)](const Result<Reply>& reply) {
+                  // Any answer of the server's will do: it came with a token that is good now.
+                  const bool answered = reply || reply.error().outcome == Outcome::kNeverWorks;
+                  std::unique_lock inner(self->mutex_);
+                  std::string token = self->token_;
+                  const bool good = self->known_ && answered;
+                  inner.unlock();
+                  if (good) return then({.token = std::move(token)});
+                  const std::string why = reply ? "it was refused meanwhile" : to_string(reply.error());
+                  then({.refusal = HttpReply{.failure = "the token is of no use: " + why}});
+                });
+    return;
+  }
+  waiting_.push_back({lasting, std::move(then)});
+  if (std::exchange(asking_, true)) return;
+  lock.unlock();
+  secrets_->password([weak = weak_from_this()](const std::string& password) {
+    if (const auto self = weak.lock()) self->ask(password);
+  });
+}
+
+void Login::stream_broke() {
+  std::scoped_lock lock(mutex_);
+  doubted_at_ = BootClock::now();
+}
+
+void Login::ask(const std::string& password) {
+  const auto core = core_.lock();
+  if (!core) return;
+  const Json body = Json::object().set("name", user_).set("password", password);
+  core->start({.path = path::kAuthenticate,
+               .body = body.dump(),
+               .deadline = after(core->call_timeout()),
+               .budgeted = false,
+               .background = true},  // an end in good order needs a token, too
+              [weak = weak_from_this()](Result<Reply> reply) {
+                if (const auto self = weak.lock()) self->on_answer(std::move(reply));
+              });
+}
+
+void Login::on_answer(Result<Reply> reply) {
+  const bool unwanted = !reply && reply.error().message == kNoAuthentication;
+  Answer answer;
+  std::string failure;
+  if (reply) {
+    answer.token = reply->json["token"].text();
+  } else if (!unwanted) {
+    answer.refusal = refusal(reply.error());
+    failure = "cannot log in as " + user_ + ": " + to_string(reply.error());
+  }
+  std::unique_lock lock(mutex_);
+  if (!answer.refusal) {
+    known_ = true;
+    token_ = answer.token;
+    obtained_at_ = BootClock::now();
+  }
+  const bool news = !failure.empty() && failure != last_failure_;
+  last_failure_ = failure;
+  lock.unlock();
+  if (const auto core = core_.lock(); core && news) core->log(LogLevel::kError, failure);
+  tell(answer, failure);
+}
+
+// A stream is not refused for good: the password may be right in a moment, and then the watch goes on.
+void Login::tell(const Answer& answer, const std::string& failure) {
+  std::vector<Waiting> waiting;
+  {
+    std::scoped_lock lock(mutex_);
+    asking_ = false;
+    waiting.swap(waiting_);
+  }
+  for (Waiting& one : waiting)
+    one.then(answer.refusal && one.lasting ? Answer{.refusal = HttpReply{.failure = failure}} : answer);
+}
+
+bool Login::renew(TimePoint since) {
+  std::scoped_lock lock(mutex_);
+  if (obtained_at_ > since) return false;
+  known_ = false;
+  return true;
+}
+
+void Login::end() {
+  {
+    std::scoped_lock lock(mutex_);
+    ended_ = true;
+  }
+  const std::string closed = Core::closed_error().message;
+  tell({.refusal = HttpReply{.failure = closed}}, closed);
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,55 @@
+// The user's token: asked for when the first request needs it, again when a member says that it is no good. One for the
+// client, as members know each other's. Safe from all threads.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "client/rpc.h"
+#include "client/secrets.h"
+#include "http/transport.h"
+#include "runtime/clock.h"
+
+namespace conclave::inline v1::internal {
+
+class Login : public Authorization, public std::enable_shared_from_this<Login> {
+ public:
+  Login(std::string user, std::shared_ptr<Secrets> secrets) : user_(std::move(user)), secrets_(std::move(secrets)) {}
+
+  void attach(std::weak_ptr<Core> core) { core_ = std::move(core); }  // before the first get()
+  void get(const std::string& path, bool lasting, Then then) override;
+  void stream_broke() override;
+  // Whether an error means that the token should be another one.
+  static bool concerns(const Error& error);
+  // A request that began at `since` got such an error. False: the token is newer than that; the member may not have
+  // heard of it yet.
+  bool renew(TimePoint since);
+  void end();  // whoever waits for a token is refused
+
+ private:
+  struct Waiting {
+    bool lasting;
+    Then then;
+  };
+  void ask(const std::string& password);
+  void on_answer(Result<Reply> reply);
+  void tell(const Answer& answer, const std::string& failure);
+
+  const std::string user_;
+  const std::shared_ptr<Secrets> secrets_;
+  std::weak_ptr<Core> core_;
+
+  std::mutex mutex_;
+  std::string token_;  // empty: the server wants none
+  bool known_ = false;
+  bool asking_ = false;
+  bool ended_ = false;
+  TimePoint obtained_at_{};
+  TimePoint doubted_at_{};  // streams need a newer one
+  std::vector<Waiting> waiting_;
+  std::string last_failure_;
+};
+
+}  // namespace conclave::inline v1::internal

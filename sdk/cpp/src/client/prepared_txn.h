@@ -1,0 +1,21 @@
+// Encodes a caller's transaction so that its compares are linearizable unless the caller requests otherwise.
+//
+// etcd serves a transaction from the member's local state if all its operations are serializable ranges, which includes
+// a transaction without operations. Such a transaction is sent with one extra linearizable range.
+#pragma once
+
+#include "codec/json.h"
+#include "codec/key_space.h"
+#include "conclave/result.h"
+#include "conclave/txn.h"
+
+namespace conclave::inline v1::internal {
+
+struct PreparedTxn {
+  Result<Json> body;
+  Result<TxnResult> (*decode)(const Json& response, const KeySpace& keys);  // omits the result of the extra range
+};
+
+PreparedTxn prepare_txn(const Txn& txn, const KeySpace& keys);
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,75 @@
+#include "client/probes.h"
+
+#include <utility>
+
+#include "codec/codec.h"
+
+namespace conclave::inline v1::internal {
+
+Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
+  if (reply.status == 0 || !reply.failure.empty()) return Finding::kSilent;
+  const auto json = Json::parse(reply.body);
+  std::scoped_lock lock(mutex_);
+  if (ended_) return Finding::kSilent;  // endpoints_ may have been destroyed
+  // The login failed, and no member has responded to it.
+  if (!reply.sent && !endpoints_.connected()) return Finding::kProxyReply;
+  if (json && decode_error(*json)) return Finding::kAnswers;
+  if (!json || reply.status != kHttpOk || !has_header(*json)) return Finding::kProxyReply;
+  if (!endpoints_.belongs(member, header_cluster(*json))) return Finding::kSilent;  // as good as
+  return decode_status(*json).leader_id == 0 ? Finding::kNoLeader : Finding::kAnswers;
+}
+
+void Probes::ask(std::size_t member, std::chrono::milliseconds limit, Then then) {
+  std::uint64_t number = 0;
+  {
+    std::scoped_lock lock(mutex_);
+    if (ended_) return;
+    Question& question = members_[member];
+    question.waiting.push_back(std::move(then));
+    if (question.waiting.size() > 1) return;
+    number = ++question.number;
+  }
+  const auto weak = weak_from_this();
+  loop_.at(after(limit), [weak, member, number] {
+    if (const auto self = weak.lock()) self->answer(member, number, Finding::kSilent);
+  });
+  auto exchange = endpoints_.member(member).post(path::kStatus, "{}", true, [weak, member, number](HttpReply reply) {
+    if (const auto self = weak.lock()) self->answer(member, number, self->finding_of(member, reply));
+  });
+  std::unique_lock lock(mutex_);
+  Question& question = members_[member];
+  if (!ended_ && question.number == number && !question.waiting.empty()) {
+    question.exchange = std::move(exchange);
+    return;
+  }
+  lock.unlock();
+  exchange->cancel();
+}
+
+void Probes::answer(std::size_t member, std::uint64_t number, Finding finding) {
+  std::vector<Then> waiting;
+  std::shared_ptr<Exchange> exchange;
+  {
+    std::scoped_lock lock(mutex_);
+    Question& question = members_[member];
+    if (ended_ || question.number != number) return;
+    waiting.swap(question.waiting);
+    exchange = std::move(question.exchange);
+  }
+  if (exchange && finding == Finding::kSilent) exchange->cancel();
+  for (const Then& then : waiting) then(finding);
+}
+
+void Probes::end() {
+  std::vector<Question> questions;
+  {
+    std::scoped_lock lock(mutex_);
+    ended_ = true;
+    questions.swap(members_);
+    members_.resize(questions.size());
+  }
+  for (const Question& question : questions)
+    if (question.exchange) question.exchange->cancel();
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,51 @@
+// Whether a member that keeps a call waiting still answers at all, and whether it knows a leader. One question at a
+// time for each member, whoever wants to know. Safe from all threads.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "client/endpoints.h"
+#include "runtime/loop.h"
+
+namespace conclave::inline v1::internal {
+
+class Probes : public std::enable_shared_from_this<Probes> {
+ public:
+  enum class Finding : std::uint8_t {
+    kAnswers,
+    kNoLeader,    // answers, but is cut off from the others or waits for an election
+    kProxyReply,  // the response does not come from a member
+    kSilent,      // no answer within `limit`, or no connection
+  };
+  using Then = std::function<void(Finding)>;
+
+  // Both must live until end() has returned.
+  Probes(Endpoints& endpoints, Loop& loop) : endpoints_(endpoints), loop_(loop), members_(endpoints.size()) {}
+
+  // `then` runs once, on a transport or the timer thread; perhaps at once. Not after end().
+  void ask(std::size_t member, std::chrono::milliseconds limit, Then then);
+  void end();
+
+ private:
+  struct Question {
+    std::uint64_t number = 0;
+    std::vector<Then> waiting;  // empty: there is no question
+    std::shared_ptr<Exchange> exchange;
+  };
+  Finding finding_of(std::size_t member, const HttpReply& reply);
+  void answer(std::size_t member, std::uint64_t number, Finding finding);
+
+  Endpoints& endpoints_;
+  Loop& loop_;
+  std::mutex mutex_;
+  std::vector<Question> members_;
+  bool ended_ = false;
+};
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,68 @@
+// What is known of one service: the instances' own records, the operator's overrides, and what expired lately. Knows no
+// clock, no thread and no server: its owner tells what came and when.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "conclave/discovery.h"
+#include "conclave/kv.h"
+#include "conclave/watch.h"
+#include "discovery/record.h"
+#include "runtime/clock.h"
+
+namespace conclave::inline v1::internal {
+
+// Expiry protection looks at lists of so many, and at what went within so long.
+constexpr std::size_t kProtectedListMin = 4;
+constexpr std::chrono::seconds kExpiryWindow{10};
+
+class InstanceTable {
+ public:
+  InstanceTable(std::string service, ExpiryProtection protection);
+
+  // All keys below service_prefix() at one revision; then what changed there. The same for override_prefix().
+  void set_records(const std::vector<KeyValue>& all, TimePoint now);
+  void apply_records(const std::vector<Event>& events, TimePoint now);
+  void set_overrides(const std::vector<KeyValue>& all);
+  void apply_overrides(const std::vector<Event>& events);
+  // From the copy on disk, overrides included. The first set_records() replaces it, and nobody counts as expired then.
+  void set_copy(std::vector<Instance> instances);
+
+  // By id, with overrides, and with what expired and is kept.
+  std::vector<Instance> visible(TimePoint now);
+  TimePoint next_change() const;  // when visible() gives less without any news; kNever
+  std::size_t unreadable() const { return unreadable_.size(); }
+  std::vector<std::string> take_complaints();  // for the log; each unreadable key once
+
+ private:
+  struct Gone {
+    Instance instance;
+    TimePoint at;
+    bool kept = false;
+  };
+
+  void read(const KeyValue& kv);
+  void read_override(const KeyValue& kv);
+  void left(const std::string& key, const Instance& instance, TimePoint now);
+  void protect(TimePoint now);
+  void forget_gone(TimePoint now);
+  void complain(const std::string& key, const Error& error);
+  Instance adjusted(const Instance& instance) const;
+
+  const std::string service_;
+  const ExpiryProtection protection_;
+  std::map<std::string, Instance> records_;                 // by key
+  std::map<std::string, Override, std::less<>> overrides_;  // by id
+  std::map<std::string, Gone> gone_;                        // by key: expired within kExpiryWindow, or kept
+  std::set<std::string> unreadable_;                        // keys
+  std::set<std::string> told_;                              // keys
+  std::vector<std::string> complaints_;
+  bool from_copy_ = false;
+};
+
+}  // namespace conclave::inline v1::internal

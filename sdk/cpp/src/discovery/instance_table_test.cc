@@ -1,0 +1,151 @@
+#include "discovery/instance_table.h"
+
+#include <gtest/gtest.h>
+
+namespace conclave {
+namespace {
+
+using namespace std::chrono_literals;
+using internal::InstanceTable;
+using internal::kNever;
+using internal::TimePoint;
+
+constexpr TimePoint kStart{std::chrono::hours(1)};
+
+KeyValue record(const std::string& id, const std::string& more = "") {
+  KeyValue kv;
+  kv.key = "/services/pay/" + id;
+  kv.value = R"({"v":1,"id":")" + id + R"(","service":"pay","address":"h","port":1)" + more + "}";
+  return kv;
+}
+
+KeyValue wanted(const std::string& id, const std::string& value) {
+  KeyValue kv;
+  kv.key = "/service-overrides/pay/" + id;
+  kv.value = value;
+  return kv;
+}
+
+std::vector<KeyValue> records(const std::string& ids) {  // one letter each
+  std::vector<KeyValue> all;
+  for (const char id : ids) all.push_back(record(std::string(1, id)));
+  return all;
+}
+
+std::vector<Event> events(EventType type, const std::vector<KeyValue>& all) {
+  std::vector<Event> result;
+  for (const KeyValue& kv : all) {
+    Event event;
+    event.type = type;
+    event.kv = kv;
+    result.push_back(event);
+  }
+  return result;
+}
+
+// The ids; those that expired and are kept in upper case.
+std::string seen(InstanceTable& table, TimePoint now = kStart) {
+  std::string ids;
+  for (const Instance& instance : table.visible(now))
+    ids += instance.expiry_protected ? static_cast<char>(std::toupper(instance.id[0])) : instance.id[0];
+  return ids;
+}
+
+TEST(InstanceTable, KeepsThoseThatExpireTogetherForAWhile) {
+  InstanceTable table("pay", {});
+  table.set_records(records("abcdef"), kStart);
+  table.apply_records(events(EventType::kDelete, records("abc")), kStart + 1s);
+  EXPECT_EQ(seen(table, kStart + 1s), "def");  // half is not more than half
+  table.apply_records(events(EventType::kDelete, records("d")), kStart + 9s);
+  EXPECT_EQ(seen(table, kStart + 9s), "ABCDef");
+  EXPECT_EQ(table.take_complaints().size(), 1u);
+  table.apply_records(events(EventType::kPut, records("b")), kStart + 20s);  // it is back
+  EXPECT_EQ(seen(table, kStart + 60s), "AbCDef");
+  EXPECT_EQ(table.next_change(), kStart + 61s);
+  EXPECT_EQ(seen(table, kStart + 61s), "bDef");
+  EXPECT_EQ(seen(table, kStart + 69s), "bef");
+  EXPECT_EQ(table.next_change(), kNever);
+}
+
+TEST(InstanceTable, ProtectsNeitherWhatWasDrainedNorShortListsNorSlowLosses) {
+  InstanceTable table("pay", {});
+  table.set_records(records("abcd"), kStart);
+  std::vector<KeyValue> draining;
+  for (const char* id : {"a", "b", "c"}) draining.push_back(record(id, R"(,"draining":true)"));
+  table.apply_records(events(EventType::kPut, draining), kStart);
+  table.apply_records(events(EventType::kDelete, draining), kStart);
+  EXPECT_EQ(seen(table), "d");
+
+  InstanceTable small("pay", {});
+  small.set_records(records("abc"), kStart);
+  small.apply_records(events(EventType::kDelete, records("abc")), kStart);
+  EXPECT_EQ(seen(small), "");
+
+  InstanceTable slow("pay", {});
+  slow.set_records(records("abcde"), kStart);
+  auto now = kStart;
+  for (const char* id : {"a", "b", "c", "d"}) slow.apply_records(events(EventType::kDelete, records(id)), now += 10s);
+  EXPECT_EQ(seen(slow, now), "e");
+
+  InstanceTable off("pay", {.share = 1});
+  off.set_records(records("abcd"), kStart);
+  off.set_records({}, kStart);
+  EXPECT_EQ(seen(off), "");
+}
+
+TEST(InstanceTable, AListThatCameBackEmptyIsAnExpiryToo) {
+  InstanceTable table("pay", {.keep_for = 5s});
+  table.set_records(records("abcd"), kStart);
+  const auto copied = table.visible(kStart);
+  table.set_records({}, kStart);
+  EXPECT_EQ(seen(table), "ABCD");
+  EXPECT_EQ(seen(table, kStart + 5s), "");
+  // But a copy on disk may be from long ago.
+  InstanceTable copy("pay", {});
+  copy.set_copy(copied);
+  EXPECT_EQ(seen(copy), "abcd");
+  copy.set_records({}, kStart);
+  EXPECT_EQ(seen(copy), "");
+}
+
+TEST(InstanceTable, LaysTheOperatorsWordOverTheInstances) {
+  InstanceTable table("pay", {});
+  table.set_overrides(
+      {wanted("a", R"({"weight":5,"metadata":{"x":"1"},"other":[]})"), wanted("b", R"({"weight":-1})")});
+  table.set_records({record("a", R"(,"metadata":{"x":"0","y":"0"},"zone":"eu")"), record("b")}, kStart);
+  auto all = table.visible(kStart);
+  EXPECT_EQ(all[0].weight, 5);
+  EXPECT_EQ(all[0].metadata, (std::map<std::string, std::string>{{"x", "1"}, {"y", "0"}}));
+  EXPECT_EQ(all[0].zone, "eu");
+  EXPECT_EQ(all[1].weight, 100);
+  EXPECT_EQ(table.take_complaints().size(), 1u);
+
+  table.apply_overrides(events(EventType::kPut, {wanted("a", R"({"draining":true,"health":{"level":"critical"}})")}));
+  table.apply_records(events(EventType::kPut, {record("a", R"(,"health":{"level":"warning","reason":"slow"})")}),
+                      kStart);
+  all = table.visible(kStart);
+  EXPECT_EQ(all[0].weight, 100);
+  EXPECT_TRUE(all[0].draining);
+  EXPECT_EQ(all[0].health, Health::critical(""));
+  table.apply_overrides(events(EventType::kDelete, {wanted("a", "")}));
+  EXPECT_EQ(table.visible(kStart)[0].health, Health::warning("slow"));
+}
+
+TEST(InstanceTable, ARecordThatCannotBeReadChangesNothing) {
+  InstanceTable table("pay", {});
+  table.set_records(records("ab"), kStart);
+  KeyValue broken = record("a");
+  broken.value = R"({"v":2})";
+  table.apply_records(events(EventType::kPut, {broken}), kStart);
+  EXPECT_EQ(seen(table), "ab");
+  EXPECT_EQ(table.unreadable(), 1u);
+  table.set_records({broken, record("b")}, kStart);
+  EXPECT_EQ(seen(table), "ab");
+  EXPECT_EQ(table.take_complaints().size(), 1u);
+  table.apply_records(events(EventType::kDelete, {broken}), kStart);
+  EXPECT_EQ(seen(table), "b");
+  EXPECT_EQ(table.unreadable(), 0u);
+}
+
+}  // namespace
+}  // namespace conclave

@@ -1,0 +1,89 @@
+// One key of a lock, an election or another queue of sessions, from its creation to its certain removal: the part of
+// these recipes that talks to the server.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "conclave/txn.h"
+#include "session/session_core.h"
+
+namespace conclave::inline v1::internal {
+
+// The keys of one hold: as etcd's Go clients make them.
+struct LockName {
+  std::string name;   // byte for byte as the user gave it
+  std::string range;  // <name>/: who came earlier in here goes first
+  std::string key;    // <name>/<lease in hex>
+  int parts = 1;      // of each key, after the range
+
+  LockName(std::string name, LeaseId lease);  // of a Mutex or an Election: one key for a session
+  // A key of its own for each hold, so that threads of one session need not queue here: <name>/<kind>/<lease>-<n>.
+  // `range` is what follows the name.
+  LockName(std::string name, const std::string& range, const std::string& kind, LeaseId lease);
+};
+
+enum class HoldKind : std::uint8_t { kLock, kLeadership, kPermit, kPresence };  // for the messages only
+
+// kFailedPrecondition if `key`, which is in the range, belongs to a name below, or to a recipe with other keys.
+Status check_not_below(const LockName& name, const std::string& key);
+
+// A place in the queue of a name. It holds the session's ticket for that name and gives it back when the key is gone
+// for certain, or the session is over.
+class Hold {
+ public:
+  Hold(std::shared_ptr<SessionCore> session, LockName name, LocalQueue::Ticket ticket, HoldKind kind,
+       std::string value);
+  ~Hold();  // removes the key in the background
+  Hold(const Hold&) = delete;
+  Hold& operator=(const Hold&) = delete;
+
+  // Creates the key, at the end of the queue; then waits until no older one is left. Both end by `deadline` and `stop`
+  // (which includes the loss of the session).
+  Status enqueue(TimePoint deadline, const std::stop_token& stop);
+  Status wait_turn(TimePoint deadline, const std::stop_token& stop);
+  // Creates the key only if nobody has one. False: somebody has.
+  Result<bool> enqueue_if_alone(TimePoint deadline, const std::stop_token& stop);
+
+  // For recipes that queue in a way of their own. `txn` may run twice without harm. created() takes the place from its
+  // answer, whose first operation was the put of the key, or a get where it existed; not_created(): there is no key.
+  Result<TxnResult> run(const Txn& txn, TimePoint deadline, const std::stop_token& stop);
+  Status created(const TxnResult& result);
+  void existed_at(Revision revision) { verified_ = number(revision); }
+  void not_created() { sent_ = false; }
+  Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
+  Status lost_error() const;
+
+  Result<TxnResult> commit(const Txn& txn, const CallOptions& call) const;
+  Status proclaim(const std::string& value, const CallOptions& call);
+  Status remove(const CallOptions& call);
+
+  SessionCore& session() const { return *session_; }
+  const LockName& name() const { return name_; }
+  const std::string& key() const { return name_.key; }
+  std::int64_t revision() const { return revision_; }  // at which the key was created
+  std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
+
+ private:
+  Result<std::optional<KeyValue>> predecessor(TimePoint deadline, const std::stop_token& stop, Revision& at);
+  Status wait_for_removal(const std::string& key, Revision from, TimePoint deadline, const std::stop_token& stop);
+  Txn removal() const;
+  Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
+
+  const std::shared_ptr<SessionCore> session_;
+  const LockName name_;
+  const LocalQueue::Ticket ticket_;  // 0: none
+  const HoldKind kind_;
+  const std::string value_;    // of the key when it is created
+  bool sent_ = false;          // the key may exist
+  bool alone_ = false;         // no older key existed when it was created
+  bool removed_ = false;       // for certain
+  std::int64_t revision_ = 0;  // 0: not known
+  std::int64_t verified_ = 0;
+  std::int64_t mod_ = 0;  // of the key as last seen
+};
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,224 @@
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "client/core.h"
+#include "conclave/barrier.h"
+#include "lock/claim.h"
+#include "lock/hold.h"
+#include "lock/ownership.h"
+#include "recipes/certain.h"
+#include "session/session_core.h"
+
+namespace conclave {
+inline namespace v1 {
+
+using internal::Access;
+using internal::Hold;
+using internal::LockName;
+using internal::make_homebound;
+using internal::TimePoint;
+
+namespace {
+
+Op all_inside(const LockName& name) {
+  return op::range({.key = name.range,
+                    .prefix = true,
+                    .order = SortOrder::kAscend,
+                    .sort_by = SortTarget::kCreate,
+                    .keys_only = true});
+}
+
+std::string ready_key(const LockName& name) { return name.name + "/ready"; }
+
+const RangeResult* range_at(const TxnResult& result, std::size_t index) {
+  return index < result.results.size() ? result.results[index].range() : nullptr;
+}
+
+}  // namespace
+
+class Presence::Impl {
+ public:
+  Impl(std::shared_ptr<internal::Handle> handle, std::unique_ptr<Hold> hold, Revision ready)
+      : handle_(std::move(handle)),
+        session_(hold->session().shared_from_this()),
+        name_(hold->name()),
+        ready_(ready),
+        ownership_(std::make_shared<internal::Ownership>(*hold)),
+        hold_(std::move(hold)) {
+    ownership_->start();
+  }
+  ~Impl() { ownership_->end(); }
+
+  std::stop_token lost() const { return ownership_->lost(); }
+  bool held() const { return hold_ != nullptr && ownership_->held(); }
+  Status leave(const CallOptions& call);
+
+ private:
+  Status step(const Client& client, const RangeResult& inside, TimePoint deadline, const std::stop_token& stop);
+  Status remove(TimePoint deadline, const std::stop_token& stop);
+
+  const std::shared_ptr<internal::Handle> handle_;
+  const std::shared_ptr<internal::SessionCore> session_;
+  const LockName name_;
+  const Revision ready_;  // when all had come; who came later waits for the next round
+  const std::shared_ptr<internal::Ownership> ownership_;
+  std::unique_ptr<Hold> hold_;  // null once left
+};
+
+Status Presence::Impl::remove(TimePoint deadline, const std::stop_token& stop) {
+  auto removed = hold_->remove(internal::rest_of(deadline, stop));
+  hold_ = nullptr;  // what is not certain goes on in the background
+  return removed;
+}
+
+// As etcd's Go client: the first that came stays to the end and waits for the last; all others go and wait for the
+// first. So the way is clear for the next round before anybody returns.
+Status Presence::Impl::step(const Client& client, const RangeResult& inside, TimePoint deadline,
+                            const std::stop_token& stop) {
+  const std::string first = inside.kvs.front().key;
+  std::string awaited = first;
+  if (hold_ && first == hold_->key()) {
+    if (inside.kvs.size() == 1) {
+      auto cleared =
+          hold_->run(Txn().when(compare::create_revision(first) == hold_->revision()).then(op::del(ready_key(name_))),
+                     deadline, stop);
+      if (!cleared) return fail(std::move(cleared.error()));
+      return remove(deadline, stop);
+    }
+    awaited = inside.kvs.back().key;
+  } else if (hold_) {
+    if (auto removed = remove(deadline, stop); !removed) return removed;
+  }
+  auto gone = internal::next_change(
+      client, {.key = awaited, .from = Revision{number(inside.revision) + 1}, .puts = false}, deadline, stop);
+  if (!gone) return fail(std::move(gone.error()));
+  return {};  // or a gap: look again
+}
+
+Status Presence::Impl::leave(const CallOptions& call) {
+  if (session_->core().forked()) return fail(internal::Core::forked_error());
+  if (!hold_) return fail(Code::kAborted, "the barrier was left before");
+  ownership_->end();
+  const TimePoint deadline = internal::deadline_of(call, std::nullopt);
+  const AnyStop either{call.stop, session_->lost()};
+  const Client client = Access::client(handle_);
+  Status done;
+  bool empty = false;
+  while (done && !empty && session_->held()) {
+    auto inside = internal::read_range(client,
+                                       {.key = name_.range,
+                                        .prefix = true,
+                                        .order = SortOrder::kAscend,
+                                        .sort_by = SortTarget::kCreate,
+                                        .keys_only = true,
+                                        .max_create_revision = ready_},
+                                       deadline, either.token());
+    if (!inside) {
+      done = fail(std::move(inside.error()));
+    } else {
+      empty = inside->kvs.empty();
+      if (!empty) done = step(client, *inside, deadline, either.token());
+    }
+  }
+  if (empty && hold_) done = remove(deadline, either.token());  // it was removed by somebody: this tells
+  hold_ = nullptr;
+  if (!empty && !session_->held()) done = fail(session_->loss());
+  return ownership_->observe(std::move(done));
+}
+
+Presence::Presence(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Presence::Presence(Presence&&) noexcept = default;
+Presence& Presence::operator=(Presence&&) noexcept = default;
+Presence::~Presence() = default;
+std::stop_token Presence::lost() const { return impl_->lost(); }
+bool Presence::held() const { return impl_->held(); }
+Status Presence::leave(CallOptions call) { return impl_->leave(call); }
+
+class DoubleBarrier::Impl {
+ public:
+  Impl(std::shared_ptr<internal::Handle> handle, std::shared_ptr<internal::SessionCore> session, std::string name,
+       int count)
+      : handle_(std::move(handle)),
+        count_(count),
+        claim_(std::move(session), std::move(name), internal::HoldKind::kPresence) {}
+
+  Result<Presence> enter(const CallOptions& call) const;
+
+ private:
+  Result<Revision> arrive(Hold& own, TimePoint deadline, const std::stop_token& stop) const;
+  Result<Revision> wait_for_ready(Hold& own, Revision at, TimePoint deadline, const std::stop_token& stop) const;
+
+  const std::shared_ptr<internal::Handle> handle_;
+  const int count_;
+  const internal::Claim claim_;
+};
+
+// Gives the revision at which all had come.
+Result<Revision> DoubleBarrier::Impl::arrive(Hold& own, TimePoint deadline, const std::stop_token& stop) const {
+  Txn txn;
+  txn.when(compare::missing(own.key()))
+      .then(op::put(own.key(), "", {.lease = own.session().lease()}), all_inside(own.name()))
+      .otherwise(op::get(own.key()), all_inside(own.name()));
+  auto result = own.run(txn, deadline, stop);
+  if (!result) return fail(std::move(result.error()));
+  if (auto created = own.created(*result); !created) return fail(std::move(created.error()));
+  const RangeResult* inside = range_at(*result, 1);
+  if (inside == nullptr) return fail(Code::kInternal, "the server's answer has no range");
+  const auto before = std::count_if(inside->kvs.begin(), inside->kvs.end(),
+                                    [&](const KeyValue& kv) { return number(kv.create_revision) < own.revision(); });
+  if (before >= count_)
+    return fail(Code::kResourceExhausted,
+                own.name().name + ": " + std::to_string(before) + " have come already, and not all have left");
+  if (before + 1 < count_) return wait_for_ready(own, result->revision, deadline, stop);
+  auto opened = own.run(
+      Txn().when(compare::create_revision(own.key()) == own.revision()).then(op::put(ready_key(own.name()), "")),
+      deadline, stop);
+  if (!opened) return fail(std::move(opened.error()));
+  if (!opened->succeeded) return fail(own.removed_by_others().error());
+  return opened->revision;
+}
+
+// Read together with the proof that our own key still exists: the others count on it.
+Result<Revision> DoubleBarrier::Impl::wait_for_ready(Hold& own, Revision at, TimePoint deadline,
+                                                     const std::stop_token& stop) const {
+  const Client client = Access::client(handle_);
+  while (true) {
+    auto change = internal::next_change(
+        client, {.key = ready_key(own.name()), .from = Revision{number(at) + 1}, .deletes = false}, deadline, stop);
+    if (!change) return fail(std::move(change.error()));
+    auto result =
+        own.run(Txn().when(compare::create_revision(own.key()) == own.revision()).then(op::get(ready_key(own.name()))),
+                deadline, stop);
+    if (!result) return fail(std::move(result.error()));
+    if (!result->succeeded) return fail(own.removed_by_others().error());
+    own.existed_at(result->revision);
+    const RangeResult* ready = range_at(*result, 0);
+    if (ready != nullptr && !ready->kvs.empty() && number(ready->kvs.front().mod_revision) > own.revision())
+      return ready->kvs.front().mod_revision;
+    if (!change->gap) return change->revision;  // opened, and cleared by now: the others were quick
+    at = result->revision;
+  }
+}
+
+Result<Presence> DoubleBarrier::Impl::enter(const CallOptions& call) const {
+  if (count_ < 1) return fail(Code::kInvalidArgument, claim_.given_name() + ": a barrier is for 1 or more");
+  Revision ready{};
+  auto hold = claim_.wait_as({claim_.given_name(), "/waiters/", "/waiters/", claim_.session().lease()}, call,
+                             [&](Hold& own, TimePoint deadline, const std::stop_token& stop) -> Status {
+                               auto opened = arrive(own, deadline, stop);
+                               if (!opened) return fail(std::move(opened.error()));
+                               ready = *opened;
+                               return {};
+                             });
+  if (!hold) return fail(std::move(hold.error()));
+  return Presence(make_homebound<Presence::Impl>(handle_, std::move(*hold), ready));
+}
+
+DoubleBarrier::DoubleBarrier(const Session& session, std::string name, int count)
+    : impl_(make_homebound<Impl>(Access::handle(session), Access::session(session), std::move(name), count)) {}
+
+Result<Presence> DoubleBarrier::enter(CallOptions call) const { return impl_->enter(call); }
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,148 @@
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <future>
+#include <limits>
+#include <map>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "conclave/counter.h"
+#include "conclave/queue.h"
+#include "support/test_proxy.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
+
+namespace conclave {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::eventually;
+using testing::TestProxy;
+using testing::TestServer;
+
+TEST(Queue, GivesItemsInTheOrderOfArrivalAndWaitsForTheNext) {
+  TestServer server;
+  const Client client = server.client();
+  const Queue queue(client, "q");
+  EXPECT_FALSE(queue.try_pop().or_throw().has_value());
+  for (const char* item : {"c", "a", "b"}) queue.push(item).or_throw();
+  for (const char* item : {"c", "a", "b"}) EXPECT_EQ(queue.pop().or_throw(), item);
+  const auto empty = queue.pop({.timeout = 100ms});
+  ASSERT_FALSE(empty);
+  EXPECT_EQ(empty.error().code, Code::kDeadlineExceeded);
+  EXPECT_EQ(empty.error().outcome, Outcome::kNothingHappened);
+  auto waiting = std::async(std::launch::async, [&] { return queue.pop({.timeout = 60s}); });
+  EXPECT_EQ(waiting.wait_for(50ms), std::future_status::timeout);
+  queue.push("late").or_throw();
+  EXPECT_EQ(waiting.get().or_throw(), "late");
+  std::stop_source stop;
+  auto stopped = std::async(std::launch::async, [&] { return queue.pop({.stop = stop.get_token()}); });
+  stop.request_stop();
+  EXPECT_EQ(stopped.get().error().code, Code::kCancelled);
+  Queue(client, "q/below").push("x").or_throw();
+  EXPECT_EQ(queue.pop({.timeout = 10s}).error().code, Code::kFailedPrecondition);
+}
+
+TEST(PriorityQueue, GivesTheLowestPriorityFirst) {
+  TestServer server;
+  const Client client = server.client();
+  const PriorityQueue queue(client, "p");
+  queue.push("later", 65535).or_throw();
+  queue.push("first of 7", 7).or_throw();
+  queue.push("second of 7", 7).or_throw();
+  queue.push("now", 0).or_throw();
+  for (const char* item : {"now", "first of 7", "second of 7", "later"}) EXPECT_EQ(queue.pop().or_throw(), item);
+  EXPECT_FALSE(queue.try_pop().or_throw().has_value());
+}
+
+// Connections die while requests are under way: some had arrived, some not.
+class LostAnswers : public ::testing::Test {
+ protected:
+  static constexpr int kCuts = 8;
+
+  Client client() const { return Client::open({.endpoints = {proxy.endpoint()}, .call_timeout = 300ms}).or_throw(); }
+  void cut_while(const std::atomic<int>& steps) {
+    for (int i = 0; i < kCuts; ++i) {
+      const int seen = steps;
+      ASSERT_TRUE(eventually([&] { return steps >= seen + 5; }, 60s));
+      proxy.kill_connections_silently();
+    }
+  }
+
+  TestServer server;
+  TestProxy proxy{server.port()};
+};
+
+TEST_F(LostAnswers, CountEachAddOnce) {
+  std::atomic<int> steps{0};
+  std::atomic<bool> enough{false};
+  std::mutex mutex;
+  std::vector<std::int64_t> seen;
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < 3; ++i) {
+    threads.emplace_back([&] {
+      const Client own = client();
+      const Counter counter(own, "c");
+      while (!enough) {
+        const std::int64_t value = counter.add(1, {.timeout = 60s}).or_throw();
+        std::scoped_lock guard(mutex);
+        seen.push_back(value);
+        ++steps;
+      }
+    });
+  }
+  cut_while(steps);
+  enough = true;
+  threads.clear();
+  std::sort(seen.begin(), seen.end());
+  for (std::size_t i = 0; i < seen.size(); ++i) ASSERT_EQ(seen[i], static_cast<std::int64_t>(i) + 1);
+  EXPECT_EQ(Counter(server.client(), "c").value().or_throw(), static_cast<std::int64_t>(seen.size()));
+}
+
+TEST_F(LostAnswers, GiveEachItemToOne) {
+  constexpr int kItems = 120;
+  const Client direct = server.client();
+  Txn txn;
+  for (int n = 0; n < kItems; ++n) txn.then(op::put("q/" + std::to_string(n), std::to_string(n)));
+  ASSERT_TRUE(direct.commit(txn).or_throw().succeeded);
+  std::atomic<int> steps{0};
+  std::mutex mutex;
+  std::map<std::string, int> popped;
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < 3; ++i) {
+    threads.emplace_back([&] {
+      const Client own = client();
+      const Queue queue(own, "q");
+      while (const auto item = queue.try_pop({.timeout = 60s}).or_throw()) {
+        std::scoped_lock guard(mutex);
+        ++popped[*item];
+        ++steps;
+      }
+    });
+  }
+  cut_while(steps);
+  threads.clear();
+  EXPECT_EQ(popped.size(), static_cast<std::size_t>(kItems));
+  for (const auto& [item, times] : popped) EXPECT_EQ(times, 1) << item;
+}
+
+TEST(Counter, AddsAndRefuses) {
+  TestServer server;
+  const Client client = server.client();
+  const Counter counter(client, "c");
+  EXPECT_EQ(counter.value().or_throw(), 0);
+  EXPECT_EQ(counter.add(5).or_throw(), 5);
+  EXPECT_EQ(counter.add(-7).or_throw(), -2);
+  EXPECT_EQ(client.get("c").or_throw()->value, "-2");
+  EXPECT_EQ(counter.add(std::numeric_limits<std::int64_t>::min()).error().code, Code::kOutOfRange);
+  (void)client.put("c", "many").or_throw();
+  EXPECT_EQ(counter.add(1).error().code, Code::kFailedPrecondition);
+}
+
+}  // namespace
+}  // namespace conclave

@@ -1,0 +1,254 @@
+#include "watch/watch_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "codec/codec.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr std::size_t kEventOverhead = 200;  // bytes, beside key and value
+
+std::size_t weight(const WatchBatch& batch) {
+  std::size_t bytes = kEventOverhead;
+  for (const Event& event : batch.events) {
+    bytes += kEventOverhead + event.kv.key.size() + event.kv.value.size();
+    if (event.previous) bytes += event.previous->key.size() + event.previous->value.size();
+  }
+  return bytes;
+}
+
+// Releases `lock` on a timeout.
+template <class Ready>
+Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condition_variable_any& wake,
+            TimePoint deadline, const std::stop_token& stop, Ready ready) {
+  if (deadline == kNever) {
+    wake.wait(lock, stop, ready);
+  } else {
+    wake.wait_until(lock, stop, deadline, ready);
+  }
+  if (ready()) return {};
+  if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+  lock.unlock();  // the hub's mutex comes before a watch's
+  const std::string cause = hub.last_failure();
+  return fail(Code::kDeadlineExceeded, cause.empty() ? "nothing came in time" : "timed out: " + cause);
+}
+
+}  // namespace
+
+WatchCore::WatchCore(std::shared_ptr<Core> core, WatchOptions options, std::uint64_t epoch)
+    : core_(std::move(core)),
+      options_(std::move(options)),
+      epoch_(epoch),
+      next_(number(options_.from)),
+      queued_(next_ - 1),
+      fresh_at_(BootClock::now()) {}
+
+WatchCore::~WatchCore() { watch_hub(*core_).forget(this); }
+
+void WatchCore::start() {
+  core_->history().readable(options_.key);
+  core_->history().listen(weak_from_this(), epoch_);
+  change([this](After& after) {
+    after.wish = true;
+    after.list = listing_ = options_.relist && next_ != 1;  // before that there was nothing
+  });
+}
+
+void WatchCore::set_listener(std::function<void()> listener) {
+  std::scoped_lock lock(mutex_);
+  listener_ = std::move(listener);
+}
+
+void WatchCore::end(Error why) {
+  change([&](After& after) { stop(after, std::move(why)); });
+}
+
+void WatchCore::stop(After& after, Error why) {
+  if (end_) return;
+  end_ = std::move(why);
+  leave_streams(after);
+  after.cancel = std::move(list_call_);
+  after.notify = true;
+}
+
+void WatchCore::begin_at(std::int64_t revision) {
+  next_ = revision;
+  queued_ = revision - 1;
+}
+
+void WatchCore::leave_streams(After& after) {
+  stream_ = 0;
+  asked_ = 0;
+  at_tip_ = false;
+  after.wish = true;
+}
+
+WatchCore::Wish WatchCore::wish() const {
+  std::scoped_lock lock(mutex_);
+  if (end_ || paused_ || listing_) return Wish::kLeave;
+  return stream_ == 0 && asked_ == 0 ? Wish::kMove : Wish::kStay;
+}
+
+std::string WatchCore::create_request(std::uint64_t stream) {
+  std::scoped_lock lock(mutex_);
+  asked_ = stream;
+  return encode_watch(options_, Revision{next_}, core_->keys())->dump();  // was encoded once before, by open
+}
+
+void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
+  change([&](After& after) {
+    if (end_ || stream != asked_) return;
+    stream_ = std::exchange(asked_, 0);
+    if (next_ == 0) begin_at(revision + 1);
+    const TimePoint now = BootClock::now();
+    if (at_tip_) fresh_at_ = now;  // on the stream before
+    at_tip_ = next_ > revision;
+    if (at_tip_) fresh_at_ = now;
+    ready_ = true;
+    after.notify = true;
+  });
+}
+
+void WatchCore::on_events(std::uint64_t stream, const Json& result) {
+  change([&](After& after) {
+    if (end_ || stream != stream_) return;
+    WatchBatch batch;
+    const auto flush = [&] {
+      const std::int64_t revision = number(batch.revision);
+      if (!batch.events.empty() && revision > queued_) {
+        begin_at(revision + 1);
+        if (options_.relist) known_.apply(batch);
+        queue(after, std::move(batch));
+      }
+      batch = {};
+    };
+    for (const Json& item : result["events"].items()) {
+      const Revision revision{item["kv"]["mod_revision"].integer()};
+      if (revision != batch.revision) flush();
+      batch.revision = revision;
+      if (number(revision) > queued_) batch.events.push_back(decode_event(item, core_->keys()));
+    }
+    flush();
+    if (next_ > number(header_revision(result))) {
+      at_tip_ = true;
+      fresh_at_ = BootClock::now();
+    }
+    if (queue_bytes_ <= core_->tuning().watch_queue_bytes) return;
+    paused_ = true;  // memory is bounded; the position is kept, so nothing is lost
+    leave_streams(after);
+  });
+}
+
+void WatchCore::on_progress(std::uint64_t stream, std::int64_t revision) {
+  std::scoped_lock lock(mutex_);
+  if (stream != stream_) return;
+  next_ = std::max(next_, revision + 1);
+  at_tip_ = true;
+  fresh_at_ = BootClock::now();
+}
+
+void WatchCore::on_compacted(std::uint64_t stream, std::int64_t revision) {
+  change([&](After& after) {
+    if (end_ || (stream != stream_ && stream != asked_)) return;
+    gap(after, Revision{revision + 1}, "the history was compacted", false);
+  });
+}
+
+void WatchCore::refuse(std::uint64_t stream, const Error& why) {
+  change([&](After& after) {
+    if (stream == stream_ || stream == asked_) stop(after, why);
+  });
+}
+
+void WatchCore::on_reset(const Reset& reset) {
+  change([&](After& after) {
+    if (end_ || reset.epoch <= epoch_) return;
+    epoch_ = reset.epoch;
+    if (next_ == 0) return;  // it has not begun
+    gap(after, Revision{number(reset.revision) + 1}, reset.why, true);
+  });
+}
+
+void WatchCore::gap(After& after, Revision resume, std::string reason, bool replaced) {
+  const Revision last{std::max<std::int64_t>(next_ - 1, 0)};
+  begin_at(number(resume));
+  leave_streams(after);
+  if (options_.relist) {
+    gap_ = Gap{.after = gap_ ? gap_->after : last, .reason = std::move(reason)};
+    gap_replaced_ = gap_replaced_ || replaced;
+    after.list = listing_ = true;
+    return;
+  }
+  queue(after, {.gap = Gap{.after = last, .resume = resume, .reason = std::move(reason)},
+                .revision = Revision{number(resume) - 1}});
+}
+
+void WatchCore::queue(After& after, WatchBatch batch) {
+  queue_bytes_ += weight(batch);
+  queue_.push_back(std::move(batch));
+  after.notify = true;
+}
+
+std::optional<WatchBatch> WatchCore::try_next() {
+  std::unique_lock lock(mutex_);
+  if (queue_.empty()) return std::nullopt;
+  WatchBatch batch = std::move(queue_.front());
+  queue_.pop_front();
+  queue_bytes_ -= std::min(queue_bytes_, weight(batch));
+  if (!paused_ || queue_bytes_ > core_->tuning().watch_queue_bytes / 2) return batch;
+  paused_ = false;
+  lock.unlock();
+  watch_hub(*core_).update(shared_from_this());
+  return batch;
+}
+
+bool WatchCore::has_batch() const {
+  std::scoped_lock lock(mutex_);
+  return !queue_.empty();
+}
+
+std::optional<Error> WatchCore::ended() const {
+  std::scoped_lock lock(mutex_);
+  return queue_.empty() ? end_ : std::nullopt;
+}
+
+Result<WatchBatch> WatchCore::next(TimePoint deadline, const std::stop_token& stop) {
+  if (core_->forked()) return fail(Core::forked_error());
+  {
+    std::unique_lock lock(mutex_);
+    if (auto waited = wait(watch_hub(*core_), lock, wake_, deadline, stop, [this] { return !queue_.empty() || end_; });
+        !waited)
+      return fail(std::move(waited.error()));
+    if (queue_.empty()) return fail(*end_);
+  }
+  return *try_next();  // one reader at a time: nobody else took it
+}
+
+Status WatchCore::wait_ready(TimePoint deadline, const std::stop_token& stop) {
+  if (core_->forked()) return fail(Core::forked_error());
+  std::unique_lock lock(mutex_);
+  if (auto waited = wait(watch_hub(*core_), lock, wake_, deadline, stop, [this] { return ready_ || end_; }); !waited)
+    return waited;
+  if (!ready_) return fail(*end_);
+  return {};
+}
+
+std::chrono::milliseconds WatchCore::lag() const {
+  if (core_->forked()) return std::chrono::milliseconds::max();
+  const TimePoint heard_at = watch_hub(*core_).heard_at(this);
+  std::scoped_lock lock(mutex_);
+  const TimePoint fresh_at = at_tip_ ? std::max(fresh_at_, heard_at) : fresh_at_;
+  return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - fresh_at);
+}
+
+Revision WatchCore::synced() const {
+  if (core_->forked()) return {};
+  std::scoped_lock lock(mutex_);
+  const std::int64_t first = queue_.empty() ? next_ : number(queue_.front().revision);
+  return Revision{std::max<std::int64_t>(first - 1, 0)};
+}
+
+}  // namespace conclave::inline v1::internal

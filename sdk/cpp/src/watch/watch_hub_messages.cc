@@ -1,0 +1,162 @@
+// What the streams of watches say, and whom it is for.
+#include <utility>
+
+#include "client/core.h"
+#include "client/proxy_reply.h"
+#include "codec/codec.h"
+#include "watch/watch_core.h"
+#include "watch/watch_hub.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr std::int64_t kAllWatches = -1;  // the id in an answer to a progress request
+
+bool permanent(Code code) {
+  return usual_outcome(code) == Outcome::kNeverWorks || code == Code::kNotFound || code == Code::kFailedPrecondition;
+}
+
+}  // namespace
+
+void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
+  CarrierPtr carrier;
+  {
+    std::scoped_lock lock(mutex_);
+    carrier = find(id);
+    if (!carrier) return;
+    carrier->heard_at = BootClock::now();
+  }
+  bool good = true;
+  const bool fits = carrier->lines.add(
+      piece, [&](std::string_view line) { good = good && (line.empty() || on_line(*carrier, line)); });
+  if (!fits) end_all(*carrier, {.code = Code::kInternal, .message = "a watch message without an end"});
+  if (!good) change([&](After& after) { lose(after, id, carrier->failure); });
+}
+
+void WatchHub::on_done(std::uint64_t id, const HttpReply& reply) {
+  CarrierPtr carrier;
+  {
+    std::scoped_lock lock(mutex_);
+    carrier = find(id);
+  }
+  if (!carrier) return;
+  if (reply.status != 0 && reply.status != kHttpOk) {
+    if (on_error(*carrier, reply.status, reply.body)) return;
+  } else if (reply.failure.empty() && !carrier->lines.partial().empty()) {
+    if (on_error(*carrier, kHttpOk, carrier->lines.partial())) return;
+  } else {
+    unusable(*carrier, {.cause = reply.status == 0 ? "could not be opened" : "ended", .detail = reply.failure});
+  }
+  change([&](After& after) { lose(after, id, carrier->failure); });
+}
+
+// `body` is not a watch response. A permanent error ends the watches, and the stream with them.
+bool WatchHub::on_error(Carrier& carrier, int status, std::string_view body) {
+  const auto parsed = Json::parse(body);
+  const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
+  Error error = from_member ? *from_member : proxy_error(status, body);
+  if (!permanent(error.code)) {
+    if (!from_member) return unusable(carrier, {.cause = "got an invalid response", .detail = error.message});
+    return unusable(carrier, {.cause = "failed", .detail = printable_excerpt(error.message)});
+  }
+  error.outcome = Outcome::kNeverWorks;
+  error.endpoint = core_.endpoints().url(carrier.endpoint);
+  if (!from_member && error.code != Code::kInvalidArgument) core_.endpoints().bad(carrier.endpoint);
+  end_all(carrier, error);
+  return true;
+}
+
+bool WatchHub::unusable(Carrier& carrier, Failure failure) {
+  carrier.failure = std::move(failure);
+  return false;
+}
+
+void WatchHub::end_all(const Carrier& carrier, const Error& why) {
+  for (const auto& weak : carrier.creates)
+    if (const auto watch = weak.lock()) watch->refuse(carrier.id, why);
+}
+
+bool WatchHub::on_line(Carrier& carrier, std::string_view line) {
+  const auto message = Json::parse(line);
+  if (!message || !message->has("result") || !has_header(*message)) return on_error(carrier, kHttpOk, line);
+  const Json& result = (*message)["result"];
+  if (result["created"].boolean()) return on_created(carrier, result);
+  if (!std::exchange(carrier.works, true)) change([this](After&) { works(); });
+  if (result["canceled"].boolean()) return on_cancelled(carrier, result);
+  if (result["events"].items().empty()) {
+    on_progress(carrier, result);
+    return true;
+  }
+  core_.history().heard(header_revision(result), carrier.known, false);
+  const auto found = carrier.by_id.find(result["watch_id"].integer());
+  const auto watch = found == carrier.by_id.end() ? nullptr : found->second.lock();
+  if (watch) watch->on_events(carrier.id, result);
+  return true;
+}
+
+// The answers come in the order of the requests.
+bool WatchHub::on_created(Carrier& carrier, const Json& result) {
+  if (carrier.answered == carrier.creates.size()) return unusable(carrier, {.cause = "confirmed an unknown watch"});
+  if (!core_.endpoints().belongs(carrier.endpoint, header_cluster(result)))
+    return unusable(carrier, {.cause = "reached a member of another cluster"});
+  core_.endpoints().good(carrier.endpoint);
+  const Revision revision = header_revision(result);
+  core_.history().heard(revision, carrier.known, false);
+  const auto watch = carrier.creates[carrier.answered++].lock();
+  bool counts = false;
+  change([&](After& after) {
+    const auto found = seats_.find(watch.get());
+    if (found == seats_.end() || found->second.asked != carrier.id) return;
+    counts = true;
+    carrier.suspect = false;
+    report_recovery(carrier);
+    --carrier.asked;
+    ++carrier.carried;
+    found->second.asked = 0;
+    const CarrierPtr before = find(std::exchange(found->second.carrier, carrier.id));
+    if (before && --before->carried + before->asked == 0) erase(after, before->id);
+    if (carrier.asked == 0) check_later();
+  });
+  if (!counts) return true;
+  const std::int64_t id = result["watch_id"].integer();
+  carrier.by_id.insert_or_assign(id, watch);
+  if (result["canceled"].boolean()) return on_cancelled(carrier, result);
+  watch->on_created(carrier.id, number(revision));
+  return true;
+}
+
+bool WatchHub::on_cancelled(Carrier& carrier, const Json& result) {
+  const auto found = carrier.by_id.find(result["watch_id"].integer());
+  if (found == carrier.by_id.end()) return true;
+  const auto watch = found->second.lock();
+  carrier.by_id.erase(found);
+  if (!watch) return true;
+  if (const std::int64_t compacted = result["compact_revision"].integer(); compacted > 0) {
+    watch->on_compacted(carrier.id, compacted);
+    return true;
+  }
+  if (!result["created"].boolean()) return unusable(carrier, {.cause = "was cancelled by the member"});
+  watch->refuse(carrier.id, {.code = Code::kInvalidArgument,
+                             .outcome = Outcome::kNeverWorks,
+                             .message = result["cancel_reason"].text(),
+                             .endpoint = core_.endpoints().url(carrier.endpoint)});
+  return true;
+}
+
+// All up to the header's revision has been sent.
+void WatchHub::on_progress(Carrier& carrier, const Json& result) {
+  const Revision revision = header_revision(result);
+  core_.history().heard(revision, carrier.known, false);
+  const std::int64_t id = result["watch_id"].integer();
+  if (id == kAllWatches) {
+    std::scoped_lock lock(mutex_);
+    carrier.progress_at = BootClock::now();
+  }
+  for (const auto& [one, weak] : carrier.by_id) {
+    if (id != kAllWatches && id != one) continue;
+    if (const auto watch = weak.lock()) watch->on_progress(carrier.id, number(revision));
+  }
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,208 @@
+// Responses that come from an HTTP proxy instead of a member.
+#include <arpa/inet.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <functional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "conclave/mutex.h"
+#include "conclave/watch.h"
+#include "session/session_core.h"
+#include "support/test_log.h"
+#include "support/test_wait.h"
+
+namespace conclave {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::eventually;
+using ::testing::HasSubstr;
+using testing::LogCounter;
+
+constexpr const char* kMaintenance = R"({"status":"maintenance"})";
+// Valid as the response to a lease grant and to a transaction.
+constexpr const char* kGranted = R"({"header":{"revision":"5"},"TTL":"600","succeeded":true})";
+
+struct Response {
+  int status = 0;  // 0: the connection stays open without a response
+  std::string body = {};
+};
+
+// Serves one request per connection.
+class ScriptedProxy {
+ public:
+  using Script = std::function<Response(const std::string& request)>;
+
+  ScriptedProxy(int status, const std::string& body)
+      : ScriptedProxy([=](const std::string&) {
+          return Response{status, body};
+        }) {}
+  explicit ScriptedProxy(Script script) : script_(std::move(script)) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    EXPECT_EQ(::bind(listener_, reinterpret_cast<sockaddr*>(&address), size), 0);
+    EXPECT_EQ(::listen(listener_, 64), 0);
+    EXPECT_EQ(::getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &size), 0);
+    url_ = "http://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+    thread_ = std::thread([this] {
+      for (int peer = 0; (peer = ::accept(listener_, nullptr, nullptr)) >= 0;) serve(peer);
+    });
+  }
+  ~ScriptedProxy() {
+    ::shutdown(listener_, SHUT_RDWR);
+    thread_.join();
+    for (const int peer : peers_) ::close(peer);
+    ::close(listener_);
+  }
+
+  const std::string& url() const { return url_; }
+  Client client() const { return Client::open({.endpoints = {url_}}).or_throw(); }
+  int requests() const { return requests_; }
+
+ private:
+  static bool complete(const std::string& request) {
+    const std::string name = "Content-Length:";
+    const std::size_t end = request.find("\r\n\r\n");
+    return end != std::string::npos &&
+           request.size() >= end + 4 + std::stoul(request.substr(request.find(name) + name.size()));
+  }
+
+  void serve(int peer) {
+    peers_.push_back(peer);
+    const timeval timeout{.tv_sec = 5, .tv_usec = 0};
+    ::setsockopt(peer, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    std::string request;
+    while (!complete(request)) {
+      char buffer[4096];
+      const ssize_t size = ::recv(peer, buffer, sizeof buffer, 0);
+      if (size <= 0) return;
+      request.append(buffer, static_cast<std::size_t>(size));
+    }
+    ++requests_;
+    const Response response = script_(request);
+    if (response.status == 0) return;
+    const std::string text = "HTTP/1.1 " + std::to_string(response.status) + " Scripted\r\nConnection: close\r\n" +
+                             "Content-Length: " + std::to_string(response.body.size()) + "\r\n\r\n" + response.body;
+    (void)::send(peer, text.data(), text.size(), MSG_NOSIGNAL);
+    ::shutdown(peer, SHUT_WR);
+  }
+
+  const Script script_;
+  const int listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  std::string url_;
+  std::atomic<int> requests_{0};
+  std::vector<int> peers_;
+  std::thread thread_;
+};
+
+TEST(ProxyReply, WithoutHeaderIsAnError) {
+  for (const char* body : {kMaintenance, "{}", "[]", R"({"header":"x"})", R"({"result":{}})", "<html>"}) {
+    const ScriptedProxy proxy(200, body);
+    const Client client = proxy.client();
+    EXPECT_FALSE(client.get("k", {.call = {.timeout = 100ms}})) << body;
+    const auto put = client.put("k", "v", {.call = {.timeout = 30s}});
+    ASSERT_FALSE(put) << body;
+    EXPECT_EQ(put.error().code, Code::kUnavailable);
+    EXPECT_EQ(put.error().outcome, Outcome::kMayHaveHappened);
+    EXPECT_THAT(put.error().message, HasSubstr(body));
+    EXPECT_EQ(client.state(), ConnectionState::kConnecting);
+  }
+}
+
+TEST(ProxyReply, RejectionIsFinalAndQuotesTheBody) {
+  for (const auto& [status, code] :
+       {std::pair{401, Code::kUnauthenticated}, {403, Code::kPermissionDenied}, {413, Code::kInvalidArgument}}) {
+    const ScriptedProxy proxy(status, "blocked by rule 7");
+    const Client client = proxy.client();
+    const auto put = client.put("k", "v");
+    const auto get = client.get("k");
+    const auto batch = Watch::open(client, {.key = "k"}).or_throw().next({.timeout = 5s});
+    ASSERT_FALSE(put || get || batch);
+    for (const Error& error : {put.error(), get.error(), batch.error()}) {
+      EXPECT_EQ(error.code, code);
+      EXPECT_EQ(error.outcome, Outcome::kNeverWorks);
+      EXPECT_THAT(error.message, HasSubstr("blocked by rule 7"));
+    }
+    ASSERT_EQ(proxy.requests(), 3);
+    EXPECT_EQ(client.state(), ConnectionState::kConnecting);
+  }
+}
+
+TEST(ProxyReply, QuotedBodyIsShortAndPrintable) {
+  const ScriptedProxy proxy(403, "a\r\n\x1b[2J\xff" + std::string(100000, 'b'));
+  const auto put = proxy.client().put("k", "v");
+  ASSERT_FALSE(put);
+  EXPECT_THAT(put.error().message, HasSubstr("a ?[2J?bbb"));
+  EXPECT_LT(put.error().message.size(), 400u);
+}
+
+TEST(ProxyReply, DoesNotCountAsConnected) {
+  for (const auto& [status, login] : {std::pair{502, ""}, {200, ""}, {403, ""}, {403, "app"}}) {
+    const ScriptedProxy proxy(status, kMaintenance);
+    const Client client = Client::open({.endpoints = {proxy.url()}, .user = login, .password = login}).or_throw();
+    internal::Access::core(client).tuning().member_check = 20ms;
+    EXPECT_FALSE(client.put("k", "v"));
+    EXPECT_TRUE(eventually([&] { return proxy.requests() >= 4; })) << "the endpoint is no longer probed";
+    ASSERT_EQ(client.state(), ConnectionState::kConnecting) << status;
+  }
+}
+
+TEST(ProxyReply, ToAKeepaliveDoesNotEndTheSession) {
+  const ScriptedProxy proxy([](const std::string& request) {
+    return Response{200, request.starts_with("POST /v3/lease/keepalive") ? kMaintenance : kGranted};
+  });
+  const Session session = Session::open(proxy.client(), {.ttl = 600s}).or_throw();
+  internal::Access::session(session)->check_now();
+  EXPECT_TRUE(eventually([&] { return proxy.requests() >= 3; }));
+  EXPECT_TRUE(session.held());
+}
+
+TEST(ProxyReply, BackgroundUnlockOutlastsARejection) {
+  std::atomic<int> deletes = 0;
+  const ScriptedProxy proxy([&](const std::string& request) {
+    const bool rejected = request.find("request_delete_range") != std::string::npos && ++deletes < 3;
+    return rejected ? Response{403, "blocked"} : Response{200, kGranted};
+  });
+  const Session session = Session::open(proxy.client(), {.ttl = 600s}).or_throw();
+  ASSERT_TRUE(Mutex(session, "m").try_lock().or_throw());
+  EXPECT_TRUE(eventually([&] { return deletes == 3; }));
+}
+
+TEST(ProxyReply, WatchThatIsNeverConfirmedIsLoggedOnce) {
+  for (const auto& [status, text] : {std::pair{0, "proxy_buffering off"}, {200, kMaintenance}, {502, kMaintenance}}) {
+    const ScriptedProxy proxy(status, kMaintenance);
+    const LogCounter log(text);
+    const Client client = Client::open({.endpoints = {proxy.url()}, .log = log.sink()}).or_throw();
+    internal::Access::core(client).tuning().watch_create = 200ms;
+    const Watch watch = Watch::open(client, {.key = "k"}).or_throw();
+    EXPECT_TRUE(eventually([&] { return proxy.requests() >= 4 && log.count() > 0; }));
+    ASSERT_EQ(log.count(), 1) << status;
+    const Status ready = watch.wait_ready({.timeout = 1ms});
+    ASSERT_FALSE(ready);
+    EXPECT_NE(ready.error().message.find(text), std::string::npos) << ready.error().message;
+  }
+}
+
+// Independent of how the server under test classifies transactions: etcd needs the range.
+TEST(ProxiedRequest, CompareOnlyTxnCarriesALinearizableRange) {
+  std::atomic<int> linearizable = 0;
+  const ScriptedProxy proxy([&](const std::string& request) {
+    if (request.find("request_range") != std::string::npos && request.find("serializable") == std::string::npos)
+      ++linearizable;
+    return Response{200, kGranted};
+  });
+  EXPECT_TRUE(proxy.client().commit(Txn().when(compare::exists("k"))));
+  EXPECT_EQ(linearizable, 1);
+}
+
+}  // namespace
+}  // namespace conclave
