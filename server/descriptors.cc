@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "http/limits.h"
+#include "http/wire/limits.h"
 
 namespace {
 

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "http/limits.h"
+#include "http/wire/limits.h"
 
 namespace {
 

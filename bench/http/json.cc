@@ -4,8 +4,8 @@
 #include <functional>
 
 #include "api/rpc.pb.h"
-#include "http/json_parse.h"
-#include "http/json_write.h"
+#include "http/json/json_parse.h"
+#include "http/json/json_write.h"
 
 using namespace etcdserverpb;
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "watch/fake_mvcc_test.h"
 #include "watch/hub.h"
 

@@ -5,17 +5,16 @@ find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|test_[a-z_]+)\\.cc$")
-conclave_library(http SOURCES ${sources} DEPS base LIBS protobuf::libprotobuf Boost::headers OpenSSL::SSL
+conclave_library(http SOURCES ${sources} DEPS base tls LIBS protobuf::libprotobuf Boost::headers OpenSSL::SSL
                 PkgConfig::nghttp2 ZLIB::ZLIB)
 
-file(GLOB tests CONFIGURE_DEPENDS *_test.cc test_*.cc)
+file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc test_*.cc)
 conclave_test(http_test SOURCES ${tests} DEPS http api LABELS threads)
-target_link_options(http_test PRIVATE LINKER:--wrap=fsync)  # for self_signed_test.cc
-conclave_fuzzer(json_fuzz SOURCES json_fuzz.cc DEPS http api)
-conclave_fuzzer(http1_fuzz SOURCES http1_fuzz.cc DEPS http api)
-conclave_fuzzer(http2_fuzz SOURCES http2_fuzz.cc test_grpc_client.cc test_client.cc DEPS http api)
+conclave_fuzzer(json_fuzz SOURCES json/json_fuzz.cc DEPS http api)
+conclave_fuzzer(http1_fuzz SOURCES tests/http1_fuzz.cc DEPS http api)
+conclave_fuzzer(http2_fuzz SOURCES tests/http2_fuzz.cc tests/test_grpc_client.cc tests/test_client.cc DEPS http api)
 
 # Asio puts fences around handlers, which TSan does not model; nothing of ours relies on them.
 if(CONCLAVE_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)

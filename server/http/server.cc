@@ -12,9 +12,9 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "http/http1_connection.h"
-#include "http/io_thread.h"
-#include "http/listener.h"
+#include "http/http1/http1_connection.h"
+#include "http/io/io_thread.h"
+#include "http/io/listener.h"
 
 namespace http {
 namespace {

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "http/call_counts.h"
-#include "http/handler.h"
-#include "http/server_options.h"
+#include "http/io/server_options.h"
+#include "http/router/call_counts.h"
+#include "http/router/handler.h"
 
 namespace http {
 

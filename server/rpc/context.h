@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "member/member.h"
 #include "metrics/registry.h"
 #include "rpc/header.h"

@@ -16,7 +16,7 @@
 
 #include "api/rpc.pb.h"
 #include "base/result.h"
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "mvcc/mvcc.h"
 #include "rpc/response_budget.h"
 

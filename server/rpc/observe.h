@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "rpc/context.h"
 
 namespace rpc {

@@ -16,7 +16,7 @@
 #include <memory>
 #include <unordered_map>
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 
 namespace rpc {
 

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "rpc/context.h"
 
 namespace rpc {

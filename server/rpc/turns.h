@@ -14,7 +14,7 @@
 
 #include "api/rpc.pb.h"
 #include "base/result.h"
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "member/member.h"
 
 namespace rpc {

@@ -1,7 +1,7 @@
 // The Watch service: one client stream is one stream of the hub.
 #pragma once
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "rpc/header.h"
 #include "watch/hub.h"
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "http/handler.h"
+#include "http/router/handler.h"
 #include "rpc/context.h"
 #include "sim/simulation.h"
 

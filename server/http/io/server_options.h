@@ -1,0 +1,29 @@
+// Settings shared by http::Server and its I/O threads.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+
+#include "http/router/handler.h"
+#include "http/wire/limits.h"
+#include "tls/tls_context.h"
+
+namespace http {
+
+// The protocols that a port accepts, detected from the first bytes. Other connections are closed.
+enum class Serves : uint8_t { kAll, kGrpc, kHttp1 };
+
+struct ServerOptions {
+  size_t io_threads = 1;
+  Limits limits = {};
+  BatchHooks hooks = {};
+  TlsOptions tls = {};  // for https:// and unixs://
+  // Thread-safe. Calls with `hasleader: true` are rejected while there is no leader, and their streams end after
+  // `leaderless_max` without one.
+  std::function<bool()> has_leader = {};
+  std::chrono::milliseconds leaderless_max{1000};
+};
+
+}  // namespace http

@@ -1,0 +1,34 @@
+// How a server ends: whom it lets finish, and what it tells the others.
+#include <gtest/gtest.h>
+
+#include "api/rpc.pb.h"
+#include "http/tests/test_grpc_client.h"
+#include "http/tests/test_server.h"
+
+namespace http {
+namespace {
+
+using namespace std::chrono_literals;
+
+class StopTest : public test::ServerTest {};
+
+TEST_F(StopTest, WhoStillWaitsIsToldBeforeItsConnectionIsClosed) {
+  start();
+  test::Client json(url_);
+  json.post("/v3/kv/txn", "{}");
+  UnaryCall waiting = service_.take_txn();
+  test::GrpcClient grpc(url_);
+  const int32_t txn = grpc.begin("/etcdserverpb.KV/Txn", test::framed(etcdserverpb::TxnRequest()));
+  UnaryCall other = service_.take_txn();
+  server_->stop(1ms, [&] {
+    waiting.reply.fail(Code::kUnavailable, "etcdserver: too late");
+    other.reply.fail(Code::kUnavailable, "etcdserver: too late");
+  });
+  EXPECT_EQ(json.response().value_or(test::Response()).body, R"({"code":14,"message":"etcdserver: too late"})");
+  EXPECT_TRUE(json.closed());
+  EXPECT_EQ(grpc.finish(txn).message(), "etcdserver: too late");
+  EXPECT_TRUE(grpc.closed());
+}
+
+}  // namespace
+}  // namespace http

@@ -1,0 +1,249 @@
+// https on the client port: who gets in, what is spoken inside, and certificates that change.
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+
+#include "http/tests/test_grpc_client.h"
+#include "http/tests/test_server.h"
+
+namespace http {
+namespace {
+
+using namespace std::chrono_literals;
+using test::Client;
+
+struct Offer {
+  std::string protocols = {};  // as ALPN has them: each with its length before it
+  std::string cert_file = {};
+  std::string key_file = {};
+  int version_max = TLS1_3_VERSION;
+};
+
+// Over a socket of its own, blocking.
+class TlsClient {
+ public:
+  TlsClient(const std::string& url, const std::string& ca_file, const Offer& offer = {})
+      : context_(SSL_CTX_new(TLS_client_method())), socket_("http" + url.substr(url.find("://"))) {
+    SSL_CTX_set_verify(context_, SSL_VERIFY_PEER, nullptr);
+    SSL_CTX_set_min_proto_version(context_, 0);
+    SSL_CTX_set_max_proto_version(context_, offer.version_max);
+    SSL_CTX_set_security_level(context_, 0);
+    EXPECT_EQ(SSL_CTX_load_verify_file(context_, ca_file.c_str()), 1);
+    if (!offer.cert_file.empty()) {
+      EXPECT_EQ(SSL_CTX_use_certificate_chain_file(context_, offer.cert_file.c_str()), 1);
+      EXPECT_EQ(SSL_CTX_use_PrivateKey_file(context_, offer.key_file.c_str(), SSL_FILETYPE_PEM), 1);
+    }
+    ssl_ = SSL_new(context_);
+    if (!offer.protocols.empty()) {
+      SSL_set_alpn_protos(ssl_, reinterpret_cast<const unsigned char*>(offer.protocols.data()),
+                          static_cast<unsigned>(offer.protocols.size()));
+    }
+    SSL_set_fd(ssl_, socket_.socket());
+    connected_ = SSL_connect(ssl_) == 1;
+  }
+  ~TlsClient() {
+    SSL_free(ssl_);
+    SSL_CTX_free(context_);
+  }
+  TlsClient(const TlsClient&) = delete;
+  TlsClient& operator=(const TlsClient&) = delete;
+
+  bool connected() const { return connected_; }
+  std::string protocol() const {
+    const unsigned char* name = nullptr;
+    unsigned size = 0;
+    SSL_get0_alpn_selected(ssl_, &name, &size);
+    return {reinterpret_cast<const char*>(name), size};
+  }
+  void send(std::string_view bytes) {
+    while (!bytes.empty()) {
+      const int sent = SSL_write(ssl_, bytes.data(), static_cast<int>(bytes.size()));
+      if (sent <= 0) return;
+      bytes.remove_prefix(static_cast<size_t>(sent));
+    }
+  }
+  // "" when the connection is over.
+  std::string receive() {
+    std::string some(65536, '\0');
+    const int size = SSL_read(ssl_, some.data(), static_cast<int>(some.size()));
+    some.resize(size > 0 ? static_cast<size_t>(size) : 0);
+    return some;
+  }
+  std::string until_end() {
+    std::string all;
+    for (std::string some; !(some = receive()).empty();) all += some;
+    return all;
+  }
+  bool told_of_the_end() const { return (SSL_get_shutdown(ssl_) & SSL_RECEIVED_SHUTDOWN) != 0; }
+
+ private:
+  SSL_CTX* const context_;
+  Client socket_;
+  SSL* ssl_ = nullptr;
+  bool connected_ = false;
+};
+
+std::string request(std::string_view path, std::string_view body, std::string_view more = "Connection: close\r\n") {
+  std::string text = "POST " + std::string(path) + " HTTP/1.1\r\nHost: x\r\nContent-Length: ";
+  return text.append(std::to_string(body.size())).append("\r\n").append(more).append("\r\n").append(body);
+}
+
+class TlsTest : public test::ServerTest {
+ protected:
+  TlsTest() {
+    std::signal(SIGPIPE, SIG_IGN);  // for OpenSSL's client
+    char name[] = "/tmp/conclave-tls-XXXXXX";
+    folder_ = ::mkdtemp(name);
+  }
+  ~TlsTest() override { std::filesystem::remove_all(folder_); }
+
+  SelfSigned make(const std::string& name) {
+    auto made = self_signed(folder_ + "/" + name, {"127.0.0.1", "localhost"}, 1);
+    EXPECT_TRUE(made) << made.error().message;
+    return made.value_or(SelfSigned());
+  }
+  // With the certificate "server", which is its own CA.
+  void start_tls(TlsOptions tls = {}, Limits limits = {}, std::vector<std::string> urls = {"https://127.0.0.1:0"}) {
+    own_ = make("server");
+    tls.cert_file = own_.cert_file;
+    tls.key_file = own_.key_file;
+    start({.limits = limits, .tls = std::move(tls)}, std::move(urls));
+  }
+  void expect_answer(const std::string& url, const Offer& offer = {}) {
+    TlsClient client(url, own_.cert_file, offer);
+    ASSERT_TRUE(client.connected());
+    client.send(request("/v3/kv/range", R"({"key":"YQ=="})"));
+    const std::string answer = client.until_end();
+    EXPECT_TRUE(answer.starts_with("HTTP/1.1 200")) << answer;
+    EXPECT_TRUE(answer.ends_with(R"({"kvs":[{"key":"YQ=="}]})")) << answer;
+    EXPECT_TRUE(client.told_of_the_end());
+  }
+
+  std::string folder_;
+  SelfSigned own_;
+};
+
+TEST_F(TlsTest, CallsAreAnswered) {
+  start_tls();
+  EXPECT_TRUE(url_.starts_with("https://127.0.0.1:"));
+  expect_answer(url_);
+  expect_answer(url_, {.version_max = TLS1_2_VERSION});
+}
+
+// Much in both directions on one connection, in pieces that do not fit the protocol's records.
+TEST_F(TlsTest, LargeAnswersAndManyRequests) {
+  start_tls();
+  TlsClient client(url_, own_.cert_file);
+  ASSERT_TRUE(client.connected());
+  const std::string body = R"({"key":")" + std::string(400'000, 'A') + R"(","limit":"10"})";
+  std::string all;
+  for (int i = 0; i < 20; ++i) all += request("/v3/kv/range", R"({"key":"YQ=="})", "");
+  all += request("/v3/kv/range", body);
+  client.send(all);
+  const std::string answer = client.until_end();
+  size_t answers = 0;
+  for (size_t at = 0; (at = answer.find("HTTP/1.1 200 OK", at)) != answer.npos; ++at) ++answers;
+  EXPECT_EQ(answers, 21U);
+  EXPECT_GT(answer.size(), 4'000'000U);
+}
+
+TEST_F(TlsTest, TheProtocolInside) {
+  start_tls();
+  const auto chosen = [this](const std::string& offered) {
+    return TlsClient(url_, own_.cert_file, {.protocols = offered}).protocol();
+  };
+  EXPECT_EQ(chosen("\x02h2"), "h2");
+  EXPECT_EQ(chosen("\x02h2\x08http/1.1"), "http/1.1");
+  EXPECT_EQ(chosen(""), "");
+  EXPECT_FALSE(TlsClient(url_, own_.cert_file, {.protocols = "\x04smtp"}).connected());
+  TlsClient client(url_, own_.cert_file, {.protocols = "\x02h2"});
+  client.send(std::string(test::kPreface) + test::frame(NGHTTP2_SETTINGS, 0, 0, ""));
+  EXPECT_EQ(client.receive().at(3), NGHTTP2_SETTINGS);
+}
+
+TEST_F(TlsTest, ClientsMayNeedACertificate) {
+  const SelfSigned known = make("known");
+  const SelfSigned unknown = make("unknown");
+  start_tls({.trusted_ca_file = known.cert_file});
+  expect_answer(url_, {.cert_file = known.cert_file, .key_file = known.key_file});
+  for (const Offer& offer : {Offer{}, Offer{.cert_file = unknown.cert_file, .key_file = unknown.key_file}}) {
+    TlsClient client(url_, own_.cert_file, offer);
+    client.send(request("/v3/kv/range", "{}"));
+    EXPECT_EQ(client.until_end(), "");
+  }
+}
+
+TEST_F(TlsTest, OldVersionsAreRefused) {
+  start_tls({.min_version = TlsVersion::k1_3});
+  EXPECT_FALSE(TlsClient(url_, own_.cert_file, {.version_max = TLS1_2_VERSION}).connected());
+  expect_answer(url_);
+}
+
+TEST_F(TlsTest, FilesAreReadAgain) {
+  start_tls({.look_period = 0ms});
+  const SelfSigned next = make("next");
+  const std::string old = folder_ + "/old.pem";
+  std::filesystem::copy_file(own_.cert_file, old);
+  // Between the two steps they do not fit each other, and the old ones are used.
+  std::filesystem::rename(next.cert_file, own_.cert_file);
+  EXPECT_TRUE(TlsClient(url_, old).connected());
+  EXPECT_FALSE(TlsClient(url_, own_.cert_file).connected());
+  std::filesystem::rename(next.key_file, own_.key_file);
+  EXPECT_FALSE(TlsClient(url_, old).connected());
+  expect_answer(url_);
+}
+
+TEST_F(TlsTest, PlainAndEncryptedPortsTogether) {
+  start_tls({}, {}, {"http://127.0.0.1:0", "https://localhost:0"});
+  expect_healthy();
+  expect_answer(server_->urls()[1]);
+  Client client("http" + server_->urls()[1].substr(5));
+  client.post("/v3/kv/range", "{}");
+  const auto answer = client.response();
+  ASSERT_TRUE(answer);
+  EXPECT_EQ(answer->status, 400);
+  EXPECT_EQ(answer->body, "Client sent an HTTP request to an HTTPS server.\n");
+}
+
+TEST_F(TlsTest, OnePortMayTakeBoth) {
+  start_tls({}, {}, {"http://127.0.0.1:0", "https://127.0.0.1:0"});
+  const auto urls = server_->urls();
+  ASSERT_EQ(urls.size(), 2U);
+  EXPECT_EQ(urls[1], "https" + urls[0].substr(4));
+  expect_healthy();
+  expect_answer(urls[1]);
+}
+
+TEST_F(TlsTest, HandshakesThatDoNotEnd) {
+  start_tls({}, {.handshake_timeout = 50ms});
+  Client silent("http" + url_.substr(5));
+  silent.send("\x16\x03\x01");
+  EXPECT_TRUE(silent.closed());
+  Client nonsense("http" + url_.substr(5));
+  nonsense.send("\x16" + std::string(100, 'x'));
+  EXPECT_TRUE(nonsense.closed());
+}
+
+TEST_F(TlsTest, FilesThatCannotBeUsed) {
+  const SelfSigned one = make("one");
+  const SelfSigned two = make("two");
+  std::ofstream(folder_ + "/empty").close();
+  const auto refusal = [this](TlsOptions tls) {
+    Server server(service_.router, {.tls = std::move(tls)});
+    const Status listening = server.listen({"https://127.0.0.1:0"});
+    return listening ? "was accepted" : listening.error().message;
+  };
+  EXPECT_EQ(refusal({.cert_file = "/nowhere/c.pem"}),
+            "/nowhere/c.pem: cannot be read as a certificate in PEM: No such file or directory");
+  EXPECT_TRUE(refusal({.cert_file = one.cert_file, .key_file = two.key_file}).starts_with(two.key_file + ": "));
+  EXPECT_TRUE(refusal({.cert_file = one.cert_file, .key_file = one.key_file, .trusted_ca_file = folder_ + "/empty"})
+                  .starts_with(folder_ + "/empty: "));
+}
+
+}  // namespace
+}  // namespace http
