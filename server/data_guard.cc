@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "member/data_folder.h"
-#include "member/generation.h"
+#include "member/data/data_folder.h"
+#include "member/data/generation.h"
 #include "store/format.h"
 #include "wal/segment.h"
 

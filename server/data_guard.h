@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/disk.h"
-#include "member/options.h"
+#include "member/runtime/options.h"
 
 class DataGuard {
  public:

@@ -10,7 +10,7 @@
 #include "base/world.h"
 #include "config/initial_cluster.h"
 #include "config/parse.h"
-#include "member/restore.h"
+#include "member/snapshots/restore.h"
 #include "run.h"
 #include "status_command.h"
 

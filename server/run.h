@@ -5,7 +5,7 @@
 
 #include "config/options.h"
 #include "descriptors.h"
-#include "member/options.h"
+#include "member/runtime/options.h"
 
 member::Options member_options(const config::Options& from);
 

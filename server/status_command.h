@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/disk.h"
-#include "member/saved_snapshot.h"
+#include "member/snapshots/saved_snapshot.h"
 
 inline constexpr const char* kStatusUsage =
     "usage: conclave snapshot status FILE [-w simple|table|json|fields]\n"

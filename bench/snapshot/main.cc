@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "base/world.h"
-#include "member/snapshot_install.h"
-#include "member/snapshot_make.h"
+#include "member/snapshots/snapshot_install.h"
+#include "member/snapshots/snapshot_make.h"
 #include "mvcc/content_hash.h"
 #include "mvcc/revision.h"
 

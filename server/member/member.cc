@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "member/consensus/raft_messages.h"
 #include "member/member_of.h"
-#include "member/raft_messages.h"
 
 namespace member {
 namespace {

@@ -12,20 +12,20 @@
 #include <optional>
 #include <vector>
 
-#include "member/active_store.h"
-#include "member/apply_stage.h"
-#include "member/checkpoint_stage.h"
-#include "member/compactor.h"
-#include "member/data_folder.h"
-#include "member/founding.h"
+#include "member/consensus/wal_stage.h"
+#include "member/data/data_folder.h"
+#include "member/data/founding.h"
 #include "member/member.h"
-#include "member/read_stage.h"
-#include "member/snapshot_make.h"
-#include "member/snapshot_receive.h"
+#include "member/runtime/active_store.h"
+#include "member/runtime/stage_thread.h"
 #include "member/snapshot_switch.h"
-#include "member/stage_thread.h"
-#include "member/wal_stage.h"
-#include "member/watch_stage.h"
+#include "member/snapshots/snapshot_make.h"
+#include "member/snapshots/snapshot_receive.h"
+#include "member/stages/apply_stage.h"
+#include "member/stages/checkpoint_stage.h"
+#include "member/stages/compactor.h"
+#include "member/stages/read_stage.h"
+#include "member/stages/watch_stage.h"
 
 namespace member {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "member/founding.h"
+#include "member/data/founding.h"
 
 namespace member {
 namespace {

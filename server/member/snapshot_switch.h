@@ -14,10 +14,10 @@
 #include <functional>
 #include <memory>
 
-#include "member/active_store.h"
-#include "member/apply_stage.h"
-#include "member/loop.h"
-#include "member/snapshot_receive.h"
+#include "member/consensus/loop.h"
+#include "member/runtime/active_store.h"
+#include "member/snapshots/snapshot_receive.h"
+#include "member/stages/apply_stage.h"
 
 namespace member {
 

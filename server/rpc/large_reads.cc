@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/thread.h"
-#include "member/options.h"
+#include "member/runtime/options.h"
 
 namespace rpc {
 namespace {

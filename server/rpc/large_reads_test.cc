@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "base/thread.h"
-#include "member/options.h"
+#include "member/runtime/options.h"
 
 namespace rpc {
 namespace {

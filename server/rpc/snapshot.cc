@@ -7,7 +7,7 @@
 #include "api/services.pb.h"
 #include "base/thread.h"
 #include "config/version.h"
-#include "member/sha256.h"
+#include "member/snapshots/sha256.h"
 
 namespace rpc {
 namespace {

@@ -1,7 +1,7 @@
 // etcd's record of consistency faults (etcd_record.md): snapshots between members, and who takes part.
 #include <utility>
 
-#include "member/reconfig.h"
+#include "member/consensus/reconfig.h"
 #include "sim/scenario.h"
 #include "sim/seeds.h"
 

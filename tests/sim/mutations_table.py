@@ -111,7 +111,7 @@ TABLE = [
         ("server/raft/reads.cc", "if (reads_.has_arrived() && committed_in_term()) {", "if (reads_.has_arrived()) {"),
     ]),
     Mutation("read_before_applied", "a linearizable read is served before its index is applied", CLUSTER, [
-        ("server/member/loop.cc", "if (!it->second.index || *it->second.index > applied_index_) {",
+        ("server/member/consensus/loop.cc", "if (!it->second.index || *it->second.index > applied_index_) {",
          "if (!it->second.index) {"),
     ]),
     Mutation("read_opened_before_index", "a read's view is opened before its index is known", CLUSTER, [
@@ -142,10 +142,10 @@ TABLE = [
          "progress->probe_sent = false;"),
     ]),
     Mutation("pieces_resent_on_timer", "an overdue snapshot piece is requested again in full", LINKS, [
-        ("server/member/snapshot_fetch.cc", "kLossCheckBytes = 1;", "kLossCheckBytes = kSnapshotPieceBytesMax;"),
+        ("server/member/snapshots/snapshot_fetch.cc", "kLossCheckBytes = 1;", "kLossCheckBytes = kSnapshotPieceBytesMax;"),
     ]),
     Mutation("joins_by_stale_view", "a joining member trusts the local view of any one member", QUORUM, [
-        ("server/member/local_view.cc", " || !membership.every_quorum_includes(witnesses)", ""),
+        ("server/member/data/local_view.cc", " || !membership.every_quorum_includes(witnesses)", ""),
     ]),
     Mutation("described_without_read", "who takes part is told from what this member has applied so far", RECORD, [
         ("server/member/member_network.cc",
@@ -154,28 +154,28 @@ TABLE = [
          "    answer(describe(cluster_id(), applier_->members()));"),
     ]),
     Mutation("given_up_is_proposed", "a write that waited for a leader happens although its client gave up", CLUSTER, [
-        ("server/member/waiters.cc", "waiter.wanted && !waiter.wanted();", "false;"),
+        ("server/member/runtime/waiters.cc", "waiter.wanted && !waiter.wanted();", "false;"),
     ]),
     Mutation("forwarded_twice", "a forwarded proposal is proposed twice", CLUSTER, [
-        ("server/member/loop_requests.cc",
+        ("server/member/consensus/loop_requests.cc",
          "for (Command& command : asked->proposals) proposals_forwarded_.push_back(std::move(command));",
          "for (Command& command : asked->proposals) proposals_forwarded_.insert(proposals_forwarded_.end(), 2, command);"),
     ]),
     Mutation("snapshot_without_last_entry", "a snapshot says that it contains one entry more than it has", MEMBERS, [
-        ("server/member/snapshot_make.cc", "TRY_ASSIGN(meta, txn->whole_meta());",
+        ("server/member/snapshots/snapshot_make.cc", "TRY_ASSIGN(meta, txn->whole_meta());",
          "TRY_ASSIGN(meta, txn->whole_meta());\n    ++meta.applied_index;"),
     ]),
     Mutation("snapshot_without_leases", "the leases are left out of a snapshot", MEMBERS, [
-        ("server/member/snapshot_make.cc", "for (const store::LeaseRow& lease : leases) {",
+        ("server/member/snapshots/snapshot_make.cc", "for (const store::LeaseRow& lease : leases) {",
          "leases.clear();\n  for (const store::LeaseRow& lease : leases) {"),
     ]),
     Mutation("snapshot_not_synced", "a snapshot's store is put in force before it is durable", MEMBERS, [
-        ("server/member/snapshot_install.cc", "  TRY(wal->sync());\n  return disk_.sync_directory(folder);",
+        ("server/member/snapshots/snapshot_install.cc", "  TRY(wal->sync());\n  return disk_.sync_directory(folder);",
          "  return {};"),
-        ("server/member/generation.cc", "  TRY(file->sync());\n  file.reset();", "  file.reset();"),
+        ("server/member/data/generation.cc", "  TRY(file->sync());\n  file.reset();", "  file.reset();"),
     ]),
     Mutation("log_kept_over_snapshot", "a log that ends before the snapshot, or conflicts with it, is kept", MEMBERS, [
-        ("server/member/generation.cc",
+        ("server/member/data/generation.cc",
          "  if (!in_log && !is_base) batch.snapshot = wal::SnapshotRecord{"
          ".index = index, .term = term, .data = store.membership};\n", ""),
     ]),
@@ -188,7 +188,7 @@ TABLE = [
         ("server/wal/wal.cc", "if (Status status = file->sync(); !status) return stop_at(std::move(status.error()));", ""),
     ]),
     Mutation("log_dropped_early", "the log forgets what the store has not got durably", MEMBER, [
-        ("server/member/checkpoint_stage.cc", "job.drop_before = mark_.applied - parts_.entries_kept;",
+        ("server/member/stages/checkpoint_stage.cc", "job.drop_before = mark_.applied - parts_.entries_kept;",
          "job.drop_before = mark_.applied + 40;"),
     ]),
     Mutation("failed_sync_ignored", "a failed sync of the log is taken for done", MEMBER, [
@@ -228,25 +228,25 @@ TABLE = [
     # --- Leases
     Mutation("revoked_in_another_term", "what was decided on leases in an earlier term counts in a later one", CLUSTER, [
         # A revocation is proposed in the term that decided it, unless the deadlines outlive their term.
-        ("server/member/loop.cc", "  if (soft_.role != raft::Role::kLeader) leases_.end_term();\n", ""),
+        ("server/member/consensus/loop.cc", "  if (soft_.role != raft::Role::kLeader) leases_.end_term();\n", ""),
         ("server/apply/execute.cc",
          "if (request.term() != 0 && request.term() != term) return refuse(Code::kFailedPrecondition, kErrorOtherTerm);\n"
          "  auto keys", "(void)term;\n  auto keys"),
     ]),
     Mutation("keepalive_unconfirmed", "keepalives are answered without asking whether this member still leads", CLUSTER, [
-        ("server/member/loop_requests.cc", "if (leads() && node_.membership().voters.size() > 1) {",
+        ("server/member/consensus/loop_requests.cc", "if (leads() && node_.membership().voters.size() > 1) {",
          "if (leads() && node_.membership().voters.size() > 100) {"),
     ]),
     Mutation("keepalive_while_revoking", "a lease whose revocation is under way is kept alive", MEMBER, [
-        ("server/member/lease_keeper.cc", "if (deadlines_.revoking(id)) {  // too late, unless the revocation fails",
+        ("server/member/consensus/lease_keeper.cc", "if (deadlines_.revoking(id)) {  // too late, unless the revocation fails",
          "if (deadlines_.revoking(id)) return done(info->ttl);\n  if (deadlines_.revoking(id)) {"),
     ]),
     Mutation("reset_not_awaited", "the renewal of a checkpointed lease answers before its reset is committed", MEMBER, [
-        ("server/member/lease_keeper.cc", "  if (!reset) return done(info->ttl);\n",
+        ("server/member/consensus/lease_keeper.cc", "  if (!reset) return done(info->ttl);\n",
          "  if (reset) resets_.push_back(id);\n  if (!reset || reset) return done(info->ttl);\n"),
     ]),
     Mutation("lease_shortened_by_election", "a new leader gives a lease two seconds less than it has", CLUSTER, [
-        ("server/member/lease_keeper.cc", "deadlines_.rebuild(table_.list(), now);",
+        ("server/member/consensus/lease_keeper.cc", "deadlines_.rebuild(table_.list(), now);",
          "deadlines_.rebuild(table_.list(), now - std::chrono::seconds(2));"),
     ]),
     Mutation("lease_forgets_renewal", "a renewal does not move the deadline", MEMBER, [

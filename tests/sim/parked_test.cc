@@ -1,5 +1,5 @@
 // Writes that come while nobody leads: they wait for a leader, as with etcd, and whoever gave up meanwhile is left out.
-#include "member/options.h"
+#include "member/runtime/options.h"
 #include "sim/scenario.h"
 
 namespace sim {

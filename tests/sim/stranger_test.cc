@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "api/peer.pb.h"
-#include "member/forward.h"
+#include "member/consensus/forward.h"
 #include "raft/wire.h"
 #include "sim/scenario.h"
 

@@ -1,0 +1,223 @@
+#include "member/consensus/loop.h"
+
+#include <gtest/gtest.h>
+
+#include "base/memory_disk.h"
+
+namespace member {
+namespace {
+
+struct HandClock final : public Clock {
+  std::chrono::nanoseconds monotonic() override { return now; }
+  std::chrono::nanoseconds wall() override { return now; }
+  std::chrono::nanoseconds now = std::chrono::seconds(1);
+};
+
+// Counts the answers to calls for leases in what is sent, and keeps the ids of proposals.
+struct AnswersWire final : Network {
+  Status start(Receiver&) override { return {}; }
+  void stop() override {}
+  void set_peers(std::vector<Peer>, std::vector<uint64_t>) override {}
+  bool send(uint64_t, Lane lane, Bytes bytes) override {
+    if (lane != Lane::kForward) return true;
+    conclavepb::PeerFrame frame;
+    EXPECT_TRUE(frame.ParseFromString(bytes));
+    for (const auto& call : frame.calls()) {
+      if (call.has_lease_answer()) ++answers[call.lease_answer().message()];
+      if (call.has_proposal()) proposals.push_back(call.proposal().request_id());
+    }
+    return true;
+  }
+  std::map<std::string, size_t> answers;
+  std::vector<uint64_t> proposals;
+};
+
+// Of two voters; the other one is the test's.
+class LoopTest : public testing::Test {
+ protected:
+  explicit LoopTest(std::vector<uint64_t> voters = {1, 2})
+      : loop_(Options(), {.id = 1, .pre_vote = false}, {.membership = {.voters = std::move(voters)}},
+              {.clock = clock_,
+               .random = random_,
+               .failure = failure_,
+               .waiters = waiters_,
+               .leases = leases_,
+               .network = &wire_,
+               .persist =
+                   [this](WalStage::Job job) {
+                     if (job.batch) loop_.persisted(*job.batch);
+                   },
+               .commit = [this](std::vector<LogEntry> entries) { committed_ = std::move(entries); },
+               .members = [this] { return members_; },
+               .members_changed = [] {},
+               .snapshot_needed = [](uint64_t, uint64_t) {},
+               .snapshot_offered = [](const raft::SnapshotOffer&) {}}) {}
+
+  void lead() {
+    for (int i = 0; i < 100 && loop_.status().role != raft::Role::kLeader; ++i) {
+      clock_.now += std::chrono::milliseconds(100);
+      loop_.step();
+      if (loop_.status().role != raft::Role::kCandidate) continue;
+      loop_.receive({.type = raft::MessageType::kVoteResponse, .from = 2, .to = 1, .term = loop_.status().term});
+      loop_.step();
+    }
+    ASSERT_EQ(loop_.status().role, raft::Role::kLeader);
+  }
+  static Bytes calls(size_t count) {
+    conclavepb::PeerFrame frame;
+    frame.set_version(kPeerFrameVersion);
+    for (size_t i = 0; i < count; ++i) {
+      auto& call = *frame.add_calls()->mutable_lease();
+      call.set_call(i + 1);
+      call.set_id(-1 - static_cast<int64_t>(i));  // ten bytes
+    }
+    return frame.SerializeAsString();
+  }
+  void hear_leader(uint64_t term) {
+    loop_.receive({.type = raft::MessageType::kHeartbeat, .from = 2, .to = 1, .term = term});
+    loop_.step();
+  }
+  // The other member takes none of these: it does not lead.
+  void refuse(std::initializer_list<uint64_t> requests) {
+    conclavepb::PeerFrame frame;
+    frame.set_version(kPeerFrameVersion);
+    for (const uint64_t request : requests) {
+      auto& refusal = *frame.add_calls()->mutable_refusal();
+      refusal.set_request_id(request);
+      refusal.set_code(static_cast<int32_t>(Code::kUnavailable));
+      refusal.set_message(kErrorNoLeader);
+    }
+    loop_.receive_forwarded(2, frame.SerializeAsString());
+    loop_.step();
+  }
+  // Steps until there is nothing left of what came; how many it took.
+  int steps() {
+    int count = 1;
+    while (loop_.step() == kNow) ++count;
+    return count;
+  }
+
+  HandClock clock_;
+  SeededRandom random_{1};
+  Failure failure_;
+  Waiters waiters_;
+  lease::Table leases_;
+  AnswersWire wire_;
+  std::vector<LogEntry> committed_;  // last
+  std::vector<apply::Member> members_;
+  Loop loop_;
+};
+
+class LoopOfOneTest : public LoopTest {
+ protected:
+  LoopOfOneTest() : LoopTest({1}) {}
+};
+
+TEST_F(LoopTest, ForwardedFramesWaitUpToALimitOfBytesAndAreReadAFewAtATime) {
+  const Bytes frame = calls(100'000);
+  ASSERT_GT(frame.size(), 1U << 20);
+  for (int i = 0; i < 1000; ++i) loop_.receive_forwarded(7, frame);
+  const size_t fit = kForwardedBytesMax / frame.size();
+  EXPECT_EQ(loop_.forwarded_bytes(), fit * frame.size());
+  EXPECT_GE(steps(), static_cast<int>(kForwardedBytesMax / kForwardedBytesPerStep) / 2);
+  EXPECT_EQ(loop_.forwarded_bytes(), 0U);
+  size_t answered = 0;
+  for (const auto& [message, count] : wire_.answers) answered += count;
+  EXPECT_EQ(answered, fit * 100'000) << "all of what fitted, and nothing of the rest";
+  loop_.receive_forwarded(7, frame);
+  EXPECT_EQ(loop_.forwarded_bytes(), frame.size()) << "there is room again";
+}
+
+TEST_F(LoopTest, ALeaderThatCannotConfirmItLeadsKeepsABoundedNumberOfLeaseCalls) {
+  lead();
+  for (int i = 0; i < 30; ++i) {
+    loop_.receive_forwarded(7, calls(10'000));
+    steps();
+  }
+  EXPECT_EQ(wire_.answers[kErrorTooManyRequests], 30 * 10'000 - kCallsWaitingMax);
+  clock_.now += Options().request_timeout() + std::chrono::seconds(1);
+  loop_.step();
+  EXPECT_EQ(wire_.answers[kErrorTooManyRequests], 30 * 10'000 - kCallsWaitingMax);
+  size_t answered = 0;
+  for (const auto& [message, count] : wire_.answers) answered += count;
+  EXPECT_EQ(answered, 30U * 10'000) << "those that waited are told that it took too long";
+}
+
+TEST_F(LoopOfOneTest, LeasesAreRenewedWithoutAStepWhileNobodyElseCanLead) {
+  ASSERT_TRUE(leases_.grant(5, 10));
+  leases_.commit();
+  lead();
+  EXPECT_FALSE(loop_.renew_at_once(5)) << "it has applied nothing of its own term";
+  loop_.step();
+  ASSERT_FALSE(committed_.empty());
+  AppliedNote note;
+  note.index = committed_.back().index;
+  note.term = committed_.back().term;
+  loop_.applied(note);
+  loop_.step();
+  EXPECT_EQ(loop_.renew_at_once(5), 10);
+  EXPECT_FALSE(loop_.renew_at_once(6));
+  members_.resize(2);
+  members_[0].id = 1;
+  members_[1].id = 2;
+  ASSERT_TRUE(loop_.propose({.request_id = 1, .data = std::make_shared<const Bytes>("x")}));
+  loop_.step();
+  loop_.step();  // it is in the log
+  note.index = note.membership_index = committed_.back().index;
+  loop_.applied(note);
+  loop_.step();
+  ASSERT_EQ(loop_.status().role, raft::Role::kLeader);
+  EXPECT_FALSE(loop_.renew_at_once(5)) << "another one may lead by now";
+}
+
+TEST_F(LoopTest, AReadWaitsForALeaderUntilItsTimeIsUp) {
+  std::vector<std::string> answers;
+  const auto ask = [&] {
+    ASSERT_TRUE(
+        loop_.read_index([&](const Status& status) { answers.push_back(status ? "" : status.error().message); }));
+    loop_.step();
+  };
+  ask();
+  EXPECT_TRUE(answers.empty()) << "there is no leader, and it is not refused";
+  hear_leader(50);
+  ASSERT_EQ(loop_.status().leader, 2u);
+  lead();  // it was not answered, and the leader is gone
+  hear_leader(loop_.status().term + 1);
+  EXPECT_TRUE(answers.empty()) << "leaders came and went";
+  clock_.now += Options().request_timeout() + std::chrono::seconds(1);
+  loop_.step();
+  EXPECT_EQ(answers, std::vector<std::string>{kErrorTimeout});
+}
+
+TEST_F(LoopTest, AWriteWaitsForSomebodyWhoTakesIt) {
+  std::vector<std::string> answers;
+  bool wanted = true;
+  const auto ask = [&](uint64_t id) {
+    const Command command{.request_id = id, .data = std::make_shared<const Bytes>("x")};
+    waiters_.add({.command = command,
+                  .deadline = clock_.now + Options().request_timeout(),
+                  .done = [&](const Result<apply::Message>& done) { answers.push_back(done.error().message); },
+                  .wanted = [&wanted, id] { return id != 6 || wanted; }});
+    ASSERT_TRUE(loop_.propose(command));
+    loop_.step();
+  };
+  for (const uint64_t id : {5, 6, 7}) ask(id);
+  EXPECT_TRUE(wire_.proposals.empty()) << "there is no leader";
+  hear_leader(50);
+  EXPECT_EQ(wire_.proposals, (std::vector<uint64_t>{5, 6, 7}));
+  refuse({5, 6});
+  ask(8);
+  EXPECT_EQ(wire_.proposals, (std::vector<uint64_t>{5, 6, 7, 5, 6, 8})) << "7 may have happened";
+  wire_.proposals.clear();
+  refuse({5, 6});
+  ask(9);
+  EXPECT_TRUE(wire_.proposals.empty()) << "not at once again, and nobody overtakes";
+  wanted = false;
+  clock_.now += Options().heartbeat_interval;
+  loop_.step();
+  EXPECT_EQ(wire_.proposals, (std::vector<uint64_t>{5, 9}));
+  EXPECT_EQ(answers, std::vector<std::string>{kErrorCancelled});
+}
+
+}  // namespace
+}  // namespace member

@@ -1,0 +1,86 @@
+#include "member/runtime/waiters.h"
+
+#include "member/runtime/options.h"
+
+namespace member {
+
+void Waiters::add(Waiter waiter) {
+  std::optional<Error> ended;
+  {
+    MutexLock lock(mutex_);
+    ended = ended_;
+    const uint64_t id = waiter.command.request_id;
+    if (!ended) waiters_.emplace(id, std::move(waiter));
+  }
+  if (ended) waiter.done(::fail(*ended));
+}
+
+void Waiters::complete(uint64_t request_id, Result<apply::Message> response) {
+  Done done;
+  {
+    MutexLock lock(mutex_);
+    const auto found = waiters_.find(request_id);
+    if (found == waiters_.end()) return;
+    done = std::move(found->second.done);
+    waiters_.erase(found);
+  }
+  done(std::move(response));
+}
+
+std::optional<Command> Waiters::untaken(uint64_t request_id, Time now) {
+  Done done;
+  bool late = false;
+  {
+    MutexLock lock(mutex_);
+    const auto found = waiters_.find(request_id);
+    if (found == waiters_.end()) return std::nullopt;
+    const Waiter& waiter = found->second;
+    late = waiter.deadline <= now;
+    const bool given_up = waiter.wanted && !waiter.wanted();
+    if (!late && !given_up) return waiter.command;
+    done = std::move(found->second.done);
+    waiters_.erase(found);
+  }
+  done(late ? ::fail(Code::kDeadlineExceeded, kErrorDeadline) : ::fail(Code::kCancelled, kErrorCancelled));
+  return std::nullopt;
+}
+
+void Waiters::expire(Time now) {
+  std::vector<Done> late;
+  {
+    MutexLock lock(mutex_);
+    for (auto it = waiters_.begin(); it != waiters_.end();) {
+      if (it->second.deadline <= now) {
+        late.push_back(std::move(it->second.done));
+        it = waiters_.erase(it);
+      } else {
+        ++it;
+      }
+    }
+  }
+  for (Done& done : late) done(::fail(Code::kUnavailable, kErrorTimeout));
+}
+
+void Waiters::fail_waiting(const Error& error) {
+  std::unordered_map<uint64_t, Waiter> all;
+  {
+    MutexLock lock(mutex_);
+    all.swap(waiters_);
+  }
+  for (auto& [id, waiter] : all) waiter.done(::fail(error));
+}
+
+void Waiters::fail_all(const Error& error) {
+  {
+    MutexLock lock(mutex_);
+    ended_ = error;
+  }
+  fail_waiting(error);
+}
+
+size_t Waiters::size() const {
+  MutexLock lock(mutex_);
+  return waiters_.size();
+}
+
+}  // namespace member

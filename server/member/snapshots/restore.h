@@ -1,0 +1,35 @@
+// Makes the data folder of a new cluster's member from a snapshot that a client saved (rpc/snapshot.h), or from a file
+// out of another member's snap folder. Every member of the new cluster is made of the same file with the same options.
+//
+// The data directory is filled in place, so it can be a mount point or a symlink, or have a read-only parent. A marker
+// file exists until the contents are durable: a server refuses a marked directory, and another restore starts over in
+// it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/world.h"
+#include "member/runtime/options.h"
+
+namespace member {
+
+struct Restoring {
+  std::string file;
+  bool check_hash = true;  // the SHA-256 at the end; a file from a data folder has none
+  // Added to the revision, and everything up to there is compacted: watches and caches that know later revisions of the
+  // old cluster hear that they have to begin anew. 0: neither.
+  int64_t bump_revision = 0;
+};
+
+struct RestoredFolder {
+  uint64_t cluster_id = 0;
+  uint64_t member_id = 0;
+  int64_t revision = 0;
+};
+
+// Errors: kFailedPrecondition (the folder is not empty), kDataLoss (the file is damaged, cut off, or none of ours),
+// kInvalidArgument (the options name no such member), kUnavailable (the directory is locked), the disk's.
+Result<RestoredFolder> restore(World& world, const Options& options, const Restoring& what);
+
+}  // namespace member

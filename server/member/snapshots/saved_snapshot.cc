@@ -1,0 +1,91 @@
+#include "member/snapshots/saved_snapshot.h"
+
+#include <algorithm>
+#include <optional>
+#include <unordered_set>
+
+#include "member/snapshots/sha256.h"
+#include "snapshot/reader.h"
+
+namespace member {
+namespace {
+
+constexpr uint64_t kBlockBytes = 512;  // a saved snapshot is whole blocks and the hash
+constexpr uint64_t kHashBytes = Sha256::kBytes;
+constexpr size_t kPieceBytes = 1 << 20;
+
+Result<Bytes> read_piece(File& file, uint64_t offset, size_t bytes, const std::string& path) {
+  Bytes piece(bytes, '\0');
+  TRY_ASSIGN(const size_t got, file.read(offset, std::as_writable_bytes(std::span(piece))));
+  if (got != bytes) return ::fail(Code::kDataLoss, path + ": has become shorter");
+  return piece;
+}
+
+// Where the snapshot ends and its padding begins.
+std::optional<uint64_t> end_of_snapshot(const Bytes& tail, uint64_t tail_offset) {
+  const BytesView bytes = as_bytes(tail);
+  for (size_t at = 0; at + snapshot::kTrailerBytes <= bytes.size(); ++at) {
+    const uint64_t end = tail_offset + at + snapshot::kTrailerBytes;
+    const auto trailer = snapshot::decode_trailer(bytes.subspan(at, snapshot::kTrailerBytes));
+    if (trailer && trailer->file_bytes == end) return end;
+  }
+  return std::nullopt;
+}
+
+Status check_hash(File& file, uint64_t size, const std::string& path) {
+  Sha256 hash;
+  for (uint64_t offset = 0; offset < size;) {
+    TRY_ASSIGN(const Bytes piece, read_piece(file, offset, std::min<uint64_t>(kPieceBytes, size - offset), path));
+    hash.add(piece);
+    offset += piece.size();
+  }
+  TRY_ASSIGN(const Bytes told, read_piece(file, size, kHashBytes, path));
+  if (told != hash.sum()) return ::fail(Code::kDataLoss, path + ": does not match its own SHA-256: it is damaged");
+  return {};
+}
+
+}  // namespace
+
+Result<uint64_t> check_saved(Disk& disk, const std::string& path, SavedHash hash) {
+  TRY_ASSIGN(const auto file, disk.open(path, OpenMode::kRead));
+  TRY_ASSIGN(const uint64_t size, file->size());
+  const uint64_t tail_bytes = std::min<uint64_t>(size, snapshot::kTrailerBytes + kBlockBytes + kHashBytes);
+  TRY_ASSIGN(const Bytes tail, read_piece(*file, size - tail_bytes, tail_bytes, path));
+  const auto end = end_of_snapshot(tail, size - tail_bytes);
+  if (!end) {
+    return ::fail(Code::kDataLoss, path +
+                                       ": does not end as a snapshot of conclave does: it was cut off or damaged, or "
+                                       "is etcd's, which has another format");
+  }
+  const bool alone = *end == size;
+  if (hash == SavedHash::kIgnored || (alone && hash == SavedHash::kIfThere)) return *end;
+  const uint64_t hashed_bytes = (*end + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+  if (size != hashed_bytes + kHashBytes) {
+    return ::fail(Code::kDataLoss, path +
+                                       ": has no SHA-256 at its end: it was cut off, or copied from a data folder "
+                                       "(then restore it with --skip-hash-check)");
+  }
+  TRY(check_hash(*file, hashed_bytes, path));
+  return *end;
+}
+
+Result<SnapshotStatus> read_saved_status(Disk& disk, const std::string& path) {
+  TRY_ASSIGN(const uint64_t bytes, check_saved(disk, path, SavedHash::kIfThere));
+  TRY_ASSIGN(const auto reader, snapshot::Reader::open(disk, path, bytes));
+  std::unordered_set<std::string> keys;
+  snapshot::Reader::Chunk chunk;
+  for (bool more = true; more;) {
+    TRY_ASSIGN(more, reader->next(chunk));
+    for (const snapshot::Row& row : chunk.rows) {
+      if (row.version == 0) {  // a tombstone
+        keys.erase(std::string(row.key));
+      } else {
+        keys.emplace(row.key);
+      }
+    }
+  }
+  return SnapshotStatus{
+      .hash = reader->crc(), .revision = reader->manifest().revision, .keys = keys.size(), .bytes = bytes};
+}
+
+}  // namespace member
