@@ -1,12 +1,6 @@
-# Every subfolder that has a CMakeLists.txt, then the program over them.
+# Every subfolder that has a CMakeLists.txt.
 file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
 foreach(folder ${folders})
   get_filename_component(folder ${folder} DIRECTORY)
   add_subdirectory(${folder})
 endforeach()
-conclave_program(conclave SOURCES call_metrics.cc descriptors.cc main.cc protobuf_log.cc restore_command.cc run.cc
-  data_guard.cc service_manager.cc status_command.cc
-  DEPS api base config http member metrics peer rpc)
-conclave_test(program_test SOURCES descriptors.cc descriptors_test.cc protobuf_log.cc protobuf_log_test.cc
-  status_command.cc status_command_test.cc
-  DEPS api base config http member)

@@ -5,13 +5,13 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "cmd/descriptors.h"
+#include "cmd/protobuf_log.h"
+#include "cmd/restore_command.h"
+#include "cmd/run.h"
 #include "config/initial_cluster.h"
 #include "config/parse.h"
 #include "config/version.h"
-#include "descriptors.h"
-#include "protobuf_log.h"
-#include "restore_command.h"
-#include "run.h"
 
 extern char** environ;
 

@@ -1,4 +1,4 @@
-#include "protobuf_log.h"
+#include "cmd/protobuf_log.h"
 
 #include <google/protobuf/stubs/logging.h>
 

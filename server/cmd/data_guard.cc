@@ -1,4 +1,4 @@
-#include "data_guard.h"
+#include "cmd/data_guard.h"
 
 #include <sys/stat.h>
 

@@ -1,5 +1,5 @@
 // The protocol is one datagram (sd_notify(3)), which does not justify a dependency on libsystemd.
-#include "service_manager.h"
+#include "cmd/service_manager.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>

@@ -1,5 +1,5 @@
 // The server from its ports to its end.
-#include "run.h"
+#include "cmd/run.h"
 
 #include <malloc.h>
 #include <unistd.h>
@@ -14,15 +14,15 @@
 #include "base/log.h"
 #include "base/thread.h"
 #include "base/world.h"
-#include "call_metrics.h"
+#include "cmd/call_metrics.h"
+#include "cmd/data_guard.h"
+#include "cmd/service_manager.h"
 #include "config/initial_cluster.h"
-#include "data_guard.h"
 #include "http/server.h"
 #include "member/member.h"
 #include "peer/network.h"
 #include "rpc/context.h"
 #include "rpc/watch.h"
-#include "service_manager.h"
 
 namespace {
 

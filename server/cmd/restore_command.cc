@@ -1,4 +1,4 @@
-#include "restore_command.h"
+#include "cmd/restore_command.h"
 
 #include <algorithm>
 #include <charconv>
@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "base/world.h"
+#include "cmd/run.h"
+#include "cmd/status_command.h"
 #include "config/initial_cluster.h"
 #include "config/parse.h"
 #include "member/snapshots/restore.h"
-#include "run.h"
-#include "status_command.h"
 
 extern char** environ;
 

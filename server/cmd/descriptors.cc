@@ -1,4 +1,4 @@
-#include "descriptors.h"
+#include "cmd/descriptors.h"
 
 #include <sys/resource.h>
 

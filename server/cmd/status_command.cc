@@ -1,4 +1,4 @@
-#include "status_command.h"
+#include "cmd/status_command.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "call_metrics.h"
+#include "cmd/call_metrics.h"
 
 #include <string>
 

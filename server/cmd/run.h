@@ -3,8 +3,8 @@
 
 #include <csignal>
 
+#include "cmd/descriptors.h"
 #include "config/options.h"
-#include "descriptors.h"
 #include "member/runtime/options.h"
 
 member::Options member_options(const config::Options& from);
