@@ -19,7 +19,7 @@ conclave_test(sim_recovery_test
 conclave_test(sim_parked_test SOURCES parked_test.cc scenario.cc watch_client.cc DEPS sim_cluster LABELS sim)
 conclave_test(sim_stranger_test SOURCES stranger_test.cc scenario.cc watch_client.cc DEPS sim_cluster LABELS sim)
 conclave_test(sim_etcd_record_test
-  SOURCES etcd_record_disk_test.cc etcd_record_lease_test.cc etcd_record_member_test.cc
-          etcd_record_read_test.cc etcd_record_watch_test.cc snapshot_switch_test.cc
+  SOURCES etcd_record/etcd_record_disk_test.cc etcd_record/etcd_record_lease_test.cc etcd_record/etcd_record_member_test.cc
+          etcd_record/etcd_record_read_test.cc etcd_record/etcd_record_watch_test.cc snapshot_switch_test.cc
           cut_points.cc scenario.cc watch_client.cc
   DEPS sim_cluster LABELS sim TIMEOUT 900)
