@@ -85,12 +85,7 @@ TEST(Network, CarriesFramesOfEverySizeUpToTheLanesLimit) {
 }
 
 TEST(Network, ReachesAPeerThatComesLater) {
-  std::string url;
-  {
-    auto free = Listener::bind({"http://127.0.0.1:0"});
-    ASSERT_TRUE(free);
-    url = (*free)->urls()[0];
-  }
+  const std::string url = reserve_url();
   Node a(1);
   a.know({{.id = 2, .urls = {url}}});
   EXPECT_FALSE(a.network().send(2, Lane::kControl, "nobody there"));

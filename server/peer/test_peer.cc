@@ -9,6 +9,7 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "base/listen_socket.h"
 #include "peer/address.h"
 
 namespace peer {
@@ -33,6 +34,18 @@ int connect_to(const std::string& url) {
 }
 
 }  // namespace
+
+std::string reserve_url() {
+  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int on = 1;
+  const sockaddr_in any_port = address_of("http://127.0.0.1:0");
+  sockaddr_storage bound{};
+  socklen_t size = sizeof bound;
+  CHECK(::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0);
+  CHECK(::bind(socket, reinterpret_cast<const sockaddr*>(&any_port), sizeof any_port) == 0);
+  CHECK(::getsockname(socket, reinterpret_cast<sockaddr*>(&bound), &size) == 0);
+  return "http://" + address_text(bound);
+}
 
 bool eventually(const std::function<bool()>& done) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
@@ -96,12 +109,7 @@ int Recorder::calls() {
 
 // --- Node
 
-Node::Node(uint64_t id, const Change& change) : id_(id), change_(change) {
-  auto listener = Listener::bind({"http://127.0.0.1:0"});
-  CHECK(listener.has_value());
-  url_ = (*listener)->urls()[0];
-  make(std::move(*listener));
-}
+Node::Node(uint64_t id, const Change& change) : id_(id), change_(change) { restart(); }
 
 void Node::restart() {
   network_.reset();

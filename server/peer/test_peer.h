@@ -27,6 +27,9 @@ inline constexpr uint64_t kCluster = 0xc1;
 // False: not within ten seconds.
 bool eventually(const std::function<bool()>& done);
 
+// A loopback URL whose port stays bound, but not listening, until the program exits, so that no other test gets it.
+std::string reserve_url();
+
 class Recorder final : public Network::Receiver {
  public:
   struct Got {
@@ -86,7 +89,7 @@ class Node {
 
   const uint64_t id_;
   const Change change_;
-  std::string url_;
+  const std::string url_ = reserve_url();
   std::unique_ptr<metrics::Registry> registry_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<Network> network_;  // ends before what it uses

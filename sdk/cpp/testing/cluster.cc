@@ -28,7 +28,6 @@ using Steady = std::chrono::steady_clock;
 constexpr std::chrono::milliseconds kLookEvery{3};
 constexpr std::chrono::seconds kCallMax{10};
 constexpr std::size_t kLogEndBytes = 2000;
-constexpr int kPortsTries = 20;
 
 Result<std::string> find_program(std::string named) {
   const char* variable = std::getenv("CONCLAVE_BIN");
@@ -124,21 +123,15 @@ Status Cluster::Impl::start(const std::vector<Member*>& members) {
 }
 
 Status Cluster::Impl::wait(Member& member, Deadline until) {
-  int tries = 0;
   while (true) {
     const auto look = member.look();
     if (look == Member::Look::kServes || (look == Member::Look::kAnswers && !majority_runs())) return {};
-    const bool taken = look == Member::Look::kPortTaken && ++tries < kPortsTries;
-    const bool ended = !taken && (look == Member::Look::kPortTaken || look == Member::Look::kEnded);
+    const bool ended = look == Member::Look::kEnded;
     if (ended || Steady::now() >= until) {
       std::string log = member.log();
       if (log.size() > kLogEndBytes) log.erase(0, log.size() - kLogEndBytes);
       return fail(Code::kUnavailable,
                   program_ + (ended ? " ended" : " does not serve in time") + "; its log ends:\n" + log);
-    }
-    if (taken) {
-      member.end(SIGKILL);
-      member.spawn(command());
     }
     std::this_thread::sleep_for(kLookEvery);
   }

@@ -26,17 +26,6 @@ constexpr std::chrono::seconds kLookMax{1};
 constexpr std::chrono::seconds kStopMax{10};  // then it is killed
 constexpr int kStopPollMs = 5;
 
-// Free at this moment: whoever binds it first has it.
-std::uint16_t free_port() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address = loopback(0);
-  socklen_t size = sizeof address;
-  (void)::bind(fd, reinterpret_cast<const sockaddr*>(&address), size);
-  ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size);
-  ::close(fd);
-  return ntohs(address.sin_port);
-}
-
 std::string url(std::uint16_t port) { return "http://127.0.0.1:" + std::to_string(port); }
 
 // Waits at most until then; false: nothing came.
@@ -150,13 +139,10 @@ bool Member::owns(std::uint16_t from, std::uint16_t to) const {
 }
 
 void Member::spawn(const std::vector<std::string>& command) {
-  log_begin_ = log().size();
-  port_ = free_port();
-  const std::uint16_t peer_port = free_port();
   std::vector<std::string> arguments = command;
   arguments.insert(arguments.begin() + 1,
-                   {"--name=" + name(), "--data-dir=" + data(), "--listen-client-urls=" + url(port_),
-                    "--advertise-client-urls=" + endpoint_, "--listen-peer-urls=" + url(peer_port),
+                   {"--name=" + name(), "--data-dir=" + data(), "--listen-client-urls=" + url(port_.number()),
+                    "--advertise-client-urls=" + endpoint_, "--listen-peer-urls=" + url(peer_port_.number()),
                     "--initial-advertise-peer-urls=" + peer_url_});
   std::vector<char*> argv;
   for (std::string& argument : arguments) argv.push_back(argument.data());
@@ -168,22 +154,22 @@ void Member::spawn(const std::vector<std::string>& command) {
     if (process == 0) become(argv.data(), log.c_str(), parent);
     process_ = process;
   });
-  wires_.open(peer_door_, peer_port);
+  wires_.open(peer_door_, peer_port_.number());
   admitted_ = false;
 }
 
 // Clients are let in with the first answer: until then they are refused, as they would be without a door.
 Member::Look Member::look() {
-  const auto answer = ask(port_, "/health", {}, std::chrono::steady_clock::now() + kLookMax);
+  const auto answer = ask(port_.number(), "/health", {}, std::chrono::steady_clock::now() + kLookMax);
   if (answer) {
-    if (!std::exchange(admitted_, true)) wires_.open(client_door_, port_);
+    if (!std::exchange(admitted_, true)) wires_.open(client_door_, port_.number());
     return answer->status == 200 ? Look::kServes : Look::kAnswers;
   }
   siginfo_t ended{};
   if (process_ > 0 &&
       (::waitid(P_PID, static_cast<id_t>(process_), &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == 0))
     return Look::kNotYet;
-  return log().find("ddress already in use", log_begin_) != std::string::npos ? Look::kPortTaken : Look::kEnded;
+  return Look::kEnded;
 }
 
 void Member::end(int signal) {
@@ -217,7 +203,7 @@ void Member::resume() {
 }
 
 Result<internal::Json> Member::call(const std::string& path, const internal::Json& body, Deadline until) const {
-  const auto answer = ask(port_, path, body.dump(), until);
+  const auto answer = ask(port_.number(), path, body.dump(), until);
   if (!answer) return fail(Code::kUnavailable, name() + " does not answer", Outcome::kMayHaveHappened);
   auto parsed = internal::Json::parse(answer->body);
   if (!parsed) return fail(std::move(parsed.error()));

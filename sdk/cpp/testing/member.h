@@ -12,6 +12,7 @@
 
 #include "codec/json.h"
 #include "conclave/result.h"
+#include "reserved_port.h"
 #include "wires.h"
 
 namespace conclave::testing {
@@ -43,9 +44,9 @@ class Member {
   bool paused() const { return paused_; }
   bool owns(std::uint16_t from, std::uint16_t to) const;  // the socket that is bound to `from` and connected to `to`
 
-  // `command` without the flags for ports and data. Ports are new ones at each start.
+  // `command` without the flags for ports and data.
   void spawn(const std::vector<std::string>& command);
-  enum class Look : std::uint8_t { kNotYet, kAnswers, kServes, kPortTaken, kEnded };
+  enum class Look : std::uint8_t { kNotYet, kAnswers, kServes, kEnded };
   Look look();  // within a second
   void end(int signal);
   void pause();
@@ -62,11 +63,11 @@ class Member {
   const int peer_door_;
   const std::string endpoint_;
   const std::string peer_url_;
-  std::uint16_t port_ = 0;  // behind the doors, of this life
+  const ReservedPort port_;  // behind the proxies
+  const ReservedPort peer_port_;
   std::atomic<pid_t> process_{-1};
   bool paused_ = false;
-  bool admitted_ = false;      // clients, in this life
-  std::size_t log_begin_ = 0;  // of this life
+  bool admitted_ = false;  // clients, in this life
 };
 
 }  // namespace conclave::testing

@@ -126,8 +126,8 @@ TEST(Client, TellsWhatTheServerRefuses) {
 TEST(Client, GoesOnWithAnotherMemberWhenOneIsDead) {
   TestServer server;
   auto options = server.options();
-  options.endpoints.insert(options.endpoints.begin(), "http://127.0.0.1:" + std::to_string(testing::free_port()));
-  options.endpoints.push_back("http://127.0.0.1:" + std::to_string(testing::free_port()));
+  options.endpoints.insert(options.endpoints.begin(), "http://127.0.0.1:" + std::to_string(testing::reserve_port()));
+  options.endpoints.push_back("http://127.0.0.1:" + std::to_string(testing::reserve_port()));
   for (int i = 0; i < 6; ++i) {
     const Client client = Client::open(options).or_throw();
     EXPECT_TRUE(client.put("k", "v"));

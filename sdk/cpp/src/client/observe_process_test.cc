@@ -88,7 +88,7 @@ TEST(Observe, TellsTheStateOfTheConnection) {
   std::mutex mutex;
   std::vector<ConnectionState> states;
   auto options = server.options();
-  options.endpoints.push_back("http://127.0.0.1:" + std::to_string(testing::free_port()));
+  options.endpoints.push_back("http://127.0.0.1:" + std::to_string(testing::reserve_port()));
   options.on_state = [&](ConnectionState state, const std::string&) {
     std::scoped_lock lock(mutex);
     states.push_back(state);

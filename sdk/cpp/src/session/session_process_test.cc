@@ -212,7 +212,7 @@ TEST(Session, IsToldOfItsLossBeforeTheLeaseCanExpire) {
 
 TEST(Session, OpensOnlyWithinItsDeadline) {
   const Client client =
-      Client::open({.endpoints = {"http://127.0.0.1:" + std::to_string(testing::free_port())}}).or_throw();
+      Client::open({.endpoints = {"http://127.0.0.1:" + std::to_string(testing::reserve_port())}}).or_throw();
   const auto start = Clock::now();
   const auto session = Session::open(client, {.call = {.timeout = 200ms}});
   ASSERT_FALSE(session);

@@ -12,6 +12,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
 #include <filesystem>
 #include <string_view>
 #include <utility>
@@ -63,15 +64,9 @@ std::string server_program() {
 
 }  // namespace
 
-std::uint16_t free_port() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address = loopback(0);
-  socklen_t size = sizeof address;
-  if (::bind(fd, reinterpret_cast<sockaddr*>(&address), size) != 0 ||
-      ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0)
-    give_up("no free port");
-  ::close(fd);
-  return ntohs(address.sin_port);
+std::uint16_t reserve_port() {
+  static std::deque<ReservedPort> reserved;
+  return reserved.emplace_back().number();
 }
 
 TestServer::TestServer(TestServerOptions options)
@@ -79,10 +74,10 @@ TestServer::TestServer(TestServerOptions options)
   char folder[] = "/tmp/conclave-sdk-test-XXXXXX";
   if (::mkdtemp(folder) == nullptr) give_up("no temporary folder");
   folder_ = folder;
-  port_ = free_port();
+  port_ = reserved_client_.number();
   endpoint_ = server_.scheme + "://127.0.0.1:" + std::to_string(port_);
-  health_port_ = server_.scheme == "http" ? port_ : free_port();
-  peer_ = "http://127.0.0.1:" + std::to_string(free_port());
+  health_port_ = server_.scheme == "http" ? port_ : reserved_health_.number();
+  peer_ = "http://127.0.0.1:" + std::to_string(reserved_peer_.number());
   start();
 }
 

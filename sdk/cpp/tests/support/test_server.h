@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "conclave/client.h"
+#include "sdk/cpp/testing/reserved_port.h"
 
 namespace conclave::testing {
 
@@ -45,6 +46,9 @@ class TestServer {
   void spawn();
   void wait_healthy() const;
 
+  const ReservedPort reserved_client_;
+  const ReservedPort reserved_health_;
+  const ReservedPort reserved_peer_;
   TestServerOptions server_;
   std::string program_;
   std::string folder_;
@@ -56,6 +60,7 @@ class TestServer {
   pid_t process_ = -1;
 };
 
-std::uint16_t free_port();
+// A port that refuses connections until the test program exits. Not thread-safe.
+std::uint16_t reserve_port();
 
 }  // namespace conclave::testing
