@@ -26,6 +26,8 @@ void expect_sound(const RunOptions& options, const RunResult& result) {
   }
 }
 
+RunOptions with_membership_changes(uint64_t seed) { return {.seed = seed, .nodes = 5, .members = 3, .steps = 80'000}; }
+
 // What the runs of one test exercised.
 struct Coverage {
   uint64_t runs = 0;
@@ -97,7 +99,7 @@ TEST(Cluster, MembersComeAndGo) {
   uint64_t changes = 0;
   uint64_t replacements = 0;
   for_seeds(6, [&](uint64_t seed) {
-    const RunOptions options{.seed = seed, .nodes = 5, .members = 3, .steps = 80'000};
+    const RunOptions options = with_membership_changes(seed);
     const RunResult result = run_cluster(options);
     expect_sound(options, result);
     coverage.add(result);
@@ -112,6 +114,18 @@ TEST(Cluster, MembersComeAndGo) {
   EXPECT_GT(coverage.slow_links, 0U);
   EXPECT_GT(coverage.joins_without_quorum, 0U);
   EXPECT_GT(replacements, 0U);
+}
+
+// Seeds that exposed a bug in the server or in a checker. They run regardless of CONCLAVE_SIM_SEEDS.
+TEST(Cluster, RegressionSeeds) {
+  for (const uint64_t seed : {6U, 24U, 48U, 95U, 189U, 221U, 276U, 284U, 1876U}) {
+    const RunOptions options = with_membership_changes(seed);
+    expect_sound(options, run_cluster(options));
+  }
+  for (const size_t nodes : {3U, 5U}) {
+    const RunOptions options{.seed = 1876, .nodes = nodes};
+    expect_sound(options, run_cluster(options));
+  }
 }
 
 TEST(Cluster, WithoutFaultsEverythingIsAnswered) {
