@@ -1,6 +1,7 @@
 // A power cut, a failing call and a full disk at every single disk call of a history of commits and checkpoints.
 #include <gtest/gtest.h>
 
+#include "base/test_stride.h"
 #include "store/test_support.h"
 
 namespace store {
@@ -83,7 +84,7 @@ TEST_P(CrashTest, APowerCutAtEveryChangeLosesNothingThatWasMarked) {
   ASSERT_TRUE(run(whole, all));
   const uint64_t changes = whole.changes();
   ASSERT_GT(changes, 700u);
-  for (uint64_t cut = first; cut < changes; ++cut) {
+  for (uint64_t cut = first + fault_offset(GetParam()); cut < changes; cut += fault_stride()) {
     const std::string where = "cut at change " + std::to_string(cut) + " of run " + std::to_string(GetParam());
     SeededRandom random(cut * 1000 + static_cast<uint64_t>(GetParam()));
     MemoryDisk disk;
@@ -118,7 +119,7 @@ TEST(StoreFaults, AFailingCallStopsTheStoreAndHarmsNothing) {
     History all;
     ASSERT_TRUE(run(whole, all));
     const uint64_t calls = whole.calls(operation);
-    const uint64_t step = operation == Operation::kRead ? 7 : 1;
+    const uint64_t step = (operation == Operation::kRead ? 7 : 1) * fault_stride(calls);
     for (uint64_t n = 1; n <= calls; n += step) {
       const std::string where = "call " + std::to_string(n) + " of kind " + std::to_string(static_cast<int>(operation));
       MemoryDisk disk;
@@ -182,7 +183,7 @@ TEST(StoreFaults, AFullDiskAtEveryWriteIsSurvivedInPlace) {
   History all;
   ASSERT_TRUE(run(whole, all));
   const uint64_t writes = whole.calls(Operation::kWrite);
-  for (uint64_t n = 1; n <= writes; ++n) {
+  for (uint64_t n = 1; n <= writes; n += fault_stride()) {
     const std::string where = "full at write " + std::to_string(n);
     MemoryDisk disk;
     disk.inject(

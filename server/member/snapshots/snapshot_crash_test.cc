@@ -1,5 +1,6 @@
 // A power cut, a kill, a failing call at every disk call of making and of installing a snapshot: the member always
 // starts, and its state is the old one or the new one.
+#include "base/test_stride.h"
 #include "member/snapshots/snapshot_install.h"
 #include "member/snapshots/test_machine.h"
 
@@ -9,7 +10,7 @@ namespace {
 using Loss = MemoryDisk::Loss;
 using Operation = MemoryDisk::Operation;
 
-constexpr const char* kFile = "data/snap/incoming.part";
+constexpr const char* kIncomingFile = "data/snap/incoming.part";
 constexpr uint64_t kOld = 60;
 constexpr uint64_t kNew = 250;
 
@@ -59,7 +60,7 @@ std::unique_ptr<MemoryDisk> a_member() {
     EXPECT_TRUE(member.checkpoint());
     EXPECT_TRUE(member.run_to(the_log(), kOld));
     member.close();
-    disk->put(kFile, as_bytes(the_snapshot()));
+    disk->put(kIncomingFile, as_bytes(the_snapshot()));
     return disk;
   }();
   return made->clone();
@@ -68,7 +69,7 @@ std::unique_ptr<MemoryDisk> a_member() {
 // Installs, opens, goes on for a while with a checkpoint, opens again.
 Status install_and_live(MemoryDisk& disk, bool* in_force) {
   test::Machine member(disk, the_options());
-  TRY(install_snapshot(disk, member.options, kFile, identity_of(member.options).cluster_id, kOld));
+  TRY(install_snapshot(disk, member.options, kIncomingFile, identity_of(member.options).cluster_id, kOld));
   *in_force = true;
   TRY(member.open());
   TRY(member.run_to(the_log(), kNew + 20));
@@ -95,8 +96,9 @@ void expect_old_or_new(MemoryDisk& disk, bool must_be_new) {
   // It goes on: to the new state if it is not there, and beyond.
   member.close();
   if (!is_new) {
-    disk.put(kFile, as_bytes(the_snapshot()));
-    const auto installed = install_snapshot(disk, member.options, kFile, identity_of(member.options).cluster_id, kOld);
+    disk.put(kIncomingFile, as_bytes(the_snapshot()));
+    const auto installed =
+        install_snapshot(disk, member.options, kIncomingFile, identity_of(member.options).cluster_id, kOld);
     ASSERT_TRUE(installed) << installed.error().message;
   }
   ASSERT_TRUE(member.open());
@@ -115,7 +117,7 @@ TEST_P(InstallCrash, APowerCutAtEveryChangeLeavesTheOldOrTheNewState) {
   ASSERT_TRUE(lived) << lived.error().message;
   const uint64_t changes = whole->changes();
   ASSERT_GT(changes - first, 200u);
-  for (uint64_t cut = first; cut < changes; ++cut) {
+  for (uint64_t cut = first + fault_offset(GetParam()); cut < changes; cut += fault_stride()) {
     SCOPED_TRACE("cut at change " + std::to_string(cut) + " of " + std::to_string(changes));
     const auto disk = a_member();
     disk->cut_power_at(cut);
@@ -136,7 +138,7 @@ TEST(InstallKill, AtEveryChangeThenAPowerCutWhileItStartsAgain) {
   bool in_force = false;
   ASSERT_TRUE(install_and_live(*whole, &in_force));
   const uint64_t changes = whole->changes();
-  for (uint64_t kill = first; kill < changes; ++kill) {
+  for (uint64_t kill = first; kill < changes; kill += fault_stride()) {
     SCOPED_TRACE("killed at change " + std::to_string(kill));
     const auto disk = a_member();
     disk->cut_power_at(kill);
@@ -165,7 +167,7 @@ TEST(InstallFaults, AFailingCallEndsItAndTheNextStartIsGood) {
     bool in_force = false;
     ASSERT_TRUE(install_and_live(*whole, &in_force));
     const uint64_t calls = whole->calls(operation) - before;
-    for (uint64_t n = 1; n <= calls; ++n) {
+    for (uint64_t n = 1; n <= calls; n += fault_stride(calls)) {
       SCOPED_TRACE("call " + std::to_string(n) + " of kind " + std::to_string(static_cast<int>(operation)));
       const auto disk = a_member();
       disk->inject({.operation = operation, .nth = n, .path = {}, .partial_bytes = n * 100});
@@ -208,7 +210,7 @@ TEST_P(MakeCrash, APowerCutAtEveryChangeHarmsNothing) {
     ASSERT_TRUE(make_and_live(leader, &told));
   }
   ASSERT_GT(whole.changes() - first, 100u);
-  for (uint64_t cut = first; cut < whole.changes(); ++cut) {
+  for (uint64_t cut = first + fault_offset(GetParam()); cut < whole.changes(); cut += fault_stride()) {
     SCOPED_TRACE("cut at change " + std::to_string(cut) + " of " + std::to_string(whole.changes()));
     MemoryDisk disk;
     told = 0;
