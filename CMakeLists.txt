@@ -11,10 +11,10 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
-# For the sanitizers: five times quicker to compile than RelWithDebInfo, and function names are enough for a stack. FORCE: CMake
-# has made empty entries for a build type it does not know.
-set(CMAKE_CXX_FLAGS_CHECKED "-O1" CACHE STRING "Flags of the build type Checked" FORCE)
-set(CMAKE_C_FLAGS_CHECKED "-O1" CACHE STRING "Flags of the build type Checked" FORCE)
+# The sanitizer builds spend most of their time compiling, so they are not optimized. FORCE: CMake has already created empty
+# entries for this build type.
+set(CMAKE_CXX_FLAGS_CHECKED "-O0" CACHE STRING "Flags of the build type Checked" FORCE)
+set(CMAKE_C_FLAGS_CHECKED "-O0" CACHE STRING "Flags of the build type Checked" FORCE)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Flags of the build type Release" FORCE)
 
 option(CONCLAVE_TESTS "Build the tests" ON)
@@ -28,7 +28,14 @@ if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
 endif()
 
+# Every translation unit instantiates the same standard and protobuf templates, so large batches compile much faster.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 32 CACHE STRING "Sources per translation unit in a unity build")
+
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=mold CONCLAVE_USE_MOLD)
+
 include(cmake/conclave.cmake)
+include(cmake/tests.cmake)
 enable_testing()
 
 add_subdirectory(base)

@@ -27,3 +27,6 @@ add_library(conclave_api STATIC ${generated})
 set_target_properties(conclave_api PROPERTIES UNITY_BUILD OFF)  # protoc gives each file the same static names
 target_include_directories(conclave_api SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)
 target_link_libraries(conclave_api PUBLIC protobuf::libprotobuf Threads::Threads)
+if(CONCLAVE_PRECOMPILED)
+  target_precompile_headers(conclave_api PRIVATE <google/protobuf/message.h> <google/protobuf/wire_format.h>)
+endif()

@@ -1,7 +1,14 @@
 find_package(spdlog REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|/test_main)\\.cc$")
 conclave_library(base SOURCES ${sources} LIBS spdlog::spdlog)
+
+find_package(GTest REQUIRED)
+add_library(conclave_test_main STATIC EXCLUDE_FROM_ALL test_main.cc)
+target_link_libraries(conclave_test_main PRIVATE conclave_options GTest::gmock)
+target_compile_options(conclave_test_main PRIVATE -O0)
+conclave_precompile(conclave_test_main test)
+
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
 if(tests)
   conclave_test(base_test SOURCES ${tests} DEPS base)

@@ -29,8 +29,10 @@ bool kernel_has_slices() {
   return read && (major > 6 || (major == 6 && minor >= 12));
 }
 
+// Where the kernel has no per-thread slices (before Linux 6.12) or does not report them, the value must not change.
+uint64_t expected_slice(uint64_t before) { return kernel_has_slices() && before != 0 ? 100'000 : before; }
+
 TEST(Thread, OneInAHurryHasAShortSlice) {
-  if (!kernel_has_slices()) GTEST_SKIP() << "Linux before 6.12 gives all threads the same slice";
   uint64_t before = 0;
   uint64_t after = 0;
   std::thread([&] {
@@ -38,12 +40,10 @@ TEST(Thread, OneInAHurryHasAShortSlice) {
     hurry_thread();
     after = slice_of_this_thread();
   }).join();
-  if (before == 0) GTEST_SKIP() << "slices are not told here";
-  EXPECT_EQ(after, 100'000U);
+  EXPECT_EQ(after, expected_slice(before));
 }
 
 TEST(Thread, HurryGoesWithoutThePrivilegeToo) {
-  if (!kernel_has_slices()) GTEST_SKIP() << "Linux before 6.12 gives all threads the same slice";
   uint64_t before = 0;
   uint64_t after = 0;
   int niceness = 0;
@@ -56,8 +56,7 @@ TEST(Thread, HurryGoesWithoutThePrivilegeToo) {
     after = slice_of_this_thread();
     niceness = getpriority(PRIO_PROCESS, 0);
   }).join();
-  if (before == 0) GTEST_SKIP() << "slices are not told here";
-  EXPECT_EQ(after, 100'000U);
+  EXPECT_EQ(after, expected_slice(before));
   EXPECT_EQ(niceness, 5);
 }
 

@@ -3,4 +3,7 @@ file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE
 foreach(folder ${folders})
   get_filename_component(folder ${folder} DIRECTORY)
   add_subdirectory(${folder})
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/main.cc)
+    conclave_compile_quickly(${folder})
+  endif()
 endforeach()

@@ -8,7 +8,7 @@ set_target_properties(conclave_sdk PROPERTIES EXPORT_NAME sdk)
 
 if(NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
   set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
-  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/shared.cc "")
+  file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/shared.cc CONTENT "")
   add_library(conclave_sdk_shared SHARED ${CMAKE_CURRENT_BINARY_DIR}/shared.cc)
   add_library(conclave::sdk_shared ALIAS conclave_sdk_shared)
   set_target_properties(conclave_sdk_shared PROPERTIES OUTPUT_NAME conclave EXPORT_NAME sdk_shared VERSION ${PROJECT_VERSION}

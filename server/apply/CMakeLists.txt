@@ -3,4 +3,4 @@ conclave_library(apply
   DEPS base api mvcc lease watch)
 conclave_test(apply_test
   SOURCES alarms_test.cc applier_test.cc key_set_test.cc members_test.cc replay_test.cc shape_test.cc stored_test.cc txn_test.cc
-  DEPS apply store)
+  DEPS apply store LABELS cpu)

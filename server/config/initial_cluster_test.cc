@@ -34,17 +34,17 @@ TEST(InitialCluster, HasMembersByNameEachWithItsUrls) {
   const Options made = accepted({"--name=a", "--initial-advertise-peer-urls=http://a:1,http://a:2", kThree});
   ASSERT_EQ(made.initial_cluster.size(), 3u);
   EXPECT_EQ(made.initial_cluster[0].name, "a");
-  EXPECT_EQ(join(made.initial_cluster[0].peer_urls), "http://a:1,http://a:2");
-  EXPECT_EQ(join(made.initial_cluster), "a=http://a:1,a=http://a:2,b=http://b:1,c=http://c:1");
+  EXPECT_EQ(config::join(made.initial_cluster[0].peer_urls), "http://a:1,http://a:2");
+  EXPECT_EQ(config::join(made.initial_cluster), "a=http://a:1,a=http://a:2,b=http://b:1,c=http://c:1");
   EXPECT_FALSE(made.existing);
   EXPECT_EQ(accepted({"--name=c", kThree}).initial_cluster, made.initial_cluster) << "the same on every member";
-  EXPECT_EQ(join(accepted({"--name=a", "--initial-cluster= a=http://a:1,,b= http://b:1,"}).initial_cluster),
+  EXPECT_EQ(config::join(accepted({"--name=a", "--initial-cluster= a=http://a:1,,b= http://b:1,"}).initial_cluster),
             "a=http://a:1,b=http://b:1")
       << "spaces and empty parts are let pass, as in etcd";
 }
 
 TEST(InitialCluster, IsThisMemberUnlessGiven) {
-  EXPECT_EQ(join(accepted({"--name=m", "--initial-advertise-peer-urls=http://b:1,http://a:1"}).initial_cluster),
+  EXPECT_EQ(config::join(accepted({"--name=m", "--initial-advertise-peer-urls=http://b:1,http://a:1"}).initial_cluster),
             "m=http://a:1,m=http://b:1");
   EXPECT_EQ(accepted({"--name=m"}).data_dir, "m.etcd");
 }
@@ -66,7 +66,7 @@ TEST(InitialCluster, RefusesWhatNamesNoMembers) {
 TEST(InitialCluster, CountsAtTheFirstStartOnly) {
   const Options later = accepted({"--name=m", "--initial-advertise-peer-urls=http://a:1", "--initial-cluster=rubbish"});
   EXPECT_FALSE(later.initial_cluster_legal);
-  EXPECT_EQ(join(later.initial_cluster), "m=http://a:1");
+  EXPECT_EQ(config::join(later.initial_cluster), "m=http://a:1");
 }
 
 TEST(InitialCluster, MembersTalkPlainHttp) {

@@ -25,13 +25,13 @@ TEST(Parse, DefaultsAreEtcds) {
   EXPECT_EQ(made.name, "default");
   EXPECT_EQ(made.data_dir, "default.etcd");
   EXPECT_EQ(made.wal_dir, "");
-  EXPECT_EQ(join(made.listen_client_urls), "http://localhost:2379");
-  EXPECT_EQ(join(made.advertise_client_urls), "http://localhost:2379");
-  EXPECT_EQ(join(made.listen_peer_urls), "http://localhost:2380");
-  EXPECT_EQ(join(made.initial_advertise_peer_urls), "http://localhost:2380");
+  EXPECT_EQ(config::join(made.listen_client_urls), "http://localhost:2379");
+  EXPECT_EQ(config::join(made.advertise_client_urls), "http://localhost:2379");
+  EXPECT_EQ(config::join(made.listen_peer_urls), "http://localhost:2380");
+  EXPECT_EQ(config::join(made.initial_advertise_peer_urls), "http://localhost:2380");
   ASSERT_EQ(made.initial_cluster.size(), 1u);
   EXPECT_EQ(made.initial_cluster[0].name, "default");
-  EXPECT_EQ(join(made.initial_cluster[0].peer_urls), "http://localhost:2380");
+  EXPECT_EQ(config::join(made.initial_cluster[0].peer_urls), "http://localhost:2380");
   EXPECT_FALSE(made.existing);
   EXPECT_EQ(made.initial_cluster_token, "etcd-cluster");
   EXPECT_FALSE(made.force_new_cluster);
@@ -180,10 +180,10 @@ TEST(Parse, KeepsEveryValue) {
   EXPECT_EQ(made.name, "m1");
   EXPECT_EQ(made.data_dir, "/d");
   EXPECT_EQ(made.wal_dir, "/w");
-  EXPECT_EQ(join(made.listen_client_urls), "http://127.0.0.1:1,http://[::1]:1");
-  EXPECT_EQ(join(made.advertise_client_urls), "http://a:1");
-  EXPECT_EQ(join(made.listen_peer_urls), "http://0.0.0.0:2");
-  EXPECT_EQ(join(made.initial_advertise_peer_urls), "http://a:2");
+  EXPECT_EQ(config::join(made.listen_client_urls), "http://127.0.0.1:1,http://[::1]:1");
+  EXPECT_EQ(config::join(made.advertise_client_urls), "http://a:1");
+  EXPECT_EQ(config::join(made.listen_peer_urls), "http://0.0.0.0:2");
+  EXPECT_EQ(config::join(made.initial_advertise_peer_urls), "http://a:2");
   EXPECT_EQ(made.initial_cluster_token, "t");
   EXPECT_EQ(made.heartbeat_interval, 10ms);
   EXPECT_EQ(made.election_timeout, 50ms);
@@ -231,7 +231,7 @@ TEST(Parse, AdvertiseClientUrlsAreRequiredWithListenClientUrls) {
   EXPECT_THAT(refusal({"--listen-client-urls=http://127.0.0.1:1"}), HasSubstr("--advertise-client-urls is required"));
   EXPECT_THAT(refusal({}, {"ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:1"}),
               HasSubstr("--advertise-client-urls is required"));
-  EXPECT_EQ(join(options({"--advertise-client-urls=http://a:1"}).listen_client_urls), "http://localhost:2379");
+  EXPECT_EQ(config::join(options({"--advertise-client-urls=http://a:1"}).listen_client_urls), "http://localhost:2379");
 }
 
 TEST(Parse, ListensOnAddressesOnly) {
@@ -240,7 +240,7 @@ TEST(Parse, ListensOnAddressesOnly) {
   };
   for (const char* good : {"http://localhost:0", "http://127.0.0.1:1", "http://0.0.0.0:1", "http://[::1]:1",
                            "http://[::]:1", "unix:///run/c.sock"}) {
-    EXPECT_EQ(join(options(listen(good)).listen_client_urls), good);
+    EXPECT_EQ(config::join(options(listen(good)).listen_client_urls), good);
   }
   for (const char* bad :
        {"http://example.com:1", "http://1.2.3:1", "http://1.2.3.256:1", "http://1.2.3.4.5:1", "http://:1"}) {

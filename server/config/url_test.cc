@@ -40,7 +40,7 @@ TEST(Url, RefusesEverythingElse) {
 
 TEST(Url, ListsAreSortedWithoutRepeats) {
   const auto urls = parse_urls("http://b:1, http://a:2,http://b:1").value();
-  EXPECT_EQ(join(urls), "http://a:2,http://b:1");
+  EXPECT_EQ(config::join(urls), "http://a:2,http://b:1");
   EXPECT_FALSE(parse_urls(""));
   EXPECT_FALSE(parse_urls("http://a:1,"));
 }

@@ -5,5 +5,5 @@ conclave_library(mvcc
   LIBS absl::btree)
 conclave_test(mvcc_test
   SOURCES compaction_test.cc key_index_test.cc model_test.cc mvcc_test.cc range_test.cc value_cache_test.cc
-  DEPS mvcc)
+  DEPS mvcc LABELS cpu)
 conclave_test(mvcc_stress_test SOURCES stress_test.cc DEPS mvcc LABELS threads)

@@ -131,8 +131,8 @@ void downgrade(Context& context, http::UnaryCall call) {
 }
 
 template <class Request>
-void add(http::Router& router, Context& context, const char* name, const char* path,
-         void (*handler)(Context&, http::UnaryCall)) {
+void add_maintenance_call(http::Router& router, Context& context, const char* name, const char* path,
+                          void (*handler)(Context&, http::UnaryCall)) {
   router.unary({.name = std::string("/etcdserverpb.Maintenance/") + name,
                 .paths = {std::string("/v3/maintenance/") + path},
                 .request = &Request::default_instance(),
@@ -142,13 +142,13 @@ void add(http::Router& router, Context& context, const char* name, const char* p
 }  // namespace
 
 void add_maintenance(http::Router& router, Context& context) {
-  add<StatusRequest>(router, context, "Status", "status", status);
-  add<AlarmRequest>(router, context, "Alarm", "alarm", alarm);
-  add<HashRequest>(router, context, "Hash", "hash", hash);
-  add<HashKVRequest>(router, context, "HashKV", "hashkv", hash_kv);
-  add<MoveLeaderRequest>(router, context, "MoveLeader", "transfer-leadership", move_leader);
-  add<DefragmentRequest>(router, context, "Defragment", "defragment", defragment);
-  add<DowngradeRequest>(router, context, "Downgrade", "downgrade", downgrade);
+  add_maintenance_call<StatusRequest>(router, context, "Status", "status", status);
+  add_maintenance_call<AlarmRequest>(router, context, "Alarm", "alarm", alarm);
+  add_maintenance_call<HashRequest>(router, context, "Hash", "hash", hash);
+  add_maintenance_call<HashKVRequest>(router, context, "HashKV", "hashkv", hash_kv);
+  add_maintenance_call<MoveLeaderRequest>(router, context, "MoveLeader", "transfer-leadership", move_leader);
+  add_maintenance_call<DefragmentRequest>(router, context, "Defragment", "defragment", defragment);
+  add_maintenance_call<DowngradeRequest>(router, context, "Downgrade", "downgrade", downgrade);
   router.stream(
       {.name = "/etcdserverpb.Maintenance/Snapshot",
        .paths = {"/v3/maintenance/snapshot"},

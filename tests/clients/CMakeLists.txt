@@ -1,35 +1,33 @@
 # Programs written for etcd, as their users use them (README.md has the table). Each client is installed into the build
-# folder by a test of its own (label `network`); what cannot be installed here is named and left out.
+# folder by a test of its own (label `network`); a failed installation fails that test.
 #   ETCDCTL          a list of further etcdctl programs; by default Debian's (package etcd-client)
 #   CONCLAVE_ETCD    an etcd program: the SDK's tests, and those of exclusion, run against it too (label `etcd`)
-set(fetched ${CMAKE_CURRENT_SOURCE_DIR}/fetched.sh)
-set(missing ${CMAKE_CURRENT_BINARY_DIR}/missing)
-add_subdirectory(recipes)
 if(NOT TARGET conclave OR NOT CONCLAVE_TESTS)
   message(STATUS "no server or no tests: no tests of clients")
   return()
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_program(GO go PATHS /usr/local/go/bin)
+set(go_build ${GO} build "-gcflags=all=-N -l -dwarf=false" -ldflags=-s)  # unoptimized, to compile faster
 find_program(NODE node)
 find_program(NPM npm)
 find_program(ETCDCTL etcdctl)
+add_subdirectory(recipes)
 set(CONCLAVE_ETCD "" CACHE FILEPATH "An etcd program to run the SDK's tests against")
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(there ${CMAKE_CURRENT_BINARY_DIR})
 
 # client_install(NAME COMMAND...): the others of its tests need it.
 function(client_install name)
-  add_test(NAME client_${name}_install COMMAND ${fetched} get ${missing}/client_${name} ${ARGN})
-  set_tests_properties(client_${name}_install PROPERTIES TIMEOUT 1500 FIXTURES_SETUP client_${name} LABELS network
-    SKIP_RETURN_CODE 77)
+  add_test(NAME client_${name}_install COMMAND nice -n 19 ${ARGN})
+  set_tests_properties(client_${name}_install PROPERTIES TIMEOUT 1500 FIXTURES_SETUP client_${name} LABELS network)
 endfunction()
 
 # client_test(NAME FIXTURES [ENVIRONMENT...] COMMAND ...)
 function(client_test name fixtures)
   cmake_parse_arguments(ARG "" "" "ENVIRONMENT;COMMAND" ${ARGN})
-  add_test(NAME client_${name} COMMAND ${fetched} with ${missing}/${fixtures} ${ARG_COMMAND})
-  set_tests_properties(client_${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 FIXTURES_REQUIRED "${fixtures}" LABELS process
+  add_test(NAME client_${name} COMMAND ${ARG_COMMAND})
+  set_tests_properties(client_${name} PROPERTIES TIMEOUT 300 FIXTURES_REQUIRED "${fixtures}" LABELS process
     ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;CONCLAVE_BIN=$<TARGET_FILE:conclave>;${ARG_ENVIRONMENT}")
 endfunction()
 set(settings ${Python3_EXECUTABLE} ${here}/settings.py $<TARGET_FILE:conclave>)
@@ -46,13 +44,13 @@ if(NODE AND NPM)
   client_install(node sh ${here}/node/install.sh ${NPM} ${there}/node)
   client_test(etcd3_node client_node ENVIRONMENT NODE_PATH=${there}/node/node_modules COMMAND ${settings} ${NODE} ${here}/node/scenario.js)
 else()
-  message(WARNING "no node or no npm here: the tests of npm's etcd3 are left out")
+  conclave_skip_tests("Node.js and npm are not installed" client_etcd3_node)
 endif()
 
 # Go: the client, and with it etcdctl and benchmark of the same release
 set(etcdctls ${ETCDCTL})
 if(GO)
-  client_install(go ${CMAKE_COMMAND} -E chdir ${here}/go ${GO} build -o ${there}/go/
+  client_install(go ${CMAKE_COMMAND} -E chdir ${here}/go ${go_build} -o ${there}/go/
                  . go.etcd.io/etcd/etcdctl/v3 go.etcd.io/etcd/v3/tools/benchmark)
   set_tests_properties(client_go_install PROPERTIES RESOURCE_LOCK go_build)  # what two have in common is compiled once
   client_test(go client_go COMMAND ${settings} ${there}/go/clients scenario)
@@ -61,16 +59,14 @@ if(GO)
 
   add_executable(holder holder.cc)
   target_link_libraries(holder PRIVATE conclave_options conclave::sdk)
+  conclave_compile_quickly(holder)
   set_target_properties(holder PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   set(exclusion ${Python3_EXECUTABLE} ${here}/exclusion_test.py)
   client_test(exclusion client_go COMMAND ${exclusion} $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${there}/go/etcdctl)
 else()
-  message(WARNING "no go here: the tests of etcd's Go client, its etcdctl and its benchmark are left out")
+  conclave_skip_tests("Go is not installed" client_go client_benchmark client_exclusion client_etcdctl_go)
 endif()
 
-if(NOT ETCDCTL)
-  message(WARNING "no etcdctl here (Debian's package etcd-client): its tests are left out")
-endif()
 set(number 0)
 foreach(program ${etcdctls})
   math(EXPR number "${number} + 1")

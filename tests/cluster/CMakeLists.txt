@@ -6,6 +6,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_executable(lock_worker lock_worker.cc)
 target_link_libraries(lock_worker PRIVATE conclave_options conclave::sdk)
+conclave_compile_quickly(lock_worker)
 set_target_properties(lock_worker PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 add_library(stuck_disk MODULE stuck_disk.cc)

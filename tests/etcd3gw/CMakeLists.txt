@@ -6,11 +6,9 @@ if(NOT TARGET conclave)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(client ${CMAKE_CURRENT_BINARY_DIR}/client)
-add_test(NAME etcd3gw_install COMMAND ${PROJECT_SOURCE_DIR}/tests/clients/fetched.sh get
-         ${CMAKE_BINARY_DIR}/tests/clients/missing/etcd3gw sh ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${Python3_EXECUTABLE} ${client}
+add_test(NAME etcd3gw_install COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${Python3_EXECUTABLE} ${client}
          ${CMAKE_CURRENT_SOURCE_DIR}/requirements.txt)
-set_tests_properties(etcd3gw_install PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 FIXTURES_SETUP etcd3gw LABELS "process;network")
-add_test(NAME etcd3gw COMMAND ${PROJECT_SOURCE_DIR}/tests/clients/fetched.sh with
-         ${CMAKE_BINARY_DIR}/tests/clients/missing/etcd3gw ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/etcd3gw_test.py -v)
-set_tests_properties(etcd3gw PROPERTIES TIMEOUT 240 SKIP_RETURN_CODE 77 FIXTURES_REQUIRED etcd3gw LABELS "process;network"
+set_tests_properties(etcd3gw_install PROPERTIES TIMEOUT 600 FIXTURES_SETUP etcd3gw LABELS "process;network")
+add_test(NAME etcd3gw COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/etcd3gw_test.py -v)
+set_tests_properties(etcd3gw PROPERTIES TIMEOUT 240 FIXTURES_REQUIRED etcd3gw LABELS "process;network"
                      ENVIRONMENT "PYTHONPATH=${client};CONCLAVE_BIN=$<TARGET_FILE:conclave>")

@@ -14,10 +14,9 @@ conclave_library(history
   SOURCES attribution.cc check_all.cc history.cc key_model.cc lease_check.cc linearizability.cc lock_check.cc
           record_file.cc revision_check.cc revision_state.cc watch_check.cc
   DEPS base history_record)
+set_target_properties(conclave_history PROPERTIES UNITY_BUILD_BATCH_SIZE 8)  # the last files reuse local names
 target_include_directories(conclave_history PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 conclave_program(history_check SOURCES history_check.cc DEPS history)
 set_target_properties(history_check PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-conclave_test(history_test
-  SOURCES generator.cc generator_store.cc lease_check_test.cc linearizability_test.cc lock_check_test.cc record_file_test.cc
-          revision_check_test.cc watch_check_test.cc
-  DEPS history)
+file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
+conclave_test(history_test SOURCES generator.cc generator_store.cc ${tests} DEPS history LABELS slow)

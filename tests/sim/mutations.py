@@ -40,14 +40,14 @@ def one_seed(seed):
 # name -> target, gtest filter, how to run one seed: None when the test has none
 SUITES = {
     "raft": ("raft_test", "Faults.*", lambda seed: {"CONCLAVE_RAFT_SEED": str(seed)}),
-    "power": ("sim_power_test", "Power.*", one_seed),
-    "damage": ("sim_damage_test", "Failing.*:Full.*", one_seed),
+    "power": ("sim_member_tests", "Power.*", one_seed),
+    "damage": ("sim_member_tests", "Failing.*:Full.*", one_seed),
     "cluster": ("sim_cluster_test", "Cluster.IsLinearizable*", one_seed),
     "members": ("sim_cluster_test", "Cluster.MembersComeAndGo", one_seed),
-    "store": ("store_crash_test", "StoreFaults.*", None),
-    "record": ("sim_etcd_record_test", "EtcdRecord.WhoHearsNobody*", None),
-    "links": ("sim_recovery_test", "SlowLink.*", None),
-    "quorum": ("sim_recovery_test", "Quorum.*", None),
+    "store": ("store_fault_tests", "StoreFaults.*", None),
+    "record": ("sim_scenario_tests", "EtcdRecord.WhoHearsNobody*", None),
+    "links": ("sim_scenario_tests", "SlowLink.*", None),
+    "quorum": ("sim_scenario_tests", "Quorum.*", None),
 }
 RAFT_SEEDS = 6000  # some take less than the start of a process: all in one, and alone only the one that fails
 

@@ -7,7 +7,7 @@ add_executable(c_scenarios main.c abi_layout.c async_scenarios.c kv_scenarios.c 
 target_compile_options(c_scenarios PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(c_scenarios PRIVATE conclave_c Threads::Threads)
 set_target_properties(c_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-conclave_sdk_test(sdk_c_process_test SOURCES c_process_test.cc PROCESS)
+conclave_sdk_process_test(sdk_c_process_test SOURCES c_process_test.cc LABELS sdk_process)
 target_compile_definitions(sdk_c_process_test PRIVATE CONCLAVE_C_SCENARIOS="$<TARGET_FILE:c_scenarios>")
 add_dependencies(sdk_c_process_test c_scenarios)
 
@@ -62,7 +62,7 @@ target_link_libraries(docs_sdk_c PRIVATE conclave_c)
 
 # The fault matrix of C++ and C; docs/sdk/faults.md is made from its table.
 set(cpp ${PROJECT_SOURCE_DIR}/sdk/cpp/tests/faults)
-conclave_cluster_test(sdk_fault_matrix_process_test
+conclave_sdk_process_test(sdk_fault_matrix_process_test
   SOURCES ${cpp}/fault_matrix_test.cc ${cpp}/fault_matrix_holds.cc ${cpp}/fault_matrix_table.cc
           ${cpp}/fault_matrix_views.cc fault_matrix_c.cc
   DEPS c_static)

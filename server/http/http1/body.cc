@@ -2,19 +2,13 @@
 
 #include <algorithm>
 
+#include "http/wire/hex_digit.h"
 #include "http/wire/limits.h"
 
 namespace http {
 namespace {
 
 constexpr size_t kChunkSizeDigitsMax = 16;  // as Go: zeros before the size count
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 }  // namespace
 

@@ -80,7 +80,7 @@ class Go {
 class GoRecipes : public ::testing::Test {
  protected:
   void SetUp() override {  // Go's modules come from the network
-    if (::access(RECIPES_GO, X_OK) != 0) GTEST_SKIP() << "the Go program could not be built";
+    ASSERT_EQ(::access(RECIPES_GO, X_OK), 0) << "the Go program is missing; the test recipes_go_build builds it";
   }
 
   template <class... Arguments>

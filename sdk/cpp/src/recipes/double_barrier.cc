@@ -31,7 +31,7 @@ Op all_inside(const LockName& name) {
 
 std::string ready_key(const LockName& name) { return name.name + "/ready"; }
 
-const RangeResult* range_at(const TxnResult& result, std::size_t index) {
+const RangeResult* barrier_range_at(const TxnResult& result, std::size_t index) {
   return index < result.results.size() ? result.results[index].range() : nullptr;
 }
 
@@ -163,7 +163,7 @@ Result<Revision> DoubleBarrier::Impl::arrive(Hold& own, TimePoint deadline, cons
   auto result = own.run(txn, deadline, stop);
   if (!result) return fail(std::move(result.error()));
   if (auto created = own.created(*result); !created) return fail(std::move(created.error()));
-  const RangeResult* inside = range_at(*result, 1);
+  const RangeResult* inside = barrier_range_at(*result, 1);
   if (inside == nullptr) return fail(Code::kInternal, "the server's answer has no range");
   const auto before = std::count_if(inside->kvs.begin(), inside->kvs.end(),
                                     [&](const KeyValue& kv) { return number(kv.create_revision) < own.revision(); });
@@ -193,7 +193,7 @@ Result<Revision> DoubleBarrier::Impl::wait_for_ready(Hold& own, Revision at, Tim
     if (!result) return fail(std::move(result.error()));
     if (!result->succeeded) return fail(own.removed_by_others().error());
     own.existed_at(result->revision);
-    const RangeResult* ready = range_at(*result, 0);
+    const RangeResult* ready = barrier_range_at(*result, 0);
     if (ready != nullptr && !ready->kvs.empty() && number(ready->kvs.front().mod_revision) > own.revision())
       return ready->kvs.front().mod_revision;
     if (!change->gap) return change->revision;  // opened, and cleared by now: the others were quick

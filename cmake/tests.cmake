@@ -1,0 +1,74 @@
+# Functions that declare tests. docs/testing.md explains the labels.
+
+# The programs that the sanitizer stages build.
+add_custom_target(threads_tests)
+add_custom_target(memory_tests)
+
+# conclave_test(NAME SOURCES ... [DEPS ...] [LIBS ...] [LABELS ...] [TIMEOUT seconds] [PER_FILE prefix])
+#
+# A GoogleTest program. With PER_FILE, each x_test.cc runs in its own process, as the test <prefix>x_test.
+# Without CONCLAVE_TESTS the target exists but is neither built nor run.
+function(conclave_test name)
+  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS" ${ARGN})
+  find_package(GTest REQUIRED)
+  conclave_program(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} LIBS ${ARG_LIBS} conclave_test_main GTest::gmock)
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_compile_options(${name} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-O0> -fPIC)  # must match the precompiled header
+  conclave_precompile(${name} test)
+  if(NOT CONCLAVE_TESTS)
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    return()
+  endif()
+
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 300)
+  endif()
+  if("threads" IN_LIST ARG_LABELS)
+    add_dependencies(threads_tests ${name})
+  endif()
+  if(NOT "${ARG_LABELS}" MATCHES "process|slow")
+    list(APPEND ARG_LABELS unit)
+    add_dependencies(memory_tests ${name})
+  endif()
+  # Tests that only compute yield the processor to those that run against real deadlines.
+  set(command $<TARGET_FILE:${name}>)
+  if("${ARG_LABELS}" MATCHES "cpu|sim")
+    list(PREPEND command nice -n 19)
+  endif()
+
+  set(tests "")
+  if(ARG_PER_FILE)
+    list(FILTER ARG_SOURCES INCLUDE REGEX "_test\\.cc$")
+    foreach(source ${ARG_SOURCES})
+      cmake_path(GET source STEM stem)
+      add_test(NAME ${ARG_PER_FILE}${stem} COMMAND ${command} --file=${stem}.cc)
+      list(APPEND tests ${ARG_PER_FILE}${stem})
+    endforeach()
+  else()
+    add_test(NAME ${name} COMMAND ${command})
+    set(tests ${name})
+  endif()
+  set_tests_properties(${tests} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}"
+    FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")
+endfunction()
+
+# Registers tests that cannot run because an optional toolchain is missing, so that the summary names them.
+function(conclave_skip_tests reason)
+  foreach(name ${ARGN})
+    add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: ${name}: ${reason}")
+    set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION SKIPPED)
+  endforeach()
+endfunction()
+
+# conclave_fuzzer(NAME SOURCES ... [DEPS ...] [LIBS ...]): a libFuzzer program, built only with CONCLAVE_FUZZ.
+function(conclave_fuzzer name)
+  if(NOT CONCLAVE_FUZZ)
+    return()
+  endif()
+  conclave_program(${name} ${ARGN})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
+  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+  add_dependencies(memory_tests ${name})
+  add_test(NAME ${name} COMMAND ${name} -max_total_time=20 -max_len=65536 -rss_limit_mb=2048 -print_final_stats=1)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 120 LABELS fuzz)
+endfunction()

@@ -1,0 +1,49 @@
+# The SDK's tests. A few programs hold them all; ctest runs each x_test.cc in its own process, as sdk_x_test.
+add_library(conclave_sdk_test_support STATIC tests/support/test_server.cc tests/support/test_proxy.cc)
+target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing)
+target_include_directories(conclave_sdk_test_support PUBLIC src tests)
+target_compile_definitions(conclave_sdk_test_support PUBLIC CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}"
+  CONCLAVE_BUILT_SERVER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclave")
+set_target_properties(conclave_sdk_test_support PROPERTIES UNITY_BUILD OFF)  # the two files share local names
+conclave_compile_quickly(conclave_sdk_test_support)
+
+# Like conclave_test, for tests that start build/bin/conclave or the program named by CONCLAVE_TEST_SERVER.
+# Those labelled sdk_process also run under ASan, and against etcd if CONCLAVE_ETCD is set.
+add_custom_target(sdk_process_tests)
+function(conclave_sdk_process_test name)
+  conclave_test(${name} ${ARGN} DEPS sdk_test_support LABELS process)
+  add_dependencies(${name} conclave)
+  if("sdk_process" IN_LIST ARGN)
+    add_dependencies(sdk_process_tests ${name})
+    set_property(GLOBAL APPEND PROPERTY CONCLAVE_SDK_PROCESS_TESTS ${name})
+  endif()
+endfunction()
+
+file(GLOB unit CONFIGURE_DEPENDS src/*/*_test.cc src/http/${CONCLAVE_TRANSPORT}/*_test.cc)
+list(FILTER unit EXCLUDE REGEX "_(process|contention)_test\\.cc$")
+conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support LABELS threads SOURCES ${unit})
+conclave_test(sdk_mock_server_tests PER_FILE sdk_ DEPS sdk_test_support
+  SOURCES tests/faults/failover_test.cc tests/faults/proxy_reply_test.cc)
+
+file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
+set(coordination ${process})
+list(FILTER coordination INCLUDE REGEX "/(session|lock|watch)/[^/]+$")
+set(client ${process})
+list(FILTER client INCLUDE REGEX "/client/[^/]+$")
+list(REMOVE_ITEM process ${coordination} ${client})
+conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination})
+conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process SOURCES ${process})
+
+find_package(spdlog REQUIRED)
+find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")
+conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog
+  SOURCES ${client} tests/faults/reset_process_test.cc)
+target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
+
+conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc)
+
+# These define their own main() or sanitizer hooks.
+conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
+conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
+conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
+conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
