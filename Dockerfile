@@ -1,10 +1,10 @@
-# One member: docker build -t conclave . && docker run -p 2379:2379 conclave
-# Flags go behind the image's name, or come as ETCD_... or CONCLAVE_... variables. Three members: docker-compose.yml.
+# One member: docker build -t conclave . && docker run -p 127.0.0.1:2379:2379 conclave
+# Pass flags after the image name, or as ETCD_* or CONCLAVE_* variables. For three members, see docker-compose.yml.
 FROM debian:bookworm-slim AS build
 WORKDIR /src
 COPY scripts/install-deps scripts/packages.txt scripts/
 RUN scripts/install-deps --build
-# Each folder by its name: what else changes does not compile the server again.
+# Copy only the server's sources, so that other changes do not invalidate the build cache.
 COPY CMakeLists.txt CMakePresets.json ./
 COPY cmake cmake
 COPY api api
@@ -25,7 +25,7 @@ RUN apt-get update -qq \
  && install -d -o conclave -g conclave -m 700 /var/lib/conclave
 COPY docker/healthcheck /usr/local/bin/conclave-healthcheck
 COPY --from=build /out/conclave /usr/local/bin/conclave
-# etcd's names, so that a flag and a CONCLAVE_... variable win over them, and the same variable replaces them.
+# ETCD_* variables have the lowest precedence, so a flag or either kind of variable can override these defaults.
 ENV ETCD_DATA_DIR=/var/lib/conclave \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379 \

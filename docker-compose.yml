@@ -1,11 +1,11 @@
-# A cluster of three members on one machine, each with a volume of its own:
+# A three-member cluster on one machine, with one volume per member:
 #   docker-compose up -d --build       # or: docker compose up -d --build
 #   curl http://localhost:2379/health
-# Members may start in any order, and be killed: the others go on. Clients on this machine, and on no other, reach them at
-# ports 2379, 2381 and 2383 (CONCLAVE_PORT_1 to _3 choose others), clients in containers of this network at
-# http://conclave1:2379 and so on, which is what members tell of themselves. They talk to each other at port 2380 there.
-# Down and up keeps the data; `down --volumes` deletes it. The health check is the image's (Dockerfile).
-# More: docs/cluster.md, Containers.
+# Members may start in any order, and the cluster tolerates the failure of one.
+# Client ports are published on 127.0.0.1 only: 2379, 2381 and 2383 (override with CONCLAVE_PORT_1 to _3).
+# Containers on this network use the advertised URLs, such as http://conclave1:2379. Peer traffic uses port 2380.
+# `down` keeps the data; `down --volumes` deletes it. The Dockerfile defines the health check.
+# See "Containers" in docs/install.md.
 x-member: &member
   image: ${CONCLAVE_IMAGE:-conclave}
   restart: unless-stopped
@@ -18,7 +18,7 @@ x-environment: &environment
 services:
   conclave1:
     <<: *member
-    build: .  # here alone: three builds of one image at a time get in each other's way
+    build: .  # Only this service builds: concurrent builds of the same image conflict.
     hostname: conclave1
     environment:
       <<: *environment
