@@ -24,37 +24,35 @@ constexpr std::array<const char*, kObjects> kNames = {"`Watch`",
 // What each object does, by verdict: goes on, anew, lost.
 const std::array<std::array<Phrase, 3>, kObjects>& phrases() {
   static const std::array<std::array<Phrase, 3>, kObjects> all = {{
-      {{{"nothing", "every change is handed out, once and in order"},
-        {"a `gap` before the next events", "read the range again; from `gap->resume` on nothing is missing"},
+      {{{"none", "every change is delivered, once and in order"},
+        {"a `gap` before the next events", "read the range again; events are complete from `gap->resume`"},
         {}}},
-      {{{"nothing, or `kSuspect` and `kLive` again", "the lease and its keys live"},
+      {{{"none, or `kSuspect` followed by `kLive`", "the lease and its keys remain"},
         {},
-        {"`lost()` fires, `held()` is false, `kLost`", "final: open a new session; the keys are gone"}}},
-      {{{"nothing", "the lock is held, `commit` works"},
+        {"`lost()` fires, `held()` is false, `kLost`", "its keys are deleted; open a new session"}}},
+      {{{"none", "the lock is held, `commit` succeeds"},
         {},
-        {"`lost()` fires, `held()` is false; `unlock` and `commit` give `kAborted`, those under way perhaps "
+        {"`lost()` fires, `held()` is false; `unlock` and `commit` return `kAborted`; calls in flight may return "
          "`kDeadlineExceeded` or `kUnavailable`",
-         "the next in line has the lock"}}},
-      {{{"nothing", "it leads, in the same term"},
-        {"`stop` of `lead` fires", "it stands again, and leads with a higher token"},
+         "the next waiter acquires the lock"}}},
+      {{{"none", "it remains leader in the same term"},
+        {"the stop token of `lead` fires", "it campaigns again and leads with a higher fencing token"},
         {}}},
-      {{{"nothing", "the record stands"},
-        {"`kRegistering`, then `kRegistered`", "the record is there again, under a new lease"},
+      {{{"none", "the instance stays registered"},
+        {"`kRegistering`, then `kRegistered`", "the instance is registered again under a new lease"},
         {}}},
-      {{{"nothing", "the list stays, and follows"}, {}, {}}},
-      {{{"nothing", "the values stay, and follow"}, {}, {}}},
-      {{{"nothing", "what changed is reconciled"},
-        {"every key is reconciled again", "what changed is reconciled"},
-        {}}},
-      {{{"nothing", "the lock is held"},
+      {{{"none", "the list stays available and updates resume"}, {}, {}}},
+      {{{"none", "the configuration stays available and updates resume"}, {}, {}}},
+      {{{"none", "changed keys are reconciled"}, {"every key is reconciled again", "changed keys are reconciled"}, {}}},
+      {{{"none", "the lock is held"},
         {},
-        {"`lost` is called, `conclave_lock_held` is 0; unlocking gives `CONCLAVE_ABORTED`, if under way perhaps "
-         "`CONCLAVE_DEADLINE_EXCEEDED` or `CONCLAVE_UNAVAILABLE`",
+        {"`lost` is called, `conclave_lock_held` is 0; unlocking returns `CONCLAVE_ABORTED`; calls in flight may "
+         "return `CONCLAVE_DEADLINE_EXCEEDED` or `CONCLAVE_UNAVAILABLE`",
          "as in C++"}}},
-      {{{"nothing", "every change is delivered, once and in order"},
-        {"a `gap` before the next events", "read the range again; from `gap->resume` on nothing is missing"},
+      {{{"none", "every change is delivered, once and in order"},
+        {"a `gap` before the next events", "read the range again; events are complete from `gap->resume`"},
         {}}},
-      {{{"nothing", "it acquires the lock once the holder releases it"},
+      {{{"none", "it acquires the lock once the holder releases it"},
         {},
         {"`kAborted`, or `lost()` fires on a lock that was granted first", "open a new session and wait again"}}},
   }};
@@ -77,8 +75,8 @@ const std::vector<Fault>& table() {
   static const std::vector<Fault> all = {
       {.id = "Restarted",
        .name = "The only member is restarted",
-       .what = "Killed and started again; the pause is shorter than two thirds of the TTL. A longer one may end "
-               "sessions, as when the whole cluster is down.",
+       .what = "The member is killed and restarts within two thirds of the TTL. A longer outage may end sessions, as "
+               "when the whole cluster is down.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
@@ -92,8 +90,8 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3}}}},
       {.id = "KilledForGood",
-       .name = "One of three members is killed for good",
-       .what = "The leader, which the program was talking to.",
+       .name = "The leader crashes permanently",
+       .what = "The client was using the leader. The other two members keep quorum.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
@@ -107,8 +105,9 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3}}}},
       {.id = "Paused",
-       .name = "One of three members stands still for 2 TTL",
-       .what = "The leader, which the program was talking to; all its threads are stopped, its connections stay open.",
+       .name = "The leader stalls for 2 TTL",
+       .what =
+           "The client was using the leader of three members. The process is suspended, but its connections stay open.",
        .ttl = std::chrono::seconds(5),
        .cells = {{{kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
@@ -122,10 +121,9 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3}}}},
       {.id = "BlackHole",
-       .name = "One of three members cannot be reached any more, without a word",
-       .what =
-           "The one the program was talking to: its connections stay open and carry nothing, new ones neither (a lost "
-           "route, a firewall that forgot).",
+       .name = "One of three members becomes unreachable",
+       .what = "The client was using this member. Traffic on existing and new client connections is silently dropped, "
+               "as after a routing or firewall failure.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
@@ -140,8 +138,8 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5}}}},
       {.id = "FrozenFollower",
        .name = "A follower freezes",
-       .what = "The program was using it. Its threads stop and do not resume; its connections stay open. The limits "
-               "count from the start of the fault.",
+       .what = "The client was using this follower. Its threads stop and do not resume; its connections stay open. The "
+               "limits count from the start of the fault.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
@@ -156,8 +154,9 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5}}}},
       {.id = "Partitioned",
        .name = "A follower is partitioned from the majority",
-       .what = "The program was using it and can still reach it. The limits count from the start of the partition. A "
-               "write that the follower accepts before it detects the partition times out with `kMayHaveHappened`.",
+       .what = "The client was using this follower and can still reach it. The limits count from the start of the "
+               "partition. A write that the follower accepts before it detects the partition times out with "
+               "`kMayHaveHappened`.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 5},
                   {kGoesOn, 0, 10},
@@ -172,7 +171,7 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5}}}},
       {.id = "LeaderChange",
        .name = "Another member becomes the leader",
-       .what = "Nobody fails.",
+       .what = "Leadership changes without a member failure.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
@@ -187,7 +186,7 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 3}}}},
       {.id = "Down",
        .name = "The whole cluster is down for 2 TTL",
-       .what = "Killed, and started again with its data.",
+       .what = "All members are killed and later restart with their data.",
        .ttl = std::chrono::seconds(2),
        .cells = {{{kGoesOn, 0, 5},
                   {kLost, 1, 0},
@@ -201,8 +200,9 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5},
                   {kLost, 1, 0}}}},
       {.id = "Compacted",
-       .name = "The history is compacted while the program is away",
-       .what = "Its only endpoint is down; others change keys, and compact to the newest revision, before it is back.",
+       .name = "The history is compacted while the client is disconnected",
+       .what =
+           "While the client's only endpoint is down, other clients change keys and compact to the latest revision.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kAnew, 0, 5},
                   {kGoesOn, 0, 5},
@@ -217,9 +217,8 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5}}}},
       {.id = "Restored",
        .name = "The cluster is restored from older data",
-       .what = "Everything after the backup is gone, and revisions go back: that is how a program notices. One that "
-               "heard nothing "
-               "of the cluster since the backup cannot tell, and goes on.",
+       .what = "All changes made after the backup are lost. The client detects this because the revision decreases. A "
+               "client that has received no response since the backup cannot detect it and continues.",
        .ttl = std::chrono::seconds(6),
        .cells = {{{kAnew, 0, 10},
                   {kLost, 1, 0},
@@ -238,19 +237,18 @@ const std::vector<Fault>& table() {
 
 std::string page() {
   std::string text =
-      "# What your program is told when the cluster fails\n\n"
-      "Made from the table that the test `sdk_fault_matrix_process_test` holds the SDK against: do not edit it "
-      "here.\n\n"
-      "*Within* counts from the end of the fault, and for a loss from its begin: a session is lost at the latest one "
-      "TTL "
-      "after the last keepalive that was\nacknowledged had been sent. Calls that are under way meanwhile end with "
-      "their "
-      "deadline and tell whether anything may have happened\n([the SDK](../sdk.md)). All of it can be tried in your "
-      "own "
-      "tests with `conclave::testing::Cluster`.\n";
+      "# SDK behaviour under cluster faults\n\n"
+      "Each table shows how the SDK notifies the application of a fault, and the resulting state. Calls in flight\n"
+      "end by their deadline and report an [outcome](errors.md). You can inject these faults in\n"
+      "[your own tests](testing.md).\n\n"
+      "*Within* counts from the end of a temporary fault, or from the start of a permanent one. For a lost session\n"
+      "or lock it always counts from the start: a session is lost at most one TTL after its last acknowledged\n"
+      "keepalive was sent.\n\n"
+      "This page is generated; edit `sdk/cpp/tests/faults/fault_matrix_table.cc` instead. The fault matrix test\n"
+      "checks every row, with a margin of 8 s for loaded machines.\n";
   for (const Fault& fault : table()) {
     text += "\n## " + fault.name + "\n\n" + fault.what +
-            "\n\n| object | the program is told | within | then |\n|---|---|---|---|\n";
+            "\n\n| Object | Notification | Within | Result |\n|---|---|---|---|\n";
     for (std::size_t object = 0; object < kObjects; ++object) {
       const Cell& cell = fault.cells[object];
       const Phrase& phrase = phrases()[object][static_cast<std::size_t>(cell.verdict)];

@@ -196,7 +196,7 @@ TEST(FaultMatrix, IsOnThePage) {
     std::ofstream(CONCLAVE_FAULTS_PAGE) << page();
   std::ifstream file(CONCLAVE_FAULTS_PAGE);
   const std::string written{std::istreambuf_iterator<char>(file), {}};
-  EXPECT_EQ(written, page()) << "write the page anew: CONCLAVE_WRITE_DOCS=1 and this program";
+  EXPECT_EQ(written, page()) << "to regenerate the page, run this test with CONCLAVE_WRITE_DOCS=1";
 }
 
 }  // namespace
