@@ -10,7 +10,7 @@ waited. The servers take turns for ROUNDS rounds; printed is each round, and the
 import argparse, base64, http.client, json, multiprocessing, os, shutil, signal, socket, statistics, subprocess, sys, tempfile, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "cluster"))
-from server import free_port  # noqa: E402
+from ports import reserve_port  # noqa: E402
 
 CONNECTIONS = 16
 VALUE = base64.b64encode(b"v" * 256).decode()
@@ -28,7 +28,7 @@ def post(port, path, body):
 class Cluster:
     def __init__(self, command):
         self.folder = tempfile.mkdtemp(prefix="put-latency-")
-        ports = [(free_port(), free_port()) for _ in range(3)]
+        ports = [(reserve_port(), reserve_port()) for _ in range(3)]
         initial = ",".join(f"m{i}=http://127.0.0.1:{peer}" for i, (_, peer) in enumerate(ports))
         self.clients, self.processes = [client for client, _ in ports], []
         for i, (client, peer) in enumerate(ports):

@@ -7,7 +7,8 @@ import json, os, re, subprocess, sys, tempfile
 from contextlib import contextmanager
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/cluster"))
-from server import Server, free_port  # noqa: E402
+from ports import reserve_port  # noqa: E402
+from server import Server  # noqa: E402
 
 BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
 SCALE = int(os.environ.get("SCALE", "1"))
@@ -41,7 +42,7 @@ def range_rate(port, serializable=False):
 
 @contextmanager
 def constant_server(size):
-    port = free_port()
+    port = reserve_port()
     with subprocess.Popen([f"{BUILD}/bench/grpc_bench_constant", str(port), str(size)]) as process:
         try:
             yield port

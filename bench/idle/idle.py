@@ -8,15 +8,12 @@ of an hour with a key each, and then looks at the process for SECONDS (default 2
 """
 import base64, json, os, resource, shlex, shutil, socket, subprocess, sys, tempfile, time, http.client
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/cluster"))
+from ports import reserve_port  # noqa: E402
+
 
 def b64(text):
     return base64.b64encode(text.encode()).decode()
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 def usage(pid):
@@ -40,7 +37,7 @@ def main():
     watches, leases, seconds = (int(sys.argv[i]) if len(sys.argv) > i else d for i, d in ((2, 10_000), (3, 50_000), (4, 20)))
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 4 * watches + 1024), hard))
-    folder, port, peer_port = tempfile.mkdtemp(prefix="idle-"), free_port(), free_port()
+    folder, port, peer_port = tempfile.mkdtemp(prefix="idle-"), reserve_port(), reserve_port()
     client, peer = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer_port}"
     flags = (f"--name m0 --data-dir {folder}/data --listen-client-urls {client} --advertise-client-urls {client} "
              f"--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} --initial-cluster m0={peer}")

@@ -1,27 +1,13 @@
 """Starts several real members for a test: kills, pauses, cuts off, adds and removes them."""
-import http.client, os, random, shutil, signal, socket, tempfile, time
+import http.client, os, random, shutil, signal, tempfile, time
 
+from ports import reserve_port
 from proxy import Wires, has_socket, listen_on
 from server import Server, b64
 
 HEARTBEAT_MS, ELECTION_MS = 60, 600  # smaller than the defaults: the tests wait for many elections
 ELECTION = ELECTION_MS / 1000
 EVERYTHING = {"key": b64("\0"), "range_end": b64("\0")}
-
-
-def fixed_port():
-    """A free one that no outgoing connection takes while its member is down."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range") as file:
-        first_ephemeral = int(file.read().split()[0])
-    for _ in range(1000):
-        port = random.SystemRandom().randrange(10_000, first_ephemeral)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                pass
-    raise AssertionError("no free port")
 
 
 def eventually(condition, seconds, what):
@@ -49,8 +35,7 @@ class Member(Server):
         os.makedirs(self.folder, exist_ok=True)
         self.data = os.path.join(self.folder, "data")
         self.name, self.state, self.initial, self.token = name, state, initial, cluster.token
-        self.port, self.peer_port = fixed_port(), fixed_port()
-        self.advertised_port = fixed_port() if cluster.wires else self.peer_port
+        self.advertised_port = reserve_port() if cluster.wires else self.peer_port
         self.paused, self.lives, self.member_id = False, 0, None
 
     @property

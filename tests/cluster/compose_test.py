@@ -7,7 +7,7 @@ whose volumes survive `down`, and whose members start in any order. Needs a Dock
 """
 import argparse, datetime, http.client, json, os, shutil, subprocess, time, uuid
 
-from cluster import fixed_port
+from ports import reserve_port
 from server import b64, unb64
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -87,7 +87,7 @@ def terminate(container):
 
 
 def one_member_by_one_command(image):
-    port, name = fixed_port(), "conclave-test-" + uuid.uuid4().hex[:8]
+    port, name = reserve_port(), "conclave-test-" + uuid.uuid4().hex[:8]
     begin = time.monotonic()
     run("docker", "run", "--detach", "--name", name, "--publish", f"127.0.0.1:{port}:2379", image)
     try:
@@ -118,7 +118,7 @@ class Compose:
     def __init__(self, image):
         self.command = ["docker-compose"] if shutil.which("docker-compose") else ["docker", "compose"]
         self.project = "conclavetest" + uuid.uuid4().hex[:8]
-        self.ports = {name: fixed_port() for name in NAMES}
+        self.ports = {name: reserve_port() for name in NAMES}
         self.environment = dict(os.environ, CONCLAVE_IMAGE=image)
         for number, name in enumerate(NAMES, 1):
             self.environment[f"CONCLAVE_PORT_{number}"] = str(self.ports[name])

@@ -6,7 +6,8 @@ import sys
 import unittest
 from contextlib import closing
 
-from server import Server, b64, free_port
+from ports import reserve_port
+from server import Server, b64
 
 
 def has_ipv6():
@@ -19,7 +20,7 @@ def has_ipv6():
 
 class Listen(unittest.TestCase):
     def start(self, server, *hosts):
-        self.ports = {"client": server.port, "peer": server.peer_port, "metrics": free_port()}
+        self.ports = {"client": server.port, "peer": server.peer_port, "metrics": reserve_port()}
         for name, port in self.ports.items():
             server.flags += [f"--listen-{name}-urls", ",".join(f"http://{host}:{port}" for host in hosts)]
         return server

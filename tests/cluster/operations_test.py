@@ -14,8 +14,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 
-from cluster import eventually, fixed_port
+from cluster import eventually
 from disk_test import get, put
+from ports import reserve_port
 from server import Server, b64
 
 PROGRAM, DENIED_WRITE_OUT = sys.argv[1:3]
@@ -24,7 +25,7 @@ NO_SPACE = "etcdserver: mvcc: database space exceeded"
 
 def server_with(*flags, **environment):
     server = Server(PROGRAM, flags)
-    server.port, server.peer_port, server.environment = fixed_port(), fixed_port(), environment
+    server.environment = environment
     return server
 
 
@@ -64,7 +65,7 @@ class Operations(unittest.TestCase):
             self.assertEqual(put(server, "key", "value")[0], 200)
 
     def test_metrics_port_serves_each_health_check(self):
-        port = fixed_port()
+        port = reserve_port()
         with server_with("--listen-metrics-urls", f"http://127.0.0.1:{port}") as server:
             expected = {"/v3/kv/range": 404}
             for root in ("/livez", "/readyz"):

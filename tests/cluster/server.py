@@ -1,5 +1,7 @@
-"""Starts the real server for a test: free ports, a temporary folder, requests over the JSON gateway."""
-import base64, http.client, json, os, shutil, signal, socket, subprocess, tempfile, time
+"""Starts the real server for a test: reserved ports, a temporary folder, requests over the JSON gateway."""
+import base64, http.client, json, os, shutil, signal, subprocess, tempfile, time
+
+from ports import reserve_port
 
 
 def b64(text):
@@ -10,12 +12,6 @@ def unb64(text):
     return base64.b64decode(text).decode()
 
 
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
-
-
 class Server:
     """One member. `flags` are added to the command line."""
 
@@ -23,7 +19,7 @@ class Server:
         self.program, self.flags, self.environment = program, list(flags), {}
         self.folder = folder or tempfile.mkdtemp(prefix="conclave-test-")
         self.owns_folder = folder is None
-        self.port, self.peer_port, self.process = free_port(), free_port(), None
+        self.port, self.peer_port, self.process = reserve_port(), reserve_port(), None
         self.log_path = os.path.join(self.folder, "server.log")
 
     def __enter__(self):

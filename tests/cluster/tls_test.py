@@ -5,7 +5,8 @@ tls_test.py PROGRAM
 """
 import json, os, shutil, subprocess, sys, tempfile, time
 
-from server import Server, b64, free_port
+from ports import reserve_port
+from server import Server, b64
 
 OPENSSL = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj"]
 
@@ -41,7 +42,7 @@ class SecureServer(Server):
 
     def __init__(self, program, flags):
         super().__init__(program, flags)
-        self.secure_port = free_port()
+        self.secure_port = reserve_port()
         self.url = f"https://127.0.0.1:{self.secure_port}"
         self.flags += ["--listen-client-urls", f"http://127.0.0.1:{self.port},{self.url}", "--advertise-client-urls", self.url]
 
@@ -110,7 +111,7 @@ def with_auto_tls(program):
 
 
 def ports_for_metrics(program):
-    port = free_port()
+    port = reserve_port()
     with Server(program, ["--listen-metrics-urls", f"http://127.0.0.1:{port}"]) as server:
         server.post("/v3/kv/put", {"key": b64("k")})
         text = run("curl", "-sS", f"http://127.0.0.1:{port}/metrics").stdout.decode()
@@ -124,7 +125,7 @@ def ports_for_metrics(program):
 
 def a_port_for_grpc(program):
     server = Server(program)
-    server.url = f"http://127.0.0.1:{free_port()}"
+    server.url = f"http://127.0.0.1:{reserve_port()}"
     server.flags += ["--listen-client-urls", server.url, "--advertise-client-urls", server.url,
                      "--listen-client-http-urls", f"http://127.0.0.1:{server.port}"]
     with server:

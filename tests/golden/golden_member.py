@@ -5,7 +5,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from cluster import EVERYTHING, fixed_port
+from cluster import EVERYTHING
 from server import Server
 
 Json = dict[str, Any]
@@ -30,7 +30,6 @@ class GoldenMember(Server):
         self.data = root / self.name
         super().__init__(program, folder=str(root))
         self.log_path = str(root / f"{self.name}.log")
-        self.port = fixed_port()
 
     def identity_flags(self) -> list[str]:
         return ["--name", self.name, "--data-dir", str(self.data),
