@@ -1,28 +1,11 @@
-# The recorded answers of a real etcd against build/bin/conclave. The corpus lies outside this repository.
-if(DEFINED ENV{CONCLAVE_CONFORMANCE})
-  set(corpus $ENV{CONCLAVE_CONFORMANCE})
-else()
-  set(corpus ${PROJECT_SOURCE_DIR}/../shared/conformance)
-endif()
-set(CONCLAVE_CONFORMANCE ${corpus} CACHE PATH "Folder of conformance.py and its cases")
+# Compares the server's responses with those recorded from etcd. The topics are listed so that a missing file fails.
+# The auth topic is not among them: the server does not implement authentication.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/run.py --server $<TARGET_FILE:conclave>)
+set(topics cluster compaction election kv-delete kv-put kv-range lease lock maintenance txn txn-nested watch)
 
-if(NOT TARGET conclave)
-  message(STATUS "no target conclave: no conformance test")
-elseif(NOT EXISTS ${CONCLAVE_CONFORMANCE}/conformance.py)
-  message(STATUS "no ${CONCLAVE_CONFORMANCE}/conformance.py: no conformance test (set CONCLAVE_CONFORMANCE)")
-else()
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  set(topics kv-put kv-range kv-delete txn txn-nested compaction watch lease lock election cluster maintenance http-errors
-      health-version-metrics)
-  add_test(NAME conformance COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py
-           --runner ${CONCLAVE_CONFORMANCE}/conformance.py --server $<TARGET_FILE:conclave> ${topics})
-  set_tests_properties(conformance PROPERTIES TIMEOUT 600 LABELS "process;slow")
-
-  # The same over gRPC, with the Python packages that ../clients installs.
-  list(REMOVE_ITEM topics http-errors health-version-metrics)
-  add_test(NAME conformance_grpc COMMAND ${PROJECT_SOURCE_DIR}/tests/clients/fetched.sh with
-           ${CMAKE_BINARY_DIR}/tests/clients/missing/client_python ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_grpc.py
-           --runner ${CONCLAVE_CONFORMANCE}/conformance.py --server $<TARGET_FILE:conclave> --protos ${PROJECT_SOURCE_DIR} ${topics})
-  set_tests_properties(conformance_grpc PROPERTIES TIMEOUT 600 LABELS "process;slow" FIXTURES_REQUIRED client_python SKIP_RETURN_CODE 77
-    ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_BINARY_DIR}/tests/clients/python")
-endif()
+add_test(NAME conformance COMMAND ${run} ${topics} health-version-metrics http-errors)
+add_test(NAME conformance_grpc COMMAND ${run} --grpc ${topics})
+set_tests_properties(conformance conformance_grpc PROPERTIES TIMEOUT 600 LABELS process)
+set_tests_properties(conformance_grpc PROPERTIES FIXTURES_REQUIRED client_python
+  ENVIRONMENT PYTHONPATH=${CMAKE_BINARY_DIR}/tests/clients/python)

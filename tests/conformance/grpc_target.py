@@ -1,4 +1,4 @@
-"""A server asked over gRPC, with the interface that conformance.py has of a server asked over HTTP: the requests are the
+"""A server asked over gRPC, with the interface that case_runner.py has of a server asked over HTTP: the requests are the
 gateway's, and so are the answers, made here of protobuf messages."""
 
 import glob
@@ -12,6 +12,8 @@ import threading
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
+
+from http_target import HttpTarget
 
 # The gateway's paths that are no plain matter of the method's name.
 METHODS = {"auth/disable": "Auth/AuthDisable", "auth/enable": "Auth/AuthEnable", "auth/role/grant": "Auth/RoleGrantPermission",
@@ -29,7 +31,8 @@ STATUS = {1: 499, 2: 500, 3: 400, 4: 504, 5: 404, 6: 409, 7: 403, 8: 429, 9: 400
           14: 503, 15: 500, 16: 401}  # of HTTP, by gRPC's code
 SECONDS = 15
 UNITS = {"H": 3600, "M": 60, "S": 1, "m": 1e-3, "u": 1e-6, "n": 1e-9}
-OPTIONS = [("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1)]
+OPTIONS = [("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1),
+           ("grpc.use_local_subchannel_pool", 1)]  # a new channel does not inherit the reconnect backoff of an old one
 
 
 class GatewayOnly(Exception):
@@ -120,7 +123,7 @@ def failure(error):
 
 
 class Head:
-    """What conformance.py asks of an HTTP response."""
+    """What case_runner.py asks of an HTTP response."""
 
     def __init__(self, content_type):
         self.content_type = content_type
@@ -172,26 +175,25 @@ class Stream:
         self.thread.join(2)
 
 
-def target_class(http_target):
-    """Of conformance.py's: what has no path of gRPC, like /health while a server starts, still goes over HTTP."""
+class GrpcTarget(HttpTarget):
+    """Paths without a gRPC method, /health and /version, still use HTTP."""
 
-    class Target(http_target):
-        methods = None
+    def __init__(self, port, methods):
+        super().__init__(port)
+        self.methods = methods
+        self.channel = grpc.insecure_channel("127.0.0.1:%d" % port, options=OPTIONS)
 
-        def __init__(self, url):
-            super().__init__(url)
-            self.channel = grpc.insecure_channel("%s:%d" % (self.host, self.port), options=OPTIONS)
+    def open(self, method, path, body, headers):
+        return Stream(self, method, path, body, headers)
 
-        def request(self, method, path, body, headers):
-            if path in ("/health", "/version"):
-                return super().request(method, path, body, headers)
-            stream, lines = Stream(self, method, path, body.encode() if isinstance(body, str) else body, headers), []
-            while (line := stream.take(SECONDS)) is not None:
-                lines.append(line)
-            if not stream.ended:
-                stream.close()
-                raise http.client.HTTPException("no end of the answer in %d s" % SECONDS)
-            status, content_type = stream.head or (200, None)
-            return status, Head(content_type), "\n".join(lines)
-
-    return Target
+    def request(self, method, path, body, headers):
+        if path in ("/health", "/version"):
+            return super().request(method, path, body, headers)
+        stream, lines = self.open(method, path, body, headers), []
+        while (line := stream.take(SECONDS)) is not None:
+            lines.append(line)
+        if not stream.ended:
+            stream.close()
+            raise http.client.HTTPException("no end of the answer in %d s" % SECONDS)
+        status, content_type = stream.head or (200, None)
+        return status, Head(content_type), "\n".join(lines)

@@ -1,62 +1,62 @@
 #!/usr/bin/env python3
-"""Runs the conformance cases of some topics against a server program, on ports that are free.
-
-    run.py --runner CONFORMANCE.PY --server PROGRAM TOPIC...
-"""
-
+"""Compares a server's responses with those recorded from etcd. See README.md."""
 import argparse
-import random
-import shlex
-import socket
-import subprocess
 import sys
+from contextlib import nullcontext
+from pathlib import Path
 
-PORTS = 80  # conformance.py's need, from its --port-base up
-TRIES = 100
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+from case_runner import CaseRunner
+from case_server import CaseServer
+from corpus import CaseError, Json, load_topic, save_topic
 
-
-def is_free(port):
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # a port in TIME_WAIT is fine: the server does the same
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
+REPORT_LINES = 10
 
 
-def free_block():
-    # Below the range from which the kernel takes ports for outgoing connections.
-    for _ in range(TRIES):
-        base = random.randrange(10000, 32000 - PORTS)
-        if all(is_free(port) for port in range(base, base + PORTS)):
-            return base
-    sys.exit("found no %d free ports in a row" % PORTS)
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--server", required=True, metavar="PROGRAM", help="conclave or etcd")
+    parser.add_argument("--cases", type=Path, default=Path(__file__).parent / "cases", metavar="DIRECTORY")
+    parser.add_argument("--only", default="", metavar="TEXT", help="run the cases whose TOPIC/NAME contains TEXT")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--grpc", action="store_true", help="use gRPC instead of the JSON gateway")
+    mode.add_argument("--record", action="store_true", help="replace the expectations with this server's responses")
+    parser.add_argument("topics", nargs="+", metavar="TOPIC")
+    return parser.parse_args()
 
 
-def server_command(program):
-    """For --server-cmd."""
-    return shlex.quote(program) + (
-        " --data-dir {data_dir} --listen-client-urls {client_url} --advertise-client-urls {client_url}"
-        " --listen-peer-urls {peer_url} --initial-advertise-peer-urls {peer_url} --initial-cluster default={peer_url}")
+def select(topics: dict[str, list[Json]], only: str) -> list[tuple[str, Json]]:
+    named = [(f"{topic}/{case['name']}", case) for topic, cases in topics.items() for case in cases]
+    selected = [(name, case) for name, case in named if only in name]
+    if not selected:
+        raise CaseError("no case matches the selection")
+    return selected
 
 
-def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--runner", required=True)
-    parser.add_argument("--server", required=True)
-    parser.add_argument("topics", nargs="+")
-    args = parser.parse_args()
-    only = [word for topic in args.topics for word in ("--only", topic + "/*")]
-    listed = subprocess.run([sys.executable, args.runner, "list"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    expected = sum(line.split("/")[0] in args.topics for line in listed.splitlines())
-    command = [sys.executable, args.runner, "run", "--port-base", str(free_block()), "--server-cmd", server_command(args.server), *only]
-    ran = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
-    print(ran.stdout)
-    if ran.returncode == 0 and not ran.stdout.rstrip().endswith("%d passed, 0 failed" % expected):
-        sys.exit("expected %d cases to pass" % expected)
-    return ran.returncode
+def main() -> int:
+    args = parse_arguments()
+    topics = {topic: load_topic(args.cases, topic) for topic in args.topics}
+    selected = select(topics, args.only)
+    runner: type[CaseRunner] = CaseRunner
+    if args.grpc:
+        from grpc_runner import GrpcRunner  # only this mode needs grpcio, protobuf and protoc
+        runner = GrpcRunner
+    failed = 0
+    with CaseServer(args.server) as shared:
+        for name, case in selected:
+            with CaseServer(args.server) if case.get("fresh") else nullcontext(shared) as server:
+                if report := runner(server).run(case["steps"], args.record):
+                    failed += 1
+                    print(f"FAIL {name}:", "\n    ".join(report[:REPORT_LINES]) + server.fate(), flush=True)
+    if args.record and not failed:
+        for topic, cases in topics.items():
+            save_topic(args.cases, topic, cases)
+    print(f"{len(selected) - failed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except CaseError as error:
+        sys.exit(f"conformance: {error}")
