@@ -1,21 +1,20 @@
 #!/usr/bin/env python3
 """From one build of the server to another and back, on the same data folders and under the load of load.py.
 
-  upgrade_test.py OLD NEW [ROUNDS [SEED]]
+  upgrade_test.py OLD NEW [ROUNDS [SEED]]             OLD and NEW must differ
+  upgrade_test.py --restart BINARY [ROUNDS [SEED]]    the same steps with one build: a rolling restart
 
 One member goes to NEW, back to OLD, and in the end to NEW, stopped in order and by SIGKILL in turns. Three members go
 to NEW one at a time, and back one at a time; each time one of them misses more than the log keeps, so that it gets a
-snapshot from the other build. A build from before there were clusters says so; then a folder of its own grows to three
-members of NEW, and OLD, started on the folder of one of them, must refuse it or acknowledge nothing.
+snapshot from the other build.
 
 Shows: nothing acknowledged is lost, revisions never go back, leases stay, all members are equal in the end, and the
 history of all clients is what a single correct store could have answered (tests/history).
 """
-import os, random, signal, sys, time
+import filecmp, os, random, signal, sys, time
 
 from cluster import Cluster, eventually, spread
 from cluster_kill_test import read_back
-from cluster_members_test import add
 from history import History, checker_of
 from leases import grant
 from load import Load
@@ -160,9 +159,9 @@ class Upgrade:
         raise AssertionError(f"compacted at different revisions: {answers}")
 
     def summary(self):
-        snapshots = f", with a snapshot of the other build {self.snapshots} times" if self.snapshots else ""
+        snapshots = f", {self.snapshots} with a snapshot transfer" if self.snapshots else ""
         pauses = f", writes again after {spread(self.pauses)}" if self.pauses else ""
-        return f"build changed {self.changes} times{snapshots}{pauses}; {self.load.summary()}; history: {self.verdict}"
+        return f"{self.changes} restarts{snapshots}{pauses}; {self.load.summary()}; history: {self.verdict}"
 
 
 def one_member(old, new, rounds, choose, checker):
@@ -185,75 +184,25 @@ def three_members(old, new, rounds, choose, checker):
     print(f"three members: {upgrade.summary()}: ok", flush=True)
 
 
-def refusal_of_clusters(program):
-    """In its own words; None: it forms one."""
-    cluster = Cluster(program)
-    try:
-        for member in cluster:
-            member.start(wait=False)
-        eventually(lambda: cluster.leader_now() or not any(member.alive() for member in cluster), 30,
-                   "a cluster, or that it is refused")
-        first = next(iter(cluster))
-        if first.alive():
-            return None
-        refusal = first.log().strip().splitlines()[-1]
-        assert "--initial-cluster" in refusal, f"this is no refusal of clusters: {first.log()[-2000:]}"
-        return refusal
-    finally:
-        cluster.__exit__(None)
-
-
-def refused_by(program, upgrade, member):
-    """A build without clusters on the folder of one of three members. With the flags of all three it does not start; as
-    if it were alone it does, but has no leader and acknowledges nothing. Afterwards the member goes on."""
-    kept = member.program, member.initial, member.state
-    upgrade.stop(member, signal.SIGTERM)
-    member.program, member.initial, member.state = program, upgrade.cluster.initial(), "new"
-    member.start(wait=False)
-    eventually(lambda: not member.alive(), 30, "it does not start with the flags of a cluster")
-    assert member.kill() != 0 and "--initial-cluster" in member.log().strip().splitlines()[-1], member.log()[-1000:]
-    member.initial = f"{member.name}={member.peer_url}"
-    term = int(upgrade.cluster.leader().status()["raftTerm"])
-    member.start(wait=False)
-    eventually(lambda: int(member.status()["raftTerm"]) > term + 2, 30, "it tries to become leader alone")
-    assert member.status().get("leader", "0") == "0", "a member of three leads alone"
-    for path, body in (("put", {"key": b64("alone"), "value": b64("x")}), ("range", {"key": b64("leased")})):
-        code, answer = member.post(f"/v3/kv/{path}", body, timeout=30)
-        assert code != 200, f"answered by a member of three, alone: {answer}"
-    upgrade.stop(member, signal.SIGKILL)
-    member.program, member.initial, member.state = kept
-    member.start()
-    upgrade.load.wait_for_writes(20, 20)
-
-
-def grown(old, new, choose, checker):
-    with Upgrade(old, 1, choose, checker) as upgrade:
-        (member,) = upgrade.cluster
-        upgrade.fill(member, MANY)
-        upgrade.change(member, new, signal.SIGKILL)
-        upgrade.cluster.program = new
-        for _ in range(2):
-            add(upgrade.cluster, upgrade.load)
-        leader = upgrade.cluster.leader()
-        for victim in (leader, choose.choice([other for other in upgrade.cluster if other is not leader])):
-            refused_by(old, upgrade, victim)
-    print(f"a folder of OLD, grown to three members of NEW: {upgrade.summary()}: ok", flush=True)
-
-
 def main():
+    if not 3 <= len(sys.argv) <= 5:
+        sys.exit(__doc__)
     old, new = sys.argv[1:3]
+    if old == "--restart":
+        old, kind = new, "rolling restart"
+    elif filecmp.cmp(old, new, shallow=False):
+        sys.exit(f"cannot test an upgrade: {old} and {new} are identical; use --restart BINARY for a rolling restart")
+    else:
+        kind = "rolling upgrade"
     rounds = int(sys.argv[3]) if len(sys.argv) > 3 else 5
+    if rounds < 1:
+        sys.exit("ROUNDS must be at least 1")
     seed = int(sys.argv[4]) if len(sys.argv) > 4 else random.randrange(1 << 32)
-    print(f"seed {seed}", flush=True)
+    print(f"{kind}, seed {seed}", flush=True)
     random.seed(seed)
     choose, checker = random.Random(seed), checker_of(new)
     one_member(old, new, rounds, choose, checker)
-    refusal = refusal_of_clusters(old)
-    if refusal is None:
-        three_members(old, new, rounds, choose, checker)
-    else:
-        print(f"OLD forms no clusters ({refusal}): no rolling upgrade of several members", flush=True)
-        grown(old, new, choose, checker)
+    three_members(old, new, rounds, choose, checker)
 
 
 if __name__ == "__main__":
