@@ -194,7 +194,7 @@ def main():
     if MOUNTED in os.environ:
         Tmpfs.size = TMPFS + TMPFS_ROUND * max(0, count - 5)
         return run(program, count, seed, Tmpfs)
-    way = way_to_mount() if "limit" not in sys.argv[4:] else None
+    way = way_to_mount("process_cluster_disk") if "limit" not in sys.argv[4:] else None
     if way is None:
         print("full disks: a limit on the size of files", flush=True)
         return run(program, count, seed, FileSizeLimit)

@@ -214,10 +214,14 @@ def can_mount(command):
     return subprocess.run(probe, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
 
-def way_to_mount():
+def way_to_mount(test):
     """A command before which others may mount what nobody else sees; None if that is not allowed."""
     ways = [["unshare", "--mount"], ["unshare", "--user", "--map-root-user", "--mount"]]
-    return next((way for way in ways if shutil.which(way[0]) and can_mount(way)), None)
+    assert shutil.which("unshare") and shutil.which("mount"), "this test needs unshare and mount (util-linux)"
+    way = next(filter(can_mount, ways), None)
+    if way is None:
+        print(f"SKIPPED: {test}.tmpfs: no privilege to mount; a file size limit simulates the full disk", flush=True)
+    return way
 
 
 def main():
@@ -226,7 +230,7 @@ def main():
         return full_disk_is_told_and_waited_for(program, Tmpfs)
     damage_found_by_a_read_stops_the_server(program)
     a_limit_on_file_sizes_is_refused_by_name(program)
-    way = way_to_mount() if kind != "limit" else None
+    way = way_to_mount("process_disk") if kind != "limit" else None
     if way is None:
         print("the full disk: a limit on the size of files", flush=True)
         return full_disk_is_told_and_waited_for(program, FileSizeLimit)

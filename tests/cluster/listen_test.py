@@ -64,4 +64,7 @@ class Listen(unittest.TestCase):
 
 if __name__ == "__main__":
     PROGRAM = sys.argv.pop(1)
-    unittest.main()
+    result = unittest.main(exit=False).result
+    for test, reason in result.skipped:
+        print(f"SKIPPED: process_listen.{test.id().split('.')[-1]}: {reason}")
+    sys.exit(not result.wasSuccessful())

@@ -293,6 +293,8 @@ def test_reads_and_renewals_outlast_their_leader(program):
 
 def main():
     program, *wanted = sys.argv[1:]
+    for word in wanted:
+        assert any(name.startswith("test_") and word in name for name in globals()), f"no test matches {word!r}"
     for name, test in list(globals().items()):
         if name.startswith("test_") and (not wanted or any(word in name for word in wanted)):
             began = time.monotonic()

@@ -5,6 +5,7 @@ import os, re, subprocess, sys
 source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "refused.cc")
 with open(source) as f:
     marked = {number for number, line in enumerate(f, 1) if line.rstrip().endswith("// refused")}
+assert marked, f"{source} has no line marked `refused`"
 many = ["-ferror-limit=0"] if "clang" in sys.argv[1] else ["-fmax-errors=0"]
 run = subprocess.run([*sys.argv[1:], "-Wall", "-Wextra", "-Wpedantic", "-Werror", *many, "-fsyntax-only", source],
                      capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"})
