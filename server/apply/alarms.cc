@@ -11,7 +11,7 @@ using etcdserverpb::AlarmType;
 
 Result<Alarms> Alarms::parse(const Bytes& stored) {
   AlarmResponse list;
-  if (!list.ParseFromString(stored)) return fail(Code::kDataLoss, "the stored alarms cannot be read");
+  if (!list.ParseFromString(stored)) return fail(Code::kDataLoss, "cannot decode the stored alarms");
   Alarms alarms;
   for (const AlarmMember& alarm : list.alarms()) alarms.set_.emplace(alarm.memberid(), alarm.alarm());
   return alarms;

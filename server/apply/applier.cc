@@ -55,7 +55,8 @@ Applier::~Applier() = default;
 
 Status Applier::bootstrap(const std::vector<Member>& members, uint64_t index, uint64_t term) {
   store::Meta meta = state_->parts.store.meta();
-  if (!meta.membership.empty()) return fail(Code::kFailedPrecondition, "the store has members already");
+  if (!meta.membership.empty())
+    return fail(Code::kFailedPrecondition, "cannot bootstrap: the store already has members");
   meta.applied_index = index;
   meta.applied_term = term;
   Members all;

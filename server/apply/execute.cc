@@ -24,7 +24,7 @@ bool parse(const Bytes& data, T* message) {
 }
 
 Error cannot_read(const LogEntry& entry) {
-  return {Code::kDataLoss, "entry " + std::to_string(entry.index) + " of the log is not a command of ours"};
+  return {Code::kDataLoss, "entry " + std::to_string(entry.index) + " of the log is not a valid command"};
 }
 
 template <class T>
@@ -185,10 +185,10 @@ Result<Executed> execute(Batch& batch, const LogEntry& log, uint64_t member_id) 
   Entry entry;
   if (!parse(*log.data, &entry)) return ::fail(cannot_read(log));
   if (entry.version() > kEntryVersion) {
-    return ::fail(Code::kFailedPrecondition, "entry " + std::to_string(log.index) + " of the log is of version " +
-                                                 std::to_string(entry.version()) + ", this program knows " +
+    return ::fail(Code::kFailedPrecondition, "entry " + std::to_string(log.index) + " of the log has version " +
+                                                 std::to_string(entry.version()) + ", but this release supports " +
                                                  std::to_string(kEntryVersion) +
-                                                 " at most: start a newer release of it on this data");
+                                                 " at most: run a newer release on this data directory");
   }
   const bool answer_wanted = entry.request_id() != 0 && (member_id == 0 || entry.proposer() == member_id);
   TRY_ASSIGN(Reply reply, execute_command(batch, log, entry, answer_wanted));

@@ -26,7 +26,7 @@ Member from_message(const etcdserverpb::Member& message) {
 
 Result<Members> Members::parse(const Bytes& stored) {
   conclavepb::StoredMembers list;
-  if (!list.ParseFromString(stored)) return fail(Code::kDataLoss, "the stored members cannot be read");
+  if (!list.ParseFromString(stored)) return fail(Code::kDataLoss, "cannot decode the stored membership");
   Members members;
   for (int i = 0; i < list.members_size(); ++i) {
     Member& member = members.members_[list.members(i).id()] = from_message(list.members(i));

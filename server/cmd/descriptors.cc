@@ -22,11 +22,11 @@ Result<Descriptors> share_descriptors(size_t limit, size_t io_threads) {
   const size_t own = kForFiles + kForPeers + kOfIoThread * io_threads;
   const size_t needed = own + kPeerPortRequests + kClientsMin;
   if (limit < needed) {
-    return fail(Code::kResourceExhausted,
-                "the limit of open files is " + std::to_string(limit) + ", but at least " + std::to_string(needed) +
-                    " are needed, and one more for each connection of a client. Raise it: \"ulimit -n 65536\" in the "
-                    "shell that starts conclave, LimitNOFILE=65536 in its systemd unit, or --ulimit nofile=65536 for "
-                    "its container");
+    return fail(
+        Code::kResourceExhausted,
+        "the open file limit is " + std::to_string(limit) + ", but at least " + std::to_string(needed) +
+            " are needed, and one more per client connection. Raise it: \"ulimit -n 65536\" in the shell that starts "
+            "conclave, LimitNOFILE=65536 in its systemd unit, or --ulimit nofile=65536 for its container");
   }
   Descriptors shares{.limit = limit};
   const size_t peer_port = std::clamp(limit / kPeerPortShare, kPeerPortRequests, kPeerPortMost);

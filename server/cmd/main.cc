@@ -24,7 +24,7 @@ Status check_flags(config::Parsed& parsed) {
     return config::check_first_start(parsed.options, config::addresses_of, parsed.warnings);
   }
   if (const Status& legal = parsed.options.initial_cluster_legal; !legal) {
-    parsed.warnings.push_back("not needed, as the data folder has a member: " + legal.error().message);
+    parsed.warnings.push_back("ignored because the data directory is already initialized: " + legal.error().message);
   }
   return {};
 }

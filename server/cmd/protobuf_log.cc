@@ -19,7 +19,7 @@ constexpr std::chrono::nanoseconds kPeriod = std::chrono::seconds(30);
 void take(pb::LogLevel level, const char* file, int line, const std::string& message) {
   const std::string where = std::string(file) + ":" + std::to_string(line);
   if (level == pb::LOGLEVEL_FATAL) {  // it ends the process
-    return log(LogLevel::kFatal, "protobuf cannot go on", {{"error", message}, {"where", where}});
+    return log(LogLevel::kFatal, "fatal protobuf error", {{"error", message}, {"where", where}});
   }
   static std::atomic<int64_t> next{0};
   static std::atomic<uint64_t> left_out{0};
@@ -29,7 +29,7 @@ void take(pb::LogLevel level, const char* file, int line, const std::string& mes
     left_out.fetch_add(1);
     return;
   }
-  log(level == pb::LOGLEVEL_INFO ? LogLevel::kInfo : LogLevel::kWarn, "protobuf has a remark on a message",
+  log(level == pb::LOGLEVEL_INFO ? LogLevel::kInfo : LogLevel::kWarn, "protobuf diagnostic",
       {{"error", message}, {"where", where}, {"left_out", left_out.exchange(0)}});
 }
 

@@ -19,17 +19,15 @@ extern char** environ;
 namespace {
 
 constexpr const char* kUsage =
-    "usage: conclave snapshot restore FILE [--data-dir FOLDER] [--name NAME] [--initial-cluster NAME=URL,...]\n"
+    "usage: conclave snapshot restore FILE [--data-dir DIR] [--name NAME] [--initial-cluster NAME=URL,...]\n"
     "           [--initial-advertise-peer-urls URL,...] [--initial-cluster-token TOKEN]\n"
-    "           [--bump-revision NUMBER --mark-compacted] [--skip-hash-check]\n"
-    "\n"
-    "Makes the data folder of a new cluster's member from what `etcdctl snapshot save` got from a conclave server.\n"
+    "           [--bump-revision NUMBER --mark-compacted] [--skip-hash-check]\n\n"
+    "Creates the data directory for a member of a new cluster from a Conclave snapshot (`etcdctl snapshot save`).\n"
     "Restore every member from the same file, then start them with the same flags.\n"
-    "The data directory must be absent or empty. If a restore is interrupted, run it again.\n"
-    "\n"
-    "  --bump-revision    add this to the revision, so that it does not go back for clients of the old cluster\n"
-    "  --mark-compacted   compact everything up to there, so that their caches and watches begin anew; goes with it\n"
-    "  --skip-hash-check  for a file from a data folder (snap/*.snap), which has no SHA-256 at its end\n";
+    "The data directory must be absent or empty. If a restore is interrupted, run it again.\n\n"
+    "  --bump-revision    add NUMBER to the revision, so that clients of the old cluster never see it decrease\n"
+    "  --mark-compacted   compact up to the new revision, so that clients reload; required with --bump-revision\n"
+    "  --skip-hash-check  accept a file from a data directory (snap/*.snap), which has no SHA-256 trailer\n";
 
 struct Command {
   member::Restoring what;
@@ -58,7 +56,8 @@ Result<Command> read_command(int argc, const char* const* argv) {
       } else if (command.what.file.empty()) {
         command.what.file = argument;
       } else {
-        return fail(Code::kInvalidArgument, "one file only: " + std::string(argument));
+        return fail(Code::kInvalidArgument,
+                    "expected one snapshot file, got an extra argument: " + std::string(argument));
       }
       continue;
     }
@@ -78,7 +77,7 @@ Result<Command> read_command(int argc, const char* const* argv) {
       constexpr int64_t kBumpMax = int64_t{1} << 60;
       if (error != std::errc() || end != value.data() + value.size() || command.what.bump_revision < 0 ||
           command.what.bump_revision > kBumpMax) {
-        return fail(Code::kInvalidArgument, "--bump-revision: a number from 0 to 2^60 is needed");
+        return fail(Code::kInvalidArgument, "--bump-revision: expected a number from 0 to 2^60");
       }
     } else {
       command.rest.push_back(argv[i]);
@@ -86,7 +85,7 @@ Result<Command> read_command(int argc, const char* const* argv) {
   }
   if (command.what.file.empty()) return fail(Code::kInvalidArgument, "snapshot restore requires exactly one argument");
   if ((command.what.bump_revision > 0) != command.mark_compacted) {
-    return fail(Code::kInvalidArgument, "--mark-compacted required if --bump-revision > 0, and goes with it only");
+    return fail(Code::kInvalidArgument, "--mark-compacted required if --bump-revision > 0, and not allowed otherwise");
   }
   return command;
 }
@@ -98,7 +97,8 @@ Status restore(const Command& command, member::RestoredFolder* restored, std::st
                 "--wal-dir: restore without it, then move <data-dir>/wal there and start the server with it");
   }
   if (parsed.options.existing) {
-    return fail(Code::kInvalidArgument, "--initial-cluster-state=existing: a restored cluster is a new one");
+    return fail(Code::kInvalidArgument,
+                "--initial-cluster-state=existing is not allowed: a restore creates a new cluster");
   }
   TRY(config::check_first_start(parsed.options, config::addresses_of, parsed.warnings));
   for (const std::string& warning : parsed.warnings) std::fprintf(stderr, "conclave: %s\n", warning.c_str());

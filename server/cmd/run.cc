@@ -84,7 +84,8 @@ std::string joined(const std::vector<std::string>& urls) {
 }
 
 Error with_advice(Error error, const char* flag) {
-  if (error.code == Code::kUnavailable) error.message += std::string("; stop what uses it, or choose another ") + flag;
+  if (error.code == Code::kUnavailable)
+    error.message += std::string("; stop the process that uses the address, or change ") + flag;
   return error;
 }
 
@@ -116,7 +117,7 @@ class MemberEnd {
 
 void log_end(int signal, const MemberEnd& end) {
   if (const auto error = end.error()) {
-    log_error("stopping because the member cannot go on", {{"error", error->message}});
+    log_error("shutting down because the member cannot continue", {{"error", error->message}});
   } else {
     log_info("stopping", {{"signal", signal}});
   }
@@ -162,9 +163,9 @@ void hand_over(member::Member& member) {
   auto result = over->get_future();
   member.transfer_leadership(raft::kNobody, [over](const Status& status) { over->set_value(status.has_value()); });
   if (result.wait_for(kHandOverPatience) != std::future_status::ready) {
-    log_warn("no other member has taken over; they will elect a leader");
+    log_warn("leadership transfer timed out; the remaining members will elect a leader");
   } else if (result.get()) {
-    log_info("another member leads now");
+    log_info("leadership transferred");
   }
 }
 
@@ -200,7 +201,7 @@ void serve(member::Member& member, rpc::Context& context, http::Server& clients,
   while (!is_over() && !member.state().ready) {
     wait(kReadyPoll);
     if (!serving && clock.monotonic() > begin + kReadyPatience) {
-      log_warn("not ready yet: clients are answered as far as that goes, and health says so");
+      log_warn("accepting client connections before the member is ready; check /readyz");
       clients.start();
       serving = true;
     }

@@ -92,7 +92,8 @@ Result<StatusCall> read_status_call(int argc, const char* const* argv) {
     } else if (command.file.empty()) {
       command.file = argument;
     } else {
-      return fail(Code::kInvalidArgument, "one file only: " + std::string(argument));
+      return fail(Code::kInvalidArgument,
+                  "expected one snapshot file, got an extra argument: " + std::string(argument));
     }
   }
   if (command.file.empty()) return fail(Code::kInvalidArgument, "snapshot status requires exactly one argument");

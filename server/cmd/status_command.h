@@ -5,13 +5,12 @@
 #include "member/snapshots/saved_snapshot.h"
 
 inline constexpr const char* kStatusUsage =
-    "usage: conclave snapshot status FILE [-w simple|table|json|fields]\n"
-    "\n"
-    "Reads a snapshot that `etcdctl snapshot save` got from a conclave server, or one of a data folder, and tells its\n"
-    "hash, revision, number of keys (those alive) and size, in the forms of `etcdutl snapshot status`.\n"
-    "Exit code 1: it is damaged or cut off.\n"
-    "The hash is the file's own: no other member's, and not comparable with etcd's. There is no storage version in\n"
-    "the file; where etcd has it, nothing stands.\n";
+    "usage: conclave snapshot status FILE [-w simple|table|json|fields]\n\n"
+    "Verifies a Conclave snapshot, from `etcdctl snapshot save` or from a data directory, and prints its\n"
+    "hash, revision, number of live keys and size in the formats of `etcdutl snapshot status`.\n"
+    "Exits with status 1 if the file is corrupt or truncated.\n"
+    "The hash identifies the file; it is not comparable across members or with etcd.\n"
+    "The storage version field is always empty.\n";
 
 using StatusWriter = std::string (*)(const member::SnapshotStatus& status);
 StatusWriter find_status_writer(std::string_view format);  // null: no such format

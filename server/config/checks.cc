@@ -58,7 +58,7 @@ Status check_tls(Draft& draft) {
     }
     if (!url.is_secure() && (has_files || options.client_cert_auth)) {
       draft.warnings.push_back(url.text +
-                               " is not encrypted: --cert-file, --key-file and --client-cert-auth do not count for it");
+                               " is not encrypted: --cert-file, --key-file and --client-cert-auth do not apply to it");
     }
   }
   return {};
@@ -78,7 +78,7 @@ Status check_peer(std::string_view flag, const std::vector<Url>& urls) {
   for (const Url& url : urls) {
     if (url.is_secure()) {
       return refuse(std::string(flag) + ": \"" + url.text +
-                    "\" is not supported yet: TLS between members comes with a later release; use http");
+                    "\" is not supported yet: peer TLS is not implemented; use http");
     }
   }
   return {};
@@ -92,16 +92,17 @@ void warn_of_mistakes(Draft& draft) {
   const Options& options = draft.options;
   if (options.initial_cluster.size() < 2) return;
   if (options.name == Options{}.name) {
-    draft.warnings.push_back("--name is \"default\": give each member a name of its own, or their URLs get mixed up");
+    draft.warnings.push_back(
+        "--name is \"default\": give each member a unique name, or their URLs are treated as one member's");
   }
   const auto all_loopback = [](const std::vector<Url>& urls) {
     return std::all_of(urls.begin(), urls.end(), is_loopback);
   };
   if (all_loopback(options.listen_peer_urls) && !all_loopback(options.initial_advertise_peer_urls)) {
     draft.warnings.push_back("--listen-peer-urls " + join(options.listen_peer_urls) +
-                             " takes connections from this machine only, but other members are told " +
+                             " accepts connections from this machine only, but the member advertises " +
                              join(options.initial_advertise_peer_urls) +
-                             "; listen on http://0.0.0.0:2380 or on an address of the network");
+                             "; listen on http://0.0.0.0:2380 or on an address that peers can reach");
   }
 }
 

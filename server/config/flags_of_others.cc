@@ -9,29 +9,31 @@ namespace {
 using Kind = Flag::Kind;
 
 constexpr std::string_view kElection =
-    "a member that starts waits between one and two election timeouts for a leader, and not at all when it is alone";
+    "a starting member waits one to two election timeouts for a leader; a single member does not wait";
 constexpr std::string_view kCompare =
-    "members do not compare their contents by themselves; every page is checked when it is read, and hashkv compares";
-constexpr std::string_view kCatchUp = "what a member lacks is kept for it while it catches up, within fixed limits";
-constexpr std::string_view kPeerTimes = "connections between members have time limits of their own";
-constexpr std::string_view kDowngrade = "the cluster's version cannot be lowered";
-constexpr std::string_view kReady = "the server waits three seconds for a leader, then serves as far as that goes";
-constexpr std::string_view kEngine = "it tunes etcd's storage engine; this server has another";
-constexpr std::string_view kProfiling = "it is about Go's runtime; use perf on this server";
+    "members do not compare their data automatically; every page is verified on read, and hashkv compares members";
+constexpr std::string_view kCatchUp =
+    "log entries are retained for a lagging member while it catches up, within fixed limits";
+constexpr std::string_view kPeerTimes = "peer connections use built-in timeouts";
+constexpr std::string_view kDowngrade = "cluster downgrade is not supported";
+constexpr std::string_view kReady =
+    "the server waits up to three seconds for a leader, then accepts client connections";
+constexpr std::string_view kEngine = "it tunes etcd's storage engine, which Conclave does not use";
+constexpr std::string_view kProfiling = "it applies to the Go runtime; profile Conclave with perf";
 constexpr std::string_view kRetention = "log segments and snapshots are kept exactly as long as they are needed";
 constexpr std::string_view kCompaction = "compaction always works in slices of at most 2 ms between writes";
-constexpr std::string_view kGone = "etcd's v2 API and proxy do not exist here";
+constexpr std::string_view kGone = "etcd's v2 API and proxy are not implemented";
 
-constexpr std::string_view kTls = "TLS between members comes with a later release; leave it out";
-constexpr std::string_view kTlsDetail = "a later release will have it; leave it out";
-constexpr std::string_view kOwnClient = "the JSON gateway is part of the server: it needs no certificate to reach it";
-constexpr std::string_view kAuth = "users and roles come with a later release; leave it out";
-constexpr std::string_view kPings = "clients may ping as often as they like; leave it out";
-constexpr std::string_view kKeepalive = "a client that is gone is noticed by TCP's keepalive, in 90 s; leave it out";
-constexpr std::string_view kDiscovery = "discovery comes with a later release; leave it out";
-constexpr std::string_view kTracing = "tracing comes with a later release; leave it out";
-constexpr std::string_view kSlow = "slow requests are not logged yet; leave it out";
-constexpr std::string_view kSockets = "a port belongs to one server; leave it out";
+constexpr std::string_view kTls = "peer TLS is not implemented; remove the flag";
+constexpr std::string_view kTlsDetail = "the feature is not implemented; remove the flag";
+constexpr std::string_view kOwnClient = "the JSON gateway is built into the server and needs no client certificate";
+constexpr std::string_view kAuth = "user authentication is not implemented; remove the flag";
+constexpr std::string_view kPings = "client pings are not rate limited; remove the flag";
+constexpr std::string_view kKeepalive = "TCP keepalive detects dead clients within 90 s; remove the flag";
+constexpr std::string_view kDiscovery = "cluster discovery is not implemented; use --initial-cluster";
+constexpr std::string_view kTracing = "tracing is not implemented; remove the flag";
+constexpr std::string_view kSlow = "slow requests are not logged; remove the flag";
+constexpr std::string_view kSockets = "ports cannot be shared between servers; remove the flag";
 
 Flag no_effect(std::string_view name, Kind kind, std::string_view why, std::string_view values = "") {
   return {.name = name,
@@ -81,12 +83,12 @@ std::vector<Flag> make_flags_of_others() {
       no_effect("compaction-batch-limit", Kind::kNumber, kCompaction),
       no_effect("compaction-sleep-interval", Kind::kDuration, kCompaction),
       no_effect("unsafe-no-fsync", Kind::kSwitch, "this server always syncs before it acknowledges"),
-      no_effect("enable-lease-checkpoint", Kind::kSwitch, "remaining lease times are always kept over restarts"),
+      no_effect("enable-lease-checkpoint", Kind::kSwitch, "remaining lease TTLs always persist across restarts"),
       no_effect("enable-lease-checkpoint-persist", Kind::kSwitch,
-                "remaining lease times are always kept over restarts"),
+                "remaining lease TTLs always persist across restarts"),
       no_effect("client-cert-file", Kind::kText, kOwnClient),
       no_effect("client-key-file", Kind::kText, kOwnClient),
-      no_effect("stop-grpc-service-on-defrag", Kind::kSwitch, "a member goes on answering while it defragments"),
+      no_effect("stop-grpc-service-on-defrag", Kind::kSwitch, "a member keeps serving requests during defragmentation"),
       no_effect("v2-deprecation", Kind::kText, kGone, "not-yet|write-only|write-only-drop-data|gone"),
       no_effect("enable-v2", Kind::kSwitch, kGone),
       no_effect("enable-v2v3", Kind::kText, kGone),
@@ -114,13 +116,12 @@ std::vector<Flag> make_flags_of_others() {
       missing("grpc-keepalive-min-time", Kind::kDuration, kPings, "5s"),
       missing("grpc-keepalive-interval", Kind::kDuration, kKeepalive, "2h"),
       missing("grpc-keepalive-timeout", Kind::kDuration, kKeepalive, "20s"),
-      missing("enable-grpc-gateway", Kind::kSwitch, "the JSON gateway cannot be switched off yet; leave it out",
-              "true"),
+      missing("enable-grpc-gateway", Kind::kSwitch, "the JSON gateway cannot be disabled; remove the flag", "true"),
 
       missing("socket-reuse-port", Kind::kSwitch, kSockets, "false"),
       missing("socket-reuse-address", Kind::kSwitch, kSockets, "false"),
-      missing("cors", Kind::kText, "every origin may ask; leave it out", "*|"),
-      missing("host-whitelist", Kind::kText, "every host name is accepted; leave it out", "*|"),
+      missing("cors", Kind::kText, "all origins are allowed; remove the flag", "*|"),
+      missing("host-whitelist", Kind::kText, "all host names are accepted; remove the flag", "*|"),
 
       missing("discovery", Kind::kText, kDiscovery, ""),
       missing("discovery-token", Kind::kText, kDiscovery, ""),
@@ -141,10 +142,10 @@ std::vector<Flag> make_flags_of_others() {
       missing("discovery-srv", Kind::kText, kDiscovery, ""),
       missing("discovery-srv-name", Kind::kText, kDiscovery, ""),
 
-      missing("metrics", Kind::kText, "there is one set of metrics; leave it out", "basic"),
+      missing("metrics", Kind::kText, "the set of metrics is fixed; remove the flag", "basic"),
       missing("warning-apply-duration", Kind::kDuration, kSlow, "100ms"),
       missing("warning-unary-request-duration", Kind::kDuration, kSlow, "300ms"),
-      missing("logger", Kind::kText, "--log-format chooses between json and console; leave it out", "zap"),
+      missing("logger", Kind::kText, "use --log-format to select json or console", "zap"),
       missing("enable-log-rotation", Kind::kSwitch, "let logrotate or the journal rotate the log", "false"),
       missing("log-rotation-config-json", Kind::kText, "let logrotate or the journal rotate the log",
               R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}|)"),
@@ -154,10 +155,10 @@ std::vector<Flag> make_flags_of_others() {
       missing("distributed-tracing-instance-id", Kind::kText, kTracing, ""),
       missing("distributed-tracing-sampling-rate", Kind::kNumber, kTracing, "0"),
 
-      missing("memory-mlock", Kind::kSwitch, "switch swap off for the server's control group instead", "false"),
-      missing("max-learners", Kind::kNumber, "a cluster has one learner at a time; leave it out", "1"),
+      missing("memory-mlock", Kind::kSwitch, "disable swap for the server's cgroup instead", "false"),
+      missing("max-learners", Kind::kNumber, "the limit is fixed at one learner; remove the flag", "1"),
       missing("set-member-localaddr", Kind::kSwitch,
-              "the system chooses the address that members connect from; leave it out", "false"),
+              "the operating system selects the source address of peer connections; remove the flag", "false"),
   };
 }
 

@@ -30,9 +30,9 @@ std::string help_text() {
   out.append("Usage: ").append(kProgramName).append(" [flags]\n");
   out.append("       ").append(kProgramName).append(" snapshot restore|status FILE [flags]\n\n");
   out +=
-      "A coordination service that speaks etcd v3. Flags are etcd's: --flag value, --flag=value, -flag value, --switch "
-      "or\n"
-      "--switch=true. Each may come as a variable instead: --data-dir as CONCLAVE_DATA_DIR or ETCD_DATA_DIR.\n";
+      "A coordination service compatible with etcd v3.\n"
+      "Flags use etcd's syntax: --flag value, --flag=value, -flag value, --switch or --switch=true.\n"
+      "Each flag has environment variables: for --data-dir, CONCLAVE_DATA_DIR or ETCD_DATA_DIR.\n";
   std::string_view group;
   for (const Flag& flag : supported_flags()) {
     if (flag.group != group) {
@@ -47,10 +47,10 @@ std::string help_text() {
         .append(flag.text)
         .append("\n");
   }
-  out += "\nOther:\n  --version\n      Show the versions and exit.\n  --help\n      Show this and exit.\n";
-  out += "\nFlags of etcd that are taken and have no effect here (a warning says why):\n";
+  out += "\nOther:\n  --version\n      Show the versions and exit.\n  --help\n      Show this help and exit.\n";
+  out += "\nIgnored etcd flags (accepted with a warning that gives the reason):\n";
   append_wrapped(out, Flag::Standing::kNoEffect);
-  out += "\nFlags of etcd whose feature is not there yet (refused, unless their value asks for nothing):\n";
+  out += "\nUnsupported etcd flags (rejected unless the value requests no change in behavior):\n";
   append_wrapped(out, Flag::Standing::kMissing);
   return out;
 }

@@ -107,7 +107,7 @@ Result<std::vector<InitialMember>> parse_initial_cluster(std::string_view text) 
     if (pair.empty()) continue;
     const size_t equals = pair.find('=');
     if (equals == std::string_view::npos || equals + 1 == pair.size()) {
-      return illegal(text, "\"" + std::string(pair) + "\" is not");
+      return illegal(text, "\"" + std::string(pair) + "\" is not name=URL");
     }
     std::string name(pair.substr(0, equals));
     name.erase(0, name.find_first_not_of(' '));
@@ -172,9 +172,9 @@ Status check_first_start(const Options& options, const Resolve& resolve, std::ve
   if (options.existing) {
     if (options.initial_cluster.size() > 1) return {};
     return refuse(
-        "--initial-cluster-state existing joins a cluster that runs, but --initial-cluster=" +
+        "--initial-cluster-state existing joins a running cluster, but --initial-cluster=" +
         join(options.initial_cluster) +
-        " names no other member; add this member there first (member add), and give --initial-cluster all members");
+        " names no other member; add this member there first (member add), and list all members in --initial-cluster");
   }
   if (self->peer_urls == options.initial_advertise_peer_urls) return {};
   Comparison comparison(resolve);
@@ -188,9 +188,9 @@ Status check_first_start(const Options& options, const Resolve& resolve, std::ve
   }
   std::string names;
   for (const std::string& name : comparison.unknown()) names.append(names.empty() ? "" : ", ").append(name);
-  warnings.push_back(
-      "cannot tell yet whether --initial-advertise-peer-urls=" + join(options.initial_advertise_peer_urls) +
-      " is what --initial-cluster has for " + options.name + ": not resolved: " + names + "; starting nevertheless");
+  warnings.push_back("cannot verify that --initial-advertise-peer-urls=" + join(options.initial_advertise_peer_urls) +
+                     " matches the --initial-cluster entry for " + options.name + ": not resolved: " + names +
+                     "; starting nevertheless");
   return {};
 }
 

@@ -66,7 +66,7 @@ class Acceptor {
       } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
         const char* why = std::strerror(errno);
         if (log_limit_.due()) {
-          log_warn("cannot accept a client's connection; trying again soon", {{"url", bound_.url}, {"error", why}});
+          log_warn("cannot accept a client connection; retrying", {{"url", bound_.url}, {"error", why}});
         }
         pause_.expires_after(kAcceptPause);
         pause_.async_wait([this](const boost::system::error_code& error) {
@@ -199,7 +199,7 @@ class Server::Impl {
       shared_.connections_refused.fetch_add(1);
       ::close(socket);
       if (refused_log_limit_.due()) {
-        log_warn("a connection is closed at once: there are as many as the limit of open files leaves room for",
+        log_warn("client connection rejected: connection limit reached; check the open file limit",
                  {{"connections_max", shared_.options.limits.connections_max}});
       }
       return;

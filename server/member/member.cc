@@ -56,7 +56,7 @@ MemberOf::MemberOf(World& world, const Options& options, metrics::Registry& metr
                                 "The latency of applying and committing a batch of entries to the store.",
                                 metrics::exponential_buckets(0.001, 2, 14))),
       pause_(metrics.histogram("conclave_store_pause_duration_seconds",
-                               "How long writes stood still for the end of a checkpoint of the store.",
+                               "Time that writes were stalled while a store checkpoint finished.",
                                metrics::exponential_buckets(0.001, 2, 14))),
       failed_(metrics.counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.")),
       compactor_(options.auto_compaction) {
@@ -108,11 +108,12 @@ Status MemberOf::check_membership(const apply::Members& membership) const {
   }
   if (own == members.end()) {
     const bool removed = std::ranges::binary_search(membership.removed(), member_id());
-    return ::fail(Code::kFailedPrecondition,
-                  options_.data_dir + ": " +
-                      (removed ? kErrorRemoved
-                               : "the store does not know the member whose Raft log this is. Log and store are of "
-                                 "different members"));
+    return ::fail(
+        Code::kFailedPrecondition,
+        options_.data_dir + ": " +
+            (removed
+                 ? kErrorRemoved
+                 : "the Raft log's member is not in the stored membership: log and store belong to different members"));
   }
   return {};
 }
@@ -159,8 +160,8 @@ Status MemberOf::log_founding(wal::WalBatch batch) {
 // committed; changes of the membership among that are dropped.
 Status MemberOf::go_on_alone() {
   log_warn(
-      "--force-new-cluster: this member goes on alone. If a majority of the others is running, they continue as a "
-      "separate cluster and the data diverges; keep all data directories until one cluster is chosen",
+      "--force-new-cluster: this member now forms a one-member cluster. If a majority of the others is running, they "
+      "continue as a separate cluster and the data diverges; keep all data directories until one cluster is chosen",
       {{"member_id", member_id()}, {"members_dropped", applier_->members().size() - 1}});
   TRY(applier_->leave_alone(member_id()));
   wal::WalBatch batch;  // from the first change on: what is written there supersedes all behind it

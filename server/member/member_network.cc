@@ -18,8 +18,8 @@ void MemberOf::on_frame(uint64_t from, Network::Lane lane, Bytes frame) {
     case Network::Lane::kAppend: {
       auto message = raft::decode(as_bytes(frame));
       if (!message || message->from != from || message->to != member_id()) {
-        log_warn("a frame of another member is dropped",
-                 {{"from", from}, {"error", message ? "it is not of its sender" : message.error().message}});
+        log_warn("dropped a frame from a peer",
+                 {{"from", from}, {"error", message ? "wrong sender or recipient" : message.error().message}});
         return;
       }
       return loop_->receive(std::move(*message));
@@ -71,10 +71,10 @@ void MemberOf::tell_network() {
 void MemberOf::make_snapshot(uint64_t to, uint64_t index_min) {
   snapshots_->ask(index_min, [this, to](Result<SnapshotInfo> made) {
     if (!made) {
-      log_warn("a snapshot for a member that lags cannot be made", {{"to", to}, {"error", made.error().message}});
+      log_warn("cannot create a snapshot for a lagging member", {{"to", to}, {"error", made.error().message}});
       return loop_->snapshot_made(to, std::nullopt);
     }
-    log_info("a snapshot is offered to a member that lags",
+    log_info("offering a snapshot to a lagging member",
              {{"to", to}, {"index", made->at.index}, {"bytes", made->bytes}});
     loop_->snapshot_made(to, raft::SnapshotPoint{made->at.index, made->at.term});
   });

@@ -93,7 +93,7 @@ void MemberOf::read_saved(const Generation& snapshot, uint64_t offset, uint32_t 
                    [done = std::move(done)](Result<PieceAnswer> piece) {
                      if (!piece) return done(::fail(std::move(piece.error())));
                      if (piece->status == PieceAnswer::Status::kHere) return done(std::move(piece->bytes));
-                     done(::fail(Code::kUnavailable, "the snapshot is gone: it was read too slowly"));
+                     done(::fail(Code::kUnavailable, "the snapshot expired because it was read too slowly"));
                    });
 }
 

@@ -57,7 +57,7 @@ Status StepReader::attempt_at(int64_t asked, Attempt&& attempt) {
     view_.reset();
     at_ = parts_.published();
   }
-  return fail(Code::kUnavailable, "mvcc: compactions passed this read each time it was tried");
+  return fail(Code::kUnavailable, "mvcc: every attempt to read was overtaken by a compaction");
 }
 
 Status StepReader::range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) {

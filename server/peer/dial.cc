@@ -57,7 +57,7 @@ void Dial::begin() {
     const auto port = static_cast<uint16_t>(std::stoul(address->port));
     return resolved(Resolver::Endpoints{Tcp::endpoint(numeric, port)});
   }
-  arm(kResolveTimeout, "the name is not resolved");
+  arm(kResolveTimeout, "the host name is not resolved");
   resolver_.resolve(*address, [self = shared_from_this(), attempt = attempt_](const auto& endpoints) {
     if (self->done_ && self->attempt_ == attempt) self->resolved(endpoints);
   });
@@ -66,14 +66,14 @@ void Dial::begin() {
 void Dial::resolved(const Result<Resolver::Endpoints>& endpoints) {
   if (!endpoints) return finish(fail(endpoints.error()));
   endpoints_ = *endpoints;
-  connect_next({Code::kUnavailable, "the name has no address"});
+  connect_next({Code::kUnavailable, "the host name has no address"});
 }
 
 void Dial::connect_next(Error last) {
   ++attempt_;
   socket_.reset();
   if (next_ == endpoints_.size()) return finish(fail(std::move(last)));
-  arm(options_.timeout, "no answer in time");
+  arm(options_.timeout, "timed out waiting for a response");
   socket_.emplace(io_);
   socket_->async_connect(endpoints_[next_++], step("cannot connect", [](Dial& self) { self.connected(); }));
 }
@@ -85,14 +85,14 @@ void Dial::connected() {
   asio::async_write(*socket_, asio::buffer(out_),
                     [self = shared_from_this()](const ErrorCode&, size_t) { /* the reading end hears of it */ });
   preamble_.resize(kPreambleBytes);
-  asio::async_read(*socket_, asio::buffer(preamble_), step("no answer", [](Dial& self) { self.read_body(); }));
+  asio::async_read(*socket_, asio::buffer(preamble_), step("no response", [](Dial& self) { self.read_body(); }));
 }
 
 void Dial::read_body() {
   const auto preamble = parse_preamble(as_bytes(preamble_), Side::kAnswer);
   if (!preamble) return connect_next(preamble.error());
   body_.resize(preamble->body_bytes);
-  asio::async_read(*socket_, asio::buffer(body_), step("half an answer", [](Dial& self) { self.answered(); }));
+  asio::async_read(*socket_, asio::buffer(body_), step("incomplete response", [](Dial& self) { self.answered(); }));
 }
 
 void Dial::answered() {

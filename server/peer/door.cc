@@ -43,7 +43,7 @@ void Door::accept(Acceptor& acceptor) {
       unknown_.push_back(std::make_shared<Inbound>(core_, *this, std::move(socket)));
       unknown_.back()->start();
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-      log_warn("cannot accept a peer's connection; trying again soon", {{"error", std::strerror(errno)}});
+      log_warn("cannot accept a peer connection; retrying", {{"error", std::strerror(errno)}});
       acceptor.pause.expires_after(kAcceptPause);
       acceptor.pause.async_wait([this, &acceptor](const boost::system::error_code& error) {
         if (!error) wait(acceptor);

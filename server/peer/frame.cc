@@ -55,7 +55,7 @@ Status FrameParser::begin() {
   const auto lane = load_integer<uint8_t>(header, 5);
   if (type > static_cast<uint8_t>(FrameType::kPong)) return fail(Code::kDataLoss, "a frame of an unknown type");
   type_ = static_cast<FrameType>(type);
-  if (lane != static_cast<uint8_t>(lane_)) return fail(Code::kDataLoss, "a frame of another lane");
+  if (lane != static_cast<uint8_t>(lane_)) return fail(Code::kDataLoss, "frame received on the wrong channel");
   if (type_ == FrameType::kData ? body_bytes_ > data_bytes_max_ || data_bytes_max_ == 0 : body_bytes_ != kPingBytes) {
     return fail(Code::kDataLoss, "a frame of " + std::to_string(body_bytes_) + " bytes is not allowed here");
   }

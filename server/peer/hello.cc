@@ -53,11 +53,11 @@ Status parse_rest(BytesView rest, Hello& hello) {
   if (rest.size() < sizeof(uint16_t)) return {};
   const auto size = load_integer<uint16_t>(rest, 0);
   rest = rest.subspan(sizeof(uint16_t));
-  if (size > rest.size()) return fail(Code::kDataLoss, "the URLs are cut short");
+  if (size > rest.size()) return fail(Code::kDataLoss, "the URL list is truncated");
   std::string_view text = as_text(rest.first(size));
   while (!text.empty()) {
     const size_t end = text.find('\n');
-    if (end == std::string_view::npos) return fail(Code::kDataLoss, "a URL without its end");
+    if (end == std::string_view::npos) return fail(Code::kDataLoss, "unterminated URL");
     hello.urls.emplace_back(text.substr(0, end));
     text.remove_prefix(end + 1);
   }
@@ -103,7 +103,7 @@ Result<Preamble> parse_preamble(BytesView bytes, Side side) {
   CHECK(bytes.size() == kPreambleBytes, bytes.size());
   const bool hello = side == Side::kHello;
   if (as_text(bytes.first(4)) != (hello ? kHelloMagic : kAnswerMagic)) {
-    return fail(Code::kDataLoss, "this is not the protocol of Conclave's members");
+    return fail(Code::kDataLoss, "not the Conclave peer protocol");
   }
   const Preamble preamble{.format = load_integer<uint16_t>(bytes, 4),
                           .format_oldest = load_integer<uint16_t>(bytes, 6),
@@ -120,9 +120,9 @@ Result<Hello> parse_hello(BytesView preamble, BytesView body) {
   const auto kind = load_integer<uint8_t>(body, 0);
   const auto lane = load_integer<uint8_t>(body, 1);
   if (kind > static_cast<uint8_t>(Hello::Kind::kAskLocalView)) {
-    return fail(Code::kUnknown, "a kind of hello of a later version");
+    return fail(Code::kUnknown, "unknown handshake type, possibly from a later version");
   }
-  if (lane >= Network::kLanes) return fail(Code::kUnknown, "a lane of a later version");
+  if (lane >= Network::kLanes) return fail(Code::kUnknown, "unknown channel, possibly from a later version");
   Hello hello{.kind = static_cast<Hello::Kind>(kind),
               .lane = static_cast<Network::Lane>(lane),
               .cluster = load_integer<uint64_t>(body, 8),
@@ -136,7 +136,7 @@ Result<Answer> parse_answer(BytesView preamble, BytesView body) {
   TRY(check(preamble, body, kAnswerBodyBytes));
   const auto verdict = load_integer<uint8_t>(body, 0);
   if (verdict > static_cast<uint8_t>(Verdict::kOtherFolder)) {
-    return fail(Code::kUnknown, "refused for a reason of a later version");
+    return fail(Code::kUnknown, "refused with an unknown reason code, possibly from a later version");
   }
   return Answer{.verdict = static_cast<Verdict>(verdict),
                 .cluster = load_integer<uint64_t>(body, 8),

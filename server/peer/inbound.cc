@@ -55,8 +55,8 @@ void Inbound::sort_out(uint8_t first_byte) {
     return;
   }
   if (letter) return answer_tool();
-  drop(first_byte == 0x16 ? "it speaks TLS, which is not supported between members yet"
-                          : "it speaks no known protocol");
+  drop(first_byte == 0x16 ? "the remote side uses TLS, which is not supported between members"
+                          : "the remote side uses an unknown protocol");
 }
 
 void Inbound::answer_tool() {
@@ -71,13 +71,13 @@ void Inbound::answer_tool() {
 void Inbound::read_hello() {
   preamble_.resize(kPreambleBytes);
   asio::async_read(socket_, asio::buffer(preamble_), step([](Inbound& self, const ErrorCode& error, size_t) {
-                     if (error) return self.drop("half a hello");
+                     if (error) return self.drop("incomplete handshake");
                      const auto preamble = parse_preamble(as_bytes(self.preamble_), Side::kHello);
                      if (!preamble) return self.drop(preamble.error().message);
                      self.body_.resize(preamble->body_bytes);
                      asio::async_read(self.socket_, asio::buffer(self.body_),
                                       self.step([](Inbound& self, const ErrorCode& error, size_t) {
-                                        if (error) return self.drop("half a hello");
+                                        if (error) return self.drop("incomplete handshake");
                                         self.judge();
                                       }));
                    }));
@@ -121,25 +121,25 @@ Answer Inbound::judge(const Hello& hello) const {
   };
   if (hello.kind != Hello::Kind::kLane) return answer;
   if (hello.cluster != answer.cluster) {
-    return refuse(Verdict::kWrongCluster,
-                  "it is of cluster " + id_text(hello.cluster) + ", this is cluster " + id_text(answer.cluster));
+    return refuse(Verdict::kWrongCluster, "the sender belongs to cluster " + id_text(hello.cluster) +
+                                              ", this is cluster " + id_text(answer.cluster));
   }
   if (hello.addressee != answer.member) {
-    return refuse(Verdict::kWrongMember,
-                  "it looks for member " + id_text(hello.addressee) + ", this is member " + id_text(answer.member));
+    return refuse(Verdict::kWrongMember, "the sender expects member " + id_text(hello.addressee) + ", this is member " +
+                                             id_text(answer.member));
   }
   switch (core_.roster.of(hello.sender, hello.folder_id)) {
     case Roster::Standing::kPeer:
       core_.on_peer(hello);
       return answer;
     case Roster::Standing::kOtherFolder:
-      return refuse(Verdict::kOtherFolder, "the sender is known by another data folder");
+      return refuse(Verdict::kOtherFolder, "the sender was bootstrapped with a different data directory");
     case Roster::Standing::kRemoved:
       return refuse(Verdict::kRemoved, "the sender was removed from the cluster");
     case Roster::Standing::kStranger:
       if (core_.on_stranger(hello)) return answer;
   }
-  return refuse(Verdict::kUnknownSender, "the sender is no member that this one knows of (yet)");
+  return refuse(Verdict::kUnknownSender, "the sender is not a known member");
 }
 
 // The answer may come on another thread, and when this connection or the network is gone.
@@ -235,9 +235,9 @@ void Inbound::tick(TimePoint now) {
                                     ? kGoodbyeTimeout
                                     : std::max(kSilenceMax, 10 * core_.options.election_timeout);
   if (phase_ == Phase::kClosed || now - since_ < patience) return;
-  if (phase_ == Phase::kHello) return drop("it says nothing");
+  if (phase_ == Phase::kHello) return drop("timed out waiting for the handshake");
   if (phase_ == Phase::kAsked) return say_cluster({});
-  if (phase_ == Phase::kFrames) return broken("nothing came for long, not even a ping");
+  if (phase_ == Phase::kFrames) return broken("idle timeout: no data or ping received");
   close();
 }
 
@@ -250,7 +250,7 @@ void Inbound::drop(const std::string& why) {
 
 void Inbound::broken(const std::string& why) {
   meters_->received_failures.add();
-  log_warn("a connection from a peer broke",
+  log_warn("lost an inbound peer connection",
            {{"peer", id_text(peer())}, {"lane", lane_name(lane())}, {"from", remote_}, {"reason", why}});
   close();
 }

@@ -11,7 +11,7 @@ bool Link::log_due(const std::string& what) {
 
 void Link::failed(const Error& error) {
   if (!log_due("dial")) return;
-  log_warn("cannot reach a peer; trying on", {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
+  log_warn("cannot reach a peer; retrying", {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
 }
 
 void Link::refused(const Answer& answer) {
@@ -24,8 +24,8 @@ void Link::refused(const Answer& answer) {
     case Verdict::kWrongCluster:
       if (!log_due("cluster")) return;
       return log_error(
-          "a peer belongs to another cluster; check --initial-cluster, --initial-cluster-token and the data folder of "
-          "both members",
+          "a peer belongs to another cluster; check --initial-cluster, --initial-cluster-token and the data directory "
+          "of both members",
           {{"peer", peer},
            {"url", url()},
            {"own_cluster", id_text(core_.options.cluster_id)},
@@ -33,7 +33,7 @@ void Link::refused(const Answer& answer) {
     case Verdict::kWrongMember:
       if (!log_due("member")) return;
       return log_error(
-          "another member answers at a peer's URL; correct the URL with `member update`, or start the right member "
+          "another member responds at a peer's URL; correct the URL with `member update`, or start the right member "
           "there",
           {{"peer", peer}, {"url", url()}, {"found", id_text(answer.member)}});
     case Verdict::kUnknownSender:
@@ -41,8 +41,8 @@ void Link::refused(const Answer& answer) {
       if (unknown_since_ == TimePoint()) unknown_since_ = now;
       if (now - unknown_since_ < kUnknownNormal || !log_due("unknown")) return;
       return log_warn(
-          "a peer does not know this member; if that lasts, add it with `member add` or start it with the member list "
-          "of its cluster",
+          "a peer does not know this member; if this persists, add it with `member add` or start it with the member "
+          "list of its cluster",
           {{"peer", peer}, {"url", url()}, {"own_id", own}});
     case Verdict::kRemoved:
       if (log_due("removed")) {
@@ -55,14 +55,16 @@ void Link::refused(const Answer& answer) {
       return;
     case Verdict::kOtherFolder:
       if (log_due("folder")) {
-        log_error("peers know this member by another data folder, which has what it promised",
-                  {{"peer", peer}, {"own_id", own}});
+        log_error(
+            "member was bootstrapped with a different data directory; start it with that directory, or remove and "
+            "re-add the member",
+            {{"peer", peer}, {"own_id", own}});
       }
       if (!std::exchange(core_.told_other_folder, true)) core_.receiver->on_other_folder();
       return;
     case Verdict::kTooNew:
       if (!log_due("version")) return;
-      return log_error("a peer's version is too old for this member; upgrade it, or start the version before this one",
+      return log_error("a peer's version is too old for this member; upgrade the peer, or roll back this member",
                        {{"peer", peer}, {"url", url()}, {"its_words", answer.text.substr(0, kRefusalTextBytesMax)}});
     case Verdict::kNotUnderstood:
       if (!log_due("words")) return;

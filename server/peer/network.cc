@@ -33,7 +33,7 @@ class TcpNetwork final : public Network {
     };
     core_.on_stranger = [this](const Hello& hello) { return introduce(hello); };
     core_.on_silence = [this](uint64_t peer) {
-      for (const auto& link : lanes(peer)) link->break_off("its control connection shows no sign of life");
+      for (const auto& link : lanes(peer)) link->break_off("the peer's control connection is unresponsive");
     };
   }
   ~TcpNetwork() override { stop(); }
@@ -139,7 +139,7 @@ class TcpNetwork final : public Network {
       introduced_[hello.sender] = hello.urls;
       lanes = lanes_to(hello.sender);
     }
-    log_info("a member of this cluster of which this one has not heard yet introduces itself",
+    log_info("accepted a peer that is not yet in the local membership",
              {{"peer", id_text(hello.sender)}, {"url", hello.urls.front()}});
     for (const auto& link : lanes) link->set_urls(hello.urls);
     return true;
@@ -217,11 +217,11 @@ std::unique_ptr<Network> make_network(Options options, metrics::Registry& metric
 Result<Bytes> ask_cluster(const std::vector<std::string>& urls, Network::Question question,
                           std::chrono::milliseconds timeout) {
   const auto kind = question == Network::Question::kMembers ? Hello::Kind::kAsk : Hello::Kind::kAskLocalView;
-  Error last{Code::kUnavailable, "no URL to ask"};
+  Error last{Code::kUnavailable, "no peer URL to query"};
   for (const std::string& url : urls) {
     asio::io_context io;
     Resolver resolver(io);
-    Result<Bytes> found = fail(Code::kUnavailable, "not asked");
+    Result<Bytes> found = fail(Code::kUnavailable, "not queried");
     const auto dial = Dial::start(io, resolver, {.url = url, .hello = {.kind = kind}, .timeout = timeout},
                                   [&](Result<Dialed> dialed) {
                                     if (!dialed) {
@@ -229,15 +229,15 @@ Result<Bytes> ask_cluster(const std::vector<std::string>& urls, Network::Questio
                                     } else if (dialed->answer.verdict != Verdict::kAccepted) {
                                       found = fail(Code::kUnavailable, "refused: " + dialed->answer.text);
                                     } else if (dialed->answer.text.empty()) {
-                                      found = fail(Code::kUnavailable, "it cannot tell: it hears of no leader");
+                                      found = fail(Code::kUnavailable, "the member has no leader");
                                     } else {
                                       found = std::move(dialed->answer.text);
                                     }
                                   });
     io.run();
     if (found) return found;
-    last = {Code::kUnavailable, "cannot ask " + url + " for its cluster: " + found.error().message};
-    log_warn("cannot ask a member for its cluster", {{"url", url}, {"error", found.error().message}});
+    last = {Code::kUnavailable, "cannot query " + url + " for the cluster membership: " + found.error().message};
+    log_warn("cannot query a peer for the cluster membership", {{"url", url}, {"error", found.error().message}});
   }
   return fail(std::move(last));
 }

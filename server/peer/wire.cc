@@ -105,7 +105,7 @@ void Wire::advance(size_t bytes) {
 void Wire::read() {
   socket_.async_read_some(asio::buffer(in_), [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
     if (self->owner_ == nullptr) return;
-    if (error) return self->broken(error == asio::error::eof ? "the peer closed it" : error.message());
+    if (error) return self->broken(error == asio::error::eof ? "connection closed by the peer" : error.message());
     if (auto fed = self->parser_.feed(as_bytes({self->in_.data(), bytes}), *self); !fed) {
       return self->broken(fed.error().message);
     }
@@ -137,7 +137,7 @@ void Wire::tick(TimePoint now) {
   if (owner_ == nullptr) return;
   if (!is_control(lane_) && progressed()) last_sign_ = now;
   if (now - last_sign_ > dead_after_) {
-    return broken("no sign of life for " + std::to_string(dead_after_.count()) + " ms", /*silent=*/true);
+    return broken("no data received for " + std::to_string(dead_after_.count()) + " ms", /*silent=*/true);
   }
   // One at a time: otherwise the pings' own acknowledgements would look like progress for ever.
   if (!ping_due_ && !pong_awaited_ && now - last_ping_ >= ping_period_) {

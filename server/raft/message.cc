@@ -36,24 +36,24 @@ const char* name(MessageType type) {
 
 const char* fault_of(const Message& message) {
   if (message.from == kNobody) return "no sender";
-  if (message.term == 0) return "without a term";
-  if (std::max({message.term, message.log_term, message.hint_term}) > kTermMax) return "a term that no cluster reaches";
-  if (std::max({message.log_index, message.commit, message.hint_index}) > kIndexMax) return "an index no log reaches";
+  if (message.term == 0) return "missing term";
+  if (std::max({message.term, message.log_term, message.hint_term}) > kTermMax) return "term out of range";
+  if (std::max({message.log_index, message.commit, message.hint_index}) > kIndexMax) return "index out of range";
   if (message.type == MessageType::kSnapshot) {
-    if (message.log_index == 0 || message.log_term == 0) return "a snapshot of nothing";
-    if (message.log_index > kSnapshotIndexMax) return "a snapshot at an index that no log reaches";
-    if (message.log_term > message.term) return "a snapshot of a later term";
+    if (message.log_index == 0 || message.log_term == 0) return "empty snapshot";
+    if (message.log_index > kSnapshotIndexMax) return "snapshot index out of range";
+    if (message.log_term > message.term) return "snapshot term exceeds the message term";
   }
-  if (message.type != MessageType::kAppend) return message.entries.empty() ? nullptr : "with entries";
+  if (message.type != MessageType::kAppend) return message.entries.empty() ? nullptr : "unexpected entries";
   uint64_t index = message.log_index;
   uint64_t term = message.log_term;
   for (const LogEntry& entry : message.entries) {
-    if (entry.index != ++index) return "entries with a gap";
-    if (entry.term < term) return "a term that goes back";
+    if (entry.index != ++index) return "non-consecutive entries";
+    if (entry.term < term) return "decreasing entry term";
     if (entry.data == nullptr) return "an entry without data";
     term = entry.term;
   }
-  return term > message.term ? "an entry of a later term" : nullptr;
+  return term > message.term ? "entry term exceeds the message term" : nullptr;
 }
 
 }  // namespace raft

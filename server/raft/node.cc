@@ -115,7 +115,8 @@ Status Node::step(Message message) {
   if (message.to != config_.id) return refuse("meant for another member");
   if (message.from == config_.id) return refuse("no such sender");
   if (const char* fault = fault_of(message)) return refuse(fault);
-  if (is_baseless(message)) return refuse("it is no member, and speaks of entries that were never acknowledged to it");
+  if (is_baseless(message))
+    return refuse("the sender is not a member and refers to entries that were never acknowledged to it");
   if (!adopt_term(message)) return {};
   switch (message.type) {
     case MessageType::kVote:
@@ -154,7 +155,7 @@ Status Node::step(Message message) {
     case MessageType::kSnapshot:
       return on_snapshot(message);
   }
-  return refuse("of an unknown type");
+  return refuse("unknown message type");
 }
 
 // A leader's heartbeat speaks of what this member acknowledged: when that is not here, it is lost, and this member

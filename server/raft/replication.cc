@@ -73,9 +73,9 @@ Status Node::check_one_history(const Message& message) const {
                 "raft: entry " + std::to_string(index) + " is committed here with term " + std::to_string(*own) +
                     ", but the leader, member " + std::to_string(message.from) + ", has one of term " +
                     std::to_string(term) +
-                    " there: the cluster has two histories. This happens when a member is started anew with an empty "
-                    "or an older data folder instead of being removed and added again. Keep this member's data folder: "
-                    "what was acknowledged may be in it alone");
+                    " there: the cluster has two histories. This happens when a member is restarted with an empty or "
+                    "outdated data directory instead of being removed and added again. Keep this member's data "
+                    "directory: it may hold the only copy of acknowledged writes");
   };
   TRY(check(message.log_index, message.log_term));
   for (const LogEntry& entry : message.entries) TRY(check(entry.index, entry.term));
@@ -109,7 +109,7 @@ Status Node::on_append_response(const Message& message) {
     on_append_rejected(message, *progress);
     return {};
   }
-  if (message.log_index > log_.last_index()) return refused(message, "has more than this leader's log");
+  if (message.log_index > log_.last_index()) return refused(message, "acknowledges entries beyond the leader's log");
   arrived(message.from, *progress, message.log_index);
   return {};
 }

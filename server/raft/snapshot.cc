@@ -14,8 +14,9 @@ Status Node::offer_snapshot(uint64_t to, uint64_t index, uint64_t term) {
     return fail(Code::kFailedPrecondition, "raft: member " + std::to_string(to) + " needs no snapshot from here");
   }
   if (index < log_.base_index()) {
-    return fail(Code::kOutOfRange, "raft: what follows a snapshot at index " + std::to_string(index) +
-                                       " is not in memory, which begins after " + std::to_string(log_.base_index()));
+    return fail(Code::kOutOfRange, "raft: the entries after the snapshot at index " + std::to_string(index) +
+                                       " are not in the in-memory log, which begins after " +
+                                       std::to_string(log_.base_index()));
   }
   // The store may be ahead of the applied index that this core was told of.
   if (index > commit_ || !log_.matches(index, term)) {

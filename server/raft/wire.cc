@@ -64,12 +64,12 @@ void encode(const Message& message, Bytes& out) {
 Result<Message> decode(BytesView bytes) {
   if (bytes.empty()) return refuse("it is empty");
   const auto version = load_integer<uint8_t>(bytes);
-  if (version != kWireVersion) return refuse("of version " + std::to_string(version) + ", which is not known here");
-  if (bytes.size() > kWireMessageBytesMax) return refuse(std::to_string(bytes.size()) + " bytes are too many");
-  if (bytes.size() < kHeaderBytes) return refuse("it ends in its header");
+  if (version != kWireVersion) return refuse("wire version " + std::to_string(version) + " is not supported");
+  if (bytes.size() > kWireMessageBytesMax) return refuse(std::to_string(bytes.size()) + " bytes exceed the size limit");
+  if (bytes.size() < kHeaderBytes) return refuse("truncated header");
   const auto type = load_integer<uint8_t>(bytes, 1);
   const auto flags = load_integer<uint8_t>(bytes, 2);
-  if (type == 0 || type > kTypeMax) return refuse("of unknown type " + std::to_string(type));
+  if (type == 0 || type > kTypeMax) return refuse("unknown type " + std::to_string(type));
   if ((flags & ~(kReject | kForced)) != 0 || load_integer<uint8_t>(bytes, 3) != 0) return refuse("unknown flags");
 
   Message message;
@@ -85,11 +85,11 @@ Result<Message> decode(BytesView bytes) {
       message);
   const auto count = load_integer<uint32_t>(bytes, offset);
   offset += sizeof(uint32_t);
-  if (count > (bytes.size() - offset) / kEntryHeaderBytes) return refuse("fewer entries than it says");
+  if (count > (bytes.size() - offset) / kEntryHeaderBytes) return refuse("fewer entries than declared");
   message.entries.reserve(count);
   for (uint32_t i = 0; i < count; ++i) {
     const std::string where = " at byte " + std::to_string(offset);
-    if (bytes.size() - offset < kEntryHeaderBytes) return refuse("half an entry" + where);
+    if (bytes.size() - offset < kEntryHeaderBytes) return refuse("truncated entry header" + where);
     const auto entry_type = load_integer<uint8_t>(bytes, offset + 8);
     const auto length = load_integer<uint32_t>(bytes, offset + 9);
     if (entry_type > kEntryTypeMax) return refuse("an entry of unknown type" + where);
@@ -99,12 +99,12 @@ Result<Message> decode(BytesView bytes) {
                    .type = static_cast<EntryType>(entry_type),
                    .data = nullptr};
     offset += kEntryHeaderBytes;
-    if (length > bytes.size() - offset) return refuse("an entry that is cut off" + where);
+    if (length > bytes.size() - offset) return refuse("truncated entry" + where);
     entry.data = std::make_shared<const Bytes>(as_text(bytes.subspan(offset, length)));
     offset += length;
     message.entries.push_back(std::move(entry));
   }
-  if (offset != bytes.size()) return refuse(std::to_string(bytes.size() - offset) + " bytes too many");
+  if (offset != bytes.size()) return refuse(std::to_string(bytes.size() - offset) + " trailing bytes");
   if (const char* fault = fault_of(message)) return refuse(fault);
   return message;
 }

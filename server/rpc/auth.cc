@@ -12,8 +12,8 @@ constexpr const char* kErrorRoleNotFound = "etcdserver: role name not found";
 constexpr const char* kErrorUserEmpty = "etcdserver: user name is empty";
 constexpr const char* kErrorRoleEmpty = "etcdserver: role name is empty";
 constexpr const char* kErrorNotHere =
-    "conclave: users and roles are not in this version: every client may do everything. Protect the client port by "
-    "other means";
+    "conclave: users and roles are not implemented: every client has full access. Protect the client port by other "
+    "means";
 
 template <class Request>
 void add(http::Router& router, const char* name, const char* path, http::UnaryHandler handler) {

@@ -44,7 +44,7 @@ Result<std::vector<std::string>> peer_urls(const Urls& given) {
     if (!url) return ::fail(Code::kInvalidArgument, kErrorBadUrls);
     if (url->scheme != config::Url::Scheme::kHttp) {
       return ::fail(Code::kInvalidArgument,
-                    std::string(kErrorBadUrls) + ": members talk over http only in this version (" + url->text + ")");
+                    std::string(kErrorBadUrls) + ": peer URLs must use http in this version (" + url->text + ")");
     }
     if (url->host.empty()) return ::fail(Code::kInvalidArgument, kErrorBadUrls);
     urls.push_back(url->text);

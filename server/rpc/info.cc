@@ -68,7 +68,7 @@ void add_watch_gauges(metrics::Registry& registry, watch::Hub& hub) {
                  [&hub] { return static_cast<double>(hub.stats().streams); });
   registry.gauge("etcd_debugging_mvcc_slow_watcher_total", "Total number of unsynced slow watchers.",
                  [&hub] { return static_cast<double>(hub.stats().behind); });
-  registry.gauge("conclave_watch_buffered_bytes", "Bytes of events that wait for their watchers to read.",
+  registry.gauge("conclave_watch_buffered_bytes", "Bytes of events buffered for watchers.",
                  [&hub] { return static_cast<double>(hub.stats().buffered_bytes); });
   registry.counter_from("etcd_debugging_mvcc_events_total", "Total number of events sent by this member.",
                         [&hub] { return static_cast<double>(hub.stats().events); });

@@ -87,7 +87,7 @@ class Reflection final : public http::StreamHandler {
         }
         return;
       case Request::MESSAGE_REQUEST_NOT_SET:
-        return refuse(Code::kInvalidArgument, "the request asks for nothing", response);
+        return refuse(Code::kInvalidArgument, "empty reflection request", response);
     }
   }
 

@@ -46,7 +46,7 @@ class SnapshotStream final : public http::StreamHandler {
       auto piece = take_piece();
       if (!piece) return;
       if (!*piece) return end(::fail(piece->error()));
-      if ((*piece)->empty()) return end(::fail(Code::kDataLoss, "the file of the snapshot has become shorter"));
+      if ((*piece)->empty()) return end(::fail(Code::kDataLoss, "the snapshot file was truncated while being read"));
       sent_ += (*piece)->size();
       const bool last = sent_ >= snapshot_->bytes;
       if (last) (*piece)->resize((*piece)->size() + padding());

@@ -119,12 +119,12 @@ Result<Header> decode_header(BytesView bytes) {
   if (bytes.size() < kHeaderBytes) return fail(Code::kDataLoss, "it is shorter than its header");
   bytes = bytes.first(kHeaderBytes);
   if (as_text(bytes.first(kMagic.size())) != kMagic || !crc_at_end_matches(bytes)) {
-    return fail(Code::kDataLoss, "its header is damaged, or it is no snapshot");
+    return fail(Code::kDataLoss, "its header is corrupt, or it is not a snapshot");
   }
   const Header header{.format = load_integer<uint32_t>(bytes, 8), .oldest_reader = load_integer<uint32_t>(bytes, 12)};
   if (header.oldest_reader > kFormat) {
     return fail(Code::kFailedPrecondition,
-                "it has format " + std::to_string(header.format) + ", which needs a Conclave that reads format " +
+                "it has format " + std::to_string(header.format) + ", which requires a release that reads format " +
                     std::to_string(header.oldest_reader) + " (this one reads " + std::to_string(kFormat) + ")");
   }
   return header;
@@ -133,7 +133,7 @@ Result<Header> decode_header(BytesView bytes) {
 Result<Trailer> decode_trailer(BytesView bytes) {
   CHECK(bytes.size() == kTrailerBytes, bytes.size());
   if (as_text(bytes.first(kTrailerMagic.size())) != kTrailerMagic || !crc_at_end_matches(bytes)) {
-    return fail(Code::kDataLoss, "its end is missing or damaged");
+    return fail(Code::kDataLoss, "its trailer is missing or corrupt");
   }
   return Trailer{.file_bytes = load_integer<uint64_t>(bytes, 8),
                  .counts = {.rows = load_integer<uint64_t>(bytes, 16),

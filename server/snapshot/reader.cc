@@ -5,7 +5,7 @@
 namespace snapshot {
 
 tl::unexpected<Error> Reader::damaged(const std::string& what) const {
-  return fail(Code::kDataLoss, "snapshot " + path_ + ": " + what + ". It is of no use; another one has to be made");
+  return fail(Code::kDataLoss, "snapshot " + path_ + ": " + what + ". The snapshot is unusable; create a new one");
 }
 
 Result<std::unique_ptr<Reader>> Reader::open(Disk& disk, const std::string& path, std::optional<uint64_t> bytes) {
@@ -46,7 +46,7 @@ Status Reader::read_ends(uint64_t size) {
   if (!trailer) return damaged(trailer.error().message);
   trailer_ = *trailer;
   if (trailer_.file_bytes != size) {
-    return damaged("it has " + std::to_string(size) + " bytes where it had " + std::to_string(trailer_.file_bytes));
+    return damaged("it has " + std::to_string(size) + " bytes, expected " + std::to_string(trailer_.file_bytes));
   }
   return {};
 }
@@ -55,7 +55,7 @@ Status Reader::read_ends(uint64_t size) {
 Result<BytesView> Reader::load_chunk(ChunkHeader* header) {
   const uint64_t end = trailer_.file_bytes - kTrailerBytes;
   const std::string at = "the chunk at offset " + std::to_string(offset_);
-  if (end - offset_ < kChunkHeaderBytes) return damaged(at + " is not whole");
+  if (end - offset_ < kChunkHeaderBytes) return damaged(at + " is incomplete");
   TRY(load(offset_, kChunkHeaderBytes, chunk_));
   *header = decode_chunk_header(as_bytes(chunk_));
   if (header->bytes > kChunkBytesMax || header->bytes > end - offset_ - kChunkHeaderBytes) {

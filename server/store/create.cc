@@ -73,14 +73,14 @@ Result<Bytes> inspect_first_page(Vfs& vfs, const WalScan& scan) {
     return fail(Code::kDataLoss, path + ": page 1 does not match its checksum" + kAdviceDamage);
   }
   if (load_big32(page.data() + kApplicationIdOffset) != kApplicationId) {
-    return fail(Code::kDataLoss, path + ": is not a store of Conclave's");
+    return fail(Code::kDataLoss, path + ": is not a Conclave store");
   }
   const uint32_t version = load_big32(page.data() + kUserVersionOffset);
   const uint32_t oldest_reader = version >> 16;
   if (oldest_reader > kFormat) {
     return fail(Code::kFailedPrecondition, path + ": has format " + std::to_string(version & 0xffff) +
-                                               ", which needs a program that knows format " +
-                                               std::to_string(oldest_reader) + " at least; this one knows " +
+                                               ", which requires a release that reads format " +
+                                               std::to_string(oldest_reader) + " or later; this one reads " +
                                                std::to_string(kFormat) +
                                                ". Nothing was changed: start the newer version again");
   }

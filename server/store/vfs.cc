@@ -138,7 +138,7 @@ Status Vfs::write_wal_again(uint64_t bytes) {
   for (uint64_t at = 0; at < bytes;) {
     const BytesView piece = std::span(buffer).first(std::min<uint64_t>(buffer.size(), bytes - at));
     Result<size_t> got = wal_->read(at, std::span(buffer).first(piece.size()));
-    if (got && *got < piece.size()) got = fail(Code::kDataLoss, path(kWalName) + ": is shorter than it was");
+    if (got && *got < piece.size()) got = fail(Code::kDataLoss, path(kWalName) + ": file was truncated");
     const Status written = got ? wal_->write(at, piece) : fail(got.error());
     if (!written && written.error().code != Code::kResourceExhausted) failure_.set(written.error());
     TRY(written);

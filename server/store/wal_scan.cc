@@ -80,11 +80,11 @@ Status check_mark(const WalScan& scan, const std::optional<Mark>& mark, const st
   if (same_log && scan.committed >= mark->frames) return {};
   if (same_log) {
     return fail(Code::kDataLoss, path + ": frame " + std::to_string(scan.frames + 1) + " of at least " +
-                                     std::to_string(mark->frames) + " is damaged or missing" + kAdviceDamage);
+                                     std::to_string(mark->frames) + " is corrupt or missing" + kAdviceDamage);
   }
   if (mark->done) return {};
   return fail(Code::kDataLoss,
-              path + (scan.header_valid ? ": is another log than the one" : ": no valid header where one") +
+              path + (scan.header_valid ? ": does not match the journal" : ": has no valid header for the journal") +
                   " that was being copied into the database" + kAdviceDamage);
 }
 

@@ -43,7 +43,7 @@ Status make_folder(const std::string& path) {
     if (::mkdir(folder.c_str(), 0700) == 0) {
       TRY(sync_parent(folder));
     } else if (errno != EEXIST) {
-      return fail(Code::kUnavailable, folder + ": cannot be made: " + std::strerror(errno));
+      return fail(Code::kUnavailable, folder + ": cannot be created: " + std::strerror(errno));
     }
     if (slash == std::string::npos) return {};
   }
@@ -93,7 +93,7 @@ Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std:
   uint64_t serial = 0;
   if (key == nullptr || certificate == nullptr ||
       RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof(serial)) != 1) {
-    return fail(Code::kInternal, "--auto-tls: no key could be made");
+    return fail(Code::kInternal, "--auto-tls: cannot generate a key");
   }
   X509* const x509 = certificate.get();
   X509_set_version(x509, X509_VERSION_3);
@@ -116,8 +116,9 @@ Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std:
     return PEM_write_bio_PrivateKey(file, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   }));
   TRY(write_file(made.cert_file, 0644, [&](BIO* file) { return PEM_write_bio_X509(file, x509); }));
-  log_info("made a certificate that signs itself: clients encrypt, but do not know whom they talk to",
-           {{"cert_file", made.cert_file}, {"days", 365 * years}});
+  log_info(
+      "generated a self-signed certificate: connections are encrypted, but clients cannot verify the server's identity",
+      {{"cert_file", made.cert_file}, {"days", 365 * years}});
   return made;
 }
 

@@ -136,7 +136,7 @@ Result<Records> decode(BytesView body, bool skip_unknown) {
     const auto broken = [start = offset](std::string what) {
       return fail(Code::kDataLoss, std::move(what) + " at byte " + std::to_string(start) + " of the batch");
     };
-    if (body.size() - offset < kRecordHeaderBytes) return broken("half a record");
+    if (body.size() - offset < kRecordHeaderBytes) return broken("a truncated record");
     const auto type = load_integer<uint32_t>(body, offset);
     const auto length = load_integer<uint32_t>(body, offset + 4);
     offset += kRecordHeaderBytes;

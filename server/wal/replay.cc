@@ -12,7 +12,7 @@ namespace {
 constexpr char kAdvice[] = " Nothing was changed. " CONCLAVE_RECOVERY_ADVICE ".";
 
 tl::unexpected<Error> damaged(const std::string& path, uint64_t offset, const std::string& what) {
-  return fail(Code::kDataLoss, "write-ahead log " + path + " is damaged at offset " + std::to_string(offset) + ": " +
+  return fail(Code::kDataLoss, "write-ahead log " + path + " is corrupt at offset " + std::to_string(offset) + ": " +
                                    what + "." + kAdvice);
 }
 
@@ -71,21 +71,21 @@ class Reader {
       const auto found = read_segment_header(bytes);
       // A segment gets its name only when its header is durable, so a bad header is never a torn write.
       if (!found) {
-        if (!first_damage) first_damage = damaged(path(segment), 0, "the segment's header is not whole").value();
+        if (!first_damage) first_damage = damaged(path(segment), 0, "the segment header is incomplete").value();
         continue;
       }
       segment.header = found->header;
       if (segment.header.oldest_reader > kFormat) {
         return fail(Code::kFailedPrecondition,
                     "write-ahead log " + path(segment) + " has format " + std::to_string(segment.header.format) +
-                        ", which needs a Conclave that reads format " + std::to_string(segment.header.oldest_reader) +
+                        ", which requires a release that reads format " + std::to_string(segment.header.oldest_reader) +
                         " (this one reads " + std::to_string(kFormat) + "). Nothing was changed.");
       }
       if (found->repaired_byte) repair(segment, *found->repaired_byte, bytes[*found->repaired_byte]);
       TRY_ASSIGN(const uint64_t size, file->size());
       if (!first_damage && (segment.header.bytes > kSegmentBytesMax || size < segment.header.bytes)) {
         first_damage = damaged(path(segment), size,
-                               "the file has been cut: it had " + std::to_string(segment.header.bytes) + " bytes")
+                               "the file is truncated: expected " + std::to_string(segment.header.bytes) + " bytes")
                            .value();
       }
     }
@@ -136,17 +136,17 @@ class Reader {
     }
     if (out_.next_batch == segment.header.first_batch) {
       return damaged(path(segment), offset,
-                     "the segment's first batch, synced before the segment got its name, is not whole");
+                     "the segment's first batch is incomplete, though it was synced before the segment was renamed");
     }
     if (!newest) {
       if (out_.next_batch == end_batch) return {};
       return damaged(path(segment), offset,
                      "batch " + std::to_string(out_.next_batch) +
-                         " is not whole, though a later segment shows that it was durable");
+                         " is incomplete, though a later segment shows that it was durable");
     }
     if (const auto later = find_frame_header(bytes_, offset, segment.header.salt, out_.next_batch + 1)) {
       return damaged(path(segment), offset,
-                     "batch " + std::to_string(out_.next_batch) + " is not whole, though a later batch at offset " +
+                     "batch " + std::to_string(out_.next_batch) + " is incomplete, though a later batch at offset " +
                          std::to_string(*later) + " shows that it was durable");
     }
     finish_tail(segment, last_offset, offset);

@@ -113,7 +113,7 @@ Result<bool> Wal::exists(Disk& disk, const std::string& folder) {
 
 Result<std::unique_ptr<Wal>> Wal::create(Disk& disk, Options options, Identity identity, Random& random) {
   TRY_ASSIGN(const bool there, exists(disk, options.folder));
-  if (there) return fail(Code::kAlreadyExists, "write-ahead log: there is one in " + options.folder);
+  if (there) return fail(Code::kAlreadyExists, "write-ahead log: a log already exists in " + options.folder);
   TRY(create_durable_directory(disk, options.folder));
   auto state = std::make_unique<State>(disk, std::move(options));
   state->identity = identity;

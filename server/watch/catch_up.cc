@@ -172,8 +172,7 @@ void HubImpl::give_up(Slice& slice, const Error& error) {
     MutexLock lock(mutex_);
     Cohort& cohort = *slice.cohorts[0];
     if (error.code != Code::kOutOfRange || cohort.next >= compacted_) {
-      log_error("the history that a watch asks for cannot be read",
-                {{"revision", cohort.next}, {"error", error.message}});
+      log_error("cannot read the history for a watch", {{"revision", cohort.next}, {"error", error.message}});
       while (!cohort.watchers.empty()) end(*cohort.watchers.back(), error.message, effects);
     }
   }

@@ -153,7 +153,7 @@ void ResponseBuilder::add_previous(mvcc::Reader& reader, const mvcc::KeyValue& k
   if (!previous) {
     // Compacted in the meantime: the event goes out without it, as etcd's.
     if (previous.error().code != Code::kOutOfRange) {
-      log_error("the value before an event cannot be read", {{"error", previous.error().message}});
+      log_error("cannot read the previous value for a watch event", {{"error", previous.error().message}});
     }
     return;
   }

@@ -76,7 +76,7 @@ Result<Options> options_of(const Options* given, Options defaults, const char* n
 template <class Enum>
 Result<Enum> enum_of(std::int64_t value, Enum last, const char* name) {
   if (value < 0 || value > static_cast<std::int64_t>(last))
-    return fail(Code::kInvalidArgument, std::string(name) + ": " + std::to_string(value) + " is no value of it");
+    return fail(Code::kInvalidArgument, std::string(name) + ": " + std::to_string(value) + " is not a valid value");
   return static_cast<Enum>(value);
 }
 

@@ -34,7 +34,7 @@ conclave::Result<ClientOptions> options_from(const conclave_client_options* give
   auto read = options_of<conclave_client_options>(given, CONCLAVE_CLIENT_OPTIONS_INIT, "conclave_client_options");
   if (!read) return conclave::fail(std::move(read.error()));
   if (read->callback_threads < 1 || read->callback_threads > kThreadsMax)
-    return conclave::fail(conclave::Code::kInvalidArgument, "callback_threads: 1 to 64");
+    return conclave::fail(conclave::Code::kInvalidArgument, "callback_threads: must be 1 to 64");
   ClientOptions options;
   options.endpoints = split(view(read->endpoints));
   options.key_prefix = text(read->key_prefix);

@@ -38,7 +38,7 @@ conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_o
   if (given.port < 0 || given.port > kPortMax)
     return fail(conclave::Code::kInvalidArgument, "port: " + std::to_string(given.port));
   if (given.weight < 0 || given.weight > kWeightMax)
-    return fail(conclave::Code::kInvalidArgument, "weight: 0 to 65535");
+    return fail(conclave::Code::kInvalidArgument, "weight: must be 0 to 65535");
   if (given.metadata_count != 0 && given.metadata == nullptr)
     return fail(conclave::Code::kInvalidArgument, "metadata: must not be NULL when metadata_count is not 0");
   conclave::ServiceOptions service{.service = text(given.service),

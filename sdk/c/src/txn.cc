@@ -37,7 +37,7 @@ void add(conclave_txn& txn, conclave_branch branch, conclave::Op op) {
   } else if (branch == CONCLAVE_OTHERWISE) {
     txn.txn.otherwise(std::move(op));
   } else {
-    refuse(txn, "branch: " + std::to_string(branch) + " is no value of it");
+    refuse(txn, "branch: " + std::to_string(branch) + " is not a valid value");
   }
 }
 
@@ -70,7 +70,8 @@ void conclave_txn_when(conclave_txn* txn, conclave_compare_target target, concla
                        int64_t number) {
   if (txn == nullptr) return;
   auto what = enum_of(target, conclave::CompareTarget::kLease, "target");
-  if (!what || *what == conclave::CompareTarget::kValue) return refuse(*txn, "target: is no number of a key");
+  if (!what || *what == conclave::CompareTarget::kValue)
+    return refuse(*txn, "target: must be a numeric compare target");
   when(*txn, *what, relation, key, number);
 }
 

@@ -134,7 +134,7 @@ Status Cluster::Impl::wait(Member& member, Deadline until) {
       std::string log = member.log();
       if (log.size() > kLogEndBytes) log.erase(0, log.size() - kLogEndBytes);
       return fail(Code::kUnavailable,
-                  program_ + (ended ? " ended" : " does not serve in time") + "; its log ends:\n" + log);
+                  program_ + (ended ? " exited" : " did not become ready in time") + "; its log ends:\n" + log);
     }
     if (taken) {
       member.end(SIGKILL);
@@ -173,7 +173,7 @@ Result<Member*> Cluster::Impl::leader() const {
       if (2 * count > members_.size() && by_id.contains(id)) return by_id[id];
     std::this_thread::sleep_for(kLookEvery);
   }
-  return fail(Code::kUnavailable, "no member leads");
+  return fail(Code::kUnavailable, "the cluster has no leader");
 }
 
 // All stand still meanwhile, so the copy is what a crash of all at once would leave.
@@ -207,7 +207,7 @@ Status Cluster::Impl::restore() {
     std::filesystem::remove_all(member->data(), error);
     if (!error)
       std::filesystem::copy(member->data() + ".saved", member->data(), std::filesystem::copy_options::recursive, error);
-    if (error) return fail(Code::kInternal, "cannot put the data back: " + error.message());
+    if (error) return fail(Code::kInternal, "cannot restore the data: " + error.message());
     all.push_back(member.get());
   }
   return start(all);
@@ -222,7 +222,8 @@ Result<Cluster> Cluster::start(ClusterOptions options) {
   if (!program) return fail(std::move(program.error()));
   std::error_code error;
   std::string folder = (std::filesystem::temp_directory_path(error) / "conclave-testing-XXXXXX").string();
-  if (error || ::mkdtemp(folder.data()) == nullptr) return fail(Code::kInternal, "no temporary folder at " + folder);
+  if (error || ::mkdtemp(folder.data()) == nullptr)
+    return fail(Code::kInternal, "cannot create a temporary directory at " + folder);
   Cluster cluster(internal::make_homebound<Impl>(std::move(options), std::move(*program), std::move(folder)));
   if (auto started = cluster.restart_all(); !started) return fail(std::move(started.error()));
   return cluster;
@@ -296,7 +297,7 @@ Status Cluster::change_leader() {
     if (!moved) return fail(moved.error());
     return {};
   }
-  return fail(Code::kFailedPrecondition, "there is no other member to lead");
+  return fail(Code::kFailedPrecondition, "there is no other member to transfer leadership to");
 }
 
 Result<Revision> Cluster::compact() {

@@ -218,7 +218,7 @@ void Member::resume() {
 
 Result<internal::Json> Member::call(const std::string& path, const internal::Json& body, Deadline until) const {
   const auto answer = ask(port_, path, body.dump(), until);
-  if (!answer) return fail(Code::kUnavailable, name() + " does not answer", Outcome::kMayHaveHappened);
+  if (!answer) return fail(Code::kUnavailable, name() + " does not respond", Outcome::kMayHaveHappened);
   auto parsed = internal::Json::parse(answer->body);
   if (!parsed) return fail(std::move(parsed.error()));
   if (answer->status == 200) return parsed;

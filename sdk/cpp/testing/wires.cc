@@ -29,7 +29,7 @@ void no_delay(int fd) {
 }
 
 [[noreturn]] void no_socket() {
-  internal::stop_program({.code = Code::kResourceExhausted, .message = "testing::Cluster: no socket to be had"});
+  internal::stop_program({.code = Code::kResourceExhausted, .message = "testing::Cluster: cannot open a socket"});
 }
 
 // Several sockets of ours may share a port; nobody else's may.

@@ -26,9 +26,9 @@ std::optional<std::string> wrong_count(const Json& schema, std::size_t count, co
   const Json* low = find(schema, least);
   const Json* high = find(schema, most);
   if (low != nullptr && count < exact(*low))
-    return fault_at(place, std::to_string(count) + " " + what + ", at least " + shown(*low) + " wanted");
+    return fault_at(place, std::to_string(count) + " " + what + ", at least " + shown(*low) + " required");
   if (high != nullptr && count > exact(*high))
-    return fault_at(place, std::to_string(count) + " " + what + ", at most " + shown(*high) + " wanted");
+    return fault_at(place, std::to_string(count) + " " + what + ", at most " + shown(*high) + " allowed");
   return std::nullopt;
 }
 
@@ -56,7 +56,7 @@ std::optional<std::string> missing(const Json& names, const Json& object, const 
 Status Checker::check(const Json& document) {
   const Fault fault = check(rules_.root, document, {});
   if (spent_ > kWorkMax)
-    return fail(Code::kInvalidArgument, "the schema refers to itself without end, or asks for too much");
+    return fail(Code::kInvalidArgument, "the schema recurses infinitely or exceeds the validation work limit");
   if (fault) return fail(Code::kInvalidArgument, *fault);
   return {};
 }
@@ -112,7 +112,7 @@ Checker::Fault Checker::number(const Json& schema, const Json& value, const Plac
   if (Fault fault = against("maximum", " is more than ", more)) return fault;
   if (Fault fault = against("exclusiveMinimum", " is not more than ", std::not_fn(more))) return fault;
   if (Fault fault = against("exclusiveMaximum", " is not less than ", std::not_fn(less))) return fault;
-  return against("multipleOf", " is no multiple of ", std::not_fn(is_multiple));
+  return against("multipleOf", " is not a multiple of ", std::not_fn(is_multiple));
 }
 
 Checker::Fault Checker::text(const Json& schema, const Json& value, const Place& place) {
@@ -168,7 +168,7 @@ Checker::Fault Checker::repeated(const Json& list, const Place& place) {
   for (std::size_t i = 1; i < row.size(); ++i)
     if (same(items[row[i - 1]], items[row[i]])) first = std::min(first, row[i]);
   if (first == items.size()) return std::nullopt;
-  return fault_at({.above = &place, .index = first}, shown(items[first]) + " is there twice");
+  return fault_at({.above = &place, .index = first}, shown(items[first]) + " is a duplicate");
 }
 
 Checker::Fault Checker::contained(const Json& schema, const Json& list, const Place& place) {
@@ -184,8 +184,8 @@ Checker::Fault Checker::contained(const Json& schema, const Json& list, const Pl
       ++count;
   }
   if (count == 0 && find(schema, "minContains") == nullptr)
-    return fault_at(place, "no item is as wanted" + (last ? "; " + *last : ""));
-  return wrong_count(schema, count, "minContains", "maxContains", "items of the kind asked for", place);
+    return fault_at(place, "no item matches the contains schema" + (last ? "; " + *last : ""));
+  return wrong_count(schema, count, "minContains", "maxContains", "matching items", place);
 }
 
 Checker::Fault Checker::object(const Json& schema, const Json& value, const Place& place) {
@@ -229,7 +229,7 @@ Checker::Fault Checker::dependent(const Json& schema, const Json& object, const 
       if (!spend(kWorkOfValue * (1 + wants.items().size()))) return "";
       if (find(object, name) == nullptr) continue;
       Fault fault =
-          wants.is_array() ? missing(wants, object, ", as there is " + name, place) : check(wants, object, place);
+          wants.is_array() ? missing(wants, object, ", required by " + name, place) : check(wants, object, place);
       if (fault) return fault;
     }
   }
@@ -247,7 +247,7 @@ Checker::Fault Checker::others(const Json& schema, const Json& value, const Plac
   if (const Json* one = find(schema, "oneOf"))
     if (Fault fault = alternatives(*one, true, value, place)) return fault;
   if (const Json* excluded = find(schema, "not"); excluded != nullptr && !check(*excluded, value, place))
-    return fault_at(place, shown(value) + " is what the schema excludes");
+    return fault_at(place, shown(value) + " is excluded by the schema");
   if (const Json* condition = find(schema, "if"))
     if (const Json* then = find(schema, check(*condition, value, place) ? "else" : "then"))
       return check(*then, value, place);
@@ -263,7 +263,7 @@ Checker::Fault Checker::alternatives(const Json& schemas, bool one_only, const J
     if (!fault && (++fitting > 1 || !one_only)) break;
     if (fault && ++refused <= kAlternativesShownMax) why += (why.empty() ? "" : "; or ") + *fault;
   }
-  if (fitting > 1) return fault_at(place, shown(value) + " fits several alternatives that exclude each other");
+  if (fitting > 1) return fault_at(place, shown(value) + " matches more than one oneOf alternative");
   return fitting == 1 ? Fault() : why;
 }
 

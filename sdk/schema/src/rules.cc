@@ -150,7 +150,7 @@ class Reader {
     if (!schema.is_object()) return bad(place, schema, "a schema (an object, true or false)");
     for (const auto& [name, value] : schema.members()) {
       const Place inner{.above = &place, .name = name};
-      if (name == "$id" && &schema != &rules_.root) return bad(inner, "is only understood at the schema's top");
+      if (name == "$id" && &schema != &rules_.root) return bad(inner, "is only supported at the schema root");
       const auto* keyword = std::ranges::find(kKeywords, name, &Keyword::name);
       if (keyword == std::end(kKeywords)) continue;
       if (auto fine = look_at(keyword->shape, value, inner); !fine) return fine;
@@ -177,7 +177,7 @@ class Reader {
       case Shape::kNumber:
         return expect(number, place, value, "a number");
       case Shape::kPositive:
-        return expect(number && exact(value) > 0, place, value, "a number over 0");
+        return expect(number && exact(value) > 0, place, value, "a positive number");
       case Shape::kCount:
         return expect(is_of_type(value, "integer") && exact(value) >= 0, place, value, "a whole number of 0 or more");
       case Shape::kFlag:
@@ -195,7 +195,7 @@ class Reader {
       case Shape::kTypes:
         return look_at_types(value, place);
       case Shape::kPattern:
-        if (!value.is_string()) return bad(place, value, "a text");
+        if (!value.is_string()) return bad(place, value, "a string");
         return add_pattern(value.text(), place);
       case Shape::kValues:
         return expect(value.is_array(), place, value, "a list of values");
@@ -246,10 +246,11 @@ class Reader {
   Status add_reference(const Json& value, const Place& place) {
     const std::string& text = value.text();
     if (!text.starts_with('#'))
-      return bad(place, value,
-                 "in this schema, and nothing is fetched: copy it below $defs, and refer to #/$defs/NAME");
+      return bad(
+          place, value,
+          "in this schema, and external references are not fetched: copy it into $defs and refer to #/$defs/NAME");
     const Json* target = resolve(std::string_view(text).substr(1));
-    if (target == nullptr) return bad(place, value, "a place in this schema, as #/$defs/NAME is");
+    if (target == nullptr) return bad(place, value, "a location in this schema, such as #/$defs/NAME");
     rules_.references.emplace(text, target);
     referred_.emplace_back(target, text);
     return {};

@@ -86,7 +86,7 @@ class Flattener {
  private:
   Status add_map(const std::string& name, const YAML::Node& node, std::size_t depth) {
     for (const auto& member : node) {
-      if (!member.first.IsScalar()) return bad(place(member.first.Mark()) + "a name is not a plain value");
+      if (!member.first.IsScalar()) return bad(place(member.first.Mark()) + "a mapping key is not a scalar");
       if (member.first.Scalar() == "<<" && member.second.IsMap())
         return bad(place(member.first.Mark()) + "merge keys (<<) are not supported");
       const std::string inner = name.empty() ? member.first.Scalar() : name + "." + member.first.Scalar();
@@ -120,10 +120,10 @@ class Flattener {
 
 Result<ConfigSet> read(std::string_view text, Revision revision, const YamlLimits& limits) {
   const std::vector<YAML::Node> documents = YAML::LoadAll(with_long_escapes(text));
-  if (documents.size() > 1) return bad(std::to_string(documents.size()) + " documents; one is wanted");
+  if (documents.size() > 1) return bad(std::to_string(documents.size()) + " documents; expected one");
   Flattener flattener(limits);
   if (!documents.empty() && !documents.front().IsNull()) {
-    if (!documents.front().IsMap()) return bad("names with values are wanted, not a single value or a list");
+    if (!documents.front().IsMap()) return bad("expected a mapping, not a scalar or a list");
     if (auto added = flattener.add("", documents.front(), 1); !added) return fail(std::move(added.error()));
   }
   return ConfigSet(flattener.take(), revision);

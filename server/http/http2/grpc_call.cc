@@ -168,7 +168,7 @@ void GrpcCall::on_data(std::string_view data) {
   }
   connection_->consume(id_, data.size());
   if (running_ || data.empty()) return;  // what comes after the message cannot undo what it has done
-  if (request_ != nullptr) return end(fail(Code::kInternal, "a unary call has one request message"));
+  if (request_ != nullptr) return end(fail(Code::kInternal, "a unary call must have exactly one request message"));
   in_.append(data);
   if (keep(0)) read_unary();
 }
@@ -177,7 +177,8 @@ void GrpcCall::on_end() {
   ended_ = true;
   if (over()) return;
   if (is_stream()) return stream_->wake();
-  if (request_ == nullptr && !running_ && wanted(0)) end(fail(Code::kInternal, "the request has no whole message"));
+  if (request_ == nullptr && !running_ && wanted(0))
+    end(fail(Code::kInternal, "the request message is missing or incomplete"));
 }
 
 // The first message of in_, if it is all there; `end` is where the next one begins.
@@ -213,7 +214,7 @@ void GrpcCall::read_unary() {
   if (!message) return end(fail(message.error()));
   if (*message == nullptr) return;
   request_ = std::move(*message);
-  if (taken < in_.size()) return end(fail(Code::kInternal, "a unary call has one request message"));
+  if (taken < in_.size()) return end(fail(Code::kInternal, "a unary call must have exactly one request message"));
   std::string().swap(in_);
   if (keep(taken)) connection_->call_ready(shared_from_this());
 }

@@ -211,7 +211,7 @@ void Connection::wait_write() {
 
 void Connection::look(IoThread::Clock::time_point now) {
   if (now < handshake_deadline_) return sweep(now);
-  io_.shared().tls->refused(peer_->address, "the handshake takes too long");
+  io_.shared().tls->refused(peer_->address, "the handshake timed out");
   abort();
 }
 

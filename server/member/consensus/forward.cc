@@ -87,7 +87,7 @@ void Forward::refuse(const Command& command, const Error& error) {
 Result<Forward::Asked> Forward::take(uint64_t from, const Bytes& frame) {
   conclavepb::PeerFrame parsed;
   if (!parsed.ParseFromString(frame) || parsed.version() != kPeerFrameVersion) {
-    return ::fail(Code::kInvalidArgument, "a frame of forwarded requests cannot be read");
+    return ::fail(Code::kInvalidArgument, "cannot decode a frame of forwarded requests");
   }
   Asked asked;
   for (PeerCall& call : *parsed.mutable_calls()) {

@@ -89,7 +89,7 @@ void Loop::install(WalStage::Snapshot snapshot, raft::Membership membership, std
       installing_ = snapshot;
       return;
     }
-    log_info("a snapshot is not needed any more", {{"index", snapshot.record.index}});
+    log_info("discarding a snapshot that is no longer needed", {{"index", snapshot.record.index}});
     not_needed();
   });
 }
@@ -150,7 +150,7 @@ void Loop::take_messages() {
     const Status taken = node_.step(std::move(message));
     if (taken) continue;
     if (taken.error().code == Code::kDataLoss) return parts_.failure.report(taken.error());
-    log_warn("a message of another member is refused", {{"from", from}, {"error", taken.error().message}});
+    log_warn("rejected a Raft message from a peer", {{"from", from}, {"error", taken.error().message}});
   }
 }
 

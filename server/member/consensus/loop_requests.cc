@@ -59,7 +59,7 @@ void Loop::take_forwarded(Time now) {
     forwarded_bytes_.fetch_sub(from.frame.size());
     auto asked = forward_.take(from.from, from.frame);
     if (!asked) {
-      log_warn("a frame of another member is dropped", {{"from", from.from}, {"error", asked.error().message}});
+      log_warn("dropped a frame from a peer", {{"from", from.from}, {"error", asked.error().message}});
       continue;
     }
     for (Command& command : asked->proposals) proposals_forwarded_.push_back(std::move(command));
@@ -194,7 +194,7 @@ void Loop::propose_here() {
 void Loop::propose_membership(const Command& command) {
   conclavepb::MembershipChange change;
   if (!change.ParseFromString(*command.data)) {
-    return forward_.refuse(command, {Code::kInvalidArgument, "a change of the membership cannot be read"});
+    return forward_.refuse(command, {Code::kInvalidArgument, "cannot decode a membership change"});
   }
   // Until then it can neither tell who is well nor change anything.
   if (!node_.committed_in_term()) return forward_.refuse(command, {Code::kUnavailable, kErrorNoLeader});

@@ -106,19 +106,20 @@ Time WalStage::append() {
     }
     if (!std::exchange(full_told_, true)) {
       failure_.out_of_space(true);
-      log_error("the Raft log finds no room on its disk, or no free descriptor: writes are rejected until there is",
-                {{"error", appended.error().message}});
+      log_error(
+          "cannot write the Raft log: out of disk space or file descriptors; writes are rejected until some are freed",
+          {{"error", appended.error().message}});
     }
     return clock_.monotonic() + kSpaceRetry;
   }
   if (std::exchange(full_told_, false)) {
     failure_.out_of_space(false);
-    log_info("the Raft log has room again: writes go on");
+    log_info("the Raft log is writable again; accepting writes");
   }
   const Time took = clock_.monotonic() - begin;
   sync_seconds_.observe(std::chrono::duration<double>(took).count());
   if (took > std::chrono::seconds(1)) {
-    log_warn("slow disk: writing and syncing the Raft log took long",
+    log_warn("slow disk: high latency writing and syncing the Raft log",
              {{"took_ms", std::chrono::duration_cast<std::chrono::milliseconds>(took).count()}});
   }
   finish();

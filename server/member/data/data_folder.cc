@@ -34,10 +34,9 @@ Status make_store(World& world, const Options& options, DataFolder& folder) {
   TRY_ASSIGN(const bool there, world.disk.exists(path));
   TRY_ASSIGN(const auto current, read_current(world.disk, options.data_dir));
   const auto log_is_elsewhere = [&] {
-    return ::fail(
-        Code::kFailedPrecondition,
-        wal_folder(options) + ": there is no Raft log here, but the store in " + options.data_dir +
-            " has applied entries of one. Give the right --wal-dir if the log still exists. " CONCLAVE_RECOVERY_ADVICE);
+    return ::fail(Code::kFailedPrecondition,
+                  wal_folder(options) + ": no Raft log found, but the store in " + options.data_dir +
+                      " has applied log entries. Correct --wal-dir if the log still exists. " CONCLAVE_RECOVERY_ADVICE);
   };
   if (current && *current != kFirstGeneration) return log_is_elsewhere();  // a snapshot was installed
   if (there) {
@@ -82,8 +81,8 @@ Status check_limits(const Options& options, const wal::WalContents& contents) {
   const bool of_term = term > raft::kTermMax;
   return ::fail(Code::kDataLoss, wal_folder(options) + ": the Raft log has reached " + (of_term ? "term " : "index ") +
                                      std::to_string(of_term ? term : index) +
-                                     ", which no cluster does by itself: another program has spoken to the peer port, "
-                                     "or the log is damaged. " CONCLAVE_RECOVERY_ADVICE);
+                                     ", which is implausibly high: another program has sent messages to the peer port, "
+                                     "or the log is corrupt. " CONCLAVE_RECOVERY_ADVICE);
 }
 
 Status check_together(const Options& options, const DataFolder& folder) {
@@ -92,7 +91,7 @@ Status check_together(const Options& options, const DataFolder& folder) {
     return ::fail(Code::kDataLoss, wal_folder(options) + ": the Raft log ends at index " +
                                        std::to_string(folder.contents.last_index()) + ", but the store in " +
                                        options.data_dir + " has applied index " + std::to_string(applied) +
-                                       ": the log has lost its end. " CONCLAVE_RECOVERY_ADVICE);
+                                       ": the log is truncated. " CONCLAVE_RECOVERY_ADVICE);
   }
   if (applied < folder.contents.base_index) {
     return ::fail(Code::kDataLoss, options.data_dir + ": the store has applied index " + std::to_string(applied) +
@@ -114,9 +113,10 @@ std::string restore_marker_path(const std::string& data_dir) { return data_dir +
 Result<std::unique_ptr<FileLock>> lock_data_folder(Disk& disk, const std::string& data_dir) {
   auto lock = disk.lock(data_dir + "/LOCK");
   if (lock || lock.error().code != Code::kUnavailable) return lock;
-  return ::fail(Code::kUnavailable, data_dir +
-                                        ": another conclave server is using this data folder. Stop it, or "
-                                        "give this one another --data-dir");
+  return ::fail(
+      Code::kUnavailable,
+      data_dir +
+          ": another conclave server is using this data directory. Stop it, or give this one another --data-dir");
 }
 
 Status write_folder_id(Disk& disk, const std::string& data_dir, uint64_t id) {
@@ -131,9 +131,8 @@ Result<std::optional<uint64_t>> read_folder_id(Disk& disk, const std::string& da
   uint64_t id = 0;
   const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id, 16);
   if (*text != current_line(name) || error != std::errc() || end != name.data() + name.size() || id == 0) {
-    return ::fail(
-        Code::kDataLoss,
-        path + ": damaged: it does not match its own checksum. Remove the file: the store knows what was in it");
+    return ::fail(Code::kDataLoss,
+                  path + ": corrupt: checksum mismatch. Remove the file; the store has a copy of its contents");
   }
   return id;
 }

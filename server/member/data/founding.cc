@@ -97,7 +97,7 @@ Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
   }
   if (others.empty() || !ask) {
     return ::fail(Code::kInvalidArgument,
-                  "--initial-cluster-state=existing: --initial-cluster names no other member to ask for the cluster");
+                  "--initial-cluster-state=existing: --initial-cluster names no other member to contact");
   }
   if (auto founding = found_by_local_views(options, ask)) return std::move(*founding);
   const auto answer = ask(others, Network::Question::kMembers);
@@ -108,7 +108,7 @@ Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
   }
   etcdserverpb::MemberListResponse list;
   if (!list.ParseFromString(*answer) || list.header().cluster_id() == 0) {
-    return ::fail(Code::kUnavailable, "the cluster at " + joined(others) + " does not say who its members are");
+    return ::fail(Code::kUnavailable, "the cluster at " + joined(others) + " did not return a valid member list");
   }
   Founding founding;
   founding.joins = true;
@@ -134,7 +134,7 @@ Result<Founding> found(const Options& options, const AskCluster& ask) {
   if (options.join_existing) return found_existing(options, ask);
   Founding founding = found_new(options);
   if (founding.identity.member_id == 0) {
-    return ::fail(Code::kInvalidArgument, "--initial-cluster has no member with this one's --name " + options.name);
+    return ::fail(Code::kInvalidArgument, "--initial-cluster has no entry for --name " + options.name);
   }
   return founding;
 }
@@ -155,9 +155,9 @@ std::string hex_text(uint64_t number) {
 
 std::string other_folder(uint64_t member_id) {
   return "member " + hex_text(member_id) +
-         " has already been bootstrapped: it took part in the cluster with another data folder, and what it promised "
-         "is in that one. Start it with that folder, or remove the member, add it again and start it with "
-         "--initial-cluster-state=existing and a new --data-dir";
+         " has already been bootstrapped with a different data directory, which holds its votes and log. Start it with "
+         "that directory, or remove the member, add it again and start it with --initial-cluster-state=existing and a "
+         "new --data-dir";
 }
 
 raft::Membership membership_of(const std::vector<apply::Member>& members) {

@@ -87,11 +87,10 @@ Result<std::optional<Generation>> read_current(Disk& disk, const std::string& da
   const std::string name = text->substr(0, text->find(' '));
   const auto generation = Generation::parse(name);
   if (*text != current_line(name) || !generation) {
-    return ::fail(Code::kDataLoss,
-                  path + ": damaged: it does not match its own checksum. If there is exactly one folder in " +
-                      data_dir +
-                      "/store, write its name here again (the message of a start with CURRENT removed helps); "
-                      "otherwise it cannot be repaired. " CONCLAVE_RECOVERY_ADVICE);
+    return ::fail(Code::kDataLoss, path + ": corrupt: checksum mismatch. If there is exactly one directory in " +
+                                       data_dir +
+                                       "/store, remove CURRENT and start the server, which prints the line to write to "
+                                       "CURRENT; otherwise it cannot be repaired. " CONCLAVE_RECOVERY_ADVICE);
   }
   return generation;
 }
@@ -109,7 +108,7 @@ Status log_generation(wal::Wal& wal, wal::WalContents& contents, const Generatio
         Code::kDataLoss,
         where + ": CURRENT names generation " + generation.name() + ", whose store has applied index " +
             std::to_string(store.applied_index) +
-            ", but the Raft log has never heard of it: the log is older than the store. " CONCLAVE_RECOVERY_ADVICE);
+            ", but the Raft log has no record of it: the log is older than the store. " CONCLAVE_RECOVERY_ADVICE);
   }
   const bool in_log = index > contents.base_index && index <= contents.last_index() &&
                       contents.entries[index - contents.base_index - 1].term == term;
@@ -118,7 +117,7 @@ Status log_generation(wal::Wal& wal, wal::WalContents& contents, const Generatio
   if (!in_log && !is_base && hard_state.commit > index) {
     return ::fail(Code::kDataLoss, where + ": the Raft log is committed up to index " +
                                        std::to_string(hard_state.commit) + ", but does not contain generation " +
-                                       generation.name() + " of the store: they are of different members");
+                                       generation.name() + " of the store: they belong to different members");
   }
   hard_state.commit = std::max(hard_state.commit, index);
   if (hard_state.term < term) {
@@ -142,7 +141,7 @@ Status log_generation(wal::Wal& wal, wal::WalContents& contents, const Generatio
     contents.entries.clear();
   }
   log_info(
-      "the store is the one that came as a snapshot",
+      "using the store installed from a snapshot",
       {{"generation", generation.name()}, {"revision", store.revision}, {"log_emptied", batch.snapshot.has_value()}});
   return {};
 }

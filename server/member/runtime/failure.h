@@ -20,15 +20,15 @@ class Failure {
   // It has to stop for another reason.
   void stop(const Error& error) {
     if (failed_.exchange(true)) return;
-    log_error("this member stops", {{"error", error.message}});
+    log_error("stopping this member", {{"error", error.message}});
     on_failure(error);
   }
 
   void report(const Error& error) {
     if (failed_.exchange(true)) return;
     log_error(
-        "this member stops: what it must remember can no longer be trusted to its disk. Nothing that was "
-        "acknowledged is affected; repair the cause and start it again",
+        "stopping this member: it can no longer persist its state safely. Acknowledged writes are not affected; fix "
+        "the cause and restart it",
         {{"error", error.message}});
     on_failure(error);
   }

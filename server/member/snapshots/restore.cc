@@ -27,7 +27,7 @@ Status unwrap(Disk& disk, const Restoring& what, const std::string& to) {
   for (uint64_t offset = 0; offset < size; offset += piece.size()) {
     piece.resize(std::min<uint64_t>(kCopiedBytes, size - offset));
     TRY_ASSIGN(const size_t got, from->read(offset, std::as_writable_bytes(std::span(piece))));
-    if (got != piece.size()) return ::fail(Code::kDataLoss, what.file + ": has become shorter");
+    if (got != piece.size()) return ::fail(Code::kDataLoss, what.file + ": file was truncated while being read");
     TRY(copy->write(offset, as_bytes(piece)));
   }
   return {};

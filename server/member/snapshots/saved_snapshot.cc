@@ -17,7 +17,7 @@ constexpr size_t kPieceBytes = 1 << 20;
 Result<Bytes> read_piece(File& file, uint64_t offset, size_t bytes, const std::string& path) {
   Bytes piece(bytes, '\0');
   TRY_ASSIGN(const size_t got, file.read(offset, std::as_writable_bytes(std::span(piece))));
-  if (got != bytes) return ::fail(Code::kDataLoss, path + ": has become shorter");
+  if (got != bytes) return ::fail(Code::kDataLoss, path + ": file was truncated while being read");
   return piece;
 }
 
@@ -40,7 +40,7 @@ Status check_hash(File& file, uint64_t size, const std::string& path) {
     offset += piece.size();
   }
   TRY_ASSIGN(const Bytes told, read_piece(file, size, kHashBytes, path));
-  if (told != hash.sum()) return ::fail(Code::kDataLoss, path + ": does not match its own SHA-256: it is damaged");
+  if (told != hash.sum()) return ::fail(Code::kDataLoss, path + ": SHA-256 mismatch: the file is corrupt");
   return {};
 }
 
@@ -54,16 +54,16 @@ Result<uint64_t> check_saved(Disk& disk, const std::string& path, SavedHash hash
   const auto end = end_of_snapshot(tail, size - tail_bytes);
   if (!end) {
     return ::fail(Code::kDataLoss, path +
-                                       ": does not end as a snapshot of conclave does: it was cut off or damaged, or "
-                                       "is etcd's, which has another format");
+                                       ": no Conclave snapshot trailer: the file is truncated, corrupt, or in etcd's "
+                                       "format, which is not supported");
   }
   const bool alone = *end == size;
   if (hash == SavedHash::kIgnored || (alone && hash == SavedHash::kIfThere)) return *end;
   const uint64_t hashed_bytes = (*end + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
   if (size != hashed_bytes + kHashBytes) {
     return ::fail(Code::kDataLoss, path +
-                                       ": has no SHA-256 at its end: it was cut off, or copied from a data folder "
-                                       "(then restore it with --skip-hash-check)");
+                                       ": no SHA-256 trailer: the file is truncated, or was copied from a data "
+                                       "directory (then restore it with --skip-hash-check)");
   }
   TRY(check_hash(*file, hashed_bytes, path));
   return *end;

@@ -99,7 +99,7 @@ Result<PieceAnswer> SnapshotChunks::read(const PieceRequest& request, Time now) 
   if (answer.bytes.empty()) return answer;
   TRY_ASSIGN(const size_t got, open.file->read(request.offset, std::as_writable_bytes(std::span(answer.bytes))));
   if (got != answer.bytes.size()) {
-    return fail(Code::kDataLoss, snapshot_path(data_dir_, request.snapshot) + ": has become shorter");
+    return fail(Code::kDataLoss, snapshot_path(data_dir_, request.snapshot) + ": file was truncated while being read");
   }
   return answer;
 }

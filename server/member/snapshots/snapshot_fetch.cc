@@ -98,7 +98,7 @@ void SnapshotFetch::ask(Time now, std::vector<Outgoing>& out) {
       std::any_of(asked_.begin(), asked_.end(), [&](const Asked& asked) { return asked.until <= now; });
   if (overdue && ++attempts_ > options_.attempts_max) {
     return fail({Code::kUnavailable, "snapshot " + options_.snapshot.name() + ": member " +
-                                         std::to_string(options_.from) + " does not answer"});
+                                         std::to_string(options_.from) + " does not respond"});
   }
   for (Asked& asked : asked_) {
     const bool lost = asked.step == Asked::Step::kLost;
@@ -129,7 +129,7 @@ void SnapshotFetch::take(uint64_t from, BytesView frame, Time now) {
   }
   if (!file_bytes_) {
     if (answer->file_bytes < written_) {  // what is here cannot be the beginning of it
-      return note(start_over({Code::kDataLoss, path_ + ": is longer than what it is a copy of"}), now);
+      return note(start_over({Code::kDataLoss, path_ + ": partial download is larger than the source snapshot"}), now);
     }
     file_bytes_ = answer->file_bytes;
     next_ = written_ + bytes_at(written_);
@@ -170,7 +170,7 @@ Status SnapshotFetch::verify() {
       return ::fail(Code::kFailedPrecondition, path_ + ": is a snapshot of another cluster");
     }
     if (manifest.index != options_.snapshot.index || manifest.term != options_.snapshot.term) {
-      return ::fail(Code::kDataLoss, path_ + ": is not the snapshot that was asked for");
+      return ::fail(Code::kDataLoss, path_ + ": is not the requested snapshot");
     }
     return true;
   };
@@ -186,7 +186,7 @@ Status SnapshotFetch::verify() {
 
 Status SnapshotFetch::start_over(const Error& why) {
   if (++damaged_ == kDamagedMax) return ::fail(why);
-  log_warn("a snapshot arrived damaged and is fetched again", {{"error", why.message}});
+  log_warn("received a corrupt snapshot; fetching it again", {{"error", why.message}});
   reader_.reset();
   early_.clear();
   asked_.clear();

@@ -77,7 +77,7 @@ Result<std::unique_ptr<SnapshotInstall>> SnapshotInstall::begin(Disk& disk, cons
     return ::fail(Code::kFailedPrecondition, file + ": is a snapshot of another cluster");
   }
   install->generation_ = {manifest.term, manifest.index};
-  if (manifest.index == 0) return ::fail(Code::kDataLoss, file + ": is a snapshot of nothing");
+  if (manifest.index == 0) return ::fail(Code::kDataLoss, file + ": snapshot contains no applied entries");
   TRY(install->build_store());
   return install;
 }
@@ -85,7 +85,7 @@ Result<std::unique_ptr<SnapshotInstall>> SnapshotInstall::begin(Disk& disk, cons
 Status SnapshotInstall::build_store() {
   TRY_ASSIGN(const auto current, read_current(disk_, options_.data_dir));
   if (current == generation_) {
-    return ::fail(Code::kFailedPrecondition, file_ + ": is what the store was made of already");
+    return ::fail(Code::kFailedPrecondition, file_ + ": snapshot is already installed");
   }
   const std::string folder = store_folder(options_, generation_);
   TRY_ASSIGN(const bool there, disk_.exists(folder));
@@ -154,9 +154,9 @@ Result<bool> SnapshotInstall::load_chunk() {
 Status SnapshotInstall::finish() {
   const snapshot::Manifest& from = manifest();
   if (hash_->sum() != from.content_hash) {
-    return ::fail(Code::kDataLoss, file_ +
-                                       ": its rows do not add up to the content's hash in its manifest. The member "
-                                       "it came from has a damaged store, or a fault");
+    return ::fail(
+        Code::kDataLoss,
+        file_ + ": rows do not match the content hash in the manifest. The source member has a corrupt store or a bug");
   }
   hash_.reset();
   {
@@ -200,7 +200,7 @@ void SnapshotInstall::remove_unfinished(Disk& disk, const Options& options, cons
   const auto there = disk.exists(folder);
   if (!there || !*there) return;
   if (Status removed = disk.remove_directory(folder); !removed) {
-    log_warn("could not remove a store that was not finished", {{"error", removed.error().message}});
+    log_warn("cannot remove an incomplete store", {{"error", removed.error().message}});
   }
 }
 

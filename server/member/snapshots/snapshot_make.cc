@@ -96,7 +96,7 @@ Status SnapshotMaker::look_around() {
       made_.push_back({.info = {at, (*reader)->bytes()}, .told = {}});
       continue;
     }
-    log_warn("removed a snapshot that is of no use", {{"file", path}});
+    log_warn("removed an unusable snapshot", {{"file", path}});
     reader = ::fail(Code::kUnknown, "closed");
     TRY(parts_.disk.remove(path));
   }
@@ -170,7 +170,7 @@ Status SnapshotMaker::begin() {
   for (const Ask& ask : asks_) wanted = std::max(wanted, ask.index_min);
   if (meta.applied_index < wanted) {
     return ::fail(Code::kUnavailable, "this member has applied index " + std::to_string(meta.applied_index) +
-                                          ", a snapshot is wanted at " + std::to_string(wanted));
+                                          ", but the snapshot was requested at index " + std::to_string(wanted));
   }
   making_ = {meta.applied_term, meta.applied_index};
   next_row_ = 0;
@@ -246,11 +246,11 @@ Status SnapshotMaker::finish() {
   std::erase_if(made_, [&](const MadeFile& made) { return made.info.at == making_; });
   made_.push_back({.info = {making_, bytes}, .told = {}});
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(parts_.clock.monotonic() - began_);
-  log_info("snapshot made", {{"index", making_.index},
-                             {"bytes", bytes},
-                             {"rows", counts.rows},
-                             {"leases", counts.leases},
-                             {"took_ms", took.count()}});
+  log_info("snapshot created", {{"index", making_.index},
+                                {"bytes", bytes},
+                                {"rows", counts.rows},
+                                {"leases", counts.leases},
+                                {"took_ms", took.count()}});
   answer_asks();
   return {};
 }
@@ -259,7 +259,7 @@ void SnapshotMaker::abandon(const Error& error) {
   writer_.reset();
   store_.reset();
   parts_.hold_compaction(false);
-  log_warn("could not make a snapshot", {{"error", error.message}});
+  log_warn("cannot create a snapshot", {{"error", error.message}});
   if (Status sound = parts_.store()->sound(); !sound) parts_.failure.report(sound.error());
   const std::string unfinished = unfinished_snapshot_path(parts_.data_dir);
   if (const auto there = parts_.disk.exists(unfinished); there && *there) (void)parts_.disk.remove(unfinished);

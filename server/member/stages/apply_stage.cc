@@ -100,7 +100,7 @@ Time ApplyStage::apply_batch() {
   }
   if (std::exchange(full_told_, false)) {
     parts_.failure.out_of_space(false);
-    log_info("the disk of the store has space again: writes go on");
+    log_info("the disk of the store has space again; accepting writes");
   }
   parts_.commit_seconds.observe(std::chrono::duration<double>(parts_.clock.monotonic() - begin).count());
   // The loop hears first: a client that was answered may ask for its new lease at once.

@@ -35,7 +35,8 @@ class AsyncCalls::One : public std::enable_shared_from_this<One> {
 
   void arm(const std::stop_token& stop) {
     timer_ = core_->loop().at(request_.deadline, [weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->give_up(Code::kDeadlineExceeded, "no time left to send anything");
+      if (const auto self = weak.lock())
+        self->give_up(Code::kDeadlineExceeded, "the deadline expired before the request was sent");
     });
     on_stop_.emplace(stop, Stop{weak_from_this()});
   }

@@ -17,31 +17,31 @@ namespace {
 constexpr int kCallbackThreadsMax = 64;
 
 Status check(const ClientOptions& options) {
-  if (options.endpoints.empty()) return fail(Code::kInvalidArgument, "endpoints: at least one");
+  if (options.endpoints.empty()) return fail(Code::kInvalidArgument, "endpoints: at least one is required");
   if (options.endpoints.size() > internal::kEndpointsMax)
     return fail(Code::kInvalidArgument, "endpoints: at most " + std::to_string(internal::kEndpointsMax));
   const bool tls = options.endpoints.front().starts_with("https:");
   for (const std::string& endpoint : options.endpoints) {
     if (!internal::valid_endpoint(endpoint))
-      return fail(Code::kInvalidArgument, "endpoints: '" + endpoint + "' is not like http://host:2379");
+      return fail(Code::kInvalidArgument, "endpoints: '" + endpoint + "' is not a URL of the form http://host:2379");
     if (endpoint.starts_with("https:") != tls)
       return fail(Code::kInvalidArgument, "endpoints: http and https mixed: '" + endpoint + "'");
   }
   if (!tls && options.tls != TlsOptions{})
-    return fail(Code::kInvalidArgument, "tls: the endpoints are http, which would ignore it");
+    return fail(Code::kInvalidArgument, "tls: TLS options require https endpoints");
   if (options.tls.cert_file.empty() != options.tls.key_file.empty())
-    return fail(Code::kInvalidArgument, "tls: cert_file and key_file go together");
+    return fail(Code::kInvalidArgument, "tls: cert_file and key_file must be set together");
   const bool password = !options.password.empty();
   const bool password_file = !options.password_file.empty();
-  if (password && password_file) return fail(Code::kInvalidArgument, "password: password_file is set, too");
+  if (password && password_file) return fail(Code::kInvalidArgument, "password: cannot be combined with password_file");
   if (options.user.empty() && (password || password_file))
-    return fail(Code::kInvalidArgument, "user: there is a password without one");
+    return fail(Code::kInvalidArgument, "user: required when a password is set");
   if (!options.user.empty() && !password && !password_file)
-    return fail(Code::kInvalidArgument, "password: user '" + options.user + "' needs one");
+    return fail(Code::kInvalidArgument, "password: user '" + options.user + "' requires a password");
   if (options.call_timeout <= std::chrono::milliseconds::zero())
     return fail(Code::kInvalidArgument, "call_timeout: must be positive");
   if (options.callback_threads < 1 || options.callback_threads > kCallbackThreadsMax)
-    return fail(Code::kInvalidArgument, "callback_threads: 1 to " + std::to_string(kCallbackThreadsMax));
+    return fail(Code::kInvalidArgument, "callback_threads: must be 1 to " + std::to_string(kCallbackThreadsMax));
   return {};
 }
 
@@ -124,7 +124,7 @@ Result<TxnResult> Client::commit(const Txn& txn, CallOptions call) const {
 }
 
 Result<PutResult> Client::update(std::string_view key, const UpdateFunction& change, UpdateOptions options) const {
-  if (!change) return fail(Code::kInvalidArgument, "update: there is no function");
+  if (!change) return fail(Code::kInvalidArgument, "update: the function is not set");
   const std::string name(key);
   const auto& stop = options.call.stop;
   const auto deadline = internal::deadline_of(options.call, handle_->core()->call_timeout());
@@ -143,7 +143,7 @@ Result<PutResult> Client::update(std::string_view key, const UpdateFunction& cha
     if (!result) return fail(std::move(result.error()));
     if (result->succeeded) return PutResult{.revision = result->revision, .previous = std::move(*now)};
     const RangeResult* found = result->results.empty() ? nullptr : result->results.front().range();
-    if (found == nullptr) return fail(Code::kInternal, "the server's answer to the update has no key");
+    if (found == nullptr) return fail(Code::kInternal, "the server's response to the update has no key");
     // What came along serves the second attempt. Then there is a crowd: each waits a little and reads again.
     if (++conflicts == 1) {
       *now = found->kvs.empty() ? std::nullopt : std::optional<KeyValue>(found->kvs.front());
@@ -152,8 +152,8 @@ Result<PutResult> Client::update(std::string_view key, const UpdateFunction& cha
     internal::pause_until(std::min(deadline, internal::after(backoff.next())), stop);
     if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
     if (internal::BootClock::now() >= deadline)
-      return fail(Code::kDeadlineExceeded,
-                  name + ": changed by others during " + std::to_string(conflicts) + " attempts; nothing was stored");
+      return fail(Code::kDeadlineExceeded, name + ": concurrent writes conflicted with all " +
+                                               std::to_string(conflicts) + " attempts; nothing was stored");
     now = get(name, {.call = internal::rest_of(deadline, stop)});
     if (!now) return fail(std::move(now.error()));
   }

@@ -33,7 +33,7 @@ void Connection::tell() {
 }
 
 std::string Connection::why(ConnectionState state) const {
-  if (state == ConnectionState::kConnected) return "all members in use answer";
+  if (state == ConnectionState::kConnected) return "all members in use are responding";
   if (state == ConnectionState::kClosed) return Core::closed_error().message;
   std::string text = "unreachable or without a leader:";
   const std::uint64_t failing = core_.endpoints().failing();

@@ -160,11 +160,11 @@ std::string Core::metrics_text() {
   for (const auto state : {ConnectionState::kConnecting, ConnectionState::kConnected, ConnectionState::kDegraded,
                            ConnectionState::kServingFromCache, ConnectionState::kClosed})
     text.sample("state=\"" + std::string(to_string(state)) + "\"", connection_.state() == state ? 1 : 0);
-  text.family("conclave_client_member_failed", "gauge", "1 for a member that failed and has not answered since.");
+  text.family("conclave_client_member_failed", "gauge", "1 for a member that failed and has not responded since.");
   const std::uint64_t failing = endpoints_.failing();
   for (std::size_t i = 0; i < endpoints_.size(); ++i)
     text.sample("endpoint=\"" + endpoints_.url(i) + "\"", static_cast<double>(failing >> i & 1));
-  text.family("conclave_client_callback_exceptions_total", "counter", "Callbacks of the program that threw.");
+  text.family("conclave_client_callback_exceptions_total", "counter", "Application callbacks that threw an exception.");
   text.sample({}, static_cast<double>(callbacks_->thrown()));
   return text.take();
 }
@@ -198,7 +198,7 @@ void Core::forget_close(std::uint64_t number) {
 Error Core::forked_error() {
   return {.code = Code::kFailedPrecondition,
           .outcome = Outcome::kNothingHappened,
-          .message = "opened before fork; open a Client of its own in the child"};
+          .message = "the client was opened before fork; open a new Client in the child process"};
 }
 
 Error Core::closed_error() {

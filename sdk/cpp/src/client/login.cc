@@ -55,8 +55,8 @@ void Login::get(const std::string& path, bool lasting, Then then) {
                   const bool good = self->known_ && answered;
                   inner.unlock();
                   if (good) return then({.token = std::move(token)});
-                  const std::string why = reply ? "it was refused meanwhile" : to_string(reply.error());
-                  then({.refusal = HttpReply{.failure = "the token is of no use: " + why}});
+                  const std::string why = reply ? "it was rejected during validation" : to_string(reply.error());
+                  then({.refusal = HttpReply{.failure = "cannot use the auth token: " + why}});
                 });
     return;
   }

@@ -48,9 +48,9 @@ void Metrics::write(MetricsText& text) const {
   for (const auto& [name, method] : methods_)
     for (const auto& [code, count] : method.outcomes)
       text.sample(label("method", name) + "," + label("code", code), static_cast<double>(count));
-  text.family("conclave_client_attempts_total", "counter", "Requests sent for them, repeats included.");
+  text.family("conclave_client_attempts_total", "counter", "Requests sent, including retries.");
   for (const auto& [name, method] : methods_) text.sample(label("method", name), static_cast<double>(method.attempts));
-  text.family("conclave_client_call_duration_seconds", "histogram", "Duration of calls, all attempts together.");
+  text.family("conclave_client_call_duration_seconds", "histogram", "Duration of calls, including retries.");
   for (const auto& [name, method] : methods_) {
     std::uint64_t count = 0;
     for (std::size_t i = 0; i < method.buckets.size(); ++i) {
@@ -61,7 +61,7 @@ void Metrics::write(MetricsText& text) const {
     text.sample(label("method", name), method.seconds, "_sum");
     text.sample(label("method", name), static_cast<double>(count), "_count");
   }
-  text.family("conclave_client_sessions_lost_total", "counter", "Sessions that ended without being asked to.");
+  text.family("conclave_client_sessions_lost_total", "counter", "Sessions that were lost unexpectedly.");
   text.sample({}, static_cast<double>(sessions_lost_.load()));
 }
 

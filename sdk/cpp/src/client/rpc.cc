@@ -31,7 +31,7 @@ void Call::start() {
   std::unique_lock lock(mutex_);
   if (core_->closed() && !request_.background) return finish(lock, fail(Core::closed_error()));
   if (BootClock::now() >= request_.deadline)
-    return finish(lock, fail(Code::kDeadlineExceeded, "no time left to send anything"));
+    return finish(lock, fail(Code::kDeadlineExceeded, "the deadline expired before the request was sent"));
   lock.unlock();
   attempt();
 }
@@ -132,7 +132,8 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   if (reply.status == kHttpOk && reply.failure.empty()) {
     auto json = Json::parse(reply.body);
     if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json))) {
-      core_->log(LogLevel::kError, core_->endpoints().url(endpoint_) + " belongs to another cluster and is left");
+      core_->log(LogLevel::kError,
+                 core_->endpoints().url(endpoint_) + " belongs to another cluster; skipping this endpoint");
       return failed(lock, {.error = {.code = Code::kUnavailable,
                                      .message = "the member belongs to another cluster",
                                      .endpoint = core_->endpoints().url(endpoint_)},
@@ -170,7 +171,7 @@ void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
   // the middle of many calls must not cost those that others can answer.
   const bool free = failure.unsent || (failure.dead && core_->endpoints().any_untried(tried_));
   if (request_.budgeted && !free && !core_->budget().take(now)) {
-    failure.error.message += " (not repeated: too many retries in this minute)";
+    failure.error.message += " (not retried: too many retries in this minute)";
     return finish(lock, fail(std::move(failure.error)));
   }
   ++attempt_;
@@ -201,7 +202,7 @@ bool Call::given_up_unsent() {
 Error Call::out_of_time(bool unsent) const {
   if (unsent && !last_error_.message.empty()) return last_error_;
   Error error{.code = unsent ? Code::kUnavailable : Code::kDeadlineExceeded,
-              .message = unsent ? "cannot connect in time" : "no answer in time",
+              .message = unsent ? "timed out connecting" : "timed out waiting for a response",
               .endpoint = core_->endpoints().url(endpoint_)};
   if (request_.effect != Effect::kNone && (uncertain_ || !unsent)) error.outcome = Outcome::kMayHaveHappened;
   return error;
@@ -233,7 +234,7 @@ void Call::on_timer(int attempt) {
   }
   if (now < request_.deadline) {
     const bool with_member = request_.effect == Effect::kOnce && !given_up_unsent();
-    if (!with_member) return give_up(lock, "no answer in time", false);
+    if (!with_member) return give_up(lock, "timed out waiting for a response", false);
     attempt_until_ = request_.deadline;  // wait for the answer as long as the caller does
     return wait_on(attempt);
   }
@@ -248,7 +249,7 @@ void Call::on_timer(int attempt) {
 void Call::on_finding(int attempt, Probes::Finding finding) {
   std::unique_lock lock(mutex_);
   if (over_ || attempt != attempt_) return;
-  if (finding == Probes::Finding::kSilent) return give_up(lock, "the member does not answer any more", true);
+  if (finding == Probes::Finding::kSilent) return give_up(lock, "the member stopped responding", true);
   const bool elsewhere = request_.effect != Effect::kOnce && core_->endpoints().any_untried(tried_);
   if (finding == Probes::Finding::kNoLeader && elsewhere) return give_up(lock, "the member has no leader", true);
   wait_on(attempt);
@@ -260,7 +261,7 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   exchange_ = nullptr;
   core_->loop().cancel(timer_);
   failed(lock, {.error = {.code = Code::kUnavailable,
-                          .message = unsent ? "cannot connect in time" : why,
+                          .message = unsent ? "timed out connecting" : why,
                           .endpoint = core_->endpoints().url(endpoint_)},
                 .repeat = true,
                 .bad_member = true,

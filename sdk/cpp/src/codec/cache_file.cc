@@ -69,7 +69,7 @@ Result<std::string> read_whole(const std::string& path) {
   struct stat info {};
   if (::fstat(file.get(), &info) != 0) return system_error(path, errno);
   if (!S_ISREG(info.st_mode) || static_cast<std::size_t>(info.st_size) > kCacheFileBytesMax)
-    return fail(Code::kDataLoss, path + ": not a copy of ours");
+    return fail(Code::kDataLoss, path + ": not a Conclave cache file");
   std::string text(static_cast<std::size_t>(info.st_size), '\0');
   std::size_t done = 0;
   while (done < text.size()) {
@@ -109,20 +109,21 @@ Status write_cache_file(const std::string& path, std::string_view kind, const Js
                                .set("content", inner)
                                .dump() +
                            "\n";
-  if (text.size() > kCacheFileBytesMax) return fail(Code::kResourceExhausted, path + ": the copy would be too large");
+  if (text.size() > kCacheFileBytesMax)
+    return fail(Code::kResourceExhausted, path + ": the cache file would be too large");
   return replace(path, text);
 }
 
 Result<Json> read_cache_file(const std::string& path, std::string_view kind) {
   const auto text = read_whole(path);
   if (!text) return fail(text.error());
-  const auto damaged = [&](const std::string& why) { return fail(Code::kDataLoss, path + ": damaged: " + why); };
+  const auto damaged = [&](const std::string& why) { return fail(Code::kDataLoss, path + ": corrupt: " + why); };
   const auto file = Json::parse(*text);
   if (!file) return damaged(file.error().message);
   if ((*file)["v"].integer() != kVersion || (*file)["kind"].text() != kind)
-    return fail(Code::kDataLoss, path + ": not a copy of kind " + std::string(kind));
+    return fail(Code::kDataLoss, path + ": not a cache file of kind " + std::string(kind));
   const std::string& inner = (*file)["content"].text();
-  if ((*file)["checksum"].text() != checksum(kind, inner)) return damaged("the checksum differs");
+  if ((*file)["checksum"].text() != checksum(kind, inner)) return damaged("checksum mismatch");
   auto content = Json::parse(inner);
   if (!content) return damaged(content.error().message);
   return content;

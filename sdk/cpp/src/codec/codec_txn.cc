@@ -48,7 +48,7 @@ struct EncodeOp {
   static Result<Json> wrap(const char* name, const CallOptions& call, Result<Json> body) {
     if (!body) return body;
     if (!untouched(call))
-      return fail(Code::kInvalidArgument, "an operation of a transaction has no deadline of its own");
+      return fail(Code::kInvalidArgument, "an operation in a transaction cannot have its own deadline");
     return Json::object().set(name, std::move(*body));
   }
 };
@@ -100,8 +100,7 @@ Result<TxnResult> decode_txn(const Json& answer, const KeySpace& keys) {
       inner->revision = result.revision;  // a nested answer carries none
       value.emplace<TxnResult>(std::move(*inner));
     } else {
-      return fail(Code::kInternal, "the server's answer to the transaction is not understood",
-                  Outcome::kMayHaveHappened);
+      return fail(Code::kInternal, "cannot decode the server's response to the transaction", Outcome::kMayHaveHappened);
     }
   }
   return result;

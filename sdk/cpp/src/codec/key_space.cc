@@ -23,7 +23,7 @@ std::string KeySpace::strip(std::string key) const {
 }
 
 Result<KeySpace::Range> KeySpace::range(std::string_view key, bool prefix, std::string_view range_end) const {
-  if (prefix && !range_end.empty()) return fail(Code::kInvalidArgument, "prefix and range_end exclude each other");
+  if (prefix && !range_end.empty()) return fail(Code::kInvalidArgument, "prefix and range_end are mutually exclusive");
   if (key.empty() && !prefix && range_end.empty())
     return fail(Code::kInvalidArgument, "etcdserver: key is not provided");
   Range range{this->key(key), {}};

@@ -139,8 +139,8 @@ Status Reloader::Impl::open() {
     }
     if (why) return fail(std::move(*why));
     const std::lock_guard lock(mutex_);
-    return fail(Code::kDeadlineExceeded,
-                hooks_.prefix + ": no configuration in time" + (trouble_ ? ": " + trouble_->message : std::string()));
+    return fail(Code::kDeadlineExceeded, hooks_.prefix + ": timed out waiting for the configuration" +
+                                             (trouble_ ? ": " + trouble_->message : std::string()));
   }
   std::unique_lock lock(mutex_);
   open_ = true;
@@ -149,7 +149,7 @@ Status Reloader::Impl::open() {
 }
 
 Status Reloader::Impl::from_disk() {
-  if (hooks_.cache_file.empty()) return fail(Code::kNotFound, "no copy on disk");
+  if (hooks_.cache_file.empty()) return fail(Code::kNotFound, "cache_file is not set");
   const auto state = read_config(hooks_.cache_file, hooks_.prefix);
   if (!state) {
     if (state.error().code != Code::kNotFound) core().log(LogLevel::kWarning, state.error().message);
@@ -252,7 +252,7 @@ Status Reloader::Impl::build(const ConfigValues& state, ViewSource source) {
   }
   if (source == ViewSource::kServer && !hooks_.cache_file.empty()) {
     if (auto written = write_config(hooks_.cache_file, hooks_.prefix, state); !written) {
-      core().log(LogLevel::kWarning, "the copy of the configuration was not written: " + written.error().message);
+      core().log(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
     }
   }
   return {};
@@ -290,10 +290,11 @@ std::shared_ptr<const void> Reloader::snapshot() const { return impl_->snapshot(
 Result<Reloader> Reloader::open(const Client& client, ReloaderHooks hooks) {
   if (hooks.prefix.empty()) return fail(Code::kInvalidArgument, "ConfigReloader: prefix is not set");
   if (hooks.settle < std::chrono::milliseconds::zero() || hooks.settle > kSettleMax) {
-    return fail(Code::kInvalidArgument, "ConfigReloader: settle: 0 to " + std::to_string(kSettleMax.count()) + " s");
+    return fail(Code::kInvalidArgument,
+                "ConfigReloader: settle: must be 0 to " + std::to_string(kSettleMax.count()) + " s");
   }
   if (hooks.call.timeout && *hooks.call.timeout <= std::chrono::milliseconds(0)) {
-    return fail(Code::kDeadlineExceeded, hooks.prefix + ": no time was given");
+    return fail(Code::kDeadlineExceeded, hooks.prefix + ": the timeout is zero or negative");
   }
   const auto& handle = Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());

@@ -49,7 +49,7 @@ Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptio
   if (options.based_on && number(*options.based_on) <= 0)
     return fail(Code::kInvalidArgument, prefix + ": based_on is not a revision");
   const auto too_many = [&](const std::string& what) {
-    return fail(Code::kInvalidArgument, prefix + ": " + what + "; one transaction takes " +
+    return fail(Code::kInvalidArgument, prefix + ": " + what + "; a transaction is limited to " +
                                             std::to_string(options_.operations_max) + " operations");
   };
   if (values.size() > options_.operations_max) return too_many(std::to_string(values.size()) + " keys");
@@ -100,8 +100,8 @@ Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptio
     internal::pause_until(std::min(deadline, internal::after(backoff.next())), options.call.stop);
     if (options.call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
     if (internal::BootClock::now() >= deadline)
-      return fail(Code::kDeadlineExceeded, prefix + ": others created keys during " + std::to_string(attempts) +
-                                               " attempts; nothing was written");
+      return fail(Code::kDeadlineExceeded, prefix + ": concurrently created keys conflicted with all " +
+                                               std::to_string(attempts) + " attempts; nothing was written");
   }
 }
 

@@ -73,14 +73,14 @@ Discovery::~Discovery() = default;
 Result<Discovery> Discovery::open(const Client& client, DiscoveryOptions options) {
   if (!internal::valid_name(options.service))
     return fail(Code::kInvalidArgument,
-                "service: '" + options.service + "' is not like [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+                "service: '" + options.service + "' does not match [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
   if (options.balancer > Balancer::kConsistentHash) return fail(Code::kInvalidArgument, "balancer: unknown value");
   if (!(options.protection.share > 0 && options.protection.share <= 1))
-    return fail(Code::kInvalidArgument, "protection.share: over 0, at most 1");
+    return fail(Code::kInvalidArgument, "protection.share: must be greater than 0 and at most 1");
   if (options.protection.keep_for < std::chrono::milliseconds::zero())
     return fail(Code::kInvalidArgument, "protection.keep_for: must not be negative");
   if (options.settle < std::chrono::milliseconds::zero() || options.settle > internal::kSettleMax)
-    return fail(Code::kInvalidArgument, "settle: 0 to " + std::to_string(internal::kSettleMax.count()) + " s");
+    return fail(Code::kInvalidArgument, "settle: must be 0 to " + std::to_string(internal::kSettleMax.count()) + " s");
   const auto& handle = internal::Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());
   return Discovery(internal::make_homebound<Impl>(handle, std::move(options)));

@@ -29,7 +29,7 @@ Result<InstanceList> read_copy(const std::string& path, const std::string& servi
   const auto copy = read_cache_file(path, kInstancesFile);
   if (!copy) return fail(copy.error());
   if ((*copy)["service"].text() != service)
-    return fail(Code::kInvalidArgument, path + ": a copy of " + (*copy)["service"].text());
+    return fail(Code::kInvalidArgument, path + ": the cache file belongs to service " + (*copy)["service"].text());
   InstanceList list;
   list.revision = Revision{(*copy)["revision"].integer()};
   list.source = ViewSource::kDisk;
@@ -48,7 +48,7 @@ DiscoveryCore::DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions option
       options_(std::move(options)),
       picker_(std::make_shared<Picker>(options_.balancer, options_.zone)),
       callbacks_(core_->callback_queue("discovery of " + options_.service)),
-      disk_(core_->callback_queue("copy of " + options_.service)),
+      disk_(core_->callback_queue("cache file of " + options_.service)),
       table_(options_.service, options_.protection),
       settle_(options_.settle) {}
 
@@ -140,7 +140,7 @@ std::shared_ptr<ListWatch> DiscoveryCore::watch_overrides() {
 void DiscoveryCore::no_overrides(const Error& error) {
   Lock lock(mutex_);
   if (error.code != Code::kPermissionDenied || overrides_known_) return;
-  core_->log(LogLevel::kWarning, override_prefix(options_.service) + ": not heeded: " + to_string(error));
+  core_->log(LogLevel::kWarning, override_prefix(options_.service) + ": ignoring overrides: " + to_string(error));
   overrides_known_ = true;
   changed(lock);
 }
@@ -228,7 +228,7 @@ void DiscoveryCore::save() {
     now = list_;
   }
   if (auto saved = write_cache_file(options_.cache_file, kInstancesFile, encode_copy(options_.service, *now)); !saved)
-    core_->log(LogLevel::kWarning, "no copy of the instances on disk: " + saved.error().message);
+    core_->log(LogLevel::kWarning, "cannot write the discovery cache file: " + saved.error().message);
 }
 
 // In the caller's or a callback thread; does nothing once there is a list.
@@ -237,7 +237,7 @@ void DiscoveryCore::load() {
   Lock lock(mutex_);
   if (list_->source != ViewSource::kNone || records_known_) return;
   if (!copy) {
-    copy_trouble_ = "; the copy on disk: " + copy.error().message;
+    copy_trouble_ = "; cache file: " + copy.error().message;
     return;
   }
   table_.set_copy(std::move(copy->instances));
@@ -267,8 +267,8 @@ Status DiscoveryCore::wait_ready(const CallOptions& call) {
   if (list_->source != ViewSource::kNone) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, options_.service + ": no list yet: " +
-                                           (trouble_.empty() ? "no member has answered" : trouble_) + copy_trouble_);
+  return fail(Code::kDeadlineExceeded, options_.service + ": the instance list is not loaded yet: " +
+                                           (trouble_.empty() ? "no member has responded" : trouble_) + copy_trouble_);
 }
 
 std::shared_ptr<const InstanceList> DiscoveryCore::snapshot() const {
@@ -285,9 +285,10 @@ Result<Picker::Choice> DiscoveryCore::pick(const PickOptions& options) {
   if (choice) return std::move(*choice);
   const auto now = snapshot();
   if (now->source == ViewSource::kNone)
-    return fail(Code::kUnavailable, options_.service + ": nobody to call: there is no list yet");
-  return fail(Code::kUnavailable, options_.service + ": nobody to call: of " + std::to_string(now->instances.size()) +
-                                      " instances each is critical, draining, of weight 0 or excluded");
+    return fail(Code::kUnavailable, options_.service + ": no instance available: the instance list is not loaded yet");
+  return fail(Code::kUnavailable, options_.service + ": no instance available: all " +
+                                      std::to_string(now->instances.size()) +
+                                      " instances are critical, draining, excluded or have weight 0");
 }
 
 }  // namespace conclave::inline v1::internal

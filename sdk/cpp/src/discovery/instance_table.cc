@@ -14,7 +14,7 @@ InstanceTable::InstanceTable(std::string service, ExpiryProtection protection)
 
 void InstanceTable::complain(const std::string& key, const Error& error) {
   if (told_.size() < kToldMax && told_.insert(key).second)
-    complaints_.push_back(key + ": cannot be read and is left out: " + error.message);
+    complaints_.push_back(key + ": skipping an invalid record: " + error.message);
 }
 
 std::vector<std::string> InstanceTable::take_complaints() { return std::exchange(complaints_, {}); }

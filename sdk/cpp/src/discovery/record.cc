@@ -187,7 +187,7 @@ Result<Instance> decode_record(std::string_view text) {
 Result<Instance> decode_record(std::string_view key, std::string_view text) {
   auto instance = decode_record(text);
   if (instance && record_key(*instance) != key)
-    return bad("the record is of " + record_key(*instance) + ", not of its key");
+    return bad("the record describes " + record_key(*instance) + ", which does not match its key");
   return instance;
 }
 

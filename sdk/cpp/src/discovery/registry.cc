@@ -41,20 +41,20 @@ Status check_texts(const ServiceOptions& options) {
 
 Status check(const ServiceOptions& options) {
   if (!internal::valid_name(options.service))
-    return bad("service: '" + options.service + "' is not like [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+    return bad("service: '" + options.service + "' does not match [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
   if (!internal::valid_name(options.id))
-    return bad("id: '" + options.id + "' is not like [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+    return bad("id: '" + options.id + "' does not match [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
   if (options.address.empty()) return bad("address: missing");
   if (options.address.find_first_of("[]/ \t\r\n") != std::string::npos)
     return bad("address: '" + options.address + "' is not a host name or a bare IP address");
   if (options.port == 0) return bad("port: missing");
   if (options.weight < 0 || options.weight > internal::kWeightMax)
-    return bad("weight: 0 to " + std::to_string(internal::kWeightMax));
+    return bad("weight: must be 0 to " + std::to_string(internal::kWeightMax));
   if (options.health.check) {
     if (options.health.every < kEveryMin)
-      return bad("health.every: at least " + std::to_string(kEveryMin.count()) + " ms");
-    if (options.health.fall < 1) return bad("health.fall: at least 1");
-    if (options.health.rise < 1) return bad("health.rise: at least 1");
+      return bad("health.every: must be at least " + std::to_string(kEveryMin.count()) + " ms");
+    if (options.health.fall < 1) return bad("health.fall: must be at least 1");
+    if (options.health.rise < 1) return bad("health.rise: must be at least 1");
   }
   if (auto texts = check_texts(options); !texts) return texts;
   std::size_t bytes = options.address.size() + options.version.size() + options.zone.size();

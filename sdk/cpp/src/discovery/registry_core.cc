@@ -107,7 +107,8 @@ Result<RegistrationPtr> RegistryCore::add(ServiceOptions options) {
   Lock lock(mutex_);
   if (ended_) return fail(Code::kFailedPrecondition, "the registry is closed");
   if (registrations_.size() >= kRegistrationsMax)
-    return fail(Code::kResourceExhausted, "at most " + std::to_string(kRegistrationsMax) + " in one registry");
+    return fail(Code::kResourceExhausted,
+                "at most " + std::to_string(kRegistrationsMax) + " registrations are allowed in one registry");
   for (const auto& other : registrations_) {
     if (other->key == registration->key && !other->final() && !other->removal)
       return fail(Code::kInvalidArgument, registration->key + " is registered by this registry already");
@@ -162,7 +163,7 @@ Status RegistryCore::wait(Lock& lock, TimePoint until, const std::stop_token& st
   }
   if (ready()) return {};
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, "not in time");
+  return fail(Code::kDeadlineExceeded, "timed out waiting for the cluster to confirm the registration change");
 }
 
 Status RegistryCore::wait_ready(const RegistrationPtr& registration, const CallOptions& call) {

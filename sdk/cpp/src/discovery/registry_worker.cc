@@ -103,7 +103,7 @@ void RegistryCore::give_up_lease(Lock& lock) {
   session_ = nullptr;
   lock.unlock();
   on_lost_.reset();
-  if (session) session->lose("the server does not know its lease", false);
+  if (session) session->lose("the lease was not found on the server", false);
   lock.lock();
   for (const auto& registration : registrations_) {
     registration->in_cluster = false;
@@ -283,7 +283,7 @@ void RegistryCore::start_watch(const RegistrationPtr& registration) {
 void end_watch(RegistrationCore& registration) {
   if (!registration.watch) return;
   registration.watch->set_listener(nullptr);  // its last word would come back to the one who holds the mutex
-  registration.watch->end({.code = Code::kFailedPrecondition, .message = "the registration is over"});
+  registration.watch->end({.code = Code::kFailedPrecondition, .message = "the registration has ended"});
   registration.watch = nullptr;
 }
 
@@ -294,7 +294,7 @@ void RegistryCore::read_watch(RegistrationCore& registration) {
   while (const auto batch = registration.watch->try_next())
     if (batch->gap || number(batch->revision) > registration.mod_revision) registration.look = true;
   if (const auto why = registration.watch->ended()) {
-    core_->log(LogLevel::kWarning, registration.key + ": not watched: " + to_string(*why));
+    core_->log(LogLevel::kWarning, registration.key + ": cannot watch the key: " + to_string(*why));
     registration.watch = nullptr;
     registration.look = true;
     registration.retry_at = after(kWatchKeyAgain);

@@ -45,7 +45,7 @@ Status CandidateCore::close(const CallOptions& call) {
   {
     Lock lock(mutex_);
     if (thread_id_ == std::this_thread::get_id())
-      return fail(Code::kFailedPrecondition, "close() from inside `lead`: it would wait for itself");
+      return fail(Code::kFailedPrecondition, "close() cannot be called from inside `lead`: it would deadlock");
   }
   ask_to_stop("the candidate was closed");
   {
@@ -166,7 +166,7 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
   }
   if (why.starts_with("`lead` threw")) core_->log(LogLevel::kWarning, "election " + options_.election + ": " + why);
   if (stop.stop_requested()) return;
-  if (ownership->lost().stop_requested() || !session_->held()) why = "the term was lost: " + ownership->why();
+  if (ownership->lost().stop_requested() || !session_->held()) why = "leadership was lost: " + ownership->why();
   Lock lock(mutex_);
   set_state(lock, CandidateState::kJoining, why);
 }

@@ -14,7 +14,7 @@ using internal::Hold;
 using internal::SessionCore;
 
 namespace {
-constexpr const char* kGivenBack = "the leadership was given back";
+constexpr const char* kGivenBack = "the leadership was released";
 }
 
 Leadership::Impl::Impl(std::shared_ptr<internal::Handle> handle, std::unique_ptr<Hold> hold)

@@ -138,7 +138,7 @@ std::optional<Leader> LeaderCore::oldest() {
   if (kv.key.find('/', range_.size()) != std::string::npos) {
     if (named_ != kv.key)
       core_->log(LogLevel::kWarning,
-                 kv.key + " belongs to a name below " + options_.election + ", which has no leader");
+                 kv.key + " belongs to a name nested under " + options_.election + ", which has no leader");
     named_ = kv.key;
     return std::nullopt;
   }
@@ -181,8 +181,8 @@ Status LeaderCore::wait_ready(const CallOptions& call) {
   if (number(now_->revision) != 0) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded,
-              options_.election + ": not known yet" + (trouble_.empty() ? std::string() : ": " + trouble_));
+  return fail(Code::kDeadlineExceeded, options_.election + ": the leader is not known yet" +
+                                           (trouble_.empty() ? std::string() : ": " + trouble_));
 }
 
 }  // namespace internal

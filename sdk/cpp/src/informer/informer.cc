@@ -16,7 +16,7 @@ Status check(const InformerHooks& hooks) {
   if (!hooks.decode) return fail(Code::kInvalidArgument, "Informer: decode is not set");
   if (!hooks.reconcile) return fail(Code::kInvalidArgument, "Informer: reconcile is not set");
   if (hooks.workers < 1 || hooks.workers > kWorkersMax)
-    return fail(Code::kInvalidArgument, "Informer: workers: 1 to " + std::to_string(kWorkersMax));
+    return fail(Code::kInvalidArgument, "Informer: workers: must be 1 to " + std::to_string(kWorkersMax));
   if (hooks.resync < std::chrono::milliseconds::zero())
     return fail(Code::kInvalidArgument, "Informer: resync: must not be negative");
   if (hooks.retry_max <= std::chrono::milliseconds::zero())

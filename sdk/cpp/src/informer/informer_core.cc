@@ -184,7 +184,8 @@ void InformerCore::tell(const std::string& key, const Error& error) {
   const bool posted = callbacks_->post([weak = weak_from_this(), key, error] {
     if (const auto self = weak.lock()) self->hooks_.on_error(key, error);
   });
-  if (!posted) core_->log(LogLevel::kWarning, key + ": not told to on_error, which is too slow: " + to_string(error));
+  if (!posted)
+    core_->log(LogLevel::kWarning, key + ": error dropped because on_error is too slow: " + to_string(error));
 }
 
 void InformerCore::work() {
@@ -252,8 +253,8 @@ Status InformerCore::wait_ready(const CallOptions& call) {
   if (state_.ready) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded,
-              hooks_.prefix + ": not read yet" + (trouble_.empty() ? std::string() : ": " + trouble_));
+  return fail(Code::kDeadlineExceeded, hooks_.prefix + ": the initial list is not loaded yet" +
+                                           (trouble_.empty() ? std::string() : ": " + trouble_));
 }
 
 std::shared_ptr<const InformerState> InformerCore::snapshot() {

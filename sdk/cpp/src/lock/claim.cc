@@ -12,13 +12,13 @@ namespace {
 const char* too_late(HoldKind kind) {
   switch (kind) {
     case HoldKind::kLock:
-      return "the lock was not free in time";
+      return "timed out waiting for the lock";
     case HoldKind::kLeadership:
-      return "not elected in time";
+      return "timed out waiting to be elected";
     case HoldKind::kPermit:
-      return "no permit was free in time";
+      return "timed out waiting for a permit";
     case HoldKind::kPresence:
-      return "not all came in time";
+      return "timed out waiting for all barrier participants";
   }
   return "";
 }

@@ -27,7 +27,7 @@ Status check_not_below(const LockName& name, const std::string& key) {
   if (slashes + 1 == name.parts) return {};
   return fail(
       Code::kFailedPrecondition,
-      key + " belongs to " + (slashes >= name.parts ? "a name below " : "another kind of lock on ") + name.name);
+      key + " belongs to " + (slashes >= name.parts ? "a name nested under " : "another kind of lock on ") + name.name);
 }
 
 namespace {
@@ -78,7 +78,7 @@ Result<TxnResult> Hold::run(const Txn& txn, TimePoint deadline, const std::stop_
                                      stop);
   if (session_->lost().stop_requested() || (!session_->held() && !reply)) return fail(lost_error().error());
   if (!reply) {
-    if (reply.error().code == Code::kNotFound) session_->lose("the server says: " + reply.error().message, false);
+    if (reply.error().code == Code::kNotFound) session_->lose("server error: " + reply.error().message, false);
     return fail(std::move(reply.error()));
   }
   return decode_txn(reply->json, session_->core().keys());
@@ -94,7 +94,7 @@ Status Hold::created(const TxnResult& result) {
     revision_ = number(existing->kvs.front().create_revision);
     mod_ = number(existing->kvs.front().mod_revision);
   }
-  if (revision_ == 0) return fail(Code::kInternal, "the server's answer has no key");
+  if (revision_ == 0) return fail(Code::kInternal, "the server's response has no key");
   existed_at(result.revision);
   return {};
 }
@@ -156,7 +156,7 @@ Result<std::optional<KeyValue>> Hold::predecessor(TimePoint deadline, const std:
   at = result->revision;
   existed_at(at);
   const auto* range = result->results.empty() ? nullptr : result->results.front().range();
-  if (range == nullptr) return fail(Code::kInternal, "the server's answer has no range");
+  if (range == nullptr) return fail(Code::kInternal, "the server's response has no range");
   if (range->kvs.empty()) return std::optional<KeyValue>();
   const KeyValue& older = range->kvs.front();
   if (auto checked = check_not_below(name_, older.key); !checked) return fail(std::move(checked.error()));
@@ -188,7 +188,7 @@ Status Hold::wait_turn(TimePoint deadline, const std::stop_token& stop) {
 }
 
 Result<TxnResult> Hold::commit(const Txn& txn, const CallOptions& call) const {
-  if (removed_) return fail(aborted("was given back").error());
+  if (removed_) return fail(aborted("was released").error());
   if (!session_->held()) return fail(lost_error().error());
   Core& core = session_->core();
   // The linearizable range keeps a member from checking ownership against its local, possibly stale, state.
@@ -203,14 +203,14 @@ Result<TxnResult> Hold::commit(const Txn& txn, const CallOptions& call) const {
   if (!result->succeeded) return fail(aborted("was lost: its key is gone").error());
   const TxnResult* inner = result->results.empty() ? nullptr : result->results.front().txn();
   if (inner == nullptr)
-    return fail(Code::kInternal, "the server's answer has no transaction", Outcome::kMayHaveHappened);
+    return fail(Code::kInternal, "the server's response has no transaction", Outcome::kMayHaveHappened);
   return *inner;
 }
 
 // The key's last change is compared too: an attempt that arrives late never undoes a later one, and whether an
 // unanswered one took effect is read back.
 Status Hold::proclaim(const std::string& value, const CallOptions& call) {
-  if (removed_) return aborted("was given back");
+  if (removed_) return aborted("was released");
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   Core& core = session_->core();
   const TimePoint deadline = deadline_of(call, core.call_timeout());
@@ -252,7 +252,7 @@ Txn Hold::removal() const {
 }
 
 Status Hold::remove(const CallOptions& call) {
-  if (removed_) return aborted("was given back");
+  if (removed_) return aborted("was released");
   if (!session_->held()) return lost_error();
   Core& core = session_->core();
   auto reply = core.call(path::kTxn, encode_txn(removal(), core.keys()), Effect::kIdempotent, call);
@@ -260,7 +260,7 @@ Status Hold::remove(const CallOptions& call) {
   removed_ = true;
   // After an attempt without answer, "gone" is most likely our own doing.
   if (reply->json["succeeded"].boolean() || reply->uncertain) return {};
-  return aborted("was lost before: its key is gone");
+  return aborted("was already lost: its key is gone");
 }
 
 }  // namespace conclave::inline v1::internal

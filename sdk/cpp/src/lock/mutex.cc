@@ -51,13 +51,13 @@ bool Lock::held() const { return impl_->hold_ != nullptr && impl_->ownership_->h
 
 Result<TxnResult> Lock::commit(const Txn& txn, CallOptions call) const {
   if (impl_->session_->core().forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, "the lock was given back");
+  if (!impl_->hold_) return fail(Code::kAborted, "the lock was released");
   return impl_->ownership_->observe(impl_->hold_->commit(txn, call));
 }
 
 Status Lock::unlock(CallOptions call) {
   if (impl_->session_->core().forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, "the lock was given back");
+  if (!impl_->hold_) return fail(Code::kAborted, "the lock was released");
   impl_->ownership_->end();
   auto removed = impl_->hold_->remove(call);
   impl_->hold_ = nullptr;  // what is not certain goes on in the background

@@ -77,7 +77,7 @@ void Ownership::follow() {
       removed = removed || !batch->events.empty();  // puts are not watched
     }
     if (const auto why = watch_->ended()) {
-      session_->core().log(LogLevel::kWarning, key_ + ": not watched: " + to_string(*why));
+      session_->core().log(LogLevel::kWarning, key_ + ": cannot watch the key: " + to_string(*why));
       watch_ = nullptr;
     }
   }

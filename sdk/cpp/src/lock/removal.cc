@@ -46,7 +46,7 @@ class Removal : public std::enable_shared_from_this<Removal> {
   struct Cancel {
     std::weak_ptr<Call> call;
     void operator()() const {
-      if (const auto running = call.lock()) running->cancel(Code::kCancelled, "the session is over");
+      if (const auto running = call.lock()) running->cancel(Code::kCancelled, "the session has ended");
     }
   };
 

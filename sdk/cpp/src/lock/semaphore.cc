@@ -99,7 +99,7 @@ Result<bool> Semaphore::Impl::created(Hold& own, const TxnResult& result, TimePo
   }
   own.not_created();
   const RangeResult* limit = range_at(result, 2);
-  if (limit == nullptr) return fail(Code::kInternal, "the server's answer has no limit");
+  if (limit == nullptr) return fail(Code::kInternal, "the server's response has no limit");
   if (auto agreed = agree_on_limit(own, *limit, deadline, stop); !agreed) return fail(std::move(agreed.error()));
   return false;
 }
@@ -123,7 +123,7 @@ Result<Semaphore::Impl::Older> Semaphore::Impl::look(Hold& own, TimePoint deadli
   if (!result->succeeded) return fail(own.removed_by_others().error());
   own.existed_at(result->revision);
   const RangeResult* all = range_at(*result, 0);
-  if (all == nullptr) return fail(Code::kInternal, "the server's answer has no range");
+  if (all == nullptr) return fail(Code::kInternal, "the server's response has no range");
   return older_than(own, *all, result->revision);
 }
 
@@ -164,7 +164,7 @@ Status Semaphore::Impl::arrive(Hold& own, TimePoint deadline, const std::stop_to
     if (!there) return fail(std::move(there.error()));
     if (!*there) continue;
     const RangeResult* all = range_at(*result, 1);
-    if (all == nullptr) return fail(Code::kInternal, "the server's answer has no range");
+    if (all == nullptr) return fail(Code::kInternal, "the server's response has no range");
     older = older_than(own, *all, result->revision);
     break;
   }
@@ -184,7 +184,7 @@ Result<bool> Semaphore::Impl::try_to_arrive(Hold& own, TimePoint deadline, const
     own.not_created();
     if (!now) return fail(std::move(now.error()));
     const RangeResult* all = range_at(*now, 0);
-    if (all == nullptr) return fail(Code::kInternal, "the server's answer has no range");
+    if (all == nullptr) return fail(Code::kInternal, "the server's response has no range");
     if (all->count >= limit_) return false;
     Txn txn = creation(own);
     txn.when(compare::create_revision(own.name().range).all_with_prefix() < number(now->revision) + 1);
@@ -198,7 +198,7 @@ Result<bool> Semaphore::Impl::try_to_arrive(Hold& own, TimePoint deadline, const
 
 Status Semaphore::Impl::check() const {
   if (limit_ >= 1) return {};
-  return fail(Code::kInvalidArgument, claim_.given_name() + ": the limit of a semaphore is 1 or more");
+  return fail(Code::kInvalidArgument, claim_.given_name() + ": the semaphore limit must be at least 1");
 }
 
 Result<Lock> Semaphore::Impl::acquire(const CallOptions& call) const {

@@ -43,7 +43,8 @@ Result<bool> was_ours(const Client& client, const Change& change, const std::str
   } while (!batch && batch.error().code == Code::kDeadlineExceeded && BootClock::now() < deadline);
   if (!batch) return fail(std::move(batch.error()));
   if (batch->gap)
-    return fail(Code::kUnavailable, change.key + ": an answer was lost, and the history that would tell is compacted");
+    return fail(Code::kUnavailable,
+                change.key + ": the outcome is unknown: a response was lost and the history is compacted");
   auto receipt = read_range(client, {.key = change.receipt, .revision = batch->revision}, deadline, stop);
   if (!receipt) return fail(std::move(receipt.error()));
   return !receipt->kvs.empty() && receipt->kvs.front().value == number;

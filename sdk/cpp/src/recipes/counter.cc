@@ -38,7 +38,7 @@ Result<std::int64_t> Counter::add(std::int64_t delta, CallOptions call) const {
     std::int64_t sum = 0;
     if (__builtin_add_overflow(*value, delta, &sum))
       return fail(Code::kOutOfRange, name_ + ": " + std::to_string(*value) + " and " + std::to_string(delta) +
-                                         " are more than 64 bits hold");
+                                         " overflow 64 bits when added");
     const bool exists = !now->kvs.empty();
     auto changed = internal::change_once(client_,
                                          {.key = name_,

@@ -98,7 +98,7 @@ Status Presence::Impl::step(const Client& client, const RangeResult& inside, Tim
 
 Status Presence::Impl::leave(const CallOptions& call) {
   if (session_->core().forked()) return fail(internal::Core::forked_error());
-  if (!hold_) return fail(Code::kAborted, "the barrier was left before");
+  if (!hold_) return fail(Code::kAborted, "this participant has already left the barrier");
   ownership_->end();
   const TimePoint deadline = internal::deadline_of(call, std::nullopt);
   const AnyStop either{call.stop, session_->lost()};
@@ -164,12 +164,12 @@ Result<Revision> DoubleBarrier::Impl::arrive(Hold& own, TimePoint deadline, cons
   if (!result) return fail(std::move(result.error()));
   if (auto created = own.created(*result); !created) return fail(std::move(created.error()));
   const RangeResult* inside = range_at(*result, 1);
-  if (inside == nullptr) return fail(Code::kInternal, "the server's answer has no range");
+  if (inside == nullptr) return fail(Code::kInternal, "the server's response has no range");
   const auto before = std::count_if(inside->kvs.begin(), inside->kvs.end(),
                                     [&](const KeyValue& kv) { return number(kv.create_revision) < own.revision(); });
   if (before >= count_)
-    return fail(Code::kResourceExhausted,
-                own.name().name + ": " + std::to_string(before) + " have come already, and not all have left");
+    return fail(Code::kResourceExhausted, own.name().name + ": " + std::to_string(before) +
+                                              " participants have already entered, and not all have left");
   if (before + 1 < count_) return wait_for_ready(own, result->revision, deadline, stop);
   auto opened = own.run(
       Txn().when(compare::create_revision(own.key()) == own.revision()).then(op::put(ready_key(own.name()), "")),
@@ -202,7 +202,8 @@ Result<Revision> DoubleBarrier::Impl::wait_for_ready(Hold& own, Revision at, Tim
 }
 
 Result<Presence> DoubleBarrier::Impl::enter(const CallOptions& call) const {
-  if (count_ < 1) return fail(Code::kInvalidArgument, claim_.given_name() + ": a barrier is for 1 or more");
+  if (count_ < 1)
+    return fail(Code::kInvalidArgument, claim_.given_name() + ": the participant count must be at least 1");
   Revision ready{};
   auto hold = claim_.wait_as({claim_.given_name(), "/waiters/", "/waiters/", claim_.session().lease()}, call,
                              [&](Hold& own, TimePoint deadline, const std::stop_token& stop) -> Status {

@@ -152,7 +152,7 @@ Status PriorityQueue::push(std::string_view value, std::uint16_t priority, CallO
       const char* end = key.data() + key.size();
       const auto read = std::from_chars(key.data() + lane.size() + 1, end, sequence);
       if (read.ec != std::errc() || read.ptr != end)
-        return fail(Code::kFailedPrecondition, key + " is no item of a priority queue");
+        return fail(Code::kFailedPrecondition, key + " is not a priority queue item");
       ++sequence;
     }
     auto pushed =

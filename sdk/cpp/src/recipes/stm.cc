@@ -86,7 +86,7 @@ Result<std::optional<Revision>> Stm::Impl::commit() {
   auto answer = result->results.begin();
   for (const auto& [key, kv] : reads_) {
     const RangeResult* now = answer == result->results.end() ? nullptr : (answer++)->range();
-    if (now == nullptr) return fail(Code::kInternal, "the server's answer has no " + key);
+    if (now == nullptr) return fail(Code::kInternal, "the server's response has no " + key);
     fresh_.emplace(key, now->kvs.empty() ? std::nullopt : std::optional<KeyValue>(now->kvs.front()));
   }
   revision_ = result->revision;
@@ -116,8 +116,8 @@ struct internal::StmRun {
 
 Result<StmResult> internal::StmRun::atomically(const Client& client, const StmFunction& run,
                                                const StmOptions& options) {
-  if (!run) return fail(Code::kInvalidArgument, "atomically: there is no function");
-  if (options.attempts_max < 1) return fail(Code::kInvalidArgument, "attempts_max: 1 or more");
+  if (!run) return fail(Code::kInvalidArgument, "atomically: the function is not set");
+  if (options.attempts_max < 1) return fail(Code::kInvalidArgument, "attempts_max: must be at least 1");
   const auto& stop = options.call.stop;
   const TimePoint deadline = deadline_of(options.call, Access::core(client).call_timeout());
   Stm::Impl impl(client, deadline, stop);
@@ -132,15 +132,15 @@ Result<StmResult> internal::StmRun::atomically(const Client& client, const StmFu
       if (*committed) return StmResult{.revision = **committed, .attempts = attempt};
     }
     if (attempt == options.attempts_max)
-      return fail(Code::kAborted,
-                  "changed by others during " + std::to_string(attempt) + " attempts; nothing was written");
+      return fail(Code::kAborted, "concurrent writes conflicted with all " + std::to_string(attempt) +
+                                      " attempts; nothing was written");
     // What came along serves the second attempt. Then there is a crowd: each waits a little and reads again.
     const bool reuse = done && attempt == 1;
     if (!reuse) pause_until(std::min(deadline, after(backoff.next())), stop);
     if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
     if (BootClock::now() >= deadline)
-      return fail(Code::kDeadlineExceeded,
-                  "changed by others during " + std::to_string(attempt) + " attempts; nothing was written");
+      return fail(Code::kDeadlineExceeded, "concurrent writes conflicted with all " + std::to_string(attempt) +
+                                               " attempts; nothing was written");
     impl.begin(reuse);
   }
 }

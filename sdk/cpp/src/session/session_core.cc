@@ -31,7 +31,7 @@ LeaseId new_lease() {
 
 Status check_ttl(std::chrono::seconds ttl) {
   if (ttl >= kTtlMin && ttl <= kTtlMax) return {};
-  return fail(Code::kInvalidArgument, "ttl: 1 s to " + std::to_string(kTtlMax.count()) + " s");
+  return fail(Code::kInvalidArgument, "ttl: must be 1 s to " + std::to_string(kTtlMax.count()) + " s");
 }
 
 // The id is ours, so that an unanswered grant can be asked for again: "exists" then means granted.
@@ -175,14 +175,14 @@ void SessionCore::on_answer(Result<Reply> reply) {
     const bool gone = reply.error().code == Code::kNotFound;
     if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);
     lock.unlock();
-    return lose("the server says: " + reply.error().message, false);
+    return lose("server error: " + reply.error().message, false);
   }
   if (core_->history().epoch() != epoch_) return;  // on_reset() is on its way
   const std::int64_t ttl = reply->json["result"]["TTL"].integer();
   // An answer that comes after the deadline changes nothing: whoever asked held() was told that it is over.
   if (ttl <= 0 || now >= deadline_) {
     lock.unlock();
-    if (ttl <= 0) return lose("the server says that the lease is gone", false);
+    if (ttl <= 0) return lose("the server reports that the lease is gone", false);
     return lose(kSilent, true);
   }
   acknowledged_ = std::max(acknowledged_, reply->sent_at);

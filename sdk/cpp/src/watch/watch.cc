@@ -30,7 +30,8 @@ Result<std::shared_ptr<OwnedWatch>> OwnedWatch::make(const Client& client, Watch
   const auto& handle = Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());
   if (number(options.from) < 0) return fail(Code::kInvalidArgument, "from: must not be negative");
-  if (!options.puts && !options.deletes) return fail(Code::kInvalidArgument, "puts and deletes are both left out");
+  if (!options.puts && !options.deletes)
+    return fail(Code::kInvalidArgument, "puts and deletes cannot both be disabled");
   if (options.relist && !(options.puts && options.deletes))
     return fail(Code::kInvalidArgument, "relist: needs puts and deletes");
   if (auto body = encode_watch(options, options.from, handle->core()->keys()); !body)

@@ -33,7 +33,7 @@ Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condit
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   lock.unlock();  // the hub's mutex comes before a watch's
   const std::string cause = hub.last_failure();
-  return fail(Code::kDeadlineExceeded, cause.empty() ? "nothing came in time" : "timed out: " + cause);
+  return fail(Code::kDeadlineExceeded, cause.empty() ? "timed out waiting for watch events" : "timed out: " + cause);
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
   bool good = true;
   const bool fits = carrier->lines.add(
       piece, [&](std::string_view line) { good = good && (line.empty() || on_line(*carrier, line)); });
-  if (!fits) end_all(*carrier, {.code = Code::kInternal, .message = "a watch message without an end"});
+  if (!fits) end_all(*carrier, {.code = Code::kInternal, .message = "a watch message exceeds the size limit"});
   if (!good) change([&](After& after) { lose(after, id, carrier->failure); });
 }
 

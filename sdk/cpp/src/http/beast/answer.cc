@@ -42,13 +42,13 @@ AnswerReader::State AnswerReader::read(std::string_view bytes, HttpExchange& exc
     tell(exchange);
     if (error == http::error::need_more && bytes.size() <= kLineMax) break;
     if (error) {
-      why = "the answer is not HTTP: " + error.message();
+      why = "invalid HTTP response: " + error.message();
       return State::kBroken;
     }
   }
   if (parser_->is_done()) {
     if (bytes.empty()) return State::kWhole;
-    why = "there is more than the answer";
+    why = "unexpected data after the response";
     return State::kBroken;
   }
   unread_ = std::string(bytes);

@@ -156,7 +156,8 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
   }
 
   void leaving(HttpExchange& exchange) {
-    if (!exchange.leaving()) throw std::runtime_error("given up");  // cpprestsdk drops it before the body is written
+    if (!exchange.leaving())
+      throw std::runtime_error("request abandoned");  // cpprestsdk drops it before the body is written
     if (!std::exchange(seen_, true)) close_on_exec(port_);
   }
 
