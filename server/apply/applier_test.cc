@@ -330,13 +330,13 @@ TEST(Entries, NewerVersionsAndGarbageStopTheMember) {
   conclavepb::Entry entry = machine.command(put("a"));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(machine.run(entry),
-            "stops: entry 1 of the log is of version 2, this program knows 1 at most: start a newer release of it on "
-            "this data");
+            "stops: entry 1 of the log has version 2, but this release supports 1 at most: run a newer release on this "
+            "data directory");
   LogEntry garbage{
       .index = 1, .term = 3, .type = EntryType::kCommand, .data = std::make_shared<const Bytes>("\xff\xff")};
   auto applied = machine.applier->apply({&garbage, 1});
   ASSERT_FALSE(applied);
-  EXPECT_EQ(applied.error(), (Error{Code::kDataLoss, "entry 1 of the log is not a command of ours"}));
+  EXPECT_EQ(applied.error(), (Error{Code::kDataLoss, "entry 1 of the log is not a valid command"}));
   garbage.type = EntryType::kMembership;
   EXPECT_EQ(machine.applier->apply({&garbage, 1}).error().code, Code::kDataLoss);
   entry.set_version(kEntryVersion);

@@ -13,7 +13,8 @@ TEST(Descriptors, ALimitThatIsTooLowIsRefusedWithAdvice) {
   for (const size_t limit : {0, 8, 40, 200}) {
     const auto shares = share_descriptors(limit, 1);
     ASSERT_FALSE(shares) << limit;
-    EXPECT_THAT(shares.error().message, HasSubstr("open files is " + std::to_string(limit) + ", but at least 280 are"));
+    EXPECT_THAT(shares.error().message,
+                HasSubstr("open file limit is " + std::to_string(limit) + ", but at least 280 are"));
     EXPECT_THAT(shares.error().message, HasSubstr("ulimit -n"));
     EXPECT_THAT(shares.error().message, HasSubstr("LimitNOFILE="));
   }

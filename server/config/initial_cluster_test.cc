@@ -74,8 +74,7 @@ TEST(InitialCluster, MembersTalkPlainHttp) {
               HasSubstr("--initial-cluster: \"https://b:1\" is not supported yet"));
   EXPECT_THAT(refusal({"--initial-advertise-peer-urls=https://b:1"}),
               HasSubstr("--initial-advertise-peer-urls: \"https://b:1\" is not supported yet"));
-  EXPECT_THAT(refusal({"--listen-peer-urls=https://127.0.0.1:1"}),
-              HasSubstr("TLS between members comes with a later release"));
+  EXPECT_THAT(refusal({"--listen-peer-urls=https://127.0.0.1:1"}), HasSubstr("peer TLS is not implemented"));
 }
 
 TEST(InitialCluster, WarnsOfCommonMistakes) {
@@ -88,7 +87,7 @@ TEST(InitialCluster, WarnsOfCommonMistakes) {
               ElementsAre(HasSubstr("--name is \"default\"")));
   const std::vector<std::string> remote = {"--name=a", "--initial-advertise-peer-urls=http://a:1",
                                            "--initial-cluster=a=http://a:1,b=http://b:1"};
-  EXPECT_THAT(warnings(remote), ElementsAre(HasSubstr("takes connections from this machine only")));
+  EXPECT_THAT(warnings(remote), ElementsAre(HasSubstr("accepts connections from this machine only")));
   auto listening = remote;
   listening.push_back("--listen-peer-urls=http://0.0.0.0:1");
   EXPECT_THAT(warnings(listening), IsEmpty());

@@ -307,7 +307,7 @@ TEST(Parse, EqualValuesInOtherSpellingsAskForNothing) {
   EXPECT_TRUE(parse({"--client-cert-auth=F"}));
   EXPECT_TRUE(parse({"--grpc-keepalive-interval=120m"}));
   EXPECT_TRUE(parse({"--auth-token", "simple"}));
-  EXPECT_THAT(refusal({"--auth-token=jwt,pub-key=a"}), HasSubstr("users and roles come with a later release"));
+  EXPECT_THAT(refusal({"--auth-token=jwt,pub-key=a"}), HasSubstr("user authentication is not implemented"));
   EXPECT_THAT(refusal({"--max-learners=2"}), HasSubstr("--max-learners"));
 }
 

@@ -106,7 +106,7 @@ TEST(Wire, RefusesWhatIsCutOffOrTooLong) {
   for (size_t length = 0; length < bytes.size(); ++length) {
     EXPECT_NE(error_of(bytes.substr(0, length)), "none") << length;
   }
-  EXPECT_EQ(error_of(bytes + "x"), "1 bytes too many");
+  EXPECT_EQ(error_of(bytes + "x"), "1 trailing bytes");
 }
 
 TEST(Wire, SaysWhatIsWrong) {
@@ -117,23 +117,23 @@ TEST(Wire, SaysWhatIsWrong) {
     return error_of(changed);
   };
   EXPECT_EQ(error_of(""), "it is empty");
-  EXPECT_EQ(with(0, 2), "of version 2, which is not known here");
-  EXPECT_EQ(with(1, 0), "of unknown type 0");
-  EXPECT_EQ(with(1, 13), "of unknown type 13");
-  EXPECT_EQ(with(1, 5), "with entries");
+  EXPECT_EQ(with(0, 2), "wire version 2 is not supported");
+  EXPECT_EQ(with(1, 0), "unknown type 0");
+  EXPECT_EQ(with(1, 13), "unknown type 13");
+  EXPECT_EQ(with(1, 5), "unexpected entries");
   EXPECT_EQ(with(2, 4), "unknown flags");
   EXPECT_EQ(with(3, 1), "unknown flags");
-  EXPECT_EQ(with(79, 1), "fewer entries than it says");
+  EXPECT_EQ(with(79, 1), "fewer entries than declared");
   EXPECT_EQ(with(88, 2), "an entry of unknown type at byte 80");
   EXPECT_EQ(with(92, 2), "an entry that is too large at byte 80");
-  EXPECT_EQ(with(91, 2), "an entry that is cut off at byte 80");
-  EXPECT_EQ(with(80, 6), "a term that goes back");
-  EXPECT_EQ(with(20, 8), "an entry of a later term");
-  EXPECT_EQ(with(20, 0), "without a term");
-  EXPECT_EQ(with(27, '\x41'), "a term that no cluster reaches");
-  EXPECT_EQ(with(35, '\x41'), "an index no log reaches");
+  EXPECT_EQ(with(91, 2), "truncated entry at byte 80");
+  EXPECT_EQ(with(80, 6), "decreasing entry term");
+  EXPECT_EQ(with(20, 8), "entry term exceeds the message term");
+  EXPECT_EQ(with(20, 0), "missing term");
+  EXPECT_EQ(with(27, '\x41'), "term out of range");
+  EXPECT_EQ(with(35, '\x41'), "index out of range");
   EXPECT_EQ(error_of(Bytes("\x01", 1) + Bytes(kWireMessageBytesMax, '\0')),
-            std::to_string(kWireMessageBytesMax + 1) + " bytes are too many");
+            std::to_string(kWireMessageBytesMax + 1) + " bytes exceed the size limit");
 }
 
 TEST(Wire, NoiseIsRefusedOrComesBackAsItWas) {

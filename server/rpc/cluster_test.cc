@@ -70,7 +70,7 @@ TEST_F(Cluster, AddRefusesUrlsThatNobodyCanReach) {
   }
   EXPECT_EQ(refused({}), bad);
   EXPECT_EQ(refused(std::vector<std::string>(65, "http://a:1")), bad);
-  EXPECT_THAT(refused({"https://a:1"}).message, HasSubstr("members talk over http only"));
+  EXPECT_THAT(refused({"https://a:1"}).message, HasSubstr("peer URLs must use http"));
   EXPECT_TRUE(member.changes.empty());
 }
 

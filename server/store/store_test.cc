@@ -304,7 +304,7 @@ TEST_F(StoreTest, AnotherSqliteDatabaseIsRefused) {
   disk_.put(kDatabase, as_bytes(file));
   const auto refused = open_store(disk_);
   ASSERT_FALSE(refused);
-  EXPECT_NE(refused.error().message.find("not a store"), std::string::npos);
+  EXPECT_NE(refused.error().message.find("not a Conclave store"), std::string::npos);
   disk_.put(kDatabase, as_bytes("short"));
   EXPECT_EQ(open_store(disk_).error().code, Code::kDataLoss);
 }

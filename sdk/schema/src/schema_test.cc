@@ -46,11 +46,11 @@ TEST(Schema, NamesThePlaceAndWhatIsWrong) {
   EXPECT_EQ(check(kService, R"({"pool": {}, "servers": [{"host": "a"}, {"host": "B"}]})"),
             "servers.1.host: \"B\" does not match ^[a-z.]+$");
   EXPECT_EQ(check(kService, R"({"pool": {}, "servers": [{"host": "a"}, {"host": "a"}]})"),
-            "servers.1: {\"host\":\"a\"} is there twice");
+            "servers.1: {\"host\":\"a\"} is a duplicate");
   EXPECT_EQ(check(R"({"anyOf": [{"type": "integer"}, {"const": "auto"}]})", "\"x\""),
             "\"x\" is not of type integer; or \"x\" is not \"auto\"");
   EXPECT_EQ(check(R"({"type": ["integer", "null"]})", "[]"), "[] is not of type integer or null");
-  EXPECT_EQ(check(R"({"maxLength": 2})", "\"" + std::string(100, 'x') + "\""), "100 characters, at most 2 wanted");
+  EXPECT_EQ(check(R"({"maxLength": 2})", "\"" + std::string(100, 'x') + "\""), "100 characters, at most 2 allowed");
 }
 
 TEST(Schema, RefusesABadSchema) {
@@ -63,7 +63,7 @@ TEST(Schema, RefusesABadSchema) {
   EXPECT_EQ(fault_of_schema(R"({"pattern": "["})").substr(0, 50),
             "Schema: pattern: \"[\" is not a regular expression: ");
   EXPECT_EQ(fault_of_schema(R"({"$ref": "#/$defs/none"})"),
-            "Schema: $ref: \"#/$defs/none\" is not a place in this schema, as #/$defs/NAME is");
+            "Schema: $ref: \"#/$defs/none\" is not a location in this schema, such as #/$defs/NAME");
   EXPECT_EQ(fault_of_schema(R"({"unevaluatedProperties": false})"), "Schema: unevaluatedProperties: is not supported");
   EXPECT_EQ(fault_of_schema(R"({"type": "object", "type": "array"})"), "Schema: type: given twice");
   EXPECT_EQ(fault_of_schema(R"({"x-note": [1], "format": "email"})"), "accepted");
@@ -73,10 +73,9 @@ TEST(Schema, RefusesABadSchema) {
 }
 
 TEST(Schema, FetchesNothing) {
-  EXPECT_EQ(
-      fault_of_schema(R"({"items": {"$ref": "http://127.0.0.1:1/server.json"}})"),
-      "Schema: items.$ref: \"http://127.0.0.1:1/server.json\" is not in this schema, and nothing is fetched: copy it "
-      "below $defs, and refer to #/$defs/NAME");
+  EXPECT_EQ(fault_of_schema(R"({"items": {"$ref": "http://127.0.0.1:1/server.json"}})"),
+            "Schema: items.$ref: \"http://127.0.0.1:1/server.json\" is not in this schema, and external references are "
+            "not fetched: copy it into $defs and refer to #/$defs/NAME");
 }
 
 TEST(Schema, HasLimits) {
@@ -84,7 +83,7 @@ TEST(Schema, HasLimits) {
   EXPECT_NE(check("true", deep).find("nested deeper than 64"), std::string::npos) << check("true", deep);
   EXPECT_NE(check("true", std::string(100000, '[')), "fits");
   EXPECT_EQ(check("true", "\"" + std::string(1 << 20, 'x') + "\""), "larger than 1048576 bytes");
-  const std::string endless = "the schema refers to itself without end, or asks for too much";
+  const std::string endless = "the schema recurses infinitely or exceeds the validation work limit";
   EXPECT_EQ(check(R"({"$ref": "#"})", "1"), endless);
   EXPECT_EQ(check(R"({"not": {"$ref": "#"}})", "1"), endless);
   std::string doubling = R"({"$ref": "#/$defs/0", "$defs": {"40": true)";
@@ -129,7 +128,7 @@ TEST(Schema, ALargeDocumentMayMeetManyAlternatives) {
   list += "]";
   const std::string fault = "\"" + std::string(59, 'x') + "... is not of type integer";
   EXPECT_EQ(check(alternatives(R"({"type": "integer"})"), text), fault + "; or " + fault + "; or " + fault);
-  const std::string too_much = "the schema refers to itself without end, or asks for too much";
+  const std::string too_much = "the schema recurses infinitely or exceeds the validation work limit";
   EXPECT_EQ(check(alternatives(R"({"maxLength": 9})"), text), too_much);
   EXPECT_EQ(check(alternatives(R"({"pattern": "^y"})"), text), too_much);
   EXPECT_EQ(check(alternatives(R"({"maxItems": 9})"), list), too_much);
@@ -161,10 +160,10 @@ TEST(Schema, LongListsMayHaveToBeUnique) {
   std::string list = "[0";
   for (int i = 1; i < 50'000; ++i) list += "," + std::to_string(i);
   EXPECT_EQ(check(R"({"uniqueItems": true})", list + "]"), "fits");
-  EXPECT_EQ(check(R"({"uniqueItems": true})", list + ",7.0,3]"), "50000: 7 is there twice");
+  EXPECT_EQ(check(R"({"uniqueItems": true})", list + ",7.0,3]"), "50000: 7 is a duplicate");
   const std::string mixed = R"([null, false, true, 0, 1, "", "1", [], [1], [1, 2], {}, {"a": 1}, {"a": 2}, {"b": 1})";
   EXPECT_EQ(check(R"({"uniqueItems": true})", mixed + "]"), "fits");
-  EXPECT_EQ(check(R"({"uniqueItems": true})", mixed + R"(, {"a": 2.0}])"), "14: {\"a\":2} is there twice");
+  EXPECT_EQ(check(R"({"uniqueItems": true})", mixed + R"(, {"a": 2.0}])"), "14: {\"a\":2} is a duplicate");
 }
 
 TEST(Schema, ChecksTheKeysOfAPrefix) {
@@ -190,7 +189,7 @@ TEST(Schema, ChecksTheKeysOfAPrefix) {
             "fits");
   EXPECT_EQ(check({{"workers", "80"}}), "workers: 80 is more than 64");
   EXPECT_EQ(check({{"workers", "eight"}}), "workers: \"eight\" is not of type integer");
-  EXPECT_EQ(check({{"workers", "8"}, {"banks", "north"}}), "banks: 1 items, at least 2 wanted");
+  EXPECT_EQ(check({{"workers", "8"}, {"banks", "north"}}), "banks: 1 items, at least 2 required");
   EXPECT_EQ(check({{"workers", "8"}, {"ports", "1, x"}}), "ports.1: \"x\" is not of type integer");
   EXPECT_EQ(check({{"workers", "8"}, {"wrkers", "8"}}), "wrkers: is not allowed here");
   EXPECT_EQ(check({}), "workers: missing");

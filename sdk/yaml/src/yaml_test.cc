@@ -60,10 +60,10 @@ TEST(Yaml, RefusesWhatIsNotOneSetOfValues) {
   EXPECT_NE(why("a: [1").find("end of sequence flow not found"), std::string::npos) << why("a: [1");
   EXPECT_EQ(why("a: 1\nb:\n  c: 1\nb.c: 2\n"), "line 4, column 6: b.c: given twice");
   EXPECT_EQ(why("a: 1\na: 2\n"), "line 2, column 4: a: given twice");
-  EXPECT_EQ(why("a: 1\n---\nb: 2\n"), "2 documents; one is wanted");
-  EXPECT_EQ(why("[1, 2]"), "names with values are wanted, not a single value or a list");
+  EXPECT_EQ(why("a: 1\n---\nb: 2\n"), "2 documents; expected one");
+  EXPECT_EQ(why("[1, 2]"), "expected a mapping, not a scalar or a list");
   EXPECT_EQ(why("x: &x {a: 1}\ny: {<<: *x}\n"), "line 2, column 5: merge keys (<<) are not supported");
-  EXPECT_EQ(why("{[1]: 2}"), "line 1, column 2: a name is not a plain value");
+  EXPECT_EQ(why("{[1]: 2}"), "line 1, column 2: a mapping key is not a scalar");
 }
 
 TEST(Yaml, HasLimits) {

@@ -192,9 +192,10 @@ TEST_F(GrpcTest, BytesThatAreNoMessage) {
   expect_error(send(framed("\xff\xff\xff")), Code::kInternal,
                "grpc: error unmarshalling request: not a message of this method");
   expect_error(send(std::string("\x07\0\0\0\0", 5)), Code::kInternal, "grpc: received unexpected payload format 7");
-  expect_error(send(""), Code::kInternal, "the request has no whole message");
-  expect_error(send(framed(put()).substr(0, 6)), Code::kInternal, "the request has no whole message");
-  expect_error(send(framed(put()) + framed(put())), Code::kInternal, "a unary call has one request message");
+  expect_error(send(""), Code::kInternal, "the request message is missing or incomplete");
+  expect_error(send(framed(put()).substr(0, 6)), Code::kInternal, "the request message is missing or incomplete");
+  expect_error(send(framed(put()) + framed(put())), Code::kInternal,
+               "a unary call must have exactly one request message");
   only<PutResponse>(client.unary(kPut, put()));
 }
 

@@ -155,7 +155,7 @@ TEST_F(ServerLimitsTest, AcceptingWithoutDescriptorsIsToldOnce) {
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
   EXPECT_TRUE(client.response());
   const std::string told = testing::internal::GetCapturedStderr();
-  const std::string line = "cannot accept a client's connection";
+  const std::string line = "cannot accept a client connection";
   const size_t first = told.find(line);
   ASSERT_NE(first, std::string::npos) << told;
   EXPECT_EQ(told.find(line, first + 1), std::string::npos) << told;

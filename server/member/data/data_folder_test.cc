@@ -66,7 +66,7 @@ TEST_F(DataFolderTest, ASecondServerIsRefused) {
   make();
   const auto first = open();
   ASSERT_TRUE(first);
-  EXPECT_THAT(refusal(), HasSubstr("another conclave server is using this data folder"));
+  EXPECT_THAT(refusal(), HasSubstr("another conclave server is using this data directory"));
 }
 
 TEST_F(DataFolderTest, IsMadeAgainAfterACrashAtAnyMomentOfItsMaking) {
@@ -164,14 +164,14 @@ TEST_F(DataFolderTest, ALostStoreIsRefused) {
 TEST_F(DataFolderTest, ALogOfAnOlderTimeIsRefused) {
   make();
   apply_to_store(5);
-  EXPECT_THAT(refusal(), HasSubstr("the log has lost its end"));
+  EXPECT_THAT(refusal(), HasSubstr("the log is truncated"));
 }
 
 TEST_F(DataFolderTest, AStoreWithoutItsLogIsRefused) {
   make();
   apply_to_store(5);
   ASSERT_TRUE(disk_.remove_directory("data/wal"));
-  EXPECT_THAT(refusal(), HasSubstr("there is no Raft log here"));
+  EXPECT_THAT(refusal(), HasSubstr("no Raft log found"));
 }
 
 // A release that did not refuse such messages may have written it.

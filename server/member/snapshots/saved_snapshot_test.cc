@@ -59,13 +59,13 @@ TEST_F(SavedSnapshot, TellsWhatIsThereAtItsRevision) {
 TEST_F(SavedSnapshot, NoticesDamage) {
   Bytes damaged = saved_;
   damaged[100] ^= 1;
-  EXPECT_EQ(fault(damaged), "file: does not match its own SHA-256: it is damaged");
+  EXPECT_EQ(fault(damaged), "file: SHA-256 mismatch: the file is corrupt");
   damaged = alone_;
   damaged[100] ^= 1;
   EXPECT_THAT(fault(damaged), HasSubstr("does not match its checksum"));
-  EXPECT_THAT(fault(alone_.substr(0, alone_.size() - 1)), HasSubstr("was cut off"));
-  EXPECT_THAT(fault(saved_.substr(0, saved_.size() - 1)), HasSubstr("has no SHA-256 at its end"));
-  EXPECT_THAT(fault(""), HasSubstr("does not end as a snapshot"));
+  EXPECT_THAT(fault(alone_.substr(0, alone_.size() - 1)), HasSubstr("is truncated"));
+  EXPECT_THAT(fault(saved_.substr(0, saved_.size() - 1)), HasSubstr("no SHA-256 trailer"));
+  EXPECT_THAT(fault(""), HasSubstr("no Conclave snapshot trailer"));
   EXPECT_EQ(read_saved_status(disk_, "missing").error().code, Code::kNotFound);
 }
 

@@ -144,7 +144,7 @@ TEST_F(SnapshotFetchTest, GivesUpWhenNobodyAnswers) {
   run(fetch, [] { return true; });
   EXPECT_EQ(fetch.state(), State::kFailed);
   EXPECT_EQ(fetch.error().code, Code::kUnavailable);
-  EXPECT_THAT(fetch.error().message, HasSubstr("member 7 does not answer"));
+  EXPECT_THAT(fetch.error().message, HasSubstr("member 7 does not respond"));
   EXPECT_EQ(now_ - began, std::chrono::seconds(5) * 21);
 }
 

@@ -163,7 +163,7 @@ TEST_F(SnapshotInstallTest, RowsThatAreNotWhatTheManifestSaysAreRefused) {
   const auto installed = install();
   ASSERT_FALSE(installed);
   EXPECT_EQ(installed.error().code, Code::kDataLoss);
-  EXPECT_THAT(installed.error().message, HasSubstr("do not add up"));
+  EXPECT_THAT(installed.error().message, HasSubstr("do not match the content hash"));
   open();
   expect_state(0);
   EXPECT_EQ(*disk_.list("data/store"), std::vector<std::string>{"0-0"}) << "nothing is left of it";
@@ -213,7 +213,7 @@ TEST_F(SnapshotInstallTest, TheWalStaysWithinItsLimit) {
   });
   const auto installed = install();
   ASSERT_FALSE(installed) << "the hash is not right, but everything before that was done";
-  EXPECT_THAT(installed.error().message, HasSubstr("do not add up"));
+  EXPECT_THAT(installed.error().message, HasSubstr("do not match the content hash"));
   EXPECT_GT(longest, member_.options.store_wal_bytes_max / 4);
   EXPECT_LE(longest, member_.options.store_wal_bytes_max);
 }
@@ -285,7 +285,7 @@ TEST_F(SnapshotInstallTest, AStoreWhoseLogIsElsewhereIsNotMadeAnew) {
   ASSERT_TRUE(disk_.remove_directory("data/wal"));
   const Status opened = member_.open();
   ASSERT_FALSE(opened);
-  EXPECT_THAT(opened.error().message, HasSubstr("there is no Raft log here"));
+  EXPECT_THAT(opened.error().message, HasSubstr("no Raft log found"));
 }
 
 }  // namespace

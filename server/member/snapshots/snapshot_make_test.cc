@@ -273,7 +273,7 @@ TEST_F(SnapshotMakerTest, WithoutTheHoldAKeyComesBack) {
         install_snapshot(disk_, follower.options, "arrived", identity_of(follower.options).cluster_id, 0);
     EXPECT_EQ(installed.has_value(), with_hold);
     if (!installed) {
-      EXPECT_THAT(installed.error().message, testing::HasSubstr("do not add up"));
+      EXPECT_THAT(installed.error().message, testing::HasSubstr("do not match the content hash"));
     }
     disk_.put("data/CURRENT", as_bytes(current_line("0-0")));  // for the second round
   }

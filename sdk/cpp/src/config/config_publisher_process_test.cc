@@ -57,10 +57,10 @@ TEST(ConfigPublisher, RefusesWhatIsTooMuchForATransaction) {
   const auto more = publisher.publish(numbered(0, 129));
   ASSERT_FALSE(more);
   EXPECT_EQ(more.error().code, Code::kInvalidArgument);
-  EXPECT_EQ(more.error().message, "c/: 129 keys; one transaction takes 128 operations");
+  EXPECT_EQ(more.error().message, "c/: 129 keys; a transaction is limited to 128 operations");
   const auto with_deletes = publisher.publish({{"new", "1"}}, {.remove_others = true});
   ASSERT_FALSE(with_deletes);
-  EXPECT_EQ(with_deletes.error().message, "c/: 1 keys and 128 to delete; one transaction takes 128 operations");
+  EXPECT_EQ(with_deletes.error().message, "c/: 1 keys and 128 to delete; a transaction is limited to 128 operations");
   const auto compared = publisher.publish({{"k1", "1"}}, {.based_on = most.revision});
   ASSERT_FALSE(compared);
   EXPECT_EQ(compared.error().code, Code::kInvalidArgument);
@@ -71,7 +71,7 @@ TEST(ConfigPublisher, RefusesWhatIsTooMuchForATransaction) {
   EXPECT_EQ(publisher.publish({{"k0", "0"}}, {.remove_others = true, .based_on = now}).or_throw().deleted, 126u);
   // A server with another limit.
   const ConfigPublisher small(client, {.prefix = "c/", .operations_max = 2});
-  EXPECT_EQ(small.publish(numbered(0, 3)).error().message, "c/: 3 keys; one transaction takes 2 operations");
+  EXPECT_EQ(small.publish(numbered(0, 3)).error().message, "c/: 3 keys; a transaction is limited to 2 operations");
   EXPECT_TRUE(small.publish(numbered(0, 2)));
 }
 

@@ -121,7 +121,8 @@ TEST(Discovery, SeesOnlyItsOwnServiceAndSkipsWhatItCannotRead) {
   EXPECT_EQ(view.snapshot()->unreadable, 1u);
   EXPECT_TRUE(eventually([&] {
     std::scoped_lock lock(mutex);
-    return std::ranges::count_if(lines, [](const auto& l) { return l.find("cannot be read") != l.npos; }) == 2;
+    return std::ranges::count_if(lines, [](const auto& l) { return l.find("skipping an invalid record") != l.npos; }) ==
+           2;
   }));
 }
 

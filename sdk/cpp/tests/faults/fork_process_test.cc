@@ -107,7 +107,8 @@ void expect_refused(const Answer& answer, const char* what) {
   ASSERT_FALSE(answer) << what;
   EXPECT_EQ(answer.error().code, Code::kFailedPrecondition) << what;
   EXPECT_EQ(answer.error().outcome, Outcome::kNothingHappened) << what;
-  EXPECT_EQ(answer.error().message, "opened before fork; open a Client of its own in the child") << what;
+  EXPECT_EQ(answer.error().message, "the client was opened before fork; open a new Client in the child process")
+      << what;
 }
 #define EXPECT_REFUSED(call) expect_refused(call, #call)
 
