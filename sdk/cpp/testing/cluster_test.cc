@@ -140,7 +140,7 @@ TEST(Cluster, TellsWhatIsWrongWithTheProgram) {
   EXPECT_EQ(Cluster::start({.members = 2, .program = "/bin/sh"}).error().code, Code::kInvalidArgument);
   const auto ended = Cluster::start({.program = "/bin/sh"});
   EXPECT_EQ(ended.error().code, Code::kUnavailable);
-  EXPECT_NE(ended.error().message.find("ended; its log ends:"), std::string::npos) << ended.error().message;
+  EXPECT_NE(ended.error().message.find("exited; its log ends:"), std::string::npos) << ended.error().message;
 }
 
 // Processes that this one started, whichever thread did.
