@@ -23,7 +23,7 @@ def main():
                 stops.append(time.monotonic() - begin)
                 assert code == 0, f"exit code {code}: {leader.log()[-2000:]}"
                 assert stops[-1] < 1.5, f"it took {stops[-1]:.2f} s to stop: {leader.log()[-2000:]}"
-                if "another member leads now" not in leader.log()[-2000:]:
+                if "leadership transferred" not in leader.log()[-2000:]:
                     elected.append(leader.log()[-2000:])
                 load.wait_for_writes(20)
                 leader.start()

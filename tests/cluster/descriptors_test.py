@@ -32,7 +32,7 @@ def too_low_a_limit_is_refused(program):
         try:
             server.start(wait=False)
             assert server.process.wait(timeout=10) == 1, server.fate()
-            for words in (f"limit of open files is {limit}, but at least", "ulimit -n", "LimitNOFILE="):
+            for words in (f"open file limit is {limit}, but at least", "ulimit -n", "LimitNOFILE="):
                 assert words in server.log(), server.log()
             assert not os.path.exists(os.path.join(server.folder, "data")), "the data folder was touched"
         finally:
@@ -72,7 +72,7 @@ def clients_leave_the_log_its_files(program):
         segments = os.listdir(os.path.join(server.folder, "data/wal"))
         assert max(name for name in segments if name.endswith(".wal")) >= "0000000000000003", f"the log needed no new files: {segments}"
         assert most < limit - 100, f"{most} files are open of {limit}"
-        assert server.log().count("closed at once") == 1, "told of once in a while"
+        assert server.log().count("client connection rejected") == 1, "told of once in a while"
         assert "cannot accept" not in server.log(), server.log()[-2000:]
         for client in clients:
             client.close()

@@ -190,7 +190,7 @@ def damage_found_by_a_read_stops_the_server(program):
         code = server.process.wait(timeout=10)
         log = server.log()
         assert code == 1, f"exit code {code}:\n{log[-2000:]}"
-        assert "this member stops" in log and journal in log, log[-2000:]
+        assert "stopping this member" in log and journal in log, log[-2000:]
         assert "remove this member from the cluster and add it again" in log, log[-2000:]
         server.start()  # of what is not in the database file yet the Raft log has everything
         status, answer = server.post("/v3/kv/range", {"key": b64("k"), "revision": revision})

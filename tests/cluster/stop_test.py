@@ -39,7 +39,7 @@ def refuses_a_folder_in_use(program):
         second.log_path += ".second"
         second.start(wait=False)
         code = second.process.wait(timeout=10)
-        assert code != 0 and "another conclave server is using this data folder" in second.log(), second.log()
+        assert code != 0 and "another conclave server is using this data directory" in second.log(), second.log()
         assert first.post("/v3/kv/range", {"key": b64("a")})[0] == 200
         print("a second server on the folder is refused")
 
@@ -111,7 +111,7 @@ def tells_why_it_stops_itself(program):
         _, answer = server.post("/v3/kv/put", {"key": b64("k"), "value": b64(value)})
         server.post("/v3/kv/put", {"key": b64("k"), "value": b64("another")})
         assert server.kill(signal.SIGTERM) == 0
-        assert "stopping" in server.log() and "signal" in server.log() and "cannot go on" not in server.log(), server.log()
+        assert "stopping" in server.log() and "signal" in server.log() and all(text not in server.log() for text in ("cannot continue", "fatal protobuf error")), server.log()
         os.truncate(server.log_path, 0)
         server.start()  # nothing is cached
         for path in glob.glob(os.path.join(server.folder, "data/store/*/store.db*")):
@@ -122,7 +122,7 @@ def tells_why_it_stops_itself(program):
                     file.write(bytes([value[5000] ^ 1]))
         server.post("/v3/kv/range", {"key": b64("k"), "revision": answer["header"]["revision"]})
         assert server.process.wait(timeout=10) == 1
-        end = server.log()[server.log().index("stopping because the member cannot go on"):]
+        end = server.log()[server.log().index("shutting down because the member cannot continue"):]
         assert "store.db" in end.splitlines()[0], end
         assert "signal" not in server.log(), server.log()
         print("a server that stops itself says why")
