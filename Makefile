@@ -2,8 +2,7 @@
 .PHONY: build demo test sim format bench clean
 
 build:
-	@cmake --preset release >/dev/null
-	@cmake --build build
+	@scripts/build release
 
 demo:
 	@scripts/demo

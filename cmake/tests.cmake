@@ -4,6 +4,16 @@
 add_custom_target(threads_tests)
 add_custom_target(memory_tests)
 
+# Scheduling. Most tests wait for timers, so ctest runs several per core. Two kinds are restricted and start first:
+# - CPU-bound tests run one per core, at low priority, so that they do not delay tests with real deadlines.
+# - Tests that measure elections or saturate the disk run one at a time.
+cmake_host_system_information(RESULT CONCLAVE_CORES QUERY NUMBER_OF_LOGICAL_CORES)
+set(CTEST_RESOURCE_SPEC_FILE ${PROJECT_BINARY_DIR}/test-resources.json)
+configure_file(${CMAKE_CURRENT_LIST_DIR}/test-resources.json.in ${CTEST_RESOURCE_SPEC_FILE})
+set(CONCLAVE_NICE nice -n 19)
+set(CONCLAVE_CPU_BOUND RESOURCE_GROUPS cpu:1 COST 500)
+set(CONCLAVE_EXCLUSIVE RESOURCE_LOCK cluster COST 1000)
+
 # conclave_test(NAME SOURCES ... [DEPS ...] [LIBS ...] [LABELS ...] [TIMEOUT seconds] [PER_FILE prefix])
 #
 # A GoogleTest program. With PER_FILE, each x_test.cc runs in its own process, as the test <prefix>x_test.
@@ -21,7 +31,7 @@ function(conclave_test name)
   endif()
 
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
+    set(ARG_TIMEOUT 600)
   endif()
   if("threads" IN_LIST ARG_LABELS)
     add_dependencies(threads_tests ${name})
@@ -30,10 +40,11 @@ function(conclave_test name)
     list(APPEND ARG_LABELS unit)
     add_dependencies(memory_tests ${name})
   endif()
-  # Tests that only compute yield the processor to those that run against real deadlines.
+  set(scheduling "")
   set(command $<TARGET_FILE:${name}>)
   if("${ARG_LABELS}" MATCHES "cpu|sim")
-    list(PREPEND command nice -n 19)
+    list(PREPEND command ${CONCLAVE_NICE})
+    set(scheduling ${CONCLAVE_CPU_BOUND})
   endif()
 
   set(tests "")
@@ -48,8 +59,14 @@ function(conclave_test name)
     add_test(NAME ${name} COMMAND ${command})
     set(tests ${name})
   endif()
-  set_tests_properties(${tests} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}"
+  set_tests_properties(${tests} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}" ${scheduling}
     FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")
+endfunction()
+
+# conclave_long_test(NAME COMMAND...): runs only under scripts/test --all (ctest -C long), with the machine to itself.
+function(conclave_long_test name)
+  add_test(NAME ${name} CONFIGURATIONS long COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS long RUN_SERIAL ON TIMEOUT 14400 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endfunction()
 
 # Registers tests that cannot run because an optional toolchain is missing, so that the summary names them.

@@ -1,4 +1,5 @@
 # The SDK's tests. A few programs hold them all; ctest runs each x_test.cc in its own process, as sdk_x_test.
+# Process tests have one namespace per file, because a unity build would otherwise mix their local helpers.
 add_library(conclave_sdk_test_support STATIC tests/support/test_server.cc tests/support/test_proxy.cc)
 target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing)
 target_include_directories(conclave_sdk_test_support PUBLIC src tests)
@@ -47,3 +48,6 @@ conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_proces
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
 conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
+set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})
+conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
+conclave_long_test(long_sdk_soak sdk_soak_process_test 1000)

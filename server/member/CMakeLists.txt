@@ -10,3 +10,6 @@ conclave_library(member
   LIBS OpenSSL::Crypto absl::flat_hash_map)
 file(GLOB tests CONFIGURE_DEPENDS */*_test.cc)
 conclave_test(member_test PER_FILE member_ SOURCES ${tests} DEPS member LABELS cpu)
+if(CONCLAVE_TESTS)
+  set_tests_properties(member_snapshot_crash_test PROPERTIES COST 900 LABELS "cpu;slow")
+endif()

@@ -4,33 +4,35 @@ add_test(NAME layers COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/cmake/c
 add_test(NAME layers_self_test COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/cmake/check_layers.py --self-test)
 set_tests_properties(layers layers_self_test PROPERTIES TIMEOUT 60 LABELS checks)
 
-find_program(CLANG_FORMAT clang-format)
-if(CLANG_FORMAT)
-  add_test(NAME format COMMAND ${PROJECT_SOURCE_DIR}/cmake/check_format.sh)
-  set_tests_properties(format PROPERTIES TIMEOUT 300 LABELS checks SKIP_RETURN_CODE 77
-                       ENVIRONMENT CLANG_FORMAT=${CLANG_FORMAT})
-else()
-  message(STATUS "clang-format is not there: no test of the format")
-endif()
+add_test(NAME format COMMAND ${CONCLAVE_NICE} ${PROJECT_SOURCE_DIR}/cmake/check_format.sh)
+set_tests_properties(format PROPERTIES TIMEOUT 600 LABELS checks ${CONCLAVE_CPU_BOUND})
 
-find_program(DOXYGEN doxygen)
-if(DOXYGEN AND CONCLAVE_TESTS)
-  add_test(NAME reference COMMAND ${DOXYGEN} docs/Doxyfile WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(reference PROPERTIES TIMEOUT 120 LABELS checks)
-else()
-  message(STATUS "doxygen is not there: no reference of the SDK")
-endif()
+set(python ${Python3_EXECUTABLE} -B)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+add_test(NAME reference COMMAND doxygen docs/Doxyfile WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+add_test(NAME flag_reference COMMAND ${python} ${here}/flag_reference.py $<TARGET_FILE:conclave>
+                                     ${PROJECT_SOURCE_DIR}/docs/configuration.md)
+add_test(NAME ci_self_test COMMAND ${python} ${here}/ci_test.py)
+add_test(NAME tests_registered COMMAND ${python} ${here}/registered_test.py ${PROJECT_BINARY_DIR})
+set_tests_properties(reference flag_reference ci_self_test tests_registered PROPERTIES TIMEOUT 300 LABELS checks)
+
+# Unity builds and precompiled headers hide missing includes.
+foreach(transport cpprestsdk beast)
+  conclave_long_test(long_build_${transport} ${CMAKE_CTEST_COMMAND}
+    --build-and-test ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/separate --build-generator Ninja --build-noclean
+    --build-options -DCMAKE_BUILD_TYPE=Checked -DCONCLAVE_PRECOMPILED=OFF -DCONCLAVE_TRANSPORT=${transport})
+endforeach()
 
 # The README's program compiles and links as it stands there.
 if(CONCLAVE_TESTS AND TARGET conclave_sdk)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)
   file(READ ${PROJECT_SOURCE_DIR}/README.md readme)
-  if(NOT readme MATCHES "\n```cpp\n(.*)\n```\n\n`samples/`")
-    message(FATAL_ERROR "README.md has no C++ example before the samples")
+  if(NOT readme MATCHES "\n```cpp\n([^`]*)\n```")
+    message(FATAL_ERROR "README.md has no C++ example")
   endif()
   file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/readme_example.cc CONTENT "${CMAKE_MATCH_1}\n" @ONLY)
   add_executable(readme_example ${CMAKE_CURRENT_BINARY_DIR}/readme_example.cc)
   set_target_properties(readme_example PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  target_compile_options(readme_example PRIVATE -Wall -Wextra -Wpedantic -Werror)
+  target_compile_options(readme_example PRIVATE -O0 -Wall -Wextra -Wpedantic -Werror)
   target_link_libraries(readme_example PRIVATE conclave_sdk)
 endif()

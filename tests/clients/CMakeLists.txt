@@ -19,7 +19,7 @@ set(there ${CMAKE_CURRENT_BINARY_DIR})
 
 # client_install(NAME COMMAND...): the others of its tests need it.
 function(client_install name)
-  add_test(NAME client_${name}_install COMMAND nice -n 19 ${ARGN})
+  add_test(NAME client_${name}_install COMMAND ${CONCLAVE_NICE} ${ARGN})
   set_tests_properties(client_${name}_install PROPERTIES TIMEOUT 1500 FIXTURES_SETUP client_${name} LABELS network)
 endfunction()
 
@@ -52,7 +52,7 @@ set(etcdctls ${ETCDCTL})
 if(GO)
   client_install(go ${CMAKE_COMMAND} -E chdir ${here}/go ${go_build} -o ${there}/go/
                  . go.etcd.io/etcd/etcdctl/v3 go.etcd.io/etcd/v3/tools/benchmark)
-  set_tests_properties(client_go_install PROPERTIES RESOURCE_LOCK go_build)  # what two have in common is compiled once
+  set_tests_properties(client_go_install PROPERTIES RESOURCE_LOCK go_build ${CONCLAVE_CPU_BOUND})  # shares packages with recipes/
   client_test(go client_go COMMAND ${settings} ${there}/go/clients scenario)
   client_test(benchmark client_go COMMAND ${settings} sh ${here}/benchmark.sh ${there}/go/benchmark)
   list(APPEND etcdctls ${there}/go/etcdctl)

@@ -16,60 +16,53 @@ set_target_properties(stuck_disk PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY $
 add_library(denied_write_out MODULE denied_write_out.cc)
 target_link_libraries(denied_write_out PRIVATE conclave_options)
 set_target_properties(denied_write_out PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME process_operations COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/operations_test.py
-                                         $<TARGET_FILE:conclave> $<TARGET_FILE:denied_write_out>)
-set_tests_properties(process_operations PROPERTIES LABELS process TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-# Kills and holds of a run of ctest; the full counts of the release checklist are the scripts' defaults.
-set(CONCLAVE_TEST_KILLS 100 CACHE STRING "SIGKILLs of the kill test")
-set(CONCLAVE_TEST_HOLDS 1000 CACHE STRING "Holds of each process in the lock test")
+set(python ${Python3_EXECUTABLE} -B)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+set(server $<TARGET_FILE:conclave>)
 
-add_test(NAME process_kill COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/kill_test.py $<TARGET_FILE:conclave>
-                                   ${CONCLAVE_TEST_KILLS})
-add_test(NAME process_disk COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/disk_test.py $<TARGET_FILE:conclave>)
-add_test(NAME process_front_end COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/front_end_test.py
-                                        $<TARGET_FILE:conclave>)
-add_test(NAME process_descriptors COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/descriptors_test.py
-                                          $<TARGET_FILE:conclave>)
-add_test(NAME process_leaderless COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/leaderless_test.py
-                                         $<TARGET_FILE:conclave>)
-add_test(NAME process_services COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/services_test.py
-                                       $<TARGET_FILE:conclave>)
-add_test(NAME process_stop COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/stop_test.py $<TARGET_FILE:conclave>)
-add_test(NAME process_tls COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py $<TARGET_FILE:conclave>)
-add_test(NAME process_lock_contend COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lock_test.py contend
-                                           $<TARGET_FILE:conclave> $<TARGET_FILE:lock_worker> ${CONCLAVE_TEST_HOLDS})
-add_test(NAME process_lock_killed COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lock_test.py killed
-                                          $<TARGET_FILE:conclave> $<TARGET_FILE:lock_worker> 3)
-set_tests_properties(process_kill process_disk process_descriptors process_front_end process_leaderless process_services process_stop process_tls process_lock_contend process_lock_killed PROPERTIES
-  LABELS process TIMEOUT 600 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+# process_test(NAME SCRIPT [EXCLUSIVE] ARGUMENTS...) runs SCRIPT_test.py as the test process_NAME.
+function(process_test name script)
+  cmake_parse_arguments(ARG EXCLUSIVE "" "" ${ARGN})
+  add_test(NAME process_${name} COMMAND ${python} ${here}/${script}_test.py ${ARG_UNPARSED_ARGUMENTS})
+  set_tests_properties(process_${name} PROPERTIES LABELS process TIMEOUT 300)
+  if(ARG_EXCLUSIVE)
+    set_tests_properties(process_${name} PROPERTIES ${CONCLAVE_EXCLUSIVE})
+  endif()
+endfunction()
 
-foreach(name goaway listen restore unread)
-  add_test(NAME process_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
-                                        $<TARGET_FILE:conclave>)
-  set_tests_properties(process_${name} PROPERTIES LABELS process TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+foreach(name descriptors disk goaway leaderless listen restore services stop tls)
+  process_test(${name} ${name} ${server})
 endforeach()
+foreach(name front_end quorum snapshot_clients unread)
+  process_test(${name} ${name} EXCLUSIVE ${server})
+endforeach()
+process_test(ports ports)
+process_test(operations operations ${server} $<TARGET_FILE:denied_write_out>)
 
-# Several members. Each with a number of rounds that takes ctest less than a minute; the scripts' defaults are the
-# release checklist's. One at a time: they measure how long elections take.
+set(CONCLAVE_TEST_KILLS 30 CACHE STRING "SIGKILLs in process_kill")
+process_test(kill kill EXCLUSIVE ${server} ${CONCLAVE_TEST_KILLS})
+conclave_long_test(long_kill ${python} ${here}/kill_test.py ${server})
+
+set(CONCLAVE_TEST_HOLDS 200 CACHE STRING "Lock acquisitions per process in process_lock_contend")
+set(worker $<TARGET_FILE:lock_worker>)
+process_test(lock_contend lock EXCLUSIVE contend ${server} ${worker} ${CONCLAVE_TEST_HOLDS})
+process_test(lock_killed lock killed ${server} ${worker} 3)
+conclave_long_test(long_lock_contend ${python} ${here}/lock_test.py contend ${server} ${worker} 1000)
+
+# Cluster faults, as NAME:ROUNDS. The long form uses the script's default number of rounds.
 foreach(case stop:5 kill:5 pause:9 partition:7 lease:4 members:1 disk:1 stuck:1)
   string(REPLACE ":" ";" case ${case})
-  list(GET case 0 name)
-  list(GET case 1 rounds)
-  add_test(NAME process_cluster_${name} COMMAND ${Python3_EXECUTABLE}
-           ${CMAKE_CURRENT_SOURCE_DIR}/cluster_${name}_test.py $<TARGET_FILE:conclave> ${rounds})
-  set_tests_properties(process_cluster_${name} PROPERTIES
-    LABELS process TIMEOUT 300 RESOURCE_LOCK cluster ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  list(POP_FRONT case name rounds)
+  process_test(cluster_${name} cluster_${name} EXCLUSIVE ${server} ${rounds})
+  conclave_long_test(long_cluster_${name} ${python} ${here}/cluster_${name}_test.py ${server})
 endforeach()
 
-add_test(NAME process_snapshot_clients COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/snapshot_clients_test.py
-                                               $<TARGET_FILE:conclave>)
-add_test(NAME process_quorum COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/quorum_test.py $<TARGET_FILE:conclave>)
-set_tests_properties(process_quorum process_snapshot_clients PROPERTIES
-  LABELS process TIMEOUT 300 RESOURCE_LOCK cluster ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+# Three real members under TSan: failover, leadership transfer and snapshot installation.
+set_property(TEST process_cluster_kill process_cluster_stop process_snapshot_clients APPEND PROPERTY LABELS threads_cluster)
+add_dependencies(threads_tests conclave history_check)
 
-# A rolling restart under load, of one member and of three: the build against itself. Two builds: by hand (docs/cluster.md).
-add_test(NAME process_upgrade COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py
-                                      $<TARGET_FILE:conclave> $<TARGET_FILE:conclave> 1)
-set_tests_properties(process_upgrade PROPERTIES LABELS process TIMEOUT 300 RESOURCE_LOCK cluster
-  ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;HISTORY_CHECK=$<TARGET_FILE:history_check>")
+process_test(rolling_restart upgrade EXCLUSIVE --restart ${server} 1)
+conclave_long_test(long_upgrade ${here}/upgrade_from_release.sh ${server} ${PROJECT_BINARY_DIR}/release-0.1.0)
+conclave_long_test(long_compose ${python} ${here}/compose_test.py)
+set_tests_properties(long_compose PROPERTIES SKIP_RETURN_CODE 77)

@@ -292,4 +292,7 @@ def main():
 
 
 if __name__ == "__main__":
+    if not shutil.which("docker") or subprocess.run(["docker", "info"], capture_output=True, timeout=60).returncode:
+        print("SKIPPED: long_compose: no Docker engine is available")
+        raise SystemExit(77)
     main()

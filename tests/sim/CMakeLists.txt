@@ -13,3 +13,15 @@ file(GLOB etcd_record CONFIGURE_DEPENDS etcd_record/*_test.cc)
 conclave_test(sim_scenario_tests PER_FILE sim_ DEPS sim_cluster LABELS sim
   SOURCES cut_points.cc scenario.cc watch_client.cc ${etcd_record}
           cut_points_test.cc parked_test.cc quorum_test.cc slow_link_test.cc snapshot_switch_test.cc stranger_test.cc)
+if(CONCLAVE_TESTS)
+  set_tests_properties(sim_cluster_test sim_damage_test PROPERTIES COST 900 LABELS "sim;slow")
+  find_package(Python3 REQUIRED COMPONENTS Interpreter)
+  set(mutations ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutations.py)
+  add_test(NAME mutations_apply COMMAND ${mutations} --check)
+  set_tests_properties(mutations_apply PROPERTIES TIMEOUT 60 LABELS checks)
+
+  conclave_long_test(long_simulation env CONCLAVE_SIM_SEEDS=3000 $<TARGET_FILE:sim_cluster_test>)
+  conclave_long_test(long_bit_flips env CONCLAVE_SIM_FLIPS=1000 $<TARGET_FILE:sim_member_tests> --gtest_filter=Flips.*)
+  conclave_long_test(long_mutations_baseline ${mutations} --baseline)
+  conclave_long_test(long_mutations ${mutations} --again)
+endif()

@@ -6,7 +6,7 @@ builds the test that should notice, and runs seeds until one does.
     tests/sim/mutations.py --only NAME,NAME       these
     tests/sim/mutations.py --again                forget the results so far
     tests/sim/mutations.py --list                 the table, and the results so far
-    tests/sim/mutations.py --markdown             the same as a table for mutations.md
+    tests/sim/mutations.py --markdown             the same as a Markdown table
     tests/sim/mutations.py --check                does each old text stand exactly once in its file?
     tests/sim/mutations.py --baseline             no fault: every suite must pass --seeds seeds
     tests/sim/mutations.py --revision HEAD        of what is committed, where others are changing the files meanwhile

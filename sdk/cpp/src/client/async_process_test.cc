@@ -14,7 +14,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::async_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -93,4 +93,4 @@ TEST(Async, AnswersWhatIsStoppedLateOrClosed) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::async_test

@@ -11,7 +11,7 @@
 #include "conclave/session.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::client_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -342,4 +342,4 @@ TEST(Client, EndsElsewhereWhenItsLastObjectGoesWithAnAnswer) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::client_test

@@ -17,7 +17,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::observe_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -144,4 +144,4 @@ TEST(Observe, LogsWithSpdlog) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::observe_test

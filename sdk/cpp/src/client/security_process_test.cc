@@ -17,7 +17,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::security_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -237,4 +237,4 @@ TEST(Login, TellsThatThePasswordIsWrongAndReadsItAgain) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::security_test

@@ -8,7 +8,7 @@
 #include "conclave/config.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::config_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -190,4 +190,4 @@ TEST(ConfigReloader, FollowsThroughARestartOfTheServer) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::config_test

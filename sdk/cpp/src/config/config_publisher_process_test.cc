@@ -6,7 +6,7 @@
 #include "conclave/config_publisher.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::config_publisher_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -177,4 +177,4 @@ TEST(ConfigPublisher, RefusesWhatCannotBe) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::config_publisher_test

@@ -17,7 +17,7 @@
 #include "discovery/record.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::discovery_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -284,4 +284,4 @@ TEST(Discovery, EndsWithItsClientAndRefusesBadArguments) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::discovery_test

@@ -17,7 +17,7 @@
 #include "discovery/record.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::registry_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -447,4 +447,4 @@ TEST(Registry, MayBeDestroyedFromInsideItsCallback) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::registry_test

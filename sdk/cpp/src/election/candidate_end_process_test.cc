@@ -11,7 +11,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::candidate_end_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -227,4 +227,4 @@ TEST(Candidate, RefusesBadArgumentsByName) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::candidate_end_test

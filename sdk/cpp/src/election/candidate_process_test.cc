@@ -14,7 +14,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::candidate_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -229,4 +229,4 @@ TEST(Candidate, ResignsAndProclaimsFromInside) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::candidate_test

@@ -15,7 +15,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::election_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -352,4 +352,4 @@ TEST(Election, GoesOnThroughARestartOfTheServer) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::election_test

@@ -12,7 +12,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::leader_view_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -207,4 +207,4 @@ TEST(LeaderView, EndsWithItsClientAndRefusesBadArguments) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::leader_view_test

@@ -8,7 +8,7 @@
 #include "support/test_informer.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::informer_end_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -16,14 +16,14 @@ using testing::kGone;
 using testing::Now;
 using testing::Numbers;
 using testing::options;
+using testing::ReconcileLog;
 using testing::TestServer;
-using testing::Told;
 
 TEST(Informer, OpensWithoutAServer) {
   TestServer server;
   server.kill();
   const Client client = server.client();
-  Told told;
+  ReconcileLog told;
   auto informer = Numbers::open(client, options(told)).or_throw();
   EXPECT_EQ(informer.wait_ready({.timeout = 100ms}).error().code, Code::kDeadlineExceeded);
   EXPECT_FALSE(informer.snapshot().ready());
@@ -35,7 +35,7 @@ TEST(Informer, OpensWithoutAServer) {
 
 TEST(Informer, RefusesWhatCannotBe) {
   const Client client = Client::open({.endpoints = {"http://127.0.0.1:1"}}).or_throw();
-  Told told;
+  ReconcileLog told;
   const auto refused = [&](auto change) {
     auto wrong = options(told);
     change(wrong);
@@ -55,7 +55,7 @@ TEST(Informer, ItsEndWaitsForARunningTurnAndStartsNoOther) {
   TestServer server;
   const Client client = server.client();
   for (const char* key : {"n/a", "n/b", "n/c"}) (void)client.put(key, "1").or_throw();
-  Told told;
+  ReconcileLog told;
   told.held = {"n/a", "n/b", "n/c"};
   std::optional<Numbers> informer(Numbers::open(client, options(told, 1)).or_throw());
   ASSERT_TRUE(told.wait([&] { return told.running.size() == 1; }));
@@ -74,7 +74,7 @@ TEST(Informer, MayBeDestroyedFromInsideOfATurnOrACallback) {
   TestServer server;
   const Client client = server.client();
   (void)client.put("n/a", "1").or_throw();
-  Told told;
+  ReconcileLog told;
   for (const bool in_callback : {false, true}) {
     std::mutex mutex;
     std::optional<Numbers> informer;
@@ -105,7 +105,7 @@ TEST(Informer, MayBeDestroyedFromInsideOfATurnOrACallback) {
 TEST(Informer, EndsWithItsClient) {
   TestServer server;
   Client client = server.client();
-  Told told;
+  ReconcileLog told;
   auto informer = Numbers::open(client, options(told)).or_throw();
   informer.wait_ready({.timeout = 10s}).or_throw();
   ASSERT_TRUE(client.close());
@@ -116,4 +116,4 @@ TEST(Informer, EndsWithItsClient) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::informer_end_test

@@ -12,7 +12,7 @@
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::informer_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -20,8 +20,8 @@ using testing::kGone;
 using testing::Now;
 using testing::Numbers;
 using testing::options;
+using testing::ReconcileLog;
 using testing::TestServer;
-using testing::Told;
 
 TEST(Informer, ReconcilesEachKeyWhenAllWereReadAndAgainWhenItChanges) {
   TestServer server;
@@ -29,7 +29,7 @@ TEST(Informer, ReconcilesEachKeyWhenAllWereReadAndAgainWhenItChanges) {
   constexpr int kKeys = 50;
   for (int i = 0; i < kKeys; ++i) (void)client.put("n/" + std::to_string(i), std::to_string(i)).or_throw();
   (void)client.put("m", "1").or_throw();
-  Told told;
+  ReconcileLog told;
   std::mutex mutex;
   std::set<std::size_t> sizes;
   std::optional<Numbers> informer;  // guarded by the mutex, as sizes: workers look into it
@@ -75,7 +75,7 @@ TEST(Informer, ReconcilesEachKeyWhenAllWereReadAndAgainWhenItChanges) {
 TEST(Informer, TellsOfDeletedKeysWithoutAnObject) {
   TestServer server;
   const Client client = server.client();
-  Told told;
+  ReconcileLog told;
   auto informer = Numbers::open(client, options(told)).or_throw();
   (void)client.put("n/a", "1").or_throw();
   (void)client.put("n/b", "2").or_throw();
@@ -89,7 +89,7 @@ TEST(Informer, TellsOfDeletedKeysWithoutAnObject) {
 TEST(Informer, ChangesDuringATurnAreOneTurnMore) {
   TestServer server;
   const Client client = server.client();
-  Told told;
+  ReconcileLog told;
   told.held.insert("n/a");
   auto informer = Numbers::open(client, options(told, 4)).or_throw();
   (void)client.put("n/a", "1").or_throw();
@@ -109,7 +109,7 @@ TEST(Informer, ChangesDuringATurnAreOneTurnMore) {
 TEST(Informer, NeverHasTwoWorkersOnOneKeyButOnDifferentOnes) {
   TestServer server;
   const Client client = server.client();
-  Told told;
+  ReconcileLog told;
   told.held = {"n/0", "n/1", "n/2"};
   auto informer = Numbers::open(client, options(told, 8)).or_throw();
   for (int key = 0; key < 3; ++key) (void)client.put("n/" + std::to_string(key), "0").or_throw();
@@ -126,7 +126,7 @@ TEST(Informer, ReportsWhatItCannotDecodeAndLeavesItOut) {
   const Client client = server.client();
   (void)client.put("n/a", "1").or_throw();
   (void)client.put("n/b", "bad").or_throw();
-  Told told;
+  ReconcileLog told;
   auto informer = Numbers::open(client, options(told)).or_throw();
   informer.wait_ready({.timeout = 10s}).or_throw();
   ASSERT_TRUE(told.wait([&] { return told.state.contains("n/a") && !told.errors.empty(); }));
@@ -154,7 +154,7 @@ TEST(Informer, ReportsWhatItCannotDecodeAndLeavesItOut) {
 TEST(Informer, TriesAgainAfterErrorsWithABackOffOfThatKey) {
   TestServer server;
   const Client client = server.client();
-  Told told;
+  ReconcileLog told;
   told.failures = 6;
   auto informer = Numbers::open(client, options(told, 1)).or_throw();
   (void)client.put("n/a", "1").or_throw();
@@ -193,7 +193,7 @@ TEST(Informer, LooksAgainWhenAskedToAndAtEachResync) {
   const Client client = server.client();
   (void)client.put("n/a", "1").or_throw();
   (void)client.put("n/b", "2").or_throw();
-  Told told;
+  ReconcileLog told;
   auto again = options(told);
   again.reconcile = [&](const std::string& key, const Now& now) -> Result<Requeue> {
     (void)told.reconcile(key, now);
@@ -204,7 +204,7 @@ TEST(Informer, LooksAgainWhenAskedToAndAtEachResync) {
     ASSERT_TRUE(told.wait([&] { return told.count("n/a", 1) >= 5; }));
     EXPECT_EQ(told.count("n/b", 2), 1);
   }
-  Told synced;
+  ReconcileLog synced;
   auto resync = options(synced);
   resync.resync = 50ms;
   auto informer = Numbers::open(client, resync).or_throw();
@@ -215,7 +215,7 @@ TEST(Informer, FollowsThroughRestartsOfTheServer) {
   TestServer server;
   const Client client = server.client();
   (void)client.put("n/stays", "1").or_throw();
-  Told told;
+  ReconcileLog told;
   auto informer = Numbers::open(client, options(told)).or_throw();
   informer.wait_ready({.timeout = 10s}).or_throw();
   Revision before = informer.snapshot().revision();
@@ -243,7 +243,7 @@ TEST(Informer, ReadsAllAgainWhenTheHistoryWasCompactedWhileItWasAway) {
   const Client far = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
   internal::Access::core(far).tuning().watch_create = 200ms;
   for (const char* key : {"n/goes", "n/changes", "n/stays"}) (void)near.put(key, "1").or_throw();
-  Told told;
+  ReconcileLog told;
   auto informer = Numbers::open(far, options(told)).or_throw();
   ASSERT_TRUE(told.wait([&] { return told.state.size() == 3; }));
   proxy.black_hole(true);
@@ -264,4 +264,4 @@ TEST(Informer, ReadsAllAgainWhenTheHistoryWasCompactedWhileItWasAway) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::informer_test

@@ -11,7 +11,7 @@
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::mutex_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -250,4 +250,4 @@ TEST(Lock, OutlivesItsSessionOnlyAsALostOne) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::mutex_test

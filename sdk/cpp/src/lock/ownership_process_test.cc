@@ -8,7 +8,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::ownership_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -93,4 +93,4 @@ TEST_F(DeletedKey, ShortHoldsOpenNoWatch) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::ownership_test

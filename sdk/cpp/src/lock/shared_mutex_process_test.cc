@@ -12,7 +12,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::shared_mutex_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -186,4 +186,4 @@ TEST_F(SemaphoreTest, RefusesAnotherLimitAndGivesUpInTime) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::shared_mutex_test

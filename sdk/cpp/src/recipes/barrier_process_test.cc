@@ -10,7 +10,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::barrier_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -108,4 +108,4 @@ TEST_F(DoubleBarrierTest, LeavesNoKeyBehindWhenNotAllCome) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::barrier_test

@@ -17,7 +17,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::queue_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -145,4 +145,4 @@ TEST(Counter, AddsAndRefuses) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::queue_test

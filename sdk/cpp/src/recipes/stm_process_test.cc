@@ -10,7 +10,7 @@
 #include "conclave/stm.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::stm_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -95,4 +95,4 @@ TEST(Stm, WritesNothingWhenItEndsWithoutSuccess) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::stm_test

@@ -15,7 +15,7 @@
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::session_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -267,4 +267,4 @@ TEST(Session, EndsQuicklyWithoutAServer) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::session_test

@@ -19,7 +19,7 @@
 #include "support/test_wait.h"
 #include "watch/watch_hub.h"
 
-namespace conclave {
+namespace conclave::watch_many_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -130,4 +130,4 @@ TEST(ManyViews, ReadTheirListsOnFewConnections) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::watch_many_test

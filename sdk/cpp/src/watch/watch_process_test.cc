@@ -10,7 +10,7 @@
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 
-namespace conclave {
+namespace conclave::watch_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -250,4 +250,4 @@ TEST(Subscription, MayBeDestroyedFromInsideItsHandler) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::watch_test

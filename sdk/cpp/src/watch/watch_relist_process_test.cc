@@ -11,7 +11,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
-namespace conclave {
+namespace conclave::watch_relist_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -102,4 +102,4 @@ TEST_F(Relist, KnowsWhatWasThereBeforeAPastRevision) {
 }
 
 }  // namespace
-}  // namespace conclave
+}  // namespace conclave::watch_relist_test

@@ -27,7 +27,7 @@ inline Result<int> parse(const KeyValue& kv) {
 }
 
 // What the informer told, to be waited for.
-class Told {
+class ReconcileLog {
  public:
   Result<Requeue> reconcile(const std::string& key, const Now& now) {
     std::unique_lock lock(mutex_);
@@ -78,7 +78,7 @@ class Told {
   std::condition_variable wake_;
 };
 
-inline InformerOptions<int> options(Told& told, int workers = 2) {
+inline InformerOptions<int> options(ReconcileLog& told, int workers = 2) {
   return {.prefix = "n/",
           .decode = parse,
           .workers = workers,

@@ -1,0 +1,103 @@
+"""Runs the real .ci/run, scripts/test and scripts/lint on a miniature project with one planted fault at a time."""
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(miniature NONE)
+enable_testing()
+foreach(target memory_tests sdk_process_tests threads_tests)
+  add_custom_target(${target})
+endforeach()
+foreach(label unit fuzz sdk_process threads threads_cluster)
+  add_test(NAME ${label} COMMAND true)
+  set_tests_properties(${label} PROPERTIES LABELS ${label})
+endforeach()
+"""
+UNQUOTED_VARIABLE = "#!/bin/sh\nls $1\n"
+
+
+class CiTest(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for directory in (".ci", "scripts"):
+            shutil.copytree(ROOT / directory, self.root / directory)
+        shutil.copy(ROOT / "CMakePresets.json", self.root)
+        self.write("scripts/install-deps", "#!/bin/sh\n")
+        self.write(".gitignore", "build\n")
+        self.write("old.sh", UNQUOTED_VARIABLE)
+        self.git("init")
+        self.commit()
+        self.git("tag", "c01cbfe")
+
+    def write(self, name, text):
+        (self.root / name).write_text(text)
+
+    def git(self, *arguments):
+        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *arguments], cwd=self.root,
+                       env={**os.environ, "GIT_CONFIG_GLOBAL": os.devnull}, check=True, capture_output=True)
+
+    def commit(self):
+        self.git("add", "-A")
+        self.git("commit", "-m", "change")
+
+    def run_ci(self, cmake="", **environment):
+        self.write("CMakeLists.txt", PROJECT + cmake)
+        return subprocess.run([self.root / ".ci/run"], env={**os.environ, **environment}, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200)
+
+    def run_with_test(self, script, when="TRUE", timeout=60):
+        return self.run_ci(f"""if({when})
+            add_test(NAME planted COMMAND sh -c {json.dumps(script)})
+            set_tests_properties(planted PROPERTIES LABELS threads TIMEOUT {timeout})
+            endif()""")
+
+    def expect_failure(self, result, stages, cause):
+        self.assertEqual(result.returncode, 1, result.stdout)
+        self.assertEqual(result.stdout.splitlines()[-1], f"ci: failed: {stages}")
+        self.assertIn(cause, result.stdout)
+
+    def test_passes_and_names_skipped_tests(self):
+        result = self.run_with_test("echo SKIPPED: planted: no privilege")
+        self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertIn("\nSKIPPED: planted: no privilege\n", result.stdout)
+
+    def test_hang_under_a_sanitizer(self):
+        self.expect_failure(self.run_with_test("sleep 100", when="CONCLAVE_SANITIZE", timeout=1), "tsan", "Timeout")
+
+    def test_empty_label(self):
+        result = self.run_ci("set_property(TEST fuzz PROPERTY LABELS renamed)")
+        self.expect_failure(result, "fuzz", "No tests were found")
+
+    def test_failure_on_the_first_run_only(self):
+        result = self.run_with_test(f"! mkdir {self.root}/ran")
+        self.expect_failure(result, "tests", "planted (Failed)")
+
+    def test_sanitizer_report_from_a_child_process(self):
+        script = "echo data race >$(printenv TSAN_OPTIONS | sed -E 's/.*log_path=.(.*)./\\1/').1"
+        self.expect_failure(self.run_with_test(script, when="CONCLAVE_SANITIZE"), "tsan", "data race")
+
+    def test_time_limit(self):
+        result = self.run_ci(CONCLAVE_CI_SECONDS="0")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("time limit", result.stdout)
+
+    def test_lint_finding_in_a_new_file_but_not_in_a_moved_one(self):
+        self.git("mv", "old.sh", "moved.sh")
+        self.commit()
+        self.write("moved.sh", "#!/bin/bash\ncat --number --squeeze-blank $2\n")
+        self.commit()
+        self.write("new.sh", UNQUOTED_VARIABLE)
+        result = self.run_ci()
+        self.expect_failure(result, "lint", "In new.sh")
+        self.assertNotIn("moved.sh", result.stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
