@@ -10,7 +10,7 @@ void recover(Simulation& simulation, Workload& workload) {
     if (simulation.random.below(4) == 0)
       simulation.disk.cut_power_at(simulation.disk.changes() + simulation.random.below(40));
     const Status opened = simulation.open(default_options());
-    if (opened && leads(simulation)) break;
+    if (opened && leads(simulation) && !simulation.disk.power_cut()) break;
     ASSERT_TRUE(simulation.disk.power_cut()) << (!opened                ? opened.error().message
                                                  : simulation.failure() ? simulation.failure()->message
                                                                         : "no leader");
