@@ -50,7 +50,7 @@ class CiTest(unittest.TestCase):
     def run_ci(self, cmake="", **environment):
         self.write("CMakeLists.txt", PROJECT + cmake)
         return subprocess.run([self.root / ".ci/run"], env={**os.environ, **environment}, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200, check=False)
 
     def run_with_test(self, script, when="TRUE", timeout=60):
         return self.run_ci(f"""if({when})
