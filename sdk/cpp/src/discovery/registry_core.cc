@@ -172,7 +172,8 @@ Status RegistryCore::wait_ready(const RegistrationPtr& registration, const CallO
   auto waited = wait(lock, deadline_of(call, std::nullopt), call.stop,
                      [&] { return registration->state != RegistrationState::kRegistering; });
   if (!waited) {
-    waited.error().message = "not registered yet" + (registration->why.empty() ? "" : ": " + registration->why);
+    waited.error().message =
+        registration->key + " is not registered yet" + (registration->why.empty() ? "" : ": " + registration->why);
     return waited;
   }
   if (registration->state == RegistrationState::kRegistered) return {};
