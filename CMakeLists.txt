@@ -11,8 +11,8 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
-# The sanitizer builds spend most of their time compiling, so they are not optimized. FORCE: CMake has already created empty
-# entries for this build type.
+# The sanitizer builds spend most of their time compiling, so most code is not optimized. FORCE: CMake has already created
+# empty entries for this build type.
 set(CMAKE_CXX_FLAGS_CHECKED "-O0" CACHE STRING "Flags of the build type Checked" FORCE)
 set(CMAKE_C_FLAGS_CHECKED "-O0" CACHE STRING "Flags of the build type Checked" FORCE)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Flags of the build type Release" FORCE)

@@ -6,7 +6,7 @@ conclave_library(base SOURCES ${sources} LIBS spdlog::spdlog)
 find_package(GTest REQUIRED)
 add_library(conclave_test_main STATIC EXCLUDE_FROM_ALL test_main.cc)
 target_link_libraries(conclave_test_main PRIVATE conclave_options GTest::gmock)
-target_compile_options(conclave_test_main PRIVATE -O0)
+target_compile_options(conclave_test_main PRIVATE ${CONCLAVE_TEST_FLAGS})
 conclave_precompile(conclave_test_main test)
 
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)

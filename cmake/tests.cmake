@@ -23,7 +23,7 @@ function(conclave_test name)
   find_package(GTest REQUIRED)
   conclave_program(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} LIBS ${ARG_LIBS} conclave_test_main GTest::gmock)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  target_compile_options(${name} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-O0> -fPIC)  # must match the precompiled header
+  target_compile_options(${name} PRIVATE ${CONCLAVE_TEST_FLAGS})
   conclave_precompile(${name} test)
   if(NOT CONCLAVE_TESTS)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
