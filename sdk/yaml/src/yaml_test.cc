@@ -102,7 +102,7 @@ TEST(Yaml, BindsADocumentOfASet) {
   EXPECT_EQ(read->banks.size(), 2u);
   EXPECT_EQ(read->share, 0.5);
   EXPECT_EQ(bind(ConfigSet({{"app.yaml", "pool: {workers: 80}"}}, {})).error().message,
-            "app.yaml: pool.workers: outside of its limits, 1 to 64");
+            "app.yaml: pool.workers: must be between 1 and 64");
   EXPECT_EQ(bind(ConfigSet({{"other", ""}}, {})).error().message, "app.yaml: missing");
 }
 

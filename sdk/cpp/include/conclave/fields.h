@@ -179,7 +179,7 @@ Result<Member> read_value(std::string_view text, const Between<V>& limits) {
   if (!parsed) return fail(std::move(parsed.error()));
   if (less(*parsed, limits.low) || less(limits.high, *parsed))
     return fail(Code::kInvalidArgument,
-                "outside of its limits, " + format_limit(limits.low) + " to " + format_limit(limits.high));
+                "must be between " + format_limit(limits.low) + " and " + format_limit(limits.high));
   return Member(std::move(*parsed));
 }
 template <class Member, class V>

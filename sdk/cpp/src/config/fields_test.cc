@@ -72,7 +72,7 @@ TEST(Fields, NameWhatIsWrong) {
       {{{"banks", "a"}}, "workers: missing"},
       {{{"banks", "\"a\" b, c"}, {"workers", "8"}}, "banks: \"\"a\" b, c\": a quoted part does not end before"},
       {{{"banks", "a"}, {"workers", "many"}}, "workers: \"many\" is not a whole number"},
-      {{{"banks", "a"}, {"workers", "65"}}, "workers: outside of its limits, 1 to 64"},
+      {{{"banks", "a"}, {"workers", "65"}}, "workers: must be between 1 and 64"},
       {{{"banks", "a"}, {"workers", "99999999999"}}, "workers: out of range"},
       {{{"banks", "a"}, {"workers", "8"}, {"timeout", "500"}}, "timeout: \"500\" is not a duration with a unit"},
       {{{"banks", "a"}, {"workers", "8"}, {"timeout", "1us"}}, "timeout: finer than the unit"},
@@ -117,8 +117,8 @@ TEST(Fields, TakeATableAParserOrLimitsOfTwoUnits) {
   EXPECT_EQ(read->limit, 9);
   EXPECT_EQ(read->range, (std::pair{1, 2}));
   EXPECT_EQ(bind({{"level", "middle"}}).error().message, "level: not one of high, low");
-  EXPECT_EQ(bind({{"pause", "5ms"}}).error().message, "pause: outside of its limits, 10ms to 10s");
-  EXPECT_EQ(bind({{"limit", "-1"}}).error().message, "limit: outside of its limits, 1 to 9");
+  EXPECT_EQ(bind({{"pause", "5ms"}}).error().message, "pause: must be between 10ms and 10s");
+  EXPECT_EQ(bind({{"limit", "-1"}}).error().message, "limit: must be between 1 and 9");
   EXPECT_EQ(bind({{"range", "2-1"}}).error().message, "range: not 1-2");
 }
 
