@@ -53,6 +53,11 @@ endif()
 
 # conclave_precompile(TARGET lib|test|client): TARGET reads the set that fits its folder; the first of a kind makes it.
 function(conclave_precompile target kind)
+  if(CMAKE_BUILD_TYPE STREQUAL Checked AND target MATCHES "^conclave_(base|apply|http|lease|mvcc|raft|schema|snapshot|wal|watch)$")
+    # The fuzzers and long tests spend their time in these, so they get optimization instead of the -O0 header.
+    target_compile_options(${target} PRIVATE -O1)
+    return()
+  endif()
   if(NOT CONCLAVE_PRECOMPILED)
     return()
   endif()
@@ -105,12 +110,7 @@ function(conclave_library name)
   add_library(conclave_${name} STATIC ${ARG_SOURCES})
   target_link_libraries(conclave_${name} PUBLIC conclave_options)
   conclave_deps(conclave_${name} "${ARG_DEPS}" "${ARG_LIBS}")
-  if(CMAKE_BUILD_TYPE STREQUAL Checked AND name MATCHES "^(base|apply|http|lease|mvcc|raft|snapshot|wal|watch)$")
-    # The fuzzers and long tests spend their time here. The precompiled header is for -O0 and cannot be used.
-    target_compile_options(conclave_${name} PRIVATE -O1)
-  else()
-    conclave_precompile(conclave_${name} lib)
-  endif()
+  conclave_precompile(conclave_${name} lib)
 endfunction()
 
 function(conclave_program name)

@@ -15,4 +15,4 @@ add_dependencies(sdk conclave_schema)
 install(TARGETS conclave_schema EXPORT conclave-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 install(DIRECTORY include/conclave DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk)
 
-conclave_test(sdk_schema_test SOURCES src/schema_test.cc DEPS schema)
+conclave_test(sdk_schema_test SOURCES src/schema_test.cc DEPS schema LABELS cpu)
