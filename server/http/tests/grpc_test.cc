@@ -254,7 +254,7 @@ TEST_F(GrpcTest, TheTokenIsHandedOn) {
 TEST_F(GrpcTest, Deadlines) {
   start();
   GrpcClient client(url_);
-  const int32_t call = client.begin("/etcdserverpb.KV/Txn", framed(TxnRequest()), true, {{"grpc-timeout", "20m"}});
+  const int32_t call = client.begin("/etcdserverpb.KV/Txn", framed(TxnRequest()), true, {{"grpc-timeout", "500m"}});
   UnaryCall waiting = service_.take_txn();
   EXPECT_TRUE(waiting.info.deadline);
   expect_error(client.finish(call), Code::kDeadlineExceeded, "context deadline exceeded");
@@ -411,7 +411,7 @@ TEST_F(GrpcTest, HandlersHearOfTheEnd) {
     ASSERT_TRUE(service_.journal.wait_for("create c"));
   }
   ASSERT_TRUE(service_.journal.wait_for("cancel", 2));
-  const int32_t late = client.begin(kWatch, framed(create("d")), false, {{"grpc-timeout", "20m"}});
+  const int32_t late = client.begin(kWatch, framed(create("d")), false, {{"grpc-timeout", "500m"}});
   EXPECT_EQ(client.finish(late).status(), "4");
   ASSERT_TRUE(service_.journal.wait_for("cancel", 3));
   EXPECT_EQ(server_->counters().streams_open, 1U);

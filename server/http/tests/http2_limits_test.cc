@@ -85,7 +85,7 @@ TEST_F(Http2LimitsTest, MalformedFrames) {
 }
 
 TEST_F(Http2LimitsTest, ClientsThatStopInTheMiddle) {
-  start({.limits = {.head_timeout = 50ms, .idle_timeout = 10s}});
+  start({.limits = {.head_timeout = 500ms, .idle_timeout = 10s}});
   test::Client client(url_);
   client.send(test::kPreface.substr(0, 20));
   EXPECT_TRUE(client.closed());

@@ -104,7 +104,7 @@ TEST_F(PartsTest, WhatGoesWrongAfterTheFirstCutsTheConnection) {
 TEST_F(PartsTest, ADeadlineCutsToo) {
   start();
   Client client(url_);
-  client.post("/v3/kv/txn", "{}", "Grpc-Timeout: 50m\r\n");
+  client.post("/v3/kv/txn", "{}", "Grpc-Timeout: 1S\r\n");
   UnaryCall call = service_.take_txn();
   call.reply.send_part(part("{"), false);
   EXPECT_EQ(client.head()->status, 200);

@@ -85,7 +85,7 @@ TEST_F(ServerLimitsTest, HugeHeads) {
 }
 
 TEST_F(ServerLimitsTest, SlowClientsAreCut) {
-  start({.limits = {.head_timeout = 40ms, .idle_timeout = 40ms, .body_progress_period = 40ms}});
+  start({.limits = {.head_timeout = 500ms, .idle_timeout = 500ms, .body_progress_period = 500ms}});
   Client silent(url_);
   Client half(url_);
   half.send("GET /health HT");
@@ -107,7 +107,7 @@ TEST_F(ServerLimitsTest, SlowClientsAreCut) {
   EXPECT_TRUE(idle.closed());
   // Who waits for the server is not slow.
   EXPECT_TRUE(watcher.chunk());
-  EXPECT_TRUE(watcher.quiet(100ms));
+  EXPECT_TRUE(watcher.quiet(1250ms));
   service_.take_txn().reply.send(std::make_unique<etcdserverpb::TxnResponse>());
   EXPECT_EQ(blocked.response()->status, 200);
 }

@@ -209,7 +209,7 @@ TEST_F(ServerTest, GrpcTimeout) {
   EXPECT_EQ(post("/v3/kv/range", "{}", "Grpc-Timeout: 5\r\n").status, 400);
   EXPECT_EQ(post("/v3/kv/range", "{}", "Grpc-Timeout: 10S\r\n").status, 200);
   EXPECT_EQ(post("/v3/kv/range", "{}", "Grpc-Timeout: 99999999H\r\n").status, 200);
-  const Response late = post("/v3/kv/txn", "{}", "Grpc-Timeout: 30m\r\n");  // the test never answers it
+  const Response late = post("/v3/kv/txn", "{}", "Grpc-Timeout: 500m\r\n");  // the test never answers it
   EXPECT_EQ(late.status, 504);
   EXPECT_EQ(late.body, R"({"code":4,"message":"context deadline exceeded"})");
   service_.take_txn().reply.fail(Code::kUnknown, "too late, and to no effect");

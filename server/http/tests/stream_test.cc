@@ -151,7 +151,7 @@ TEST_F(StreamTest, WhatWasPublishedBeforeTheEndIsSentBeforeIt) {
 TEST_F(StreamTest, DeadlineOfAStream) {
   start();
   Client client(url_);
-  client.post("/v3/watch", kCreate, "Grpc-Timeout: 50m\r\n");
+  client.post("/v3/watch", kCreate, "Grpc-Timeout: 500m\r\n");
   auto response = client.response();
   EXPECT_EQ(response->status, 200);
   EXPECT_EQ(response->chunks.back(), "{\"error\":{\"code\":4,\"message\":\"context deadline exceeded\"}}\n");

@@ -142,11 +142,14 @@ void GrpcClient::raw(std::string_view bytes) {
   socket_.send(bytes);
 }
 
+// One write for all pending frames, so that a call's deadline cannot expire between its headers and its message.
 void GrpcClient::flush() {
+  std::string frames;
   const uint8_t* bytes = nullptr;
   for (ssize_t size = 0; (size = nghttp2_session_mem_send(session_, &bytes)) > 0;) {
-    socket_.send(text(bytes, static_cast<size_t>(size)));
+    frames.append(text(bytes, static_cast<size_t>(size)));
   }
+  socket_.send(frames);
 }
 
 bool GrpcClient::exchange(std::chrono::milliseconds wait) {

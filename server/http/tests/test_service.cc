@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <deque>
+
+#include "base/check.h"
 
 namespace http::test {
 
@@ -161,7 +164,8 @@ void Service::add_plain() {
 
 UnaryCall Service::take_txn() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return !txns_.empty(); });
+  const bool arrived = changed_.wait_for(lock, std::chrono::seconds(30), [this] { return !txns_.empty(); });
+  CHECK(arrived, "no Txn request reached the service");
   UnaryCall call = std::move(txns_.front());
   txns_.erase(txns_.begin());
   return call;

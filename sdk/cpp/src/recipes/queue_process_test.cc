@@ -121,11 +121,11 @@ TEST_F(LostAnswers, GiveEachItemToOne) {
       while (const auto item = queue.try_pop({.timeout = 60s}).or_throw()) {
         std::scoped_lock guard(mutex);
         ++popped[*item];
-        ++steps;
+        // The consumers make the cuts, because they could empty the queue before another thread had made them all.
+        if (++steps % (kItems / (kCuts + 1)) == 0) proxy.kill_connections_silently();
       }
     });
   }
-  cut_while(steps);
   threads.clear();
   EXPECT_EQ(popped.size(), static_cast<std::size_t>(kItems));
   for (const auto& [item, times] : popped) EXPECT_EQ(times, 1) << item;
