@@ -37,6 +37,7 @@ class Process:
             for line in list(table)[1:]:
                 fields = line.split()
                 if fields[3] != LISTENS and f"socket:[{fields[9]}]" in sockets:
+                    sockets.remove(f"socket:[{fields[9]}]")  # the table can repeat a row while it changes
                     found[int(fields[2].split(":")[1], 16)] += 1
         self.most = max(self.most, found.total())
         return found

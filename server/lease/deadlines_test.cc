@@ -238,13 +238,13 @@ TEST(Deadlines, FiftyThousandIdleLeasesCostNothingPerTick) {
   Deadlines deadlines;
   constexpr int64_t kLeases = 50'000;
   for (int64_t id = 1; id <= kLeases; ++id) deadlines.granted(id, 3600, 0s);
-  const auto begin = std::chrono::steady_clock::now();
+  const std::clock_t begin = std::clock();  // CPU time, which excludes other tests
   size_t found = 0;
   for (int tick = 0; tick < 1'000'000; ++tick) {
     Time now = tick * 1ms;
     found += deadlines.expired(now, 1000).size() + deadlines.due_checkpoints(now, 1000).size();
   }
-  const auto spent = std::chrono::steady_clock::now() - begin;
+  const std::chrono::seconds spent((std::clock() - begin) / CLOCKS_PER_SEC);
   EXPECT_EQ(found, 0u);
   // A walk over all leases would need minutes; this needs some tens of milliseconds.
   EXPECT_LT(spent, 5s);

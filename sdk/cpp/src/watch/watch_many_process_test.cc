@@ -43,7 +43,8 @@ std::size_t connections_to(std::uint16_t port) {
     const std::string& remote = fields.at(2);
     const bool established = fields.at(3) == "01";
     const bool there = std::stoul(remote.substr(remote.find(':') + 1), nullptr, 16) == port;
-    if (established && there && own.contains("socket:[" + fields.at(9) + "]")) ++count;
+    // The table can repeat a row when other processes connect while it is read.
+    if (established && there) count += own.erase("socket:[" + fields.at(9) + "]");
   }
   return count;
 }
