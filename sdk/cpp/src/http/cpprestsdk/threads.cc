@@ -1,5 +1,8 @@
 #include "http/cpprestsdk/threads.h"
 
+// Boost 1.74 uses std::exchange without including its header.
+#include <utility>
+// (This line keeps clang-format from reordering the includes.)
 #include <pplx/threadpool.h>
 #include <unistd.h>
 
