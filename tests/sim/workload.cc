@@ -126,8 +126,8 @@ void Workload::lease() {
 
 void Workload::compact() {
   const int64_t revision = sim_.member().reader()->at().revision;
-  if (revision < 5) return;
-  learn_history();  // before it is gone
+  if (revision < 5 || sim_.disk.power_cut()) return;  // the history cannot be read without power
+  learn_history();                                    // before it is gone
   conclavepb::Entry command;
   command.mutable_compaction()->set_revision(revision - static_cast<int64_t>(sim_.random.below(5)));
   command.mutable_compaction()->set_physical(sim_.random.below(2) == 0);
