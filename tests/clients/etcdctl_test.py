@@ -28,8 +28,8 @@ class Running:
 
     def __init__(self, env, *arguments):
         self.process = subprocess.Popen([os.environ["ETCDCTL"], *arguments], env=env, stdin=subprocess.DEVNULL,
-                                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        self.unread = b""
+                                        stdout=subprocess.PIPE)
+        self.lines, self.unread = [], b""
 
     def __enter__(self):
         return self
@@ -43,12 +43,13 @@ class Running:
         end = time.monotonic() + SECONDS
         while b"\n" not in self.unread:
             ready, _, _ = select.select([self.process.stdout], [], [], max(0, end - time.monotonic()))
-            assert ready, "no line in %d s; before it: %r" % (SECONDS, self.unread)
+            assert ready, "no line in %d s after %r and %r" % (SECONDS, self.lines, self.unread)
             some = os.read(self.process.stdout.fileno(), 65536)
-            assert some, "it ended; before it: %r" % self.unread
+            assert some, "etcdctl exited after %r and %r" % (self.lines, self.unread)
             self.unread += some
         line, self.unread = self.unread.split(b"\n", 1)
-        return line.decode()
+        self.lines.append(line.decode())
+        return self.lines[-1]
 
     def quiet(self, seconds):
         return not self.unread and not select.select([self.process.stdout], [], [], seconds)[0]
@@ -83,6 +84,10 @@ class Etcdctl(unittest.TestCase):
     def json(self, *arguments):
         return json.loads(self.ctl(*arguments, "-w", "json"))
 
+    def put(self, key, value):
+        """Returns the revision of the write. A later response may have a higher one: leases of earlier cases expire."""
+        return self.json("put", key, value)["header"]["revision"]
+
     def running(self, *arguments):
         return Running(self.env, *arguments)
 
@@ -106,8 +111,7 @@ class Etcdctl(unittest.TestCase):
 
     def test_old_revisions_and_compaction(self):
         key = self.key("k")
-        self.ctl("put", key, "old")
-        revision = self.json("get", key)["header"]["revision"]
+        revision = self.put(key, "old")
         self.ctl("put", key, "new")
         self.assertEqual(self.ctl("get", key, "--rev=%d" % revision, "--print-value-only"), "old\n")
         self.assertEqual(self.ctl("compaction", str(revision + 1)), "compacted revision %d\n" % (revision + 1))
@@ -139,8 +143,8 @@ class Etcdctl(unittest.TestCase):
 
     def test_watch(self):
         a = self.key("a")
-        self.ctl("put", a, "0")
-        revision = self.json("get", a)["header"]["revision"]
+        revision = self.put(a, "0")
+        self.put("unwatched", "0")
         with self.running("watch", self.prefix, "--prefix", "--prev-kv", "--rev=%d" % (revision + 1)) as watch:
             self.ctl("put", a, "1")
             self.assertEqual([watch.line() for _ in range(5)], ["PUT", a, "0", a, "1"])
@@ -153,8 +157,7 @@ class Etcdctl(unittest.TestCase):
     def test_watch_of_what_is_compacted(self):
         key = self.key("k")
         for value in "123":
-            self.ctl("put", key, value)
-        revision = self.json("get", key)["header"]["revision"]
+            revision = self.put(key, value)
         self.ctl("compaction", str(revision))
         said = self.ctl("watch", key, "--rev=%d" % (revision - 2), fails=True)
         self.assertIn("required revision has been compacted", said)
@@ -269,6 +272,8 @@ class ThreeMembers(unittest.TestCase):
                 return done.stdout
 
             ctl("put", name, "0")
+            for member in cluster:
+                member.read(name)  # Waits until the member has applied the put, so that the hashes are comparable.
             self.cluster_wide(cluster, ctl)
             with Running(env, "watch", name, "--rev=1") as watch:
                 ctl("put", name, "1")
