@@ -24,6 +24,10 @@ if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
 endif()
 if(CONCLAVE_USE_MOLD)
   add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=mold>)
+  # The linker keeps the first copy of a template instantiation. Libraries go first, which mold allows, so that the
+  # unoptimized copies in test code do not replace their optimized ones.
+  string(REPLACE "<OBJECTS>" "" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
+  string(REPLACE "<LINK_LIBRARIES>" "<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
 if(CONCLAVE_SANITIZE)
   add_compile_options(-fsanitize=${CONCLAVE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
