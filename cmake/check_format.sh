@@ -7,8 +7,11 @@ trap 'rm -f "$files"' EXIT
 find base server sdk samples bench tests -name '*.cc' -o -name '*.h' -o -name '*.c' >"$files"
 [ -s "$files" ] || { echo "no sources found" >&2; exit 1; }
 # Outputs are compared because clang-format 14 finds fault with a namespace comment and then writes the very same one.
-check='for file; do
-  "${CLANG_FORMAT:-clang-format}" "$file" | cmp -s - "$file" || { echo "$file: not as clang-format writes it (make format)"; bad=1; }
+# Starting clang-format is slow, so a batch is checked file by file only if its output differs as a whole.
+check='format=${CLANG_FORMAT:-clang-format}
+[ "$("$format" "$@" | sha256sum)" != "$(cat "$@" | sha256sum)" ] || exit 0
+for file; do
+  "$format" "$file" | cmp -s - "$file" || { echo "$file: not as clang-format writes it (make format)"; bad=1; }
 done
 exit ${bad:-0}'
 xargs -P "$(nproc)" -n 20 sh -c "$check" check <"$files" || exit 1
