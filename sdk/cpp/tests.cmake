@@ -49,5 +49,6 @@ conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_conte
 conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
 set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})
+conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
 conclave_long_test(long_sdk_soak sdk_soak_process_test 1000)

@@ -1,5 +1,5 @@
-// Mutex among processes: eight contend a thousand times each; a holder is killed. The test program starts itself for
-// that.
+// Mutex among processes: eight contend; a holder is killed. The test program starts itself for that.
+// Its argument is the number of acquisitions per process.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -25,8 +25,9 @@ using Clock = std::chrono::steady_clock;
 constexpr const char* kEndpointVariable = "CONCLAVE_TEST_ENDPOINT";
 constexpr const char* kRoleVariable = "CONCLAVE_TEST_ROLE";
 constexpr int kProcesses = 8;
-constexpr int kRounds = 1000;
 constexpr int kTokenDigits = 12;
+
+int rounds = 200;
 
 std::string padded(std::int64_t number) {
   std::string digits = std::to_string(number);
@@ -37,7 +38,7 @@ std::string padded(std::int64_t number) {
 int contend(const Client& client) {
   const auto session = Session::open(client, {.ttl = 30s}).or_throw();
   const Mutex mutex(session, "contended");
-  for (int i = 0; i < kRounds; ++i) {
+  for (int i = 0; i < rounds; ++i) {
     auto lock = mutex.lock({.timeout = 120s}).or_throw();
     const auto entered = lock.commit(Txn().when(compare::missing("inside")).then(op::put("inside", ""))).or_throw();
     if (!entered.succeeded) return 2;
@@ -62,7 +63,7 @@ pid_t start(const std::string& role, const TestServer& server) {
   if (::getppid() != parent) ::_exit(1);
   ::setenv(kRoleVariable, role.c_str(), 1);
   ::setenv(kEndpointVariable, server.endpoint().c_str(), 1);
-  ::execl("/proc/self/exe", "contender", nullptr);
+  ::execl("/proc/self/exe", "contender", std::to_string(rounds).c_str(), nullptr);
   ::_exit(127);
 }
 
@@ -77,11 +78,11 @@ TEST(MutexProcesses, NeverOverlapAndAreServedInOrderOfArrival) {
     EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0) << status;
   }
   const auto took = std::chrono::duration<double>(Clock::now() - begin).count();
-  std::cout << kProcesses * kRounds / took << " lock rounds/s\n";
+  std::cout << kProcesses * rounds / took << " lock rounds/s\n";
   // The place in the queue is the token; the log was written in the order of the grants.
   const Client client = server.client();
   const auto log = client.range({.key = "log/", .prefix = true, .call = {.timeout = 30s}}).or_throw();
-  ASSERT_EQ(log.kvs.size(), static_cast<std::size_t>(kProcesses * kRounds));
+  ASSERT_EQ(log.kvs.size(), static_cast<std::size_t>(kProcesses * rounds));
   for (std::size_t i = 1; i < log.kvs.size(); ++i) {
     EXPECT_LT(log.kvs[i - 1].mod_revision, log.kvs[i].mod_revision) << log.kvs[i].key;
     EXPECT_EQ(log.kvs[i].version, 1);
@@ -117,7 +118,12 @@ int play(const std::string& role) {
 }  // namespace conclave
 
 int main(int argc, char** argv) {
-  if (const char* role = std::getenv(conclave::kRoleVariable)) return conclave::play(role);
   testing::InitGoogleTest(&argc, argv);
+  if (argc > 1) conclave::rounds = std::atoi(argv[1]);
+  if (argc > 2 || conclave::rounds < 1) {
+    std::cerr << "usage: " << argv[0] << " [ROUNDS] [--gtest_OPTION...]\n";
+    return 2;
+  }
+  if (const char* role = std::getenv(conclave::kRoleVariable)) return conclave::play(role);
   return RUN_ALL_TESTS();
 }
