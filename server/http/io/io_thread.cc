@@ -65,15 +65,20 @@ void IoThread::begin_stop() {
 }
 
 void IoThread::join() {
-  inbox_->close();
   const auto close_all = [this] {
+    inbox_->close();
     const auto open = connections_;
     for (const auto& connection : open) connection->abort();
     sweep_timer_.cancel();
     ended_ = true;
   };
   if (thread_.joinable()) {
-    asio::post(context_, close_all);
+    asio::post(context_, [this, close_all] {
+      // Writes the responses that were queued before this call, however late the thread is.
+      read_letters();
+      settle();
+      close_all();
+    });
     thread_.join();
   } else {
     close_all();

@@ -1,6 +1,9 @@
 // How a server ends: whom it lets finish, and what it tells the others.
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <thread>
+
 #include "api/rpc.pb.h"
 #include "http/tests/test_grpc_client.h"
 #include "http/tests/test_server.h"
@@ -28,6 +31,31 @@ TEST_F(StopTest, WhoStillWaitsIsToldBeforeItsConnectionIsClosed) {
   EXPECT_TRUE(json.closed());
   EXPECT_EQ(grpc.finish(txn).message(), "etcdserver: too late");
   EXPECT_TRUE(grpc.closed());
+}
+
+TEST_F(StopTest, QueuedResponsesAreSentWhenTheIoThreadIsLate) {
+  std::atomic<bool> stall = false;
+  // The I/O thread calls has_leader every few milliseconds.
+  start({.has_leader =
+             [&stall] {
+               if (stall.exchange(false)) std::this_thread::sleep_for(4 * Server::kRefusalPatience);
+               return true;
+             },
+         .leaderless_max = 20ms});
+  test::Client json(url_);
+  json.post("/v3/kv/txn", "{}");
+  UnaryCall json_call = service_.take_txn();
+  test::GrpcClient grpc(url_);
+  const int32_t txn = grpc.begin("/etcdserverpb.KV/Txn", test::framed(etcdserverpb::TxnRequest()));
+  UnaryCall grpc_call = service_.take_txn();
+  server_->stop(1ms, [&] {
+    stall = true;
+    while (stall) std::this_thread::yield();
+    json_call.reply.fail(Code::kUnavailable, "etcdserver: too late");
+    grpc_call.reply.fail(Code::kUnavailable, "etcdserver: too late");
+  });
+  EXPECT_EQ(json.response().value_or(test::Response()).body, R"({"code":14,"message":"etcdserver: too late"})");
+  EXPECT_EQ(grpc.finish(txn).message(), "etcdserver: too late");
 }
 
 }  // namespace
