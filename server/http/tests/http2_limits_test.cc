@@ -141,9 +141,10 @@ TEST_F(Http2LimitsTest, ManyCancelledCalls) {
 TEST_F(Http2LimitsTest, ManyPingsFromAClientThatReads) {
   start();
   GrpcClient client(url_);
-  for (int i = 0; i < 100; ++i) {
+  // More than 1,000 unacknowledged pings count as a flood, so each batch waits for its acknowledgements.
+  for (size_t sent = 100; sent <= 10'000; sent += 100) {
     client.raw(repeated(100, [](int) { return frame(NGHTTP2_PING, 0, 0, "12345678"); }));
-    client.pass(1ms);
+    ASSERT_TRUE(client.wait_until([&] { return client.pings_acknowledged() == sent; })) << sent;
   }
   EXPECT_EQ(client.unary(kRange, range("a")).status(), "0");
 }

@@ -110,7 +110,7 @@ TEST_F(StreamTest, AWatchWithNothingToSayStaysSilentAndOpen) {
   empty.post("/v3/watch", "");
   Client bad(url_);
   bad.post("/v3/watch", "{bad");
-  EXPECT_TRUE(service_.journal.wait_for("half-close"));
+  EXPECT_TRUE(service_.journal.wait_for("half-close", 2));
   EXPECT_TRUE(empty.quiet(30ms));
   EXPECT_TRUE(bad.quiet(30ms));
   EXPECT_EQ(server_->counters().streams_open, 2u);
@@ -203,8 +203,9 @@ TEST_F(StreamTest, AClientThatAsksWithoutReadingIsHeldBack) {
   for (int i = 1; i <= 1000; ++i) many += "{\"ID\":" + std::to_string(i) + "}";
   constexpr int kTimes = 2000;
   std::atomic<int> sent = 0;
+  std::atomic<bool> held_back = false;
   std::thread sender([&] {
-    for (int i = 0; i < kTimes; ++i) {
+    for (int i = 0; i < kTimes && !held_back; ++i) {
       client.send(chunk(many));
       sent.store(i + 1);
     }
@@ -213,16 +214,19 @@ TEST_F(StreamTest, AClientThatAsksWithoutReadingIsHeldBack) {
   // The sender stops when sockets are full on both ways: the server does not swallow what it cannot answer.
   for (int before = -1; before != sent.load(); std::this_thread::sleep_for(50ms)) before = sent.load();
   EXPECT_LT(sent.load(), kTimes);
+  held_back = true;
   EXPECT_TRUE(client.head());
-  for (int i = 0; i < kTimes * 1000; ++i) {
+  int received = 0;
+  for (;; ++received) {
     const auto answer = client.chunk();
     ASSERT_TRUE(answer);
-    if (i % 997 == 0) {
-      ASSERT_EQ(*answer, "{\"result\":{\"ID\":\"" + std::to_string(i % 1000 + 1) + "\"}}\n");
+    if (answer->empty()) break;
+    if (received % 997 == 0) {
+      ASSERT_EQ(*answer, "{\"result\":{\"ID\":\"" + std::to_string(received % 1000 + 1) + "\"}}\n");
     }
   }
-  EXPECT_EQ(client.chunk(), "");
   sender.join();
+  EXPECT_EQ(received, sent * 1000);
 }
 
 TEST_F(StreamTest, AMessageThatIsTooLargeEndsTheStream) {

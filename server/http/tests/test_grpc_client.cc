@@ -74,12 +74,13 @@ GrpcClient::GrpcClient(const std::string& url, bool reads) : socket_(url) {
                                                            answer.error = error;
                                                            return 0;
                                                          });
-  nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks,
-                                                       [](nghttp2_session*, const nghttp2_frame* frame, void* user) {
-                                                         if (frame->hd.type == NGHTTP2_GOAWAY)
-                                                           static_cast<GrpcClient*>(user)->going_away_ = true;
-                                                         return 0;
-                                                       });
+  nghttp2_session_callbacks_set_on_frame_recv_callback(
+      callbacks, [](nghttp2_session*, const nghttp2_frame* frame, void* user) {
+        auto& client = *static_cast<GrpcClient*>(user);
+        if (frame->hd.type == NGHTTP2_GOAWAY) client.going_away_ = true;
+        if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) ++client.pings_acknowledged_;
+        return 0;
+      });
   nghttp2_option* option = nullptr;
   CHECK(nghttp2_option_new(&option) == 0);
   nghttp2_option_set_no_auto_window_update(option, reads ? 0 : 1);

@@ -65,6 +65,7 @@ class GrpcClient {
   GrpcAnswer unary(std::string_view path, const google::protobuf::Message& request, Headers more = {});
   bool closed();  // the connection, by the server
   bool going_away() const { return going_away_; }
+  size_t pings_acknowledged() const { return pings_acknowledged_; }
   bool wait_until(const std::function<bool()>& done);
   void pass(std::chrono::milliseconds time);  // reads and writes so long
 
@@ -80,6 +81,7 @@ class GrpcClient {
   nghttp2_session* session_ = nullptr;
   std::map<int32_t, GrpcAnswer> answers_;
   std::map<int32_t, Out> out_;
+  size_t pings_acknowledged_ = 0;
   bool going_away_ = false;
   bool ended_ = false;
 };
