@@ -71,6 +71,12 @@ class CiTest(unittest.TestCase):
     def test_hang_under_a_sanitizer(self):
         self.expect_failure(self.run_with_test("sleep 100", when="CONCLAVE_SANITIZE", timeout=1), "tsan", "Timeout")
 
+    def test_failed_assertion_is_repeated_at_the_end(self):
+        script = "seq 500 && echo planted_test.cc:7: Failure && echo wrong value && seq 500 && false"
+        result = self.run_with_test(script, when="CONCLAVE_SANITIZE")
+        self.expect_failure(result, "tsan", "planted (Failed)")
+        self.assertIn("planted_test.cc:7: Failure\nwrong value", "\n".join(result.stdout.splitlines()[-12:]))
+
     def test_empty_label(self):
         result = self.run_ci("set_property(TEST fuzz PROPERTY LABELS renamed)")
         self.expect_failure(result, "fuzz", "No tests were found")
