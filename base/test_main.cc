@@ -32,8 +32,13 @@ int main(int argc, char** argv) {
     std::cerr << "usage: " << argv[0] << " [--file=NAME_test.cc] [--gtest_OPTION...]\n";
     return 2;
   }
-  // An explicit filter takes precedence: death tests use one when they run the program again.
-  if (argc == 2 && GTEST_FLAG_GET(filter) == "*") GTEST_FLAG_SET(filter, filter_for(argv[1] + kFileFlag.size()));
+  // A filter that selects cases takes precedence: death tests use one when they run the program again.
+  // One that only excludes cases applies within the file.
+  const std::string filter = GTEST_FLAG_GET(filter) == "*" ? "-" : GTEST_FLAG_GET(filter);
+  if (argc == 2 && filter.starts_with('-')) {
+    const std::string cases = filter_for(argv[1] + kFileFlag.size());
+    GTEST_FLAG_SET(filter, cases.empty() ? "" : cases + filter);
+  }
   const int status = RUN_ALL_TESTS();
   if (testing::UnitTest::GetInstance()->test_to_run_count() > 0) return status;
   std::cerr << "no test was selected\n";

@@ -14,12 +14,14 @@ set(CONCLAVE_NICE nice -n 19)
 set(CONCLAVE_CPU_BOUND RESOURCE_GROUPS cpu:1 COST 500)
 set(CONCLAVE_EXCLUSIVE RESOURCE_LOCK cluster COST 1000)
 
-# conclave_test(NAME SOURCES ... [DEPS ...] [LIBS ...] [LABELS ...] [TIMEOUT seconds] [PER_FILE prefix])
+# conclave_test(NAME SOURCES ... [DEPS ...] [LIBS ...] [LABELS ...] [TIMEOUT seconds] [PER_FILE prefix]
+#               [SERIAL Suite.Case ...])
 #
 # A GoogleTest program. With PER_FILE, each x_test.cc runs in its own process, as the test <prefix>x_test.
+# SERIAL cases assert tight real-time bounds. They run as the test NAME_serial, with no other test beside them.
 # Without CONCLAVE_TESTS the target exists but is neither built nor run.
 function(conclave_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS;SERIAL" ${ARGN})
   find_package(GTest REQUIRED)
   conclave_program(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} LIBS ${ARG_LIBS} conclave_test_main GTest::gmock)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -48,6 +50,13 @@ function(conclave_test name)
   endif()
 
   set(tests "")
+  if(ARG_SERIAL)
+    list(JOIN ARG_SERIAL ":" cases)
+    add_test(NAME ${name}_serial COMMAND ${command} --gtest_filter=${cases})
+    set_tests_properties(${name}_serial PROPERTIES RUN_SERIAL ON COST 2000)
+    list(APPEND tests ${name}_serial)
+    list(APPEND command --gtest_filter=-${cases})
+  endif()
   if(ARG_PER_FILE)
     list(FILTER ARG_SOURCES INCLUDE REGEX "_test\\.cc$")
     foreach(source ${ARG_SOURCES})
@@ -57,7 +66,7 @@ function(conclave_test name)
     endforeach()
   else()
     add_test(NAME ${name} COMMAND ${command})
-    set(tests ${name})
+    list(APPEND tests ${name})
   endif()
   set_tests_properties(${tests} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}" ${scheduling}
     FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")

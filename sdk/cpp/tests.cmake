@@ -33,13 +33,17 @@ list(FILTER coordination INCLUDE REGEX "/(session|lock|watch)/[^/]+$")
 set(client ${process})
 list(FILTER client INCLUDE REGEX "/client/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
-conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination})
+conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
+  SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
+         Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
+         Session.EndsQuicklyWithoutAServer)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process SOURCES ${process})
 
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog
-  SOURCES ${client} tests/faults/reset_process_test.cc)
+  SOURCES ${client} tests/faults/reset_process_test.cc
+  SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc)
