@@ -429,8 +429,9 @@ TEST_F(GrpcTest, MessagesOverTheLimitEndAStream) {
 // --- Calls that ask for a leader
 
 TEST_F(GrpcTest, WithoutALeader) {
-  std::atomic<bool> leader = true;
-  start({.has_leader = [&leader] { return leader.load(); }, .leaderless_max = 20ms});
+  // Shared, because the server's thread reads it until the fixture is torn down.
+  const auto leader = std::make_shared<std::atomic<bool>>(true);
+  start({.has_leader = [leader] { return leader->load(); }, .leaderless_max = 20ms});
   GrpcClient client(url_);
   const GrpcClient::Headers asks = {{"hasleader", "true"}};
   const std::string json = "Grpc-Metadata-Hasleader: true\r\n";
@@ -441,7 +442,7 @@ TEST_F(GrpcTest, WithoutALeader) {
   json_watch.post("/v3/watch", R"({"create_request":{"key":"Yw=="}})", json);
   ASSERT_TRUE(service_.journal.wait_for("create c"));
   ASSERT_TRUE(client.has_messages(patient, 1) && client.has_messages(asking, 1));
-  leader = false;
+  *leader = false;
   EXPECT_EQ(client.finish(asking).status(), "14");
   EXPECT_EQ(client.answer(asking).message(), "etcdserver: no leader");
   const auto ended = json_watch.response();
@@ -452,7 +453,7 @@ TEST_F(GrpcTest, WithoutALeader) {
   EXPECT_EQ(post("/v3/kv/range", "{}", json).status, 503);
   only<PutResponse>(client.unary(kPut, put()));
   EXPECT_FALSE(client.answer(patient).closed);
-  leader = true;
+  *leader = true;
   only<PutResponse>(client.unary(kPut, put(), asks));
 }
 
