@@ -7,18 +7,22 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <set>
+#include <stdexcept>
+#include <stop_token>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include "conclave/conclave.h"
+#include "support/test_fork.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -41,7 +45,8 @@ using testing::TestServer;
 // had to be killed.
 int fork_and_wait(const std::function<void()>& run, std::chrono::milliseconds limit = 10s) {
   std::fflush(nullptr);
-  const pid_t child = ::fork();
+  const pid_t child = testing::fork_safely();
+  if (child < 0) throw std::runtime_error("cannot fork the test process");
   if (child == 0) {
     in_child = true;
     run();
@@ -59,7 +64,9 @@ Result<std::string> text_of(const ConfigSet& set) { return *set.find("text"); }
 
 CandidateOptions standing() {
   return {.election = "elections/a", .lead = [](Leadership&, const std::stop_token& stop) {
-            while (!stop.stop_requested()) std::this_thread::sleep_for(5ms);
+            std::mutex mutex;
+            std::unique_lock lock(mutex);
+            std::condition_variable_any().wait(lock, stop, [] { return false; });
           }};
 }
 
