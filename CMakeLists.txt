@@ -1,23 +1,36 @@
 cmake_minimum_required(VERSION 3.25)
-project(conclave VERSION 0.1.0 LANGUAGES C CXX)
+project(conclave VERSION 0.1.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-if(NOT CMAKE_BUILD_TYPE)
+
+# As a subproject (FetchContent, add_subdirectory), Conclave declares only the SDK and changes no setting of its parent.
+string(COMPARE NOTEQUAL "${PROJECT_SOURCE_DIR}" "${CMAKE_SOURCE_DIR}" subproject)
+option(CONCLAVE_SDK_ONLY "Build only the SDK libraries, without tests or the server's dependencies" ${subproject})
+option(CONCLAVE_INSTALL "Generate the SDK's install rules" ${PROJECT_IS_TOP_LEVEL})
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
-# The sanitizer builds spend most of their time compiling, so most code is not optimized. FORCE: CMake has already created
-# empty entries for this build type.
-set(CMAKE_CXX_FLAGS_CHECKED "-O0" CACHE STRING "Flags of the build type Checked" FORCE)
-set(CMAKE_C_FLAGS_CHECKED "-O0" CACHE STRING "Flags of the build type Checked" FORCE)
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Flags of the build type Release" FORCE)
+include(cmake/sdk.cmake)
+if(CONCLAVE_SDK_ONLY)
+  set(CONCLAVE_TESTS OFF)
+  add_subdirectory(sdk)
+  return()
+endif()
 
-option(CONCLAVE_TESTS "Build the tests" ON)
+enable_language(C)
+set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+# The sanitizer builds spend most of their time compiling, so most code is not optimized.
+set(CMAKE_CXX_FLAGS_CHECKED "-O0")
+set(CMAKE_C_FLAGS_CHECKED "-O0")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+
+option(CONCLAVE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(CONCLAVE_SERVER_ONLY "Build nothing but the server, from api/, base/ and server/ alone (Dockerfile)" OFF)
 option(CONCLAVE_FUZZ "Build the fuzzers (clang only)" OFF)
 set(CONCLAVE_SANITIZE "" CACHE STRING "Sanitizers for everything of ours: 'address,undefined' or 'thread'")

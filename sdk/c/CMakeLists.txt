@@ -18,8 +18,8 @@ add_library(conclave_c_objects OBJECT
   src/txn.cc
   src/watch.cc
 )
-target_compile_options(conclave_c_objects PRIVATE -Wall -Wextra -Wpedantic -Werror -fvisibility=hidden
-  -fvisibility-inlines-hidden $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+conclave_sdk_target(conclave_c_objects)
+target_compile_options(conclave_c_objects PRIVATE -fvisibility=hidden -fvisibility-inlines-hidden)
 target_include_directories(conclave_c_objects PRIVATE include)
 target_link_libraries(conclave_c_objects PRIVATE conclave_sdk)
 
@@ -41,8 +41,8 @@ endif()
 add_library(conclave_c_static STATIC $<TARGET_OBJECTS:conclave_c_objects>)
 set_target_properties(conclave_c_static PROPERTIES LINKER_LANGUAGE CXX EXPORT_NAME c_static)
 
-include(GNUInstallDirs)
 foreach(library conclave_c conclave_c_static)
+  conclave_sdk_target(${library})
   target_link_libraries(${library} PRIVATE conclave_sdk)
   target_include_directories(${library} PUBLIC
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
@@ -52,16 +52,14 @@ add_library(conclave::c_static ALIAS conclave_c_static)
 
 # find_package(conclave_c) gives conclave::c and needs nothing else, not even a C++ compiler. conclave::c_static wants the
 # C++ SDK and what that wants: it is in its package, find_package(conclave).
-include(CMakePackageConfigHelpers)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/conclave_c)
-add_dependencies(sdk conclave_c conclave_c_static)
-install(TARGETS conclave_c EXPORT conclave_c-targets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
-install(TARGETS conclave_c_static EXPORT conclave-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
-install(EXPORT conclave_c-targets NAMESPACE conclave:: FILE conclave_c-config.cmake DESTINATION ${package} COMPONENT sdk)
+conclave_install(TARGETS conclave_c EXPORT conclave_c-targets)
+conclave_install(TARGETS conclave_c_static EXPORT conclave-targets)
+conclave_install(EXPORT conclave_c-targets NAMESPACE conclave:: FILE conclave_c-config.cmake DESTINATION ${package})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/conclave_c-config-version.cmake
   VERSION ${PROJECT_VERSION} COMPATIBILITY SameMajorVersion)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/conclave_c-config-version.cmake DESTINATION ${package} COMPONENT sdk)
-install(DIRECTORY include/conclave_c DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk)
+conclave_install(FILES ${CMAKE_CURRENT_BINARY_DIR}/conclave_c-config-version.cmake DESTINATION ${package})
+conclave_install(DIRECTORY include/conclave_c DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 
 if(CONCLAVE_TESTS)
   add_subdirectory(tests)

@@ -1,43 +1,72 @@
 # The C++ SDK: public headers in include/conclave (they see the standard library and tl::expected only), the rest in src.
-# Only src/http and src/codec/cpprestsdk use cpprestsdk or Boost. It depends on nothing else of this repository.
-find_package(cpprestsdk REQUIRED)
-find_package(OpenSSL REQUIRED)
-set(CONCLAVE_TRANSPORT cpprestsdk CACHE STRING "What carries the SDK's requests: cpprestsdk, or beast (Boost.Beast; faster)")
-set_property(CACHE CONCLAVE_TRANSPORT PROPERTY STRINGS cpprestsdk beast)
+# Only src/http uses Boost or cpprestsdk. It depends on nothing else of this repository.
+set(CONCLAVE_TRANSPORT beast CACHE STRING "The SDK's HTTP transport: beast (Boost.Beast) or cpprestsdk")
+set_property(CACHE CONCLAVE_TRANSPORT PROPERTY STRINGS beast cpprestsdk)
 if(NOT CONCLAVE_TRANSPORT MATCHES "^(cpprestsdk|beast)$")
-  message(FATAL_ERROR "CONCLAVE_TRANSPORT is ${CONCLAVE_TRANSPORT}; it can be cpprestsdk or beast")
+  message(FATAL_ERROR "CONCLAVE_TRANSPORT is ${CONCLAVE_TRANSPORT}; it can be beast or cpprestsdk")
 endif()
 
-add_library(conclave_sdk STATIC)
-set_target_properties(conclave_sdk PROPERTIES UNITY_BUILD_MODE GROUP)
-# Adds directories of src/. In a unity build they form one translation unit.
-function(conclave_sdk_sources group)
+find_package(Threads REQUIRED)
+find_package(OpenSSL REQUIRED)
+find_package(Boost 1.74 CONFIG REQUIRED)
+if(NOT TARGET nlohmann_json::nlohmann_json)  # a parent project may provide it
+  find_package(nlohmann_json 3.10 REQUIRED)
+endif()
+find_path(CONCLAVE_EXPECTED_INCLUDE_DIR tl/expected.hpp REQUIRED DOC "Headers of tl::expected (Debian: libexpected-dev)")
+
+# Adds directories of src/ to a target. In a unity build they form one translation unit.
+function(conclave_sdk_sources target group)
   list(TRANSFORM ARGN REPLACE ".+" "src/\\0/*.cc" OUTPUT_VARIABLE patterns)
   file(GLOB sources CONFIGURE_DEPENDS ${patterns})
-  list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
-  target_sources(conclave_sdk PRIVATE ${sources})
+  list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
+  target_sources(${target} PRIVATE ${sources})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${group})
 endfunction()
-conclave_sdk_sources(transport http http/${CONCLAVE_TRANSPORT} codec/cpprestsdk)
-conclave_sdk_sources(core runtime codec client)
-conclave_sdk_sources(coordination session lock election recipes)
-conclave_sdk_sources(views watch discovery config informer)
-add_library(conclave::sdk ALIAS conclave_sdk)
-target_compile_features(conclave_sdk PUBLIC cxx_std_20)
-# -Wrestrict and -O3 do not get along in GCC 12 (its bug 105651).
-target_compile_options(conclave_sdk PRIVATE -Wall -Wextra -Wpedantic -Werror $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+
+# A target of its own, so that changing the transport recompiles nothing else.
+add_library(conclave_transport OBJECT)
+conclave_sdk_sources(conclave_transport transport http http/${CONCLAVE_TRANSPORT})
+target_link_libraries(conclave_transport PRIVATE Boost::headers OpenSSL::SSL Threads::Threads)
 # Asio puts fences around handlers, which TSan does not model; nothing of ours relies on them.
 if(CONCLAVE_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  target_compile_options(conclave_sdk PRIVATE -Wno-tsan)
+  target_compile_options(conclave_transport PRIVATE -Wno-tsan)
 endif()
-target_include_directories(conclave_sdk PUBLIC
-  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
-target_include_directories(conclave_sdk PRIVATE src)
-target_link_libraries(conclave_sdk PUBLIC Threads::Threads PRIVATE cpprestsdk::cpprest OpenSSL::SSL OpenSSL::Crypto)
-conclave_precompile(conclave_sdk lib)
+
+add_library(conclave_sdk STATIC $<TARGET_OBJECTS:conclave_transport>)
+add_library(conclave::sdk ALIAS conclave_sdk)
+conclave_sdk_sources(conclave_sdk core runtime codec client)
+conclave_sdk_sources(conclave_sdk coordination session lock election recipes)
+conclave_sdk_sources(conclave_sdk views watch discovery informer)
+conclave_sdk_sources(conclave_sdk config config)
+target_link_libraries(conclave_sdk PUBLIC Threads::Threads
+  PRIVATE OpenSSL::SSL OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)
+  find_package(cpprestsdk REQUIRED)
+  target_link_libraries(conclave_transport PRIVATE cpprestsdk::cpprest)
+  target_link_libraries(conclave_sdk INTERFACE $<LINK_ONLY:cpprestsdk::cpprest>)
+endif()
+
+# Gives a target, and the programs that link it, the public headers.
+function(conclave_sdk_headers target)
+  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_include_directories(${target} PUBLIC
+    $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${CONCLAVE_EXPECTED_INCLUDE_DIR}>)
+endfunction()
+
+include(${CMAKE_CURRENT_SOURCE_DIR}/testing.cmake)
+foreach(target conclave_transport conclave_sdk conclave_testing)
+  conclave_sdk_target(${target})
+  conclave_sdk_headers(${target})
+  target_include_directories(${target} PRIVATE src)
+  if(NOT CONCLAVE_SDK_ONLY)
+    conclave_precompile(${target} lib)
+  endif()
+endforeach()
 
 include(${CMAKE_CURRENT_SOURCE_DIR}/package.cmake)
-include(${CMAKE_CURRENT_SOURCE_DIR}/testing.cmake)
 if(CONCLAVE_TESTS)
   include(${CMAKE_CURRENT_SOURCE_DIR}/tests.cmake)
+  include(${CMAKE_CURRENT_SOURCE_DIR}/fuzzers.cmake OPTIONAL)
 endif()

@@ -6,10 +6,6 @@ add_library(conclave_testing STATIC
   testing/wires.cc
 )
 add_library(conclave::testing ALIAS conclave_testing)
-target_compile_options(conclave_testing PRIVATE -Wall -Wextra -Wpedantic -Werror
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
-target_include_directories(conclave_testing PRIVATE src)
 target_link_libraries(conclave_testing PUBLIC conclave_sdk)
-conclave_precompile(conclave_testing lib)
 set_target_properties(conclave_testing PROPERTIES EXPORT_NAME testing)
-install(TARGETS conclave_testing EXPORT conclave-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
+conclave_install(TARGETS conclave_testing EXPORT conclave-targets)

@@ -3,7 +3,7 @@
 add_library(conclave_sdk_test_support STATIC tests/support/test_server.cc tests/support/test_proxy.cc)
 target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing)
 target_include_directories(conclave_sdk_test_support PUBLIC src tests)
-target_compile_definitions(conclave_sdk_test_support PUBLIC CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}"
+target_compile_definitions(conclave_sdk_test_support PUBLIC
   CONCLAVE_BUILT_SERVER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclave")
 set_target_properties(conclave_sdk_test_support PROPERTIES UNITY_BUILD OFF)  # the two files share local names
 conclave_compile_quickly(conclave_sdk_test_support)
@@ -50,6 +50,7 @@ conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluste
 
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
+target_compile_definitions(sdk_fork_process_test PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
 conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)

@@ -1,5 +1,4 @@
-// A JSON value, for the gateway's messages, the registry's records and the copies on disk. Parsed by cpprestsdk (in
-// http/json.cc), kept in types of our own.
+// A JSON value, for the gateway's messages, the registry's records and the copies on disk.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +31,7 @@ class Json {
   static Json object() { return Json(Object{}); }
   static Json array() { return Json(Array{}); }
 
-  // kInvalidArgument with the position. Nested deeper than cpprestsdk allows is refused too.
+  // kInvalidArgument with the position. Accepts comments and strings that are not UTF-8; at most 128 levels deep.
   static Result<Json> parse(std::string_view text);
   std::string dump() const;
 

@@ -37,6 +37,31 @@ TEST(Json, RefusesWhatIsNoJson) {
   EXPECT_FALSE(Json::parse(std::string(100000, '[')));
 }
 
+TEST(Json, KeepsStringsThatAreNotUtf8) {
+  std::string bytes = "\xf4\x8f\xbe\x80 \xc3\xa4";
+  for (int i = 0; i < 256; ++i) bytes += static_cast<char>(i);
+  const auto read = Json::parse(Json::object().set(bytes, bytes).dump());
+  ASSERT_TRUE(read) << read.error().message;
+  EXPECT_EQ((*read)[bytes].text(), bytes);
+  EXPECT_EQ(Json::parse("\"\xb1\\u00e4\"")->text(), "\xb1\xc3\xa4");
+}
+
+TEST(Json, ReportsThePositionWithoutQuotingTheInput) {
+  const auto read = Json::parse("{\n\"a\": \"" + std::string(5000, 'x'));
+  ASSERT_FALSE(read);
+  EXPECT_NE(read.error().message.find("line 2"), std::string::npos) << read.error().message;
+  EXPECT_EQ(read.error().message.find("xx"), std::string::npos);
+  EXPECT_EQ(Json::parse(std::string(5000, '9')).error().message, "number overflow");
+  EXPECT_FALSE(Json::parse(std::string_view("{}\0x", 4)));
+}
+
+TEST(Base64, RefusesInvalidText) {
+  for (const char* text : {"YQ", "Y===", "YQ=a", "=QQQ", "YQ==YQ==", "Y!==", "    YWJj", "YWJj\n\n\n\n"})
+    EXPECT_FALSE(base64_decode(text)) << text;
+  EXPECT_EQ(*base64_decode("YQ=="), "a");
+  EXPECT_EQ(*base64_decode("YWI="), "ab");
+}
+
 TEST(Base64, KeepsAllBytes) {
   std::string bytes;
   for (int i = 0; i < 256; ++i) bytes += static_cast<char>(i);

@@ -1,6 +1,4 @@
 // A member's connections: one to each request that is in flight, those that are idle, and for how long they were.
-#include <cpprest/base_uri.h>
-
 #include <algorithm>
 #include <iterator>
 #include <mutex>
@@ -12,6 +10,7 @@
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/transport.h"
+#include "http/url.h"
 #include "runtime/clock.h"
 
 namespace conclave::inline v1::internal {
@@ -19,24 +18,17 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::seconds kIdleForWritesMax{10};
-constexpr std::chrono::seconds kIdleMax{25};  // cpprestsdk drops its own after 30 s to 60 s
-constexpr std::size_t kIdleConnectionsMax = 16;
+constexpr std::chrono::seconds kIdleMax{25};      // cpprestsdk drops its own after 30 s to 60 s
+constexpr std::size_t kIdleConnectionsMax = 256;  // below the number of calling threads, connections are not reused
 constexpr const char* kRequireLeader = "Grpc-Metadata-Hasleader";
 
-int port_of(const web::uri& url) {
-  if (url.port() > 0) return url.port();
-  return url.scheme() == "https" ? 443 : 80;
-}
-
 Target target_of(const std::string& text, const Credentials& credentials) {
-  const web::uri url(text);
-  std::string host = url.host();
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+  const EndpointUrl url = parse_endpoint_url(text).value();
   return {.url = text,
-          .host = host,
-          .port = port_of(url),
-          .authority = url.host() + ':' + std::to_string(port_of(url)),
-          .server_name = credentials.server_name.empty() ? host : credentials.server_name,
+          .host = url.host,
+          .port = url.port,
+          .authority = url.authority(),
+          .server_name = credentials.server_name.empty() ? url.host : credentials.server_name,
           .tls = credentials.tls};
 }
 
@@ -145,13 +137,6 @@ std::shared_ptr<Member> make_member(const std::string& url, Credentials credenti
   return std::make_shared<HttpMember>(url, std::move(credentials));
 }
 
-bool valid_endpoint(const std::string& url) {
-  if (!web::uri::validate(url)) return false;
-  const web::uri uri(url);
-  if (!url.starts_with(uri.scheme() + ':')) return false;  // in capitals: what looks for "https:" would not see it
-  const bool web = uri.scheme() == "http" || uri.scheme() == "https";
-  return web && !uri.host().empty() && uri.user_info().empty() && uri.is_path_empty() && uri.query().empty() &&
-         uri.fragment().empty() && uri.port() >= -1 && uri.port() <= 65535;
-}
+bool valid_endpoint(const std::string& url) { return parse_endpoint_url(url).has_value(); }
 
 }  // namespace conclave::inline v1::internal
