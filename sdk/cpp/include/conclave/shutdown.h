@@ -1,5 +1,7 @@
-// SIGINT and SIGTERM as a stop token. First line of main: it blocks both for this thread and all it starts from then
-// on. A forked child makes one of its own: its parent's hears nothing there, and does not wait.
+// SIGINT and SIGTERM as a stop token. Create it on the first line of main. It installs a handler for both and blocks
+// neither, so child processes react to them as usual. The handler may interrupt one call of the application, such as
+// poll(), with EINTR. Objects that exist at the same time share one token. A forked child needs its own object: the
+// inherited one never fires there, and does not wait.
 #pragma once
 
 #include <memory>
@@ -11,7 +13,7 @@ inline namespace v1 {
 class ShutdownSignal {
  public:
   ShutdownSignal();
-  ~ShutdownSignal();  // the signals of this thread are as before
+  ~ShutdownSignal();  // the last one restores the previous handlers
   ShutdownSignal(const ShutdownSignal&) = delete;
   ShutdownSignal& operator=(const ShutdownSignal&) = delete;
 
