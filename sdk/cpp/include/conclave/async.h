@@ -14,7 +14,10 @@
 
 #include "conclave/client.h"
 #include "conclave/kv.h"
+#include "conclave/mutex.h"
 #include "conclave/result.h"
+#include "conclave/semaphore.h"
+#include "conclave/shared_mutex.h"
 #include "conclave/txn.h"
 #include "conclave/types.h"
 
@@ -40,6 +43,20 @@ void put_async(const Client& client, std::string_view key, std::string_view valu
                Callback<PutResult> done);
 void remove_async(const Client& client, std::string_view key, DeleteOptions options, Callback<DeleteResult> done);
 void commit_async(const Client& client, const Txn& txn, CallOptions call, Callback<TxnResult> done);
+
+// Locks, with the order, options and errors of the blocking calls. `call.stop` cancels the wait; discarding the future
+// does not, but the lock is then released as soon as it is granted. The Mutex, SharedMutex or Semaphore need not
+// outlive the call. A session has at most 4,096 pending acquisitions; more fail with kResourceExhausted.
+std::future<Result<Lock>> lock_async(const Mutex& mutex, CallOptions call = {});
+std::future<Result<Lock>> lock_async(const SharedMutex& mutex, CallOptions call = {});
+std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, CallOptions call = {});
+std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, CallOptions call = {});
+
+// `done` runs like the callbacks above, so move the Lock to another thread for long work.
+void lock_async(const Mutex& mutex, CallOptions call, Callback<Lock> done);
+void lock_async(const SharedMutex& mutex, CallOptions call, Callback<Lock> done);
+void lock_shared_async(const SharedMutex& mutex, CallOptions call, Callback<Lock> done);
+void acquire_async(const Semaphore& semaphore, CallOptions call, Callback<Lock> done);
 
 }  // namespace v1
 }  // namespace conclave

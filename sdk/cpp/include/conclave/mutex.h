@@ -14,8 +14,10 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "conclave/call.h"
+#include "conclave/contender.h"
 #include "conclave/result.h"
 #include "conclave/session.h"
 #include "conclave/txn.h"
@@ -64,13 +66,19 @@ class Mutex {
 
   // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost. Threads of
   // one session queue too, first come first served; not re-entrant. kFailedPrecondition: another program uses a name
-  // below this one (`a` and `a/b`).
+  // below this one (`a` and `a/b`), or a data key is stored below it. A timeout names the holder.
   Result<Lock> lock(CallOptions call = {}) const;
 
-  // The lock if nobody holds or awaits it, nothing otherwise.
+  // The lock if nobody holds or awaits it, nothing otherwise. First waits for unlocks that this client is still
+  // completing in the background.
   Result<std::optional<Lock>> try_lock(CallOptions call = {}) const;
 
+  // Holders and waiters in the order of arrival (a linearizable read). Callers that share a session appear once: they
+  // queue inside their process.
+  Result<std::vector<Contender>> contenders(CallOptions call = {}) const;
+
  private:
+  friend struct internal::LockAccess;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

@@ -17,8 +17,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/call.h"
+#include "conclave/contender.h"
 #include "conclave/mutex.h"
 #include "conclave/result.h"
 #include "conclave/session.h"
@@ -39,7 +41,11 @@ class Semaphore {
   // A permit if that needs no waiting, nothing otherwise.
   Result<std::optional<Lock>> try_acquire(CallOptions call = {}) const;
 
+  // Holders and waiters in the order of arrival (a linearizable read).
+  Result<std::vector<Contender>> contenders(CallOptions call = {}) const;
+
  private:
+  friend struct internal::LockAccess;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

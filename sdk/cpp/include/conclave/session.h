@@ -1,7 +1,8 @@
 // A lease kept alive: the life of a program, as the cluster sees it.
 //
 // A session is lost 20 ms before *sending time of the last acknowledged keepalive + granted TTL*, on a clock that also
-// runs while the machine sleeps, or at once when the server says so. Lost is final: open a new one.
+// runs while the machine sleeps, or at once when the server says so. Loss is final, unless
+// the session was opened with `reopen`.
 #pragma once
 
 #include <chrono>
@@ -19,10 +20,14 @@
 namespace conclave {
 inline namespace v1 {
 
+namespace internal {
+struct SessionAccess;
+}
+
 enum class SessionState : std::uint8_t {
   kLive,
   kSuspect,  // two thirds of the TTL passed without an answer; it may still recover
-  kLost,     // final: expired, revoked, closed or destroyed
+  kLost,     // expired, revoked, closed or destroyed; final without `reopen`
 };
 
 struct SessionOptions {
@@ -30,6 +35,11 @@ struct SessionOptions {
   // On a callback thread, one at a time. Not for what must stop at once: that is lost().
   std::function<void(SessionState, const std::string& why)> on_state = nullptr;
   CallOptions call = {};  // of open
+  // After a loss, obtains a new lease in the background, retrying until the session is closed. on_state reports kLost,
+  // then kLive. lost(), held(), state() and lease() refer to the current lease. Locks of the lost lease stay lost. A
+  // Mutex, SharedMutex, Semaphore or Election waits for the new lease within the call's timeout, and queues again with
+  // it.
+  bool reopen = false;
 };
 
 class [[nodiscard]] Session {
@@ -44,12 +54,15 @@ class [[nodiscard]] Session {
   SessionState state() const;
   LeaseId lease() const;
   std::chrono::seconds ttl() const;  // as granted
+  // Returns once held() is true, without limit unless `call` sets one. kAborted: lost, and it will not reopen.
+  Status wait_ready(CallOptions call = {}) const;
 
   Status close(CallOptions call = {});  // revokes, waits, and tells
   void orphan();  // stops the keepalives and leaves the keys: they go when the lease expires. lost() fires then
 
  private:
   friend struct internal::Access;
+  friend struct internal::SessionAccess;
   class Impl;
   explicit Session(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -12,8 +12,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/call.h"
+#include "conclave/contender.h"
 #include "conclave/mutex.h"
 #include "conclave/result.h"
 #include "conclave/session.h"
@@ -37,7 +39,11 @@ class SharedMutex {
   Result<std::optional<Lock>> try_lock(CallOptions call = {}) const;
   Result<std::optional<Lock>> try_lock_shared(CallOptions call = {}) const;
 
+  // Holders and waiters in the order of arrival (a linearizable read).
+  Result<std::vector<Contender>> contenders(CallOptions call = {}) const;
+
  private:
+  friend struct internal::LockAccess;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lock/claim.h"
+#include "runtime/shutdown_signals.h"
 #include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
@@ -112,6 +113,7 @@ void CandidateCore::pause(std::chrono::milliseconds time, const std::stop_token&
 }
 
 void CandidateCore::work(const std::stop_token& stop) {
+  unblock_shutdown_signals();
   Backoff backoff;
   while (!stop.stop_requested()) {
     const TimePoint start = BootClock::now();
@@ -126,8 +128,8 @@ void CandidateCore::work(const std::stop_token& stop) {
 void CandidateCore::stand(const std::stop_token& stop) {
   const auto session = hold_session(stop);
   if (!session) return trouble(to_string(session.error()), stop);
-  const Claim claim(*session, options_.election, HoldKind::kLeadership);
-  auto hold = claim.wait(options_.value, {.stop = stop}, [this] {
+  const LockSpec spec{.name = options_.election, .kind = HoldKind::kLeadership, .value = options_.value};
+  auto hold = acquire_hold(*session, spec, kNever, stop, [this] {
     Lock lock(mutex_);
     set_state(lock, CandidateState::kWaiting, "in the queue");
   });

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "codec/codec.h"
 #include "election/leadership_impl.h"
 #include "lock/claim.h"
 #include "session/session_core.h"
@@ -11,7 +10,6 @@ namespace conclave {
 inline namespace v1 {
 
 using internal::Hold;
-using internal::SessionCore;
 
 namespace {
 constexpr const char* kGivenBack = "the leadership was released";
@@ -69,37 +67,26 @@ Status Leadership::resign(CallOptions call) {
 
 class Election::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> handle, std::shared_ptr<SessionCore> session, std::string name)
-      : handle_(std::move(handle)), claim_(std::move(session), std::move(name), internal::HoldKind::kLeadership) {}
+  Impl(const Session& session, std::string name)
+      : claim_(session, {.name = std::move(name), .kind = internal::HoldKind::kLeadership}) {}
 
-  const std::shared_ptr<internal::Handle> handle_;
   const internal::Claim claim_;
 };
 
 Election::Election(const Session& session, std::string name)
-    : impl_(internal::make_homebound<Impl>(internal::Access::handle(session), internal::Access::session(session),
-                                           std::move(name))) {}
+    : impl_(internal::make_homebound<Impl>(session, std::move(name))) {}
 
 Result<Leadership> Election::campaign(std::string value, CallOptions call) const {
-  auto hold = impl_->claim_.wait(std::move(value), call);
+  auto hold = impl_->claim_.wait(call, std::move(value));
   if (!hold) return fail(std::move(hold.error()));
-  return internal::Access::leadership(impl_->handle_, std::move(*hold));
+  return internal::Access::leadership(impl_->claim_.handle(), std::move(*hold));
 }
 
 Result<std::optional<Leader>> Election::leader(CallOptions call) const {
-  internal::Core& core = *impl_->handle_->core();
-  const internal::LockName name = impl_->claim_.name();
-  auto reply = core.call(
-      internal::path::kRange,
-      internal::encode_range(
-          {.key = name.range, .prefix = true, .limit = 1, .order = SortOrder::kAscend, .sort_by = SortTarget::kCreate},
-          core.keys()),
-      internal::Effect::kNone, call);
-  if (!reply) return fail(std::move(reply.error()));
-  auto found = internal::decode_range(reply->json, core.keys());
-  if (found.kvs.empty()) return std::optional<Leader>();
-  KeyValue& oldest = found.kvs.front();
-  if (auto checked = internal::check_not_below(name, oldest.key); !checked) return fail(std::move(checked.error()));
+  auto keys = impl_->claim_.read_queue(call, 1);
+  if (!keys) return fail(std::move(keys.error()));
+  if (keys->empty()) return std::optional<Leader>();
+  KeyValue& oldest = keys->front();
   return std::optional<Leader>(Leader{.value = std::move(oldest.value),
                                       .key = std::move(oldest.key),
                                       .token = Token{number(oldest.create_revision)},

@@ -1,96 +1,189 @@
 #include "lock/claim.h"
 
+#include <optional>
 #include <utility>
+
+#include "codec/codec.h"
+#include "lock/contenders.h"
+#include "lock/holder_lookup.h"
+#include "lock/waiter.h"
+#include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
 
-Claim::Claim(std::shared_ptr<SessionCore> session, std::string name, HoldKind kind)
-    : session_(std::move(session)), name_(std::move(name)), kind_(kind) {}
-
 namespace {
 
-const char* too_late(HoldKind kind) {
-  switch (kind) {
-    case HoldKind::kLock:
-      return "timed out waiting for the lock";
-    case HoldKind::kLeadership:
-      return "timed out waiting to be elected";
-    case HoldKind::kPermit:
-      return "timed out waiting for a permit";
-    case HoldKind::kPresence:
-      return "timed out waiting for all barrier participants";
+// Why a wait ended early: the session was lost, the caller stopped it, or its time is up.
+Error wait_ended(SessionCore& session, const LockSpec& spec, const std::stop_token& stop,
+                 const std::string& holder = {}) {
+  if (!session.held()) return session.loss();
+  if (stop.stop_requested()) return {.code = Code::kCancelled, .message = "stopped by the caller"};
+  return spec.timeout(holder);
+}
+
+// The outcome of these becomes "nothing happened", because a key that was left behind is removed in the background.
+bool is_interruption(const Error& error) {
+  return error.code == Code::kCancelled || error.code == Code::kDeadlineExceeded;
+}
+
+Status watch_for_turn(Waiter& waiter, Core& core, TimePoint deadline, const std::stop_token& stop) {
+  const auto watch = std::make_shared<WatchCore>(core.shared_from_this(), waiter.watch());
+  watch->start();
+  auto batch = watch->next(deadline, stop);
+  while (batch && !waiter.on_batch(*batch)) batch = watch->next(deadline, stop);
+  watch->end({.code = Code::kCancelled, .message = "no longer waited for"});
+  if (!batch) return fail(std::move(batch.error()));
+  return {};
+}
+
+Status drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, TimePoint deadline, const std::stop_token& stop,
+                    std::function<void()> queued) {
+  while (true) {
+    auto result = hold.run(waiter.request(), deadline, stop);
+    if (!result) return fail(std::move(result.error()));
+    auto next = waiter.on_response(*result);
+    if (!next) return fail(std::move(next.error()));
+    if (queued && hold.revision() != 0) std::exchange(queued, nullptr)();
+    if (*next == Waiter::Next::kAcquired) return {};
+    if (*next == Waiter::Next::kRequest) continue;
+    holder.schedule();
+    if (auto turn = watch_for_turn(waiter, hold.session().core(), deadline, stop); !turn) return turn;
   }
-  return "";
+}
+
+Result<std::unique_ptr<Hold>> try_hold(const std::shared_ptr<SessionCore>& session, const LockSpec& spec,
+                                       TimePoint deadline, const std::stop_token& stop) {
+  const AnyStop either{stop, session->lost()};
+  if (!session->group().wait_for_releases(spec.name, deadline, either.token()))
+    return fail(wait_ended(*session, spec, stop, "the cluster has not confirmed an earlier release"));
+  const LocalQueue::Ticket ticket = spec.queues_locally() ? session->queue().try_enter(spec.name) : 0;
+  if (spec.queues_locally() && ticket == 0) return nullptr;
+  auto hold = spec.make_hold(session, ticket);
+  auto acquired = make_waiter(spec, *hold)->try_acquire(deadline, either.token());
+  if (!acquired && !is_interruption(acquired.error())) return fail(std::move(acquired.error()));
+  if (!acquired || !session->held()) return fail(wait_ended(*session, spec, stop));
+  if (!*acquired) return nullptr;
+  return hold;
+}
+
+// Whether `key`, which is in the queue of `spec`, belongs to this kind of lock rather than to a nested name.
+bool belongs_to(const LockSpec& spec, std::string_view key) {
+  key.remove_prefix(spec.queue().size());
+  if (spec.kind == HoldKind::kReadLock || spec.kind == HoldKind::kWriteLock) {
+    if (!key.starts_with("read/") && !key.starts_with("write/")) return false;
+    key.remove_prefix(key.find('/') + 1);
+  }
+  return key.find('/') == key.npos;
 }
 
 }  // namespace
 
-bool Claim::over(const CallOptions& call, TimePoint deadline) const {
-  return call.stop.stop_requested() || !session_->held() || deadline <= BootClock::now();
+Result<std::unique_ptr<Hold>> acquire_hold(const std::shared_ptr<SessionCore>& session, const LockSpec& spec,
+                                           TimePoint deadline, const std::stop_token& stop,
+                                           const std::function<void()>& queued) {
+  if (stop.stop_requested() || !session->held() || deadline <= BootClock::now())
+    return fail(wait_ended(*session, spec, stop));
+  const AnyStop either{stop, session->lost()};
+  LocalQueue& local = session->queue();
+  const LocalQueue::Ticket ticket = spec.queues_locally() ? local.enter(spec.name) : 0;
+  auto hold = spec.make_hold(session, ticket);
+  HolderLookup holder(session, spec, deadline);
+  if (ticket != 0 && !local.is_first(spec.name, ticket)) {
+    holder.schedule();
+    if (!local.wait(spec.name, ticket, deadline, either.token()))
+      return fail(wait_ended(*session, spec, stop, holder.describe_local_wait()));
+  }
+  const auto waiter = make_waiter(spec, *hold);
+  auto acquired = drive_waiter(*waiter, *hold, holder, deadline, either.token(), queued);
+  if (acquired && session->held()) return hold;
+  if (!acquired && !is_interruption(acquired.error()) && session->held()) return fail(std::move(acquired.error()));
+  return fail(wait_ended(*session, spec, stop, holder.describe(waiter->blocker())));
 }
 
-// Why a wait ended: stopped by the caller, by the loss of the session, or its time is up.
-Error Claim::ended(const CallOptions& call) const {
-  if (session_->core().forked()) return Core::forked_error();
-  if (session_->lost().stop_requested() || !session_->held()) return session_->loss();
-  if (call.stop.stop_requested()) return {.code = Code::kCancelled, .message = "stopped by the caller"};
-  return {.code = Code::kDeadlineExceeded, .message = too_late(kind_)};
+Claim::Claim(const Session& session, LockSpec spec)
+    : handle_(Access::handle(session)), source_(SessionAccess::source(session)), spec_(std::move(spec)) {}
+
+Result<std::shared_ptr<SessionCore>> Claim::live_session(TimePoint deadline, const std::stop_token& stop) const {
+  if (auto checked = spec_.check(); !checked) return fail(std::move(checked.error()));
+  auto session = source_->wait_live(deadline, stop);
+  if (!session && session.error().code == Code::kDeadlineExceeded) return fail(spec_.timeout(kSessionNotReopened));
+  if (session && (stop.stop_requested() || deadline <= BootClock::now()))
+    return fail(wait_ended(**session, spec_, stop));
+  return session;
 }
 
-// The key that is left behind is removed in the background: nothing stays that could have happened.
-Error Claim::waited(Error error, const CallOptions& call) const {
-  if (error.code != Code::kCancelled && error.code != Code::kDeadlineExceeded) return error;
-  return ended(call);
+Result<std::unique_ptr<Hold>> Claim::on_live_session(TimePoint deadline, const std::stop_token& stop,
+                                                     const Attempt& attempt) const {
+  while (true) {
+    auto session = live_session(deadline, stop);
+    if (!session) return fail(std::move(session.error()));
+    auto hold = attempt(*session);
+    if (hold || ((*session)->held() && !source_->requeues_after(hold.error()))) return hold;
+  }
 }
 
-Result<std::unique_ptr<Hold>> Claim::wait(std::string value, const CallOptions& call,
-                                          const std::function<void()>& queued) const {
+Result<std::unique_ptr<Hold>> Claim::wait(const CallOptions& call, std::string value) const {
   const TimePoint deadline = deadline_of(call, std::nullopt);
-  if (over(call, deadline)) return fail(ended(call));
-  const AnyStop stop{call.stop, session_->lost()};
-  const auto ticket = session_->queue().enter(name_);
-  auto hold = std::make_unique<Hold>(session_, name(), ticket, kind_, std::move(value));
-  if (!session_->queue().wait(name_, ticket, deadline, stop.token())) return fail(ended(call));
-  if (auto key = hold->enqueue(deadline, stop.token()); !key) return fail(waited(std::move(key.error()), call));
-  if (queued) queued();
-  if (auto turn = hold->wait_turn(deadline, stop.token()); !turn) return fail(waited(std::move(turn.error()), call));
-  return hold;
+  LockSpec spec = spec_;
+  spec.value = std::move(value);
+  return on_live_session(deadline, call.stop,
+                         [&](const auto& session) { return acquire_hold(session, spec, deadline, call.stop); });
 }
 
 Result<std::unique_ptr<Hold>> Claim::try_now(const CallOptions& call) const {
-  const TimePoint deadline = deadline_of(call, session_->core().call_timeout());
-  if (over(call, deadline)) return fail(ended(call));
-  const AnyStop stop{call.stop, session_->lost()};
-  const auto ticket = session_->queue().try_enter(name_);
-  if (ticket == 0) return nullptr;
-  auto hold = std::make_unique<Hold>(session_, name(), ticket, kind_, "");
-  auto alone = hold->enqueue_if_alone(deadline, stop.token());
-  if (!alone) return fail(waited(std::move(alone.error()), call));
-  if (!*alone) return nullptr;
-  if (!session_->held()) return fail(ended(call));
-  return hold;
+  const TimePoint deadline = deadline_of(call, source_->core().call_timeout());
+  return on_live_session(deadline, call.stop,
+                         [&](const auto& session) { return try_hold(session, spec_, deadline, call.stop); });
 }
 
-Result<std::unique_ptr<Hold>> Claim::wait_as(LockName name, const CallOptions& call, const Arrive& arrive) const {
+Result<std::unique_ptr<Hold>> Claim::wait_with(const CallOptions& call, const Arrive& arrive) const {
   const TimePoint deadline = deadline_of(call, std::nullopt);
-  if (over(call, deadline)) return fail(ended(call));
-  const AnyStop stop{call.stop, session_->lost()};
-  auto hold = std::make_unique<Hold>(session_, std::move(name), 0, kind_, "");
-  if (auto turn = arrive(*hold, deadline, stop.token()); !turn) return fail(waited(std::move(turn.error()), call));
-  if (!session_->held()) return fail(ended(call));
+  auto live = live_session(deadline, call.stop);
+  if (!live) return fail(std::move(live.error()));
+  SessionCore& session = **live;
+  const AnyStop either{call.stop, session.lost()};
+  auto hold = spec_.make_hold(*live, 0);
+  auto arrived = session.group().wait_for_releases(spec_.name, deadline, either.token());
+  if (arrived) arrived = arrive(*hold, deadline, either.token());
+  if (!arrived && !is_interruption(arrived.error())) return fail(std::move(arrived.error()));
+  if (!arrived || !session.held()) return fail(wait_ended(session, spec_, call.stop));
   return hold;
 }
 
-Result<std::unique_ptr<Hold>> Claim::try_as(LockName name, const CallOptions& call, const TryToArrive& arrive) const {
-  const TimePoint deadline = deadline_of(call, session_->core().call_timeout());
-  if (over(call, deadline)) return fail(ended(call));
-  const AnyStop stop{call.stop, session_->lost()};
-  auto hold = std::make_unique<Hold>(session_, std::move(name), 0, kind_, "");
-  auto there = arrive(*hold, deadline, stop.token());
-  if (!there) return fail(waited(std::move(there.error()), call));
-  if (!*there) return nullptr;
-  if (!session_->held()) return fail(ended(call));
-  return hold;
+Result<std::vector<KeyValue>> Claim::read_queue(const CallOptions& call, std::int64_t limit) const {
+  Core& core = source_->core();
+  if (core.closed()) return fail(core.why_closed());
+  const TimePoint deadline = deadline_of(call, core.call_timeout());
+  if (auto released = source_->first()->group().wait_for_releases(spec_.name, deadline, call.stop); !released)
+    return fail(std::move(released.error()));
+  RangeOptions range = oldest_key(spec_.queue());
+  range.limit = limit;
+  auto reply = core.call(path::kRange, encode_range(range, core.keys()), Effect::kNone, rest_of(deadline, call.stop));
+  if (!reply) return fail(std::move(reply.error()));
+  auto keys = decode_range(reply->json, core.keys()).kvs;
+  if (keys.empty()) return keys;
+  if (is_data_key(keys.front())) return fail(blocked_by_data_key(spec_.name, keys.front()));
+  if (!belongs_to(spec_, keys.front().key))
+    return fail(Code::kFailedPrecondition, quote_name(keys.front().key) + " belongs to a name nested under " +
+                                               quote_name(spec_.name) + ", or to another kind of lock");
+  return keys;
+}
+
+Result<std::vector<Contender>> Claim::contenders(const CallOptions& call) const {
+  if (auto checked = spec_.check(); !checked) return fail(std::move(checked.error()));
+  auto keys = read_queue(call, 0);
+  if (!keys) return fail(std::move(keys.error()));
+  std::vector<Contender> all;
+  bool writer_ahead = false;
+  for (const KeyValue& kv : *keys) {
+    if (is_data_key(kv) || !belongs_to(spec_, kv.key)) continue;
+    Contender contender = decode_contender(kv);
+    contender.shared = kv.key.starts_with(spec_.name + "/read/");
+    contender.holds = contender.shared ? !writer_ahead : all.size() < static_cast<std::size_t>(spec_.limit);
+    writer_ahead = writer_ahead || !contender.shared;
+    all.push_back(std::move(contender));
+  }
+  return all;
 }
 
 }  // namespace conclave::inline v1::internal

@@ -1,46 +1,55 @@
-// What Mutex, Election and their relatives share: one name for one session, and the way to a key below it.
+// Blocking acquisition, shared by Mutex, SharedMutex, Semaphore, Election and DoubleBarrier.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "conclave/call.h"
+#include "conclave/contender.h"
 #include "conclave/result.h"
 #include "lock/hold.h"
-#include "session/session_core.h"
+#include "lock/lock_spec.h"
+#include "session/session_source.h"
 
 namespace conclave::inline v1::internal {
 
+// Waits its turn on one lease, first among the session's callers, then among the sessions. `queued` runs in the
+// caller's thread once the key exists.
+Result<std::unique_ptr<Hold>> acquire_hold(const std::shared_ptr<SessionCore>& session, const LockSpec& spec,
+                                           TimePoint deadline, const std::stop_token& stop,
+                                           const std::function<void()>& queued = nullptr);
+
+// One lock name used through one Session. If the session reopens, wait() and try_now() continue on the new lease.
 class Claim {
  public:
-  Claim(std::shared_ptr<SessionCore> session, std::string name, HoldKind kind);
+  Claim(const Session& session, LockSpec spec);
 
-  // Waits its turn, first among the threads of the session, then among the sessions. `queued` runs in the caller's
-  // thread once the key is there.
-  Result<std::unique_ptr<Hold>> wait(std::string value, const CallOptions& call,
-                                     const std::function<void()>& queued = nullptr) const;
-  // Null: somebody holds or awaits it.
+  Result<std::unique_ptr<Hold>> wait(const CallOptions& call, std::string value = {}) const;
+  // Null if it would have to wait.
   Result<std::unique_ptr<Hold>> try_now(const CallOptions& call) const;
-
-  // The same with a key of its own for each hold. `arrive` creates it and waits its turn, or gives false: not now.
+  // For a recipe with its own protocol: `arrive` creates the key and waits.
   using Arrive = std::function<Status(Hold& hold, TimePoint deadline, const std::stop_token& stop)>;
-  using TryToArrive = std::function<Result<bool>(Hold& hold, TimePoint deadline, const std::stop_token& stop)>;
-  Result<std::unique_ptr<Hold>> wait_as(LockName name, const CallOptions& call, const Arrive& arrive) const;
-  Result<std::unique_ptr<Hold>> try_as(LockName name, const CallOptions& call, const TryToArrive& arrive) const;
+  Result<std::unique_ptr<Hold>> wait_with(const CallOptions& call, const Arrive& arrive) const;
 
-  const std::string& given_name() const { return name_; }
-  SessionCore& session() const { return *session_; }
-  LockName name() const { return {name_, session_->lease()}; }
+  // The keys of the queue, oldest first, read after this client's earlier releases. A `limit` of zero returns all.
+  Result<std::vector<KeyValue>> read_queue(const CallOptions& call, std::int64_t limit) const;
+  Result<std::vector<Contender>> contenders(const CallOptions& call) const;
+
+  const std::shared_ptr<Handle>& handle() const { return handle_; }
+  const std::shared_ptr<SessionSource>& source() const { return source_; }
+  const LockSpec& spec() const { return spec_; }
 
  private:
-  bool over(const CallOptions& call, TimePoint deadline) const;
-  Error ended(const CallOptions& call) const;
-  Error waited(Error error, const CallOptions& call) const;
+  using Attempt = std::function<Result<std::unique_ptr<Hold>>(const std::shared_ptr<SessionCore>& session)>;
+  Result<std::shared_ptr<SessionCore>> live_session(TimePoint deadline, const std::stop_token& stop) const;
+  Result<std::unique_ptr<Hold>> on_live_session(TimePoint deadline, const std::stop_token& stop,
+                                                const Attempt& attempt) const;
 
-  const std::shared_ptr<SessionCore> session_;
-  const std::string name_;
-  const HoldKind kind_;
+  const std::shared_ptr<Handle> handle_;
+  const std::shared_ptr<SessionSource> source_;
+  const LockSpec spec_;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -7,7 +7,6 @@
 #include "codec/codec.h"
 #include "lock/removal.h"
 #include "runtime/random.h"
-#include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
 
@@ -35,6 +34,8 @@ namespace {
 const char* name_of(HoldKind kind) {
   switch (kind) {
     case HoldKind::kLock:
+    case HoldKind::kWriteLock:
+    case HoldKind::kReadLock:
       return "the lock ";
     case HoldKind::kLeadership:
       return "the leadership ";
@@ -65,23 +66,30 @@ Status Hold::lost_error() const { return fail(session_->loss()); }
 Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::string(name_of(kind_)) + what); }
 
 // Every transaction here may run twice: the key is this session's alone, and the session has one user of it at a time.
-Result<TxnResult> Hold::run(const Txn& txn, TimePoint deadline, const std::stop_token& stop) {
+Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
   auto body = encode_txn(txn, session_->core().keys());
   if (!body) return fail(std::move(body.error()));
   sent_ = true;
-  auto reply = session_->core().call({.path = path::kTxn,
-                                      .body = body->dump(),
-                                      .effect = Effect::kIdempotent,
-                                      .deadline = deadline,
-                                      .attempt_max = session_->core().call_timeout(),
-                                      .budgeted = false},
-                                     stop);
-  if (session_->lost().stop_requested() || (!session_->held() && !reply)) return fail(lost_error().error());
-  if (!reply) {
-    if (reply.error().code == Code::kNotFound) session_->lose("server error: " + reply.error().message, false);
-    return fail(std::move(reply.error()));
-  }
-  return decode_txn(reply->json, session_->core().keys());
+  return Request{.path = path::kTxn,
+                 .body = body->dump(),
+                 .effect = Effect::kIdempotent,
+                 .deadline = deadline,
+                 .attempt_max = session_->core().call_timeout(),
+                 .budgeted = false};
+}
+
+Result<TxnResult> Hold::response(SessionCore& session, Result<Reply> reply) {
+  if (reply) return decode_txn(reply->json, session.core().keys());
+  if (reply.error().code == Code::kNotFound) session.lose("server error: " + reply.error().message, false);
+  return fail(std::move(reply.error()));
+}
+
+Result<TxnResult> Hold::run(const Txn& txn, TimePoint deadline, const std::stop_token& stop) {
+  auto prepared = request(txn, deadline);
+  if (!prepared) return fail(std::move(prepared.error()));
+  auto result = response(*session_, session_->core().call(std::move(*prepared), stop));
+  if (session_->lost().stop_requested() || (!session_->held() && !result)) return fail(lost_error().error());
+  return result;
 }
 
 // The key's create revision is its place: of this transaction, or of an earlier attempt whose answer did not arrive.
@@ -99,92 +107,10 @@ Status Hold::created(const TxnResult& result) {
   return {};
 }
 
-Status Hold::enqueue(TimePoint deadline, const std::stop_token& stop) {
-  const auto oldest = op::range({.key = name_.range,
-                                 .prefix = true,
-                                 .limit = 1,
-                                 .order = SortOrder::kAscend,
-                                 .sort_by = SortTarget::kCreate,
-                                 .keys_only = true});
-  Txn txn;
-  txn.when(compare::missing(name_.key))
-      .then(op::put(name_.key, value_, {.lease = session_->lease()}), oldest)
-      .otherwise(op::get(name_.key), oldest);
-  auto result = run(txn, deadline, stop);
-  if (!result) return fail(std::move(result.error()));
-  if (auto known = created(*result); !known) return known;
-  const auto* range = result->results.size() < 2 ? nullptr : result->results[1].range();
-  alone_ = range != nullptr && (range->kvs.empty() || number(range->kvs.front().create_revision) >= revision_);
-  return {};
-}
-
-Result<bool> Hold::enqueue_if_alone(TimePoint deadline, const std::stop_token& stop) {
-  Txn txn;
-  txn.when(compare::create_revision(name_.range).all_with_prefix() == 0, compare::missing(name_.key))
-      .then(op::put(name_.key, value_, {.lease = session_->lease()}))
-      .otherwise(op::get(name_.key));
-  auto result = run(txn, deadline, stop);
-  if (!result) return fail(std::move(result.error()));
-  const auto* own = result->succeeded || result->results.empty() ? nullptr : result->results.front().range();
-  if (!result->succeeded && (own == nullptr || own->kvs.empty())) {
-    sent_ = false;  // no key of ours
-    return false;
-  }
-  if (auto known = created(*result); !known) return fail(std::move(known.error()));
-  return true;
-}
-
 Status Hold::removed_by_others() {
   removed_ = true;
   session_->check_now();  // most likely its lease is gone
   return fail(Code::kAborted, name_.key + " was removed while it waited in the queue");
-}
-
-// The next older key, read together with the proof that ours still exists: the lease is alive at that revision.
-Result<std::optional<KeyValue>> Hold::predecessor(TimePoint deadline, const std::stop_token& stop, Revision& at) {
-  Txn txn;
-  txn.when(compare::create_revision(name_.key) == revision_)
-      .then(op::range({.key = name_.range,
-                       .prefix = true,
-                       .limit = 1,
-                       .order = SortOrder::kDescend,
-                       .sort_by = SortTarget::kCreate,
-                       .max_create_revision = Revision{revision_ - 1}}));
-  auto result = run(txn, deadline, stop);
-  if (!result) return fail(std::move(result.error()));
-  if (!result->succeeded) return fail(removed_by_others().error());
-  at = result->revision;
-  existed_at(at);
-  const auto* range = result->results.empty() ? nullptr : result->results.front().range();
-  if (range == nullptr) return fail(Code::kInternal, "the server's response has no range");
-  if (range->kvs.empty()) return std::optional<KeyValue>();
-  const KeyValue& older = range->kvs.front();
-  if (auto checked = check_not_below(name_, older.key); !checked) return fail(std::move(checked.error()));
-  return std::optional<KeyValue>(older);
-}
-
-Status Hold::wait_for_removal(const std::string& key, Revision from, TimePoint deadline, const std::stop_token& stop) {
-  const auto watch = std::make_shared<WatchCore>(session_->core().shared_from_this(),
-                                                 WatchOptions{.key = key, .from = from, .puts = false});
-  watch->start();
-  auto batch = watch->next(deadline, stop);  // a removal, or a gap: either way it is time to look again
-  watch->end({.code = Code::kCancelled, .message = "no longer waited for"});
-  if (batch) return {};
-  if (session_->lost().stop_requested()) return lost_error();
-  return fail(std::move(batch.error()));
-}
-
-Status Hold::wait_turn(TimePoint deadline, const std::stop_token& stop) {
-  while (!alone_) {
-    Revision at{};
-    auto older = predecessor(deadline, stop, at);
-    if (!older) return fail(std::move(older.error()));
-    alone_ = !older->has_value();
-    if (alone_) break;
-    if (auto gone = wait_for_removal((*older)->key, Revision{number(at) + 1}, deadline, stop); !gone) return gone;
-  }
-  if (!session_->held()) return lost_error();
-  return {};
 }
 
 Result<TxnResult> Hold::commit(const Txn& txn, const CallOptions& call) const {

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -26,7 +25,7 @@ struct LockName {
   LockName(std::string name, const std::string& range, const std::string& kind, LeaseId lease);
 };
 
-enum class HoldKind : std::uint8_t { kLock, kLeadership, kPermit, kPresence };  // for the messages only
+enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, kPermit, kPresence };
 
 // kFailedPrecondition if `key`, which is in the range, belongs to a name below, or to a recipe with other keys.
 Status check_not_below(const LockName& name, const std::string& key);
@@ -41,15 +40,14 @@ class Hold {
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
 
-  // Creates the key, at the end of the queue; then waits until no older one is left. Both end by `deadline` and `stop`
-  // (which includes the loss of the session).
-  Status enqueue(TimePoint deadline, const std::stop_token& stop);
-  Status wait_turn(TimePoint deadline, const std::stop_token& stop);
-  // Creates the key only if nobody has one. False: somebody has.
-  Result<bool> enqueue_if_alone(TimePoint deadline, const std::stop_token& stop);
+  Op put() const { return op::put(name_.key, value_, {.lease = session_->lease()}); }  // creates the key
 
-  // For recipes that queue in a way of their own. `txn` may run twice without harm. created() takes the place from its
-  // answer, whose first operation was the put of the key, or a get where it existed; not_created(): there is no key.
+  // The two halves of run(), for a caller that must not block.
+  Result<Request> request(const Txn& txn, TimePoint deadline);
+  static Result<TxnResult> response(SessionCore& session, Result<Reply> reply);
+
+  // `txn` may run twice without harm. created() takes the place from its answer, whose first operation was the put of
+  // the key, or a get where it existed; not_created(): there is no key.
   Result<TxnResult> run(const Txn& txn, TimePoint deadline, const std::stop_token& stop);
   Status created(const TxnResult& result);
   void existed_at(Revision revision) { verified_ = number(revision); }
@@ -68,8 +66,6 @@ class Hold {
   std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
 
  private:
-  Result<std::optional<KeyValue>> predecessor(TimePoint deadline, const std::stop_token& stop, Revision& at);
-  Status wait_for_removal(const std::string& key, Revision from, TimePoint deadline, const std::stop_token& stop);
   Txn removal() const;
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
@@ -79,7 +75,6 @@ class Hold {
   const HoldKind kind_;
   const std::string value_;    // of the key when it is created
   bool sent_ = false;          // the key may exist
-  bool alone_ = false;         // no older key existed when it was created
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
   std::int64_t verified_ = 0;

@@ -64,31 +64,38 @@ Status Lock::unlock(CallOptions call) {
   return impl_->ownership_->observe(std::move(removed));
 }
 
+Result<Lock> internal::LockAccess::lock(const Claim& claim, const CallOptions& call) {
+  auto hold = claim.wait(call);
+  if (!hold) return fail(std::move(hold.error()));
+  return make(claim.handle(), std::move(*hold));
+}
+
+Result<std::optional<Lock>> internal::LockAccess::try_lock(const Claim& claim, const CallOptions& call) {
+  auto hold = claim.try_now(call);
+  if (!hold) return fail(std::move(hold.error()));
+  if (!*hold) return std::optional<Lock>();
+  return std::optional<Lock>(make(claim.handle(), std::move(*hold)));
+}
+
 class Mutex::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> handle, std::shared_ptr<SessionCore> session, std::string name)
-      : handle_(std::move(handle)), claim_(std::move(session), std::move(name), internal::HoldKind::kLock) {}
+  Impl(const Session& session, std::string name) : claim_(session, {.name = std::move(name)}) {}
 
-  const std::shared_ptr<internal::Handle> handle_;
   const internal::Claim claim_;
 };
 
-Mutex::Mutex(const Session& session, std::string name)
-    : impl_(internal::make_homebound<Impl>(internal::Access::handle(session), internal::Access::session(session),
-                                           std::move(name))) {}
+const internal::Claim& internal::LockAccess::claim(const Mutex& mutex) { return mutex.impl_->claim_; }
 
-Result<Lock> Mutex::lock(CallOptions call) const {
-  auto hold = impl_->claim_.wait("", call);
-  if (!hold) return fail(std::move(hold.error()));
-  return internal::LockAccess::make(impl_->handle_, std::move(*hold));
-}
+Mutex::Mutex(const Session& session, std::string name)
+    : impl_(internal::make_homebound<Impl>(session, std::move(name))) {}
+
+Result<Lock> Mutex::lock(CallOptions call) const { return internal::LockAccess::lock(impl_->claim_, call); }
 
 Result<std::optional<Lock>> Mutex::try_lock(CallOptions call) const {
-  auto hold = impl_->claim_.try_now(call);
-  if (!hold) return fail(std::move(hold.error()));
-  if (!*hold) return std::optional<Lock>();
-  return std::optional<Lock>(internal::LockAccess::make(impl_->handle_, std::move(*hold)));
+  return internal::LockAccess::try_lock(impl_->claim_, call);
 }
+
+Result<std::vector<Contender>> Mutex::contenders(CallOptions call) const { return impl_->claim_.contenders(call); }
 
 }  // namespace v1
 }  // namespace conclave

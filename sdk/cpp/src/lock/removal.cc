@@ -1,8 +1,5 @@
 #include "lock/removal.h"
 
-#include <mutex>
-#include <optional>
-#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -24,42 +21,28 @@ class Removal : public std::enable_shared_from_this<Removal> {
         ticket_(ticket),
         body_(std::move(body)),
         twice_(twice),
-        busy_(session_->core().busy()) {}
+        busy_(session_->core().busy()),
+        pending_(session_->group().begin_release(name_)) {}
 
   ~Removal() { session_->queue().leave(name_, ticket_); }
 
+  // Once the session is lost, the key is deleted with the lease.
   void start() {
-    if (session_->lost().stop_requested()) return;  // the key goes with the lease
-    auto call = session_->core().start({.path = path::kTxn,
-                                        .body = body_,
-                                        .effect = Effect::kIdempotent,
-                                        .attempt_max = session_->core().call_timeout(),
-                                        .budgeted = false,
-                                        .background = true},
-                                       [self = shared_from_this()](const Result<Reply>& reply) { self->done(reply); });
-    // Weak: the call keeps this object, and the callback must not keep the call.
-    std::scoped_lock lock(mutex_);
-    on_lost_.emplace(session_->lost(), Cancel{call});
+    session_->start_request({.path = path::kTxn,
+                             .body = body_,
+                             .effect = Effect::kIdempotent,
+                             .attempt_max = session_->core().call_timeout(),
+                             .budgeted = false,
+                             .background = true},
+                            session_->lost(),
+                            [self = shared_from_this()](const Result<Reply>& reply) { self->done(reply); });
   }
 
  private:
-  struct Cancel {
-    std::weak_ptr<Call> call;
-    void operator()() const {
-      if (const auto running = call.lock()) running->cancel(Code::kCancelled, "the session has ended");
-    }
-  };
-
   void done(const Result<Reply>& reply) {
     if (!twice_ || !reply) return;
     twice_ = false;
-    session_->core().loop().at(after(kSecondPass), [self = shared_from_this()] {
-      {
-        std::scoped_lock lock(self->mutex_);
-        self->on_lost_.reset();
-      }
-      self->start();
-    });
+    session_->core().loop().at(after(kSecondPass), [self = shared_from_this()] { self->start(); });
   }
 
   const std::shared_ptr<SessionCore> session_;
@@ -68,8 +51,7 @@ class Removal : public std::enable_shared_from_this<Removal> {
   const std::string body_;
   bool twice_;
   const std::shared_ptr<void> busy_;
-  std::mutex mutex_;  // guards on_lost_
-  std::optional<std::stop_callback<Cancel>> on_lost_;
+  const std::shared_ptr<void> pending_;
 };
 
 }  // namespace

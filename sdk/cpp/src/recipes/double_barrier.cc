@@ -137,11 +137,10 @@ Status Presence::leave(CallOptions call) { return impl_->leave(call); }
 
 class DoubleBarrier::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> handle, std::shared_ptr<internal::SessionCore> session, std::string name,
-       int count)
-      : handle_(std::move(handle)),
+  Impl(const Session& session, std::string name, int count)
+      : handle_(Access::handle(session)),
         count_(count),
-        claim_(std::move(session), std::move(name), internal::HoldKind::kPresence) {}
+        claim_(session, {.name = std::move(name), .kind = internal::HoldKind::kPresence}) {}
 
   Result<Presence> enter(const CallOptions& call) const;
 
@@ -203,21 +202,20 @@ Result<Revision> DoubleBarrier::Impl::wait_for_ready(Hold& own, Revision at, Tim
 
 Result<Presence> DoubleBarrier::Impl::enter(const CallOptions& call) const {
   if (count_ < 1)
-    return fail(Code::kInvalidArgument, claim_.given_name() + ": the participant count must be at least 1");
+    return fail(Code::kInvalidArgument, claim_.spec().name + ": the participant count must be at least 1");
   Revision ready{};
-  auto hold = claim_.wait_as({claim_.given_name(), "/waiters/", "/waiters/", claim_.session().lease()}, call,
-                             [&](Hold& own, TimePoint deadline, const std::stop_token& stop) -> Status {
-                               auto opened = arrive(own, deadline, stop);
-                               if (!opened) return fail(std::move(opened.error()));
-                               ready = *opened;
-                               return {};
-                             });
+  auto hold = claim_.wait_with(call, [&](Hold& own, TimePoint deadline, const std::stop_token& stop) -> Status {
+    auto opened = arrive(own, deadline, stop);
+    if (!opened) return fail(std::move(opened.error()));
+    ready = *opened;
+    return {};
+  });
   if (!hold) return fail(std::move(hold.error()));
   return Presence(make_homebound<Presence::Impl>(handle_, std::move(*hold), ready));
 }
 
 DoubleBarrier::DoubleBarrier(const Session& session, std::string name, int count)
-    : impl_(make_homebound<Impl>(Access::handle(session), Access::session(session), std::move(name), count)) {}
+    : impl_(make_homebound<Impl>(session, std::move(name), count)) {}
 
 Result<Presence> DoubleBarrier::enter(CallOptions call) const { return impl_->enter(call); }
 

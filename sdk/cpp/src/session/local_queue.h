@@ -5,10 +5,12 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "runtime/clock.h"
 
@@ -18,41 +20,62 @@ class LocalQueue {
  public:
   using Ticket = std::uint64_t;
 
-  Ticket enter(const std::string& name) {
+  // `on_turn` runs once the ticket is first, inside this call or inside a leave(). It must not block.
+  Ticket enter(const std::string& name, std::function<void()> on_turn = nullptr) {
+    std::unique_lock lock(mutex_);
+    auto& entries = names_[name];
+    const Ticket ticket = ++last_;
+    entries.push_back({ticket, std::move(on_turn)});
+    notify_first(lock, entries);
+    return ticket;
+  }
+
+  bool is_first(const std::string& name, Ticket ticket) {
     std::scoped_lock lock(mutex_);
-    names_[name].push_back(++last_);
-    return last_;
+    return names_.at(name).front().ticket == ticket;
   }
 
   // 0 if somebody is there already.
   Ticket try_enter(const std::string& name) {
     std::scoped_lock lock(mutex_);
     if (names_.contains(name)) return 0;
-    names_[name].push_back(++last_);
+    names_[name].push_back({++last_, nullptr});
     return last_;
   }
 
   // Until it is this ticket's turn; false if the time or `stop` ended the wait (leave() is still due).
   bool wait(const std::string& name, Ticket ticket, TimePoint deadline, const std::stop_token& stop) {
     std::unique_lock lock(mutex_);
-    const auto turn = [&] { return names_.at(name).front() == ticket; };
+    const auto turn = [&] { return names_.at(name).front().ticket == ticket; };
     if (deadline == kNever) return turn_.wait(lock, stop, turn);
     return turn_.wait_until(lock, stop, deadline, turn);
   }
 
   void leave(const std::string& name, Ticket ticket) {
-    std::scoped_lock lock(mutex_);
+    std::unique_lock lock(mutex_);
     const auto it = names_.find(name);
     if (it == names_.end()) return;
-    std::erase(it->second, ticket);
-    if (it->second.empty()) names_.erase(it);
+    std::erase_if(it->second, [ticket](const Entry& entry) { return entry.ticket == ticket; });
     turn_.notify_all();
+    if (!it->second.empty()) return notify_first(lock, it->second);
+    names_.erase(it);
   }
 
  private:
+  struct Entry {
+    Ticket ticket;
+    std::function<void()> on_turn;
+  };
+
+  static void notify_first(std::unique_lock<std::mutex>& lock, std::deque<Entry>& entries) {
+    const auto on_turn = std::exchange(entries.front().on_turn, nullptr);
+    lock.unlock();
+    if (on_turn) on_turn();
+  }
+
   std::mutex mutex_;
   std::condition_variable_any turn_;
-  std::map<std::string, std::deque<Ticket>> names_;
+  std::map<std::string, std::deque<Entry>> names_;
   Ticket last_ = 0;
 };
 

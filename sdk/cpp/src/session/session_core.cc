@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "codec/codec.h"
-#include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
 
@@ -15,17 +14,8 @@ constexpr std::chrono::seconds kTtlMin{1};
 constexpr std::chrono::seconds kTtlMax{86400};
 constexpr const char* kSilent = "no keepalive was acknowledged within its TTL";
 constexpr std::chrono::milliseconds kToldWithin{100};  // more only if somebody's stop callback takes that long
-constexpr const char* kLeaseExists = "etcdserver: lease already exists";
-constexpr std::chrono::milliseconds kKeepaliveMin{300};
-constexpr std::chrono::seconds kRevokeMin{10};
 // A session ends this much before its lease can: so that its owner, who is told on another thread, knows in time.
 constexpr std::chrono::milliseconds kToldEarly{20};
-
-Json lease_body(LeaseId lease) { return Json::object().set("ID", int64(number(lease))); }
-
-LeaseId new_lease() {
-  return LeaseId{static_cast<std::int64_t>(random_number() >> 1 | 1)};  // positive, never zero
-}
 
 }  // namespace
 
@@ -34,44 +24,22 @@ Status check_ttl(std::chrono::seconds ttl) {
   return fail(Code::kInvalidArgument, "ttl: must be 1 s to " + std::to_string(kTtlMax.count()) + " s");
 }
 
-// The id is ours, so that an unanswered grant can be asked for again: "exists" then means granted.
-Result<std::shared_ptr<SessionCore>> SessionCore::open(const std::shared_ptr<Core>& core, SessionOptions options) {
-  const LeaseId lease = new_lease();
-  const Json body = lease_body(lease).set("TTL", int64(options.ttl.count()));
-  Request grant{.path = path::kLeaseGrant,
-                .body = body.dump(),
-                .effect = Effect::kIdempotent,
-                .deadline = deadline_of(options.call, core->call_timeout())};
-  const TimePoint deadline = grant.deadline;
-  auto reply = core->call(std::move(grant), options.call.stop);
-  std::int64_t ttl = reply ? reply->json["TTL"].integer() : 0;
-  if (!reply && reply.error().message == kLeaseExists && reply.error().outcome == Outcome::kMayHaveHappened) {
-    reply = core->call({.path = path::kLeaseKeepAlive,
-                        .body = lease_body(lease).dump(),
-                        .effect = Effect::kIdempotent,
-                        .deadline = deadline},
-                       options.call.stop);
-    ttl = reply ? reply->json["result"]["TTL"].integer() : 0;
-  }
-  const std::chrono::seconds granted(ttl > 0 ? ttl : options.ttl.count());
-  auto session = std::make_shared<SessionCore>(core, lease, granted, reply ? reply->sent_at : BootClock::now(),
-                                               std::move(options.on_state));
-  if (reply && ttl > 0) return session;
-  if (reply || reply.error().outcome == Outcome::kMayHaveHappened) session->revoke_in_background();
-  if (!reply) return fail(std::move(reply.error()));
-  return fail(Code::kUnavailable, "the lease was granted but is gone already");
+Result<std::shared_ptr<SessionCore>> SessionCore::open(const std::shared_ptr<Core>& core,
+                                                       const SessionOptions& options) {
+  auto granted = request_grant(*core, options.ttl, deadline_of(options.call, core->call_timeout()), options.call.stop);
+  if (!granted) return fail(std::move(granted.error()));
+  return std::make_shared<SessionCore>(core, *granted, nullptr);
 }
 
-SessionCore::SessionCore(std::shared_ptr<Core> core, LeaseId lease, std::chrono::seconds ttl, TimePoint granted_at,
-                         std::function<void(SessionState, const std::string&)> on_state)
+SessionCore::SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener)
     : core_(std::move(core)),
-      lease_(lease),
-      ttl_(ttl),
+      lease_(granted.lease.id),
+      ttl_(granted.lease.ttl),
       epoch_(core_->history().epoch()),
-      on_state_(std::move(on_state)),
-      callbacks_(core_->callback_queue("session")),
-      acknowledged_(granted_at),
-      deadline_(granted_at + ttl - kToldEarly) {}
+      listener_(std::move(listener)),
+      group_(SessionGroup::of(*core_)),
+      acknowledged_(granted.sent_at),
+      deadline_(granted.sent_at + ttl_ - kToldEarly) {}
 
 bool SessionCore::held() const {
   if (core_->forked()) return false;
@@ -96,8 +64,10 @@ Error SessionCore::loss() {
   std::mutex mutex;
   std::unique_lock lock(mutex);
   std::condition_variable_any().wait_for(lock, lost(), kToldWithin, [] { return false; });
-  return {.code = Code::kAborted, .message = "the session is lost: " + why()};
+  return loss_error();
 }
+
+Error SessionCore::loss_error() const { return {.code = Code::kAborted, .message = "the session is lost: " + why()}; }
 
 void SessionCore::start() {
   core_->history().listen(weak_from_this(), epoch_);
@@ -139,17 +109,6 @@ void SessionCore::keep_alive_at(TimePoint when) {
   });
 }
 
-Request SessionCore::request(const char* path, TimePoint deadline) const {
-  const std::chrono::milliseconds ttl = ttl_;
-  return {.path = path,
-          .body = lease_body(lease_).dump(),
-          .effect = Effect::kIdempotent,
-          .deadline = deadline,
-          .attempt_max = std::max(ttl / 6, kKeepaliveMin),
-          .pause_max = std::max(ttl / 20, std::chrono::milliseconds(50)),
-          .budgeted = false};
-}
-
 void SessionCore::keep_alive() {
   TimePoint deadline;
   {
@@ -158,9 +117,10 @@ void SessionCore::keep_alive() {
     asking_ = true;
     deadline = deadline_;
   }
-  auto call = core_->start(request(path::kLeaseKeepAlive, deadline), [weak = weak_from_this()](Result<Reply> reply) {
-    if (const auto self = weak.lock()) self->on_answer(std::move(reply));
-  });
+  auto call = core_->start(lease_request(path::kLeaseKeepAlive, lease_, ttl_, deadline),
+                           [weak = weak_from_this()](Result<Reply> reply) {
+                             if (const auto self = weak.lock()) self->on_answer(std::move(reply));
+                           });
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }
@@ -205,7 +165,10 @@ void SessionCore::check_now() {
 }
 
 void SessionCore::tell(SessionState state, const std::string& why) {
-  if (on_state_) callbacks_->post([self = shared_from_this(), state, why] { self->on_state_(state, why); });
+  if (state != SessionState::kLost)
+    core_->log(state == SessionState::kLive ? LogLevel::kInfo : LogLevel::kWarning,
+               "session " + lease_name(lease_) + ": " + why);
+  if (listener_) listener_(state, why);
 }
 
 void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
@@ -224,7 +187,7 @@ void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
   core_->firing().fire(lost_);
   if (level != LogLevel::kInfo) core_->metrics().session_lost();
   if (call) call->cancel(Code::kCancelled, "the session is lost");
-  core_->log(level, "session " + hex(static_cast<std::uint64_t>(number(lease_))) + " ended: " + why);
+  core_->log(level, "session " + lease_name(lease_) + " ended: " + why);
   if (revoke) revoke_in_background();
 }
 
@@ -243,14 +206,8 @@ void SessionCore::orphan() {
   if (call) call->cancel(Code::kCancelled, "the session is left to expire");
 }
 
-void SessionCore::end_callbacks() { callbacks_->close(); }
-
 void SessionCore::revoke_in_background() {
-  const std::chrono::nanoseconds limit = std::max<std::chrono::nanoseconds>(2 * ttl_, kRevokeMin);
-  Request revoke = request(path::kLeaseRevoke, BootClock::now() + limit);
-  revoke.background = true;
-  // Gone already (kNotFound) is as good; anything else, and the lease expires by itself.
-  core_->start(std::move(revoke), [busy = core_->busy()](const Result<Reply>&) {});
+  revoke_lease_in_background(*core_, lease_, ttl_, group_->begin_release(std::nullopt));
 }
 
 Status SessionCore::revoke(const CallOptions& call) {

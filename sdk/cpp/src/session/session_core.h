@@ -8,10 +8,13 @@
 #include <mutex>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "client/core.h"
 #include "conclave/session.h"
+#include "session/lease_requests.h"
 #include "session/local_queue.h"
+#include "session/session_group.h"
 
 namespace conclave::inline v1::internal {
 
@@ -19,12 +22,19 @@ Status check_ttl(std::chrono::seconds ttl);  // of a session, a registry, a cand
 
 class SessionCore final : public ResetListener, public std::enable_shared_from_this<SessionCore> {
  public:
-  // Grants the lease, in the caller's thread.
-  static Result<std::shared_ptr<SessionCore>> open(const std::shared_ptr<Core>& core, SessionOptions options);
+  // Called on each change of state with the session's mutex held: it may only post work elsewhere.
+  using Listener = std::function<void(SessionState, const std::string& why)>;
 
-  SessionCore(std::shared_ptr<Core> core, LeaseId lease, std::chrono::seconds ttl, TimePoint granted_at,
-              std::function<void(SessionState, const std::string&)> on_state);
+  // Grants the lease, in the caller's thread. Uses `options.ttl` and `options.call` only.
+  static Result<std::shared_ptr<SessionCore>> open(const std::shared_ptr<Core>& core, const SessionOptions& options);
 
+  SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener);
+
+  SessionGroup& group() { return *group_; }
+  // Starts a request through the group's bounded queue.
+  void start_request(Request request, const std::stop_token& stop, Done done) {
+    group_->requests().start(core_, std::move(request), stop, std::move(done));
+  }
   Core& core() { return *core_; }
   LocalQueue& queue() { return queue_; }
   LeaseId lease() const { return lease_; }
@@ -36,13 +46,13 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   // What a call ends with that needs the session. It finds out by the clock, perhaps before any timer: whoever gets
   // this finds lost() fired. Not with a lock held.
   Error loss();
+  Error loss_error() const;  // the same error, without waiting for lost()
 
   void start();
   // Final. The lease is revoked in the background, unless the caller does that or the session was left to expire.
   void lose(const std::string& why, bool revoke, LogLevel level = LogLevel::kWarning);
   void orphan();
-  void end_callbacks();  // none runs or starts afterwards
-  void check_now();      // asks the server soon whether the lease lives
+  void check_now();  // asks the server soon whether the lease lives
   Status revoke(const CallOptions& call);
   void on_reset(const Reset& reset) override;  // a history that does not know the lease, or not what it protected
 
@@ -54,14 +64,13 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   void keep_alive_at(TimePoint when);                     // mutex_ held
   void tell(SessionState state, const std::string& why);  // mutex_ held
   void revoke_in_background();
-  Request request(const char* path, TimePoint deadline) const;
 
   const std::shared_ptr<Core> core_;
   const LeaseId lease_;
   const std::chrono::seconds ttl_;
   const std::uint64_t epoch_;  // of the history in which the lease was granted
-  const std::function<void(SessionState, const std::string&)> on_state_;
-  const std::unique_ptr<CallbackQueue> callbacks_;
+  const Listener listener_;
+  const std::shared_ptr<SessionGroup> group_;
   LocalQueue queue_;
   std::stop_source lost_;
 

@@ -1,0 +1,95 @@
+#include "lock/contenders.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+
+#include "codec/json.h"
+
+namespace conclave {
+inline namespace v1 {
+
+namespace internal {
+
+namespace {
+constexpr std::size_t kQuotedNameMax = 200;
+constexpr std::size_t kOwnerRecordMax = 4096;
+constexpr std::int64_t kSinceMillisMax = 9'000'000'000'000;  // system_clock overflows soon after
+}  // namespace
+
+std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::system_clock::time_point since) {
+  std::string ascii(host);  // a host name may hold any bytes, but JSON needs UTF-8
+  std::replace_if(
+      ascii.begin(), ascii.end(), [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
+  const std::int64_t millis = std::chrono::floor<std::chrono::milliseconds>(since.time_since_epoch()).count();
+  return Json::object().set("host", ascii).set("pid", pid).set("since_unix_ms", millis).dump();
+}
+
+std::string this_process_as_owner() {
+  std::array<char, 256> host{};
+  if (::gethostname(host.data(), host.size() - 1) != 0) host[0] = '\0';
+  return encode_owner(host.data(), ::getpid(), std::chrono::system_clock::now());
+}
+
+Contender decode_contender(const KeyValue& kv) {
+  Contender contender{.key = kv.key, .lease = kv.lease, .token = Token{number(kv.create_revision)}};
+  if (kv.value.size() > kOwnerRecordMax) return contender;
+  const auto record = Json::parse(kv.value);
+  if (!record) return contender;
+  contender.host = (*record)["host"].text();
+  const Json& pid = (*record)["pid"];
+  if (pid.is_integer() && pid.integer() > 0) contender.pid = pid.integer();
+  const Json& since = (*record)["since_unix_ms"];
+  if (since.is_integer() && since.integer() >= 0 && since.integer() <= kSinceMillisMax)
+    contender.since = std::chrono::system_clock::time_point(std::chrono::milliseconds(since.integer()));
+  return contender;
+}
+
+bool is_data_key(const KeyValue& kv) {
+  const std::string_view id = std::string_view(kv.key).substr(kv.key.rfind('/') + 1);
+  return kv.lease == LeaseId{} || id.empty() || id.find_first_not_of("0123456789abcdefABCDEF-") != id.npos;
+}
+
+Error blocked_by_data_key(const std::string& name, const KeyValue& kv) {
+  return {.code = Code::kFailedPrecondition,
+          .message = quote_name(name) + " is blocked by the data key " + quote_name(kv.key) +
+                     ": every key below the name counts as a holder; use a name with no data below it, such as " +
+                     quote_name("locks/" + name)};
+}
+
+std::string quote_name(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::size_t size = std::min(text.size(), kQuotedNameMax);
+  while (size > 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;  // keeps UTF-8 sequences whole
+  std::string quoted = "\"";
+  for (const char c : text.substr(0, size)) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < ' ' || byte == 0x7f) {
+      quoted += {'\\', 'x', kDigits[byte / 16], kDigits[byte % 16]};
+      continue;
+    }
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += c;
+  }
+  return quoted + (size < text.size() ? "\"..." : "\"");
+}
+
+}  // namespace internal
+
+std::string to_string(const Contender& contender) {
+  std::string text = contender.host.empty() ? "an unidentified client" : "host " + internal::quote_name(contender.host);
+  if (contender.pid != 0) text += ", pid " + std::to_string(contender.pid);
+  if (contender.since) {
+    const std::time_t seconds = std::chrono::system_clock::to_time_t(*contender.since);
+    std::tm utc{};
+    std::array<char, 32> formatted{};
+    if (::gmtime_r(&seconds, &utc) != nullptr && std::strftime(formatted.data(), formatted.size(), "%FT%TZ", &utc) != 0)
+      text += std::string(", since ") + formatted.data();
+  }
+  return text + " (key " + internal::quote_name(contender.key) + ")";
+}
+
+}  // namespace v1
+}  // namespace conclave

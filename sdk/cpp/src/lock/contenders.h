@@ -1,0 +1,29 @@
+// The keys in a lock's queue: the owner record in their values, and how they are listed and named in messages.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "conclave/contender.h"
+#include "conclave/result.h"
+#include "conclave/types.h"
+
+namespace conclave::inline v1::internal {
+
+// The value of a lock key; see docs/sdk/locks.md.
+std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::system_clock::time_point since);
+std::string this_process_as_owner();
+
+// Accepts any value: fields that are missing or malformed stay unset.
+Contender decode_contender(const KeyValue& kv);
+
+// True for a key that no lock client would create: it has no lease, or its last path segment is not an ID.
+bool is_data_key(const KeyValue& kv);
+Error blocked_by_data_key(const std::string& name, const KeyValue& kv);
+
+// In double quotes, escaped and truncated.
+std::string quote_name(std::string_view text);
+
+}  // namespace conclave::inline v1::internal

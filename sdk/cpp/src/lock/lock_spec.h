@@ -1,0 +1,30 @@
+// What a caller requests, and the keys that this maps to.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "lock/hold.h"
+
+namespace conclave::inline v1::internal {
+
+constexpr const char* kSessionNotReopened = "the session was lost and has not reopened yet";
+
+struct LockSpec {
+  std::string name = {};
+  HoldKind kind = HoldKind::kLock;
+  int limit = 1;           // of a semaphore
+  std::string value = {};  // of a campaign
+
+  Status check() const;
+  // The prefix of all holders and waiters.
+  std::string queue() const;
+  // One key per session, so that the session's callers take turns in its LocalQueue.
+  bool queues_locally() const { return kind == HoldKind::kLock || kind == HoldKind::kLeadership; }
+  // Sends nothing. `ticket` is the place in the LocalQueue, or zero.
+  std::unique_ptr<Hold> make_hold(const std::shared_ptr<SessionCore>& session, LocalQueue::Ticket ticket) const;
+  // `detail` names the holder or the cause, and may be empty.
+  Error timeout(const std::string& detail) const;
+};
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,142 @@
+// Waits until fewer than `limit` older keys are left: semaphores.
+#include <set>
+#include <string>
+#include <utility>
+
+#include "lock/contenders.h"
+#include "lock/waiter.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+class PermitWaiter final : public Waiter {
+ public:
+  PermitWaiter(Hold& hold, int limit)
+      : hold_(hold), limit_key_(hold.name().name + "/limit"), limit_(static_cast<std::size_t>(limit)) {}
+
+  Txn request() const override;
+  Result<Next> on_response(const TxnResult& result) override;
+  // Any older key may be the one that makes room, so deletions of all of them are watched.
+  WatchOptions watch() const override {
+    return {.key = hold_.name().range, .prefix = true, .from = watch_from_, .puts = false};
+  }
+  bool on_batch(const WatchBatch& batch) override;
+  Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
+
+ private:
+  enum class Step : std::uint8_t { kEnqueue, kStoreLimit, kRead };
+
+  Op read_all() const { return op::range({.key = hold_.name().range, .prefix = true, .keys_only = true}); }
+  Status advance(const TxnResult& result);
+
+  Hold& hold_;
+  const std::string limit_key_;
+  const std::size_t limit_;
+  Step step_ = Step::kEnqueue;
+  std::set<std::string> older_;
+  Revision watch_from_{};
+};
+
+Txn PermitWaiter::request() const {
+  Txn txn;
+  if (step_ == Step::kEnqueue) {
+    txn.when(compare::value(limit_key_) == std::to_string(limit_), compare::missing(hold_.key()))
+        .then(hold_.put(), read_all())
+        .otherwise(op::get(hold_.key()), read_all(), op::get(limit_key_));
+  } else if (step_ == Step::kStoreLimit) {
+    txn.when(compare::missing(limit_key_)).then(op::put(limit_key_, std::to_string(limit_)));
+  } else {  // also proves that our own key still exists, so the lease is alive at that revision
+    txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(read_all());
+  }
+  return txn;
+}
+
+// Handles the response to kEnqueue or kStoreLimit. The step is kRead once the key exists.
+Status PermitWaiter::advance(const TxnResult& result) {
+  const auto own = range_result(result, 0);
+  if (step_ == Step::kEnqueue && (result.succeeded || (own && !(*own)->kvs.empty()))) {
+    step_ = Step::kRead;
+    return hold_.created(result);
+  }
+  hold_.not_created();
+  if (std::exchange(step_, Step::kEnqueue) == Step::kStoreLimit) return {};
+  const auto limit = range_result(result, 2);
+  if (!limit) return fail(limit.error());
+  if ((*limit)->kvs.empty()) {
+    step_ = Step::kStoreLimit;
+    return {};
+  }
+  const std::string& stored = (*limit)->kvs.front().value;
+  if (stored == std::to_string(limit_)) return {};
+  return fail(Code::kFailedPrecondition, limit_key_ + " is " + stored + ", not " + std::to_string(limit_));
+}
+
+Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
+  const bool reread = step_ == Step::kRead;
+  if (reread) {
+    if (!result.succeeded) return fail(hold_.removed_by_others().error());
+    hold_.existed_at(result.revision);
+  } else {
+    if (auto advanced = advance(result); !advanced) return fail(std::move(advanced.error()));
+    if (step_ != Step::kRead) return Next::kRequest;
+  }
+  const auto all = range_result(result, reread ? 0 : 1);
+  if (!all) return fail(all.error());
+  older_.clear();
+  const KeyValue* oldest = nullptr;
+  const KeyValue* data = nullptr;
+  for (const KeyValue& kv : (*all)->kvs) {
+    if (number(kv.create_revision) >= hold_.revision()) continue;
+    if (auto checked = check_not_below(hold_.name(), kv.key); !checked) return fail(std::move(checked.error()));
+    older_.insert(kv.key);
+    if (is_data_key(kv)) data = &kv;
+    if (oldest == nullptr || kv.create_revision < oldest->create_revision) oldest = &kv;
+  }
+  if (older_.size() < limit_) return Next::kAcquired;
+  if (data != nullptr) return fail(blocked_by_data_key(hold_.name().name, *data));
+  if (oldest != nullptr) set_blocker(*oldest);
+  watch_from_ = Revision{number(result.revision) + 1};
+  return Next::kWatch;
+}
+
+bool PermitWaiter::on_batch(const WatchBatch& batch) {
+  if (batch.gap) return true;
+  for (const Event& event : batch.events) {
+    if (event.kv.key == hold_.key()) return true;
+    older_.erase(event.kv.key);
+  }
+  return older_.size() < limit_;
+}
+
+// Reads first, and creates the key only if none was added meanwhile: an unwanted key would delay others.
+Result<bool> PermitWaiter::try_acquire(TimePoint deadline, const std::stop_token& stop) {
+  while (step_ != Step::kRead) {
+    Txn txn = request();
+    if (step_ == Step::kEnqueue) {
+      auto now = hold_.run(Txn().then(read_all()), deadline, stop);
+      hold_.not_created();
+      if (!now) return fail(std::move(now.error()));
+      const auto all = range_result(*now, 0);
+      if (!all) return fail(all.error());
+      if ((*all)->kvs.size() >= limit_) {
+        for (const KeyValue& kv : (*all)->kvs)
+          if (is_data_key(kv)) return fail(blocked_by_data_key(hold_.name().name, kv));
+        return false;
+      }
+      txn.when(compare::create_revision(hold_.name().range).all_with_prefix() < number(now->revision) + 1);
+    }
+    auto result = hold_.run(txn, deadline, stop);
+    if (!result) return fail(std::move(result.error()));
+    if (auto advanced = advance(*result); !advanced) return fail(std::move(advanced.error()));
+  }
+  return true;
+}
+
+}  // namespace
+
+std::unique_ptr<Waiter> make_permit_waiter(Hold& hold, int limit) {
+  return std::make_unique<PermitWaiter>(hold, limit);
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,101 @@
+// Waits until no older key is left in the range: mutexes, reader-writer locks and elections.
+#include <string>
+#include <utility>
+
+#include "lock/contenders.h"
+#include "lock/holder_lookup.h"
+#include "lock/waiter.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+class QueueWaiter final : public Waiter {
+ public:
+  explicit QueueWaiter(Hold& hold) : hold_(hold) {}
+
+  Txn request() const override;
+  Result<Next> on_response(const TxnResult& result) override;
+  WatchOptions watch() const override { return {.key = awaited_, .from = watch_from_, .puts = false}; }
+  bool on_batch(const WatchBatch&) override { return true; }  // a deletion or a gap: read again
+  Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
+
+ private:
+  enum class Step : std::uint8_t { kEnqueue, kReadPredecessor, kReadOldest };
+
+  Op read_oldest() const { return op::range(oldest_key(hold_.name().range)); }
+
+  Hold& hold_;
+  Step step_ = Step::kEnqueue;
+  std::string awaited_;
+  Revision watch_from_{};
+};
+
+// Reads also prove that our own key still exists, so the lease is alive at their revision.
+Txn QueueWaiter::request() const {
+  Txn txn;
+  if (step_ == Step::kEnqueue) {
+    txn.when(compare::missing(hold_.key()))
+        .then(hold_.put(), read_oldest())
+        .otherwise(op::get(hold_.key()), read_oldest());
+    return txn;
+  }
+  RangeOptions older = oldest_key(hold_.name().range);
+  older.max_create_revision = Revision{hold_.revision() - 1};
+  if (step_ == Step::kReadPredecessor) older.order = SortOrder::kDescend;
+  txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(op::range(std::move(older)));
+  return txn;
+}
+
+// A data key fails the wait only once it is the oldest key: until then, the holder that wrote it may still delete it.
+Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
+  const Step step = std::exchange(step_, Step::kReadPredecessor);
+  if (step == Step::kEnqueue) {
+    if (auto created = hold_.created(result); !created) return fail(std::move(created.error()));
+  } else {
+    if (!result.succeeded) return fail(hold_.removed_by_others().error());
+    hold_.existed_at(result.revision);
+  }
+  const auto range = range_result(result, step == Step::kEnqueue ? 1 : 0);
+  if (!range) return fail(range.error());
+  if ((*range)->kvs.empty() || number((*range)->kvs.front().create_revision) >= hold_.revision())
+    return Next::kAcquired;
+
+  const KeyValue& older = (*range)->kvs.front();
+  if (is_data_key(older)) {
+    if (step != Step::kReadPredecessor) return fail(blocked_by_data_key(hold_.name().name, older));
+    step_ = Step::kReadOldest;
+    return Next::kRequest;
+  }
+  if (step != Step::kReadPredecessor) set_blocker(older);
+  if (step == Step::kEnqueue) return Next::kRequest;
+  if (auto checked = check_not_below(hold_.name(), older.key); !checked) return fail(std::move(checked.error()));
+  awaited_ = older.key;
+  watch_from_ = Revision{number(result.revision) + 1};
+  return Next::kWatch;
+}
+
+Result<bool> QueueWaiter::try_acquire(TimePoint deadline, const std::stop_token& stop) {
+  Txn txn;
+  txn.when(compare::create_revision(hold_.name().range).all_with_prefix() == 0, compare::missing(hold_.key()))
+      .then(hold_.put())
+      .otherwise(op::get(hold_.key()), read_oldest());
+  auto result = hold_.run(txn, deadline, stop);
+  if (!result) return fail(std::move(result.error()));
+  const auto own = range_result(*result, 0);
+  if (result->succeeded || (own && !(*own)->kvs.empty())) {
+    if (auto created = hold_.created(*result); !created) return fail(std::move(created.error()));
+    return true;
+  }
+  hold_.not_created();
+  const auto oldest = range_result(*result, 1);
+  if (oldest && !(*oldest)->kvs.empty() && is_data_key((*oldest)->kvs.front()))
+    return fail(blocked_by_data_key(hold_.name().name, (*oldest)->kvs.front()));
+  return false;
+}
+
+}  // namespace
+
+std::unique_ptr<Waiter> make_queue_waiter(Hold& hold) { return std::make_unique<QueueWaiter>(hold); }
+
+}  // namespace conclave::inline v1::internal

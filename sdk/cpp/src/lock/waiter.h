@@ -1,0 +1,60 @@
+// The protocol that takes one Hold from no key to ownership. It decides what to send and watch but does no I/O, so the
+// blocking driver (claim.cc) and the asynchronous one (async_acquisition.cc) share it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stop_token>
+
+#include "conclave/txn.h"
+#include "conclave/watch.h"
+#include "lock/hold.h"
+#include "lock/lock_spec.h"
+
+namespace conclave::inline v1::internal {
+
+class Waiter {
+ public:
+  enum class Next : std::uint8_t {
+    kAcquired,
+    kRequest,  // send request(), and pass the response to on_response(); also the first step
+    kWatch,    // start watch(), pass its batches to on_batch() until that returns true, then continue with kRequest
+  };
+
+  virtual ~Waiter() = default;
+  virtual Txn request() const = 0;  // may be applied twice without harm
+  virtual Result<Next> on_response(const TxnResult& result) = 0;
+  virtual WatchOptions watch() const = 0;
+  virtual bool on_batch(const WatchBatch& batch) = 0;
+
+  // The alternative to all of the above: blocks for its own requests, and creates the key only if that needs no
+  // waiting.
+  virtual Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) = 0;
+
+  // The oldest key last seen ahead of this one.
+  const std::optional<KeyValue>& blocker() const { return blocker_; }
+
+ protected:
+  void set_blocker(const KeyValue& kv) { blocker_ = kv; }
+
+ private:
+  std::optional<KeyValue> blocker_;
+};
+
+// `hold` must outlive the waiter.
+std::unique_ptr<Waiter> make_queue_waiter(Hold& hold);
+std::unique_ptr<Waiter> make_permit_waiter(Hold& hold, int limit);
+
+inline std::unique_ptr<Waiter> make_waiter(const LockSpec& spec, Hold& hold) {
+  return spec.kind == HoldKind::kPermit ? make_permit_waiter(hold, spec.limit) : make_queue_waiter(hold);
+}
+
+// The range that operation `index` of a transaction read; kInternal if the response has none.
+inline Result<const RangeResult*> range_result(const TxnResult& result, std::size_t index) {
+  const RangeResult* range = index < result.results.size() ? result.results[index].range() : nullptr;
+  if (range == nullptr) return fail(Code::kInternal, "the server's response has no range");
+  return range;
+}
+
+}  // namespace conclave::inline v1::internal

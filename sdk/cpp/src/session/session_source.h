@@ -1,0 +1,75 @@
+// The leases behind one Session: a single one, or with `reopen` one after another. Also runs `on_state`.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+
+#include "client/core.h"
+#include "conclave/session.h"
+#include "runtime/guarded.h"
+#include "runtime/retry.h"
+#include "session/session_core.h"
+
+namespace conclave::inline v1::internal {
+
+class SessionSource : public std::enable_shared_from_this<SessionSource> {
+ public:
+  struct Current {
+    std::shared_ptr<SessionCore> session;
+    bool reopens = false;           // once lost, `session` will be replaced
+    std::stop_token replaced = {};  // fires when it is replaced, or reopening ends; for callbacks that do not block
+  };
+
+  // Grants the first lease, in the caller's thread.
+  static Result<std::shared_ptr<SessionSource>> open(const std::shared_ptr<Core>& core, SessionOptions options);
+  SessionSource(std::shared_ptr<Core> core, SessionOptions options);
+
+  Core& core() const { return *core_; }
+  const std::shared_ptr<SessionCore>& first() const { return first_; }
+  Current current() const;
+  // Returns a live session, waiting for the replacement of a lost one. kAborted if there will be none.
+  Result<std::shared_ptr<SessionCore>> wait_live(TimePoint deadline, const std::stop_token& stop) const;
+  // Whether a waiter that failed with `error` queues again. A deleted key is often the first sign of a lost lease.
+  bool requeues_after(const Error& error) const { return error.code == Code::kAborted && current().reopens; }
+  // Stops reopening and returns the last session.
+  std::shared_ptr<SessionCore> stop_reopening();
+  void end_callbacks() { callbacks_->close(); }  // none runs or starts afterwards
+
+  std::atomic<std::size_t>& async_acquisitions() { return async_acquisitions_; }  // how many are pending
+
+ private:
+  SessionCore::Listener listener();
+  void report(SessionState state, const std::string& why);
+  // On the timer thread:
+  void on_lost();
+  void grant_later();
+  void grant();
+  void on_grant(const Result<GrantedLease>& granted);
+
+  const std::shared_ptr<Core> core_;
+  const SessionOptions options_;
+  const std::unique_ptr<CallbackQueue> callbacks_;
+  std::shared_ptr<SessionCore> first_;  // set by open()
+  std::atomic<std::size_t> async_acquisitions_{0};
+
+  // Used on the timer thread only.
+  Backoff backoff_;
+  TimePoint changed_at_ = BootClock::now();  // when the current session was granted or lost
+  bool failure_logged_ = false;
+
+  mutable AnnotatedMutex mutex_;
+  std::shared_ptr<SessionCore> current_ CONCLAVE_GUARDED_BY(mutex_);
+  bool reopens_ CONCLAVE_GUARDED_BY(mutex_);
+  std::stop_source replaced_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
+struct SessionAccess {
+  static const std::shared_ptr<SessionSource>& source(const Session& session);
+};
+
+}  // namespace conclave::inline v1::internal
