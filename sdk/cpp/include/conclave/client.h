@@ -57,8 +57,10 @@ struct TlsOptions {
 };
 
 struct ClientOptions {
-  std::vector<std::string> endpoints = {};  // "http://host:2379", or all "https://..."; at least one
-  std::string key_prefix = {};              // put before every key and name; taken off again in answers
+  // At least one: "http://host:2379", or all "https://...". "host:2379" uses https if a TLS option is set or another
+  // endpoint uses https, and http otherwise. An item may be a list separated by commas or white space.
+  std::vector<std::string> endpoints = {};
+  std::string key_prefix = {};  // put before every key and name; taken off again in answers
   std::chrono::milliseconds call_timeout = std::chrono::seconds(5);
   int callback_threads = 2;                           // 1 to 64
   std::function<void(const LogLine&)> log = nullptr;  // called on a callback thread, one line at a time
@@ -76,8 +78,13 @@ struct ClientOptions {
   // once, without it by the first call.
   std::function<void(ConnectionState, const std::string& why)> on_state = nullptr;
 
+  // Reads the cluster's member list every 30 s, and also uses the advertised client URLs that respond. Leave it off if
+  // all requests must go through a proxy.
+  bool follow_members = false;
+
   // Reads CONCLAVE_ENDPOINTS (comma-separated; http://127.0.0.1:2379 if unset), CONCLAVE_KEY_PREFIX, CONCLAVE_CA_FILE,
-  // CONCLAVE_CERT_FILE, CONCLAVE_KEY_FILE, CONCLAVE_USER and CONCLAVE_PASSWORD_FILE. Their sense is checked by open().
+  // CONCLAVE_CERT_FILE, CONCLAVE_KEY_FILE, CONCLAVE_USER, CONCLAVE_PASSWORD_FILE and CONCLAVE_FOLLOW_MEMBERS.
+  // kInvalidArgument if the last is neither true nor false; open() validates the others.
   static Result<ClientOptions> from_environment();
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/endpoint_urls.h"
 #include "client/prepared_txn.h"
 #include "codec/codec.h"
 #include "http/transport.h"
@@ -17,16 +18,7 @@ namespace {
 constexpr int kCallbackThreadsMax = 64;
 
 Status check(const ClientOptions& options) {
-  if (options.endpoints.empty()) return fail(Code::kInvalidArgument, "endpoints: at least one is required");
-  if (options.endpoints.size() > internal::kEndpointsMax)
-    return fail(Code::kInvalidArgument, "endpoints: at most " + std::to_string(internal::kEndpointsMax));
   const bool tls = options.endpoints.front().starts_with("https:");
-  for (const std::string& endpoint : options.endpoints) {
-    if (!internal::valid_endpoint(endpoint))
-      return fail(Code::kInvalidArgument, "endpoints: '" + endpoint + "' is not a URL of the form http://host:2379");
-    if (endpoint.starts_with("https:") != tls)
-      return fail(Code::kInvalidArgument, "endpoints: http and https mixed: '" + endpoint + "'");
-  }
   if (!tls && options.tls != TlsOptions{})
     return fail(Code::kInvalidArgument, "tls: TLS options require https endpoints");
   if (options.tls.cert_file.empty() != options.tls.key_file.empty())
@@ -68,6 +60,9 @@ std::string_view to_string(ConnectionState state) noexcept {
 using internal::Effect;
 
 Result<Client> Client::open(ClientOptions options) {
+  auto endpoints = internal::normalize_endpoints(options);
+  if (!endpoints) return fail(std::move(endpoints.error()));
+  options.endpoints = std::move(*endpoints);
   if (auto checked = check(options); !checked) return fail(std::move(checked.error()));
   if (internal::transport_lost())
     return fail(Code::kFailedPrecondition,

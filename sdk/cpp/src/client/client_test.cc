@@ -34,7 +34,7 @@ TEST(ClientOptions, NamesTheCulprit) {
   expect_refused({.endpoints = {"http://a:1", "nonsense"}}, "nonsense");
   expect_refused({.endpoints = {"http://a:1/path"}}, "/path");
   expect_refused({.endpoints = {"ftp://a:1"}}, "ftp");
-  expect_refused({.endpoints = {"HTTPS://a:1"}}, "HTTPS");  // not taken for one without TLS
+  expect_refused({.endpoints = {"http://b:1", "HTTPS://a:1"}}, "mixed");  // not taken for one without TLS
   expect_refused({.endpoints = {"http://a:99999999"}}, "99999999");
   expect_refused({.endpoints = {"http://a:1", "https://b:1"}}, "https://b:1");
   expect_refused({.endpoints = {"http://a:1"}, .call_timeout = 0ms}, "call_timeout");
@@ -69,6 +69,27 @@ TEST(ClientOptions, ComeFromTheEnvironment) {
   ::unsetenv("CONCLAVE_ENDPOINTS");
   ::unsetenv("CONCLAVE_KEY_PREFIX");
   EXPECT_EQ(ClientOptions::from_environment().or_throw().endpoints, std::vector<std::string>{"http://127.0.0.1:2379"});
+}
+
+TEST(ClientOptions, EnvironmentMayContainWhiteSpace) {
+  ::setenv("CONCLAVE_ENDPOINTS", "http://a:2379, b:2379,\r\n", 1);
+  EXPECT_EQ(ClientOptions::from_environment().or_throw().endpoints,
+            (std::vector<std::string>{"http://a:2379", "b:2379"}));
+  ::setenv("CONCLAVE_ENDPOINTS", " , ", 1);  // a list of unset variables must not select the local default
+  expect_refused(ClientOptions::from_environment().or_throw(), "at least one");
+  ::unsetenv("CONCLAVE_ENDPOINTS");
+}
+
+TEST(ClientOptions, FollowMembersComesFromTheEnvironment) {
+  EXPECT_FALSE(ClientOptions::from_environment().or_throw().follow_members);
+  for (const auto& [text, value] : {std::pair{"1", true}, {"True\n", true}, {"off", false}, {"", false}}) {
+    ::setenv("CONCLAVE_FOLLOW_MEMBERS", text, 1);
+    EXPECT_EQ(ClientOptions::from_environment().or_throw().follow_members, value) << text;
+  }
+  ::setenv("CONCLAVE_FOLLOW_MEMBERS", "ture", 1);
+  EXPECT_EQ(ClientOptions::from_environment().error().message,
+            "CONCLAVE_FOLLOW_MEMBERS: 'ture' is neither true nor false");
+  ::unsetenv("CONCLAVE_FOLLOW_MEMBERS");
 }
 
 TEST(Client, FailsUnavailableWhenNobodyAnswersInTime) {
@@ -134,8 +155,8 @@ TEST(Endpoints, KnowAReplacedClusterFromAStrayMember) {
   EXPECT_FALSE(endpoints.belongs(2, 9));  // a stray member
   EXPECT_EQ(endpoints.generation(), 0u);
   EXPECT_TRUE(endpoints.belongs(0, 7));
-  endpoints.bad(0);  // the others go away ...
-  endpoints.bad(1);
+  endpoints.bad(0, "down");  // the others go away ...
+  endpoints.bad(1, "down");
   EXPECT_TRUE(endpoints.belongs(2, 9));  // ... and all that answer share the new id
   EXPECT_EQ(endpoints.generation(), 1u);
   EXPECT_FALSE(endpoints.belongs(0, 7));
@@ -146,11 +167,55 @@ TEST(Endpoints, LeaveAFailedMemberAloneAndComeBack) {
   const auto first = endpoints.choose(0);
   endpoints.good(first);
   EXPECT_TRUE(endpoints.connected());
-  endpoints.bad(first);
+  endpoints.bad(first, "down");
   EXPECT_EQ(endpoints.choose(0), 1 - first);
   EXPECT_EQ(endpoints.choose(std::uint64_t{1} << (1 - first)), first);  // if need be
-  endpoints.bad(1 - first);
+  endpoints.bad(1 - first, "down");
   EXPECT_FALSE(endpoints.connected());
+}
+
+TEST(Endpoints, UseOnlyActiveOnesAndKeepAtLeastOne) {
+  internal::Endpoints endpoints({"http://a:1"});
+  ASSERT_TRUE(endpoints.belongs(0, 7));
+  ASSERT_EQ(endpoints.find_or_add("http://b:1", 0), 1u);
+  EXPECT_EQ(endpoints.find_or_add("http://a:1", 0), 0u);
+  endpoints.bad(0, "down");
+  EXPECT_EQ(endpoints.choose(1), 0u);
+  EXPECT_FALSE(endpoints.belongs(1, 9));  // an inactive endpoint cannot replace the cluster
+  endpoints.good(1);
+  EXPECT_FALSE(endpoints.connected());
+  endpoints.set_active(internal::endpoint_bit(1));
+  endpoints.set_active(0);
+  EXPECT_EQ(endpoints.url(endpoints.choose(0)), "http://b:1");
+  EXPECT_EQ(endpoints.failing(), 0u);
+}
+
+TEST(Endpoints, ReuseInactiveIndexesWhenFull) {
+  internal::Endpoints endpoints({"http://a:1"});
+  for (int port = 1; port <= 200; ++port) {
+    const std::string url = "http://b:" + std::to_string(port);
+    const std::size_t index = endpoints.find_or_add(url, 0).value_or(0);
+    EXPECT_LT(index, internal::kEndpointsMax);
+    EXPECT_EQ(endpoints.url(index), url);
+  }
+  EXPECT_EQ(endpoints.url(0), "http://a:1");
+  EXPECT_FALSE(endpoints.find_or_add("http://c:1", ~std::uint64_t{0}));
+}
+
+TEST(OutageLog, LimitsTheLinesOfAFlappingMemberAndLogsALastingOutage) {
+  internal::OutageLog log;
+  const internal::TimePoint start{1h};
+  EXPECT_EQ(log.failed(start), "");
+  EXPECT_FALSE(log.failed(start + 1s));
+  EXPECT_EQ(log.recovered(start + 2s), 2s);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_FALSE(log.failed(start + 3s));
+    EXPECT_FALSE(log.recovered(start + 3s));
+  }
+  EXPECT_FALSE(log.failed(start + 6s));
+  EXPECT_EQ(log.failed(start + 11s), " (earlier failures not logged: 3)");
+  EXPECT_FALSE(log.failed(start + 60s));
+  EXPECT_EQ(log.recovered(start + 66s), 60s);
 }
 
 TEST(ShutdownSignal, TurnsASignalIntoAStopToken) {

@@ -8,7 +8,7 @@ namespace conclave::inline v1::internal {
 
 void Connection::start() {
   if (!on_state_) return;
-  for (std::size_t i = 0; i < core_.endpoints().size(); ++i) look_at(i);
+  for (const std::size_t i : endpoint_indexes(core_.endpoints().active())) look_at(i);
 }
 
 ConnectionState Connection::state() const {
@@ -36,9 +36,7 @@ std::string Connection::why(ConnectionState state) const {
   if (state == ConnectionState::kConnected) return "all members in use are responding";
   if (state == ConnectionState::kClosed) return Core::closed_error().message;
   std::string text = "unreachable or without a leader:";
-  const std::uint64_t failing = core_.endpoints().failing();
-  for (std::size_t i = 0; i < core_.endpoints().size(); ++i)
-    if ((failing >> i & 1) != 0) text += ' ' + core_.endpoints().url(i);
+  for (const std::size_t i : endpoint_indexes(core_.endpoints().failing())) text += ' ' + core_.endpoints().url(i);
   return text;
 }
 
@@ -48,9 +46,7 @@ void Connection::look_later() {
     const auto core = weak.lock();
     if (!core) return;
     Connection& self = core->connection();
-    const std::uint64_t failing = core->endpoints().failing();
-    for (std::size_t i = 0; i < core->endpoints().size(); ++i)
-      if ((failing >> i & 1) != 0) self.look_at(i);
+    for (const std::size_t i : endpoint_indexes(core->endpoints().failing())) self.look_at(i);
     self.looking_ = false;
     self.look_later();
   });
@@ -63,7 +59,7 @@ void Connection::look_at(std::size_t member) {
     if (finding == Probes::Finding::kAnswers) {
       core->endpoints().recovered(member);
     } else {
-      core->endpoints().bad(member);
+      core->endpoints().bad(member, Probes::describe(finding));
     }
   });
 }

@@ -38,8 +38,11 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
   auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
   core->endpoints_.set_listener([raw = core.get()] {
     raw->connection_.changed();
+    if (raw->follower_) raw->follower_->endpoints_changed();
     if (const auto notify = raw->watches_.endpoints_changed.load()) notify(*raw->watches_.hub);
   });
+  core->endpoints_.set_logger(
+      [raw = core.get()](LogLevel level, std::string text) { raw->log(level, std::move(text)); });
   if (core->login_) core->login_->attach(core);
   if (core->secrets_) {
     core->secrets_->set_reporter([weak = std::weak_ptr<Core>(core)](LogLevel level, std::string text) {
@@ -50,6 +53,7 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
     if (const auto core = weak.lock()) core->log(LogLevel::kWarning, problem);
   });
   core->connection_.start();
+  if (core->follower_) core->follower_->start();
   return core;
 }
 
@@ -64,7 +68,8 @@ Core::Core(ClientOptions options, std::shared_ptr<Secrets> secrets)
       callbacks_(std::make_shared<CallbackPool>(options.callback_threads)),
       log_queue_(std::make_unique<CallbackQueue>(callbacks_, "log")),
       call_queue_(std::make_unique<CallbackQueue>(callbacks_, "on_call")),
-      connection_(*this, std::move(options.on_state), std::make_unique<CallbackQueue>(callbacks_, "on_state")) {}
+      connection_(*this, std::move(options.on_state), std::make_unique<CallbackQueue>(callbacks_, "on_state")),
+      follower_(options.follow_members ? std::make_unique<MemberFollower>(*this, endpoints_.active()) : nullptr) {}
 
 std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
   return std::make_unique<CallbackQueue>(callbacks_, std::move(name));
@@ -162,7 +167,7 @@ std::string Core::metrics_text() {
     text.sample("state=\"" + std::string(to_string(state)) + "\"", connection_.state() == state ? 1 : 0);
   text.family("conclave_client_member_failed", "gauge", "1 for a member that failed and has not responded since.");
   const std::uint64_t failing = endpoints_.failing();
-  for (std::size_t i = 0; i < endpoints_.size(); ++i)
+  for (const std::size_t i : endpoint_indexes(endpoints_.active()))
     text.sample("endpoint=\"" + endpoints_.url(i) + "\"", static_cast<double>(failing >> i & 1));
   text.family("conclave_client_callback_exceptions_total", "counter", "Application callbacks that threw an exception.");
   text.sample({}, static_cast<double>(callbacks_->thrown()));

@@ -19,6 +19,7 @@
 #include "client/endpoints.h"
 #include "client/history.h"
 #include "client/login.h"
+#include "client/member_follower.h"
 #include "client/metrics.h"
 #include "client/probes.h"
 #include "client/rpc.h"
@@ -63,6 +64,7 @@ struct Tuning {
   std::chrono::milliseconds call_quiet{500};     // a call unanswered for this long: is the member alive?
   std::chrono::milliseconds probe{750};          // one that has not said so by then hangs
   std::chrono::milliseconds member_check{5000};  // between two looks at a member that failed
+  std::chrono::milliseconds member_list{30000};  // between two reads of the member list
 };
 
 class Core : public std::enable_shared_from_this<Core> {
@@ -141,6 +143,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::unique_ptr<CallbackQueue> log_queue_;
   std::unique_ptr<CallbackQueue> call_queue_;
   Connection connection_;
+  const std::unique_ptr<MemberFollower> follower_;  // null unless follow_members is set
 
   std::atomic<bool> closed_{false};
   std::atomic<bool> stopped_{false};

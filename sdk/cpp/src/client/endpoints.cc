@@ -1,7 +1,10 @@
 #include "client/endpoints.h"
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
+#include "client/proxy_reply.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
@@ -10,58 +13,124 @@ namespace {
 constexpr std::chrono::milliseconds kLeftAloneMin{250};
 constexpr std::chrono::milliseconds kLeftAloneMax{5000};
 constexpr int kDoublingsMax = 5;
-
-bool in(std::uint64_t set, std::size_t i) { return (set >> i & 1) != 0; }
 }  // namespace
 
-Endpoints::Endpoints(const std::vector<std::string>& urls, const Credentials& credentials) {
+std::vector<std::size_t> endpoint_indexes(std::uint64_t set) {
+  std::vector<std::size_t> indexes;
+  for (; set != 0; set &= set - 1) indexes.push_back(static_cast<std::size_t>(std::countr_zero(set)));
+  return indexes;
+}
+
+Endpoints::Endpoints(const std::vector<std::string>& urls, Credentials credentials)
+    : credentials_(std::move(credentials)) {
   for (const std::string& url : urls) {
-    Entry entry;
-    entry.url = url;
-    entry.member = make_member(url, credentials);
-    entries_.push_back(std::move(entry));
+    active_ |= endpoint_bit(entries_.size());
+    entries_.push_back(new_entry(url));
   }
   current_ = random_below(entries_.size());  // clients spread over the members
+}
+
+Endpoints::Entry Endpoints::new_entry(const std::string& url) const {
+  Entry entry;
+  entry.url = url;
+  entry.member = make_member(url, credentials_);
+  return entry;
+}
+
+std::string Endpoints::url(std::size_t i) const {
+  std::scoped_lock lock(mutex_);
+  return entries_[i].url;
+}
+
+std::shared_ptr<Member> Endpoints::member(std::size_t i) const {
+  std::scoped_lock lock(mutex_);
+  return entries_[i].member;
+}
+
+std::optional<std::size_t> Endpoints::next_in(std::uint64_t set, std::size_t from) const {
+  for (std::size_t n = 0; n < entries_.size(); ++n)
+    if (const std::size_t i = (from + n) % entries_.size(); (set & endpoint_bit(i)) != 0) return i;
+  return std::nullopt;
 }
 
 std::size_t Endpoints::choose(std::uint64_t tried) {
   std::scoped_lock lock(mutex_);
   const auto now = BootClock::now();
-  std::size_t fallback = current_;
-  bool have_fallback = false;
-  for (std::size_t n = 0; n < entries_.size(); ++n) {
-    const std::size_t i = (current_ + n) % entries_.size();
-    if (in(tried, i)) continue;
-    if (entries_[i].bad_until <= now) return i;
-    if (!have_fallback) fallback = i;
-    have_fallback = true;
-  }
-  return fallback;
-}
-
-bool Endpoints::any_untried(std::uint64_t tried) const {
+  const std::uint64_t untried = active() & ~tried;
+  std::uint64_t ready = untried;
   for (std::size_t i = 0; i < entries_.size(); ++i)
-    if (!in(tried, i)) return true;
-  return false;
+    if (entries_[i].bad_until > now) ready &= ~endpoint_bit(i);
+  return next_in(ready != 0 ? ready : untried, current_).value_or(current_);
 }
 
 template <class Change>
 void Endpoints::change(Change&& change) {
   {
     std::scoped_lock lock(mutex_);
-    const bool connected = connected_;
-    const std::uint64_t failing = failing_;
+    const auto before = std::tuple(connected_, failing_, active());
     change();
-    if (connected == connected_ && failing == failing_) return;
+    if (before == std::tuple(connected_, failing_, active())) return;
   }
   if (listener_) listener_();
 }
 
+std::optional<std::size_t> Endpoints::find_or_add(const std::string& url, std::uint64_t keep) {
+  Entry replaced;  // closes its connections after the mutex is released
+  std::scoped_lock lock(mutex_);
+  const auto found = std::ranges::find(entries_, url, &Entry::url);
+  if (found != entries_.end()) return static_cast<std::size_t>(found - entries_.begin());
+  if (entries_.size() < kEndpointsMax) {
+    entries_.push_back(new_entry(url));
+    return entries_.size() - 1;
+  }
+  // Indexes are reused in turn, because a request in flight may still refer to one that was just deactivated.
+  const auto unused = next_in(~(active() | keep), last_reused_ + 1);
+  if (!unused) return std::nullopt;
+  last_reused_ = *unused;
+  replaced = std::exchange(entries_[*unused], new_entry(url));
+  return unused;
+}
+
+void Endpoints::set_active(std::uint64_t set) {
+  if (set == 0) return;
+  std::vector<Entry> replaced;  // close their connections after the mutex is released
+  change([&] {
+    for (const std::size_t i : endpoint_indexes(active() & ~set))
+      replaced.push_back(std::exchange(entries_[i], new_entry(entries_[i].url)));
+    active_ = set;
+    failing_ &= set;
+    current_ = next_in(set, current_).value_or(current_);
+    connected_ = connected_ && failing_ != set;
+  });
+}
+
+void Endpoints::clear_failure(std::size_t i) {
+  if ((failing_ & endpoint_bit(i)) == 0) return;
+  Entry& entry = entries_[i];
+  entry.failures = 0;
+  entry.bad_until = {};
+  failing_ &= ~endpoint_bit(i);
+  const auto outage = entry.outages.recovered(BootClock::now());
+  if (outage && logger_)
+    logger_(LogLevel::kInfo, "member " + entry.url + " recovered after " + std::to_string(outage->count()) + " ms");
+}
+
+void Endpoints::log_failure(std::size_t i, std::string_view cause) {
+  const auto note = entries_[i].outages.failed(BootClock::now());
+  if (!note || !logger_) return;
+  std::string line = "member " + entries_[i].url + " failed: " + printable_excerpt(cause) + "; ";
+  if (const auto next = next_in(active() & ~failing_, current_)) {
+    line += (current_ == i ? "failing over to " : "continuing with ") + entries_[*next].url;
+  } else {
+    line += "no other member is available";
+  }
+  logger_(LogLevel::kWarning, line + *note);
+}
+
 void Endpoints::good(std::size_t i) {
   change([&] {
-    entries_[i].failures = 0;
-    entries_[i].bad_until = {};
-    failing_ &= ~(std::uint64_t{1} << i);
+    if (!is_active(i)) return;
+    clear_failure(i);
     current_ = i;
     connected_ = true;
   });
@@ -69,25 +138,26 @@ void Endpoints::good(std::size_t i) {
 
 void Endpoints::recovered(std::size_t i) {
   change([&] {
-    entries_[i].failures = 0;
-    entries_[i].bad_until = {};
-    failing_ &= ~(std::uint64_t{1} << i);
+    if (!is_active(i)) return;
+    clear_failure(i);
     if (!connected_) current_ = i;
     connected_ = true;
   });
 }
 
-void Endpoints::bad(std::size_t i) {
+void Endpoints::bad(std::size_t i, std::string_view cause) {
   change([&] {
+    if (!is_active(i)) return;
     Entry& entry = entries_[i];
     const auto now = BootClock::now();
     entry.bad_until = now + std::min(kLeftAloneMax, kLeftAloneMin * (1 << std::min(entry.failures, kDoublingsMax)));
     ++entry.failures;
     entry.cluster = 0;
-    failing_ |= std::uint64_t{1} << i;
-    if (current_ == i) current_ = (i + 1) % entries_.size();
-    connected_ =
-        connected_ && std::any_of(entries_.begin(), entries_.end(), [](const Entry& e) { return e.failures == 0; });
+    failing_ |= endpoint_bit(i);
+    log_failure(i, cause);
+    const std::uint64_t healthy = active() & ~failing_;
+    if (current_ == i) current_ = next_in(healthy != 0 ? healthy : active(), i + 1).value_or(i);
+    connected_ = connected_ && healthy != 0;
   });
 }
 
@@ -104,6 +174,7 @@ bool Endpoints::connected() const {
 bool Endpoints::belongs(std::size_t i, std::uint64_t cluster) {
   if (cluster == 0) return true;  // an answer that does not say
   std::scoped_lock lock(mutex_);
+  if (!is_active(i)) return cluster == cluster_;
   entries_[i].cluster = cluster;
   if (cluster == cluster_) return true;
   for (const Entry& entry : entries_)

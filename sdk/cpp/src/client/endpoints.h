@@ -1,14 +1,20 @@
 // The members a client knows, which of them to use next, and which to leave alone for a while. Safe from all threads.
 #pragma once
 
+#include <atomic>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "client/outage_log.h"
+#include "conclave/client.h"
 #include "http/transport.h"
 #include "runtime/clock.h"
 
@@ -16,25 +22,40 @@ namespace conclave::inline v1::internal {
 
 constexpr std::size_t kEndpointsMax = 64;
 
+// A set of endpoints has one bit for each index.
+constexpr std::uint64_t endpoint_bit(std::size_t i) { return std::uint64_t{1} << i; }
+std::vector<std::size_t> endpoint_indexes(std::uint64_t set);
+
+// An index stays valid for the life of the object. Only active endpoints are chosen; reports on others are ignored.
 class Endpoints {
  public:
-  explicit Endpoints(const std::vector<std::string>& urls, const Credentials& credentials = {});  // 1 to kEndpointsMax
+  // 1 to kEndpointsMax URLs, which become the active endpoints.
+  explicit Endpoints(const std::vector<std::string>& urls, Credentials credentials = {});
 
-  std::size_t size() const { return entries_.size(); }
-  const std::string& url(std::size_t i) const { return entries_[i].url; }
-  Member& member(std::size_t i) { return *entries_[i].member; }
+  std::uint64_t active() const { return active_; }  // never empty
+  std::size_t size() const { return static_cast<std::size_t>(std::popcount(active())); }
+  std::string url(std::size_t i) const;
+  std::shared_ptr<Member> member(std::size_t i) const;
+
+  // Returns the index of `url`, adding it as an inactive endpoint if it is new. A full table reuses an inactive index
+  // that is not in `keep`; nothing is returned if there is none.
+  std::optional<std::size_t> find_or_add(const std::string& url, std::uint64_t keep);
+  void set_active(std::uint64_t set);  // an empty set is ignored
 
   // The one in use, or the next that is not in `tried` (a bit for each) and not left alone; if need be one that is.
   std::size_t choose(std::uint64_t tried);
-  bool any_untried(std::uint64_t tried) const;
+  bool any_untried(std::uint64_t tried) const { return (active() & ~tried) != 0; }
 
-  void good(std::size_t i);       // it answered
-  void bad(std::size_t i);        // it did not, or cannot work: others come first for a while
-  void recovered(std::size_t i);  // it answers again, but another one is in use
-  bool connected() const;         // one answered, and not all have failed since
-  std::uint64_t failing() const;  // a bit for each that failed and has not answered since
-  // Runs after connected() or failing() changed, on the thread that changed it. To be set before anything else is done.
+  void good(std::size_t i);                         // it answered
+  void bad(std::size_t i, std::string_view cause);  // it did not, or cannot work: others come first for a while
+  void recovered(std::size_t i);                    // it answers again, but another one is in use
+  bool connected() const;                           // one answered, and not all have failed since
+  std::uint64_t failing() const;                    // a bit for each that failed and has not answered since
+  // Runs after connected(), failing() or active() changed, on the thread that changed it. To be set before anything
+  // else is done.
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
+  // Receives failures and recoveries in order, with the mutex held. Set it together with the listener.
+  void set_logger(std::function<void(LogLevel, std::string)> logger) { logger_ = std::move(logger); }
 
   // Whether member `i`, which reports this cluster id, belongs to the cluster known so far. When all that answer share
   // a new id, the cluster was replaced (restored from a backup): then that one is known, and the generation rises.
@@ -43,20 +64,31 @@ class Endpoints {
 
  private:
   struct Entry {
-    std::string url;
-    std::shared_ptr<Member> member;
+    std::string url = {};
+    std::shared_ptr<Member> member = nullptr;
     TimePoint bad_until{};
     int failures = 0;
     std::uint64_t cluster = 0;  // as it reported last, if it still answers
+    OutageLog outages = {};
   };
 
   template <class Change>
   void change(Change&& change);
+  // With the mutex held:
+  Entry new_entry(const std::string& url) const;
+  bool is_active(std::size_t i) const { return (active() & endpoint_bit(i)) != 0; }
+  std::optional<std::size_t> next_in(std::uint64_t set, std::size_t from) const;
+  void clear_failure(std::size_t i);
+  void log_failure(std::size_t i, std::string_view cause);
 
+  const Credentials credentials_;
   std::function<void()> listener_;
-  mutable std::mutex mutex_;  // guards current_, connected_, all that changes in an entry
+  std::function<void(LogLevel, std::string)> logger_;
+  mutable std::mutex mutex_;  // guards everything below; active_ may be read without it
   std::vector<Entry> entries_;
+  std::atomic<std::uint64_t> active_{0};
   std::size_t current_ = 0;
+  std::size_t last_reused_ = 0;
   bool connected_ = false;
   std::uint64_t failing_ = 0;
   std::uint64_t cluster_ = 0;

@@ -2,6 +2,9 @@
 #include <string_view>
 #include <utility>
 
+#include "client/address.h"
+#include "client/endpoint_urls.h"
+#include "client/proxy_reply.h"
 #include "conclave/client.h"
 
 namespace conclave {
@@ -16,18 +19,23 @@ std::string_view variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
+Result<bool> flag_variable(const char* name) {
+  const std::string value = internal::ascii_lowercase(internal::strip_padding(variable(name)));
+  if (value == "true" || value == "1" || value == "yes" || value == "on") return true;
+  if (value.empty() || value == "false" || value == "0" || value == "no" || value == "off") return false;
+  return fail(Code::kInvalidArgument,
+              std::string(name) + ": '" + internal::printable_excerpt(variable(name)) + "' is neither true nor false");
+}
+
 }  // namespace
 
 Result<ClientOptions> ClientOptions::from_environment() {
   ClientOptions options;
-  std::string_view rest = variable("CONCLAVE_ENDPOINTS");
-  if (rest.empty()) rest = kUsualEndpoint;
-  while (true) {
-    const std::size_t comma = rest.find(',');
-    options.endpoints.emplace_back(rest.substr(0, comma));
-    if (comma == std::string_view::npos) break;
-    rest.remove_prefix(comma + 1);
-  }
+  const std::string_view endpoints = internal::strip_padding(variable("CONCLAVE_ENDPOINTS"));
+  options.endpoints = internal::split_endpoint_list(endpoints.empty() ? kUsualEndpoint : endpoints);
+  const auto follow_members = flag_variable("CONCLAVE_FOLLOW_MEMBERS");
+  if (!follow_members) return fail(follow_members.error());
+  options.follow_members = *follow_members;
   options.key_prefix = variable("CONCLAVE_KEY_PREFIX");
   options.tls.ca_file = variable("CONCLAVE_CA_FILE");
   options.tls.cert_file = variable("CONCLAVE_CERT_FILE");

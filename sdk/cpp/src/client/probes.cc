@@ -19,6 +19,20 @@ Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   return decode_status(*json).leader_id == 0 ? Finding::kNoLeader : Finding::kAnswers;
 }
 
+std::string_view Probes::describe(Finding finding) {
+  switch (finding) {
+    case Finding::kAnswers:
+      return "the member is healthy";
+    case Finding::kNoLeader:
+      return "the member has no leader";
+    case Finding::kProxyReply:
+      return "the response to a status request is not from a member";
+    case Finding::kSilent:
+      break;
+  }
+  return "a status request failed or timed out";
+}
+
 void Probes::ask(std::size_t member, std::chrono::milliseconds limit, Then then) {
   std::uint64_t number = 0;
   {
@@ -33,7 +47,7 @@ void Probes::ask(std::size_t member, std::chrono::milliseconds limit, Then then)
   loop_.at(after(limit), [weak, member, number] {
     if (const auto self = weak.lock()) self->answer(member, number, Finding::kSilent);
   });
-  auto exchange = endpoints_.member(member).post(path::kStatus, "{}", true, [weak, member, number](HttpReply reply) {
+  auto exchange = endpoints_.member(member)->post(path::kStatus, "{}", true, [weak, member, number](HttpReply reply) {
     if (const auto self = weak.lock()) self->answer(member, number, self->finding_of(member, reply));
   });
   std::unique_lock lock(mutex_);

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string_view>
 #include <vector>
 
 #include "client/endpoints.h"
@@ -24,9 +25,10 @@ class Probes : public std::enable_shared_from_this<Probes> {
     kSilent,      // no answer within `limit`, or no connection
   };
   using Then = std::function<void(Finding)>;
+  static std::string_view describe(Finding finding);  // for the log
 
   // Both must live until end() has returned.
-  Probes(Endpoints& endpoints, Loop& loop) : endpoints_(endpoints), loop_(loop), members_(endpoints.size()) {}
+  Probes(Endpoints& endpoints, Loop& loop) : endpoints_(endpoints), loop_(loop), members_(kEndpointsMax) {}
 
   // `then` runs once, on a transport or the timer thread; perhaps at once. Not after end().
   void ask(std::size_t member, std::chrono::milliseconds limit, Then then);

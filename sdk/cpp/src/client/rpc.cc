@@ -62,7 +62,7 @@ void Call::attempt() {
   wait_on(number);
   posting_ = number;
   lock.unlock();
-  auto exchange = endpoints.member(endpoint_).post(
+  auto exchange = endpoints.member(endpoint_)->post(
       request_.path, request_.body, request_.effect == Effect::kOnce,
       [self, number, sent_at](HttpReply reply) { self->on_reply(number, std::move(reply), sent_at); });
   lock.lock();
@@ -84,7 +84,7 @@ void Call::wait_on(int attempt) {
 }
 
 Call::Failure Call::classify(const HttpReply& reply) const {
-  const std::string& endpoint = core_->endpoints().url(endpoint_);
+  const std::string endpoint = core_->endpoints().url(endpoint_);
   Failure failure;
   failure.error.endpoint = endpoint;
   if (reply.status == 0 || !reply.failure.empty()) {
@@ -154,7 +154,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
 
 void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
   if (failure.bad_member) {
-    core_->endpoints().bad(endpoint_);
+    core_->endpoints().bad(endpoint_, failure.error.message);
   } else if (!failure.inconclusive) {
     core_->endpoints().good(endpoint_);
   }
@@ -241,7 +241,7 @@ void Call::on_timer(int attempt) {
   const bool unsent = given_up_unsent();
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
-  core_->endpoints().bad(endpoint_);
+  core_->endpoints().bad(endpoint_, unsent ? "timed out connecting" : "timed out waiting for a response");
   finish(lock, fail(out_of_time(unsent)));
 }
 

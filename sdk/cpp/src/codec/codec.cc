@@ -143,6 +143,15 @@ ServerStatus decode_status(const Json& answer) {
           .database_bytes = answer["dbSize"].integer()};
 }
 
+std::vector<std::string> decode_client_urls(const Json& member_list) {
+  std::vector<std::string> urls;
+  for (const Json& member : member_list["members"].items()) {
+    if (member["isLearner"].boolean()) continue;
+    for (const Json& url : member["clientURLs"].items()) urls.push_back(url.text());
+  }
+  return urls;
+}
+
 std::optional<Error> decode_error(const Json& answer) {
   constexpr std::int64_t kLastCode = 16;
   const Json& error = answer["error"].is_object() ? answer["error"] : answer;

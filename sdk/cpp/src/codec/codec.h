@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "codec/json.h"
 #include "codec/key_space.h"
@@ -29,6 +30,7 @@ constexpr const char* kLeaseKeepAlive = "/v3/lease/keepalive";
 constexpr const char* kLeaseRevoke = "/v3/lease/revoke";
 constexpr const char* kAuthenticate = "/v3/auth/authenticate";
 constexpr const char* kStatus = "/v3/maintenance/status";
+constexpr const char* kMemberList = "/v3/cluster/member/list";
 }  // namespace path
 
 Result<Json> encode_range(const RangeOptions& options, const KeySpace& keys);
@@ -45,6 +47,7 @@ DeleteResult decode_delete(const Json& answer, const KeySpace& keys);
 Result<TxnResult> decode_txn(const Json& answer, const KeySpace& keys);
 Event decode_event(const Json& event, const KeySpace& keys);
 ServerStatus decode_status(const Json& answer);
+std::vector<std::string> decode_client_urls(const Json& member_list);  // of the voting members
 
 // The error in the gateway's envelope, of a call or in a stream; nothing if this is none.
 std::optional<Error> decode_error(const Json& answer);

@@ -94,7 +94,7 @@ void WatchHub::lose(After& after, std::uint64_t id, const Failure& failure) {
   report(*carrier, failure);
   const TimePoint now = BootClock::now();
   if (carrier->asked == 0 && carrier->opened_at + core_.tuning().watch_gather < now) works();
-  core_.endpoints().bad(carrier->endpoint);
+  core_.endpoints().bad(carrier->endpoint, "a watch stream failed");
   failed_ |= std::uint64_t{1} << carrier->endpoint;
   // Streams that end together are one failure.
   if (!core_.endpoints().any_untried(failed_) && now >= not_before_) not_before_ = now + backoff_.next();
@@ -284,7 +284,7 @@ void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchC
   const auto weak = core_.weak_from_this();
   auto stream = core_.endpoints()
                     .member(carrier.endpoint)
-                    .stream(
+                    ->stream(
                         std::move(request),
                         [weak, id = carrier.id](std::string_view piece) {
                           if (const auto core = weak.lock()) watch_hub(*core).on_data(id, piece);

@@ -7,7 +7,7 @@
 namespace conclave::inline v1::internal {
 
 void WatchHub::endpoints_changed() {
-  if (core_.endpoints().failing() == 0 || core_.endpoints().size() == 1) return;
+  if (core_.endpoints().size() == 1) return;
   core_.loop().post([weak = core_.weak_from_this()] {
     if (const auto core = weak.lock()) watch_hub(*core).mark_suspects();
   });
@@ -61,7 +61,7 @@ void WatchHub::probe(std::size_t endpoint) {
                        if (finding == Probes::Finding::kAnswers || finding == Probes::Finding::kProxyReply) return;
                        const auto core = weak.lock();
                        if (!core) return;
-                       core->endpoints().bad(endpoint);
+                       core->endpoints().bad(endpoint, Probes::describe(finding));
                        watch_hub(*core).mark_suspects();  // no change is signalled if the member was failing already
                      });
 }

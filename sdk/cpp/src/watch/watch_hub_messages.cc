@@ -62,7 +62,7 @@ bool WatchHub::on_error(Carrier& carrier, int status, std::string_view body) {
   }
   error.outcome = Outcome::kNeverWorks;
   error.endpoint = core_.endpoints().url(carrier.endpoint);
-  if (!from_member && error.code != Code::kInvalidArgument) core_.endpoints().bad(carrier.endpoint);
+  if (!from_member && error.code != Code::kInvalidArgument) core_.endpoints().bad(carrier.endpoint, error.message);
   end_all(carrier, error);
   return true;
 }
