@@ -40,6 +40,13 @@ struct Instance {
   bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0; }
 };
 
+// Selects instances. All conditions must hold; an empty filter matches every instance.
+struct InstanceFilter {
+  std::string version = {};                          // exact, or a prefix followed by `*`, such as "2.*"
+  std::map<std::string, std::string> metadata = {};  // entries that the instance must have
+  bool matches(const Instance& instance) const;
+};
+
 enum class ViewSource : std::uint8_t { kNone, kServer, kDisk };
 
 // Immutable, of one revision. What an operator put at /service-overrides/<service>/<id> (`weight`, `draining`,
@@ -70,6 +77,7 @@ struct PickOptions {
   // 1.25 times its share of the pending picks is passed over for the key's next one.
   std::string hash_key = {};
   std::vector<std::string> exclude = {};  // ids
+  InstanceFilter filter = {};             // applies in addition to DiscoveryOptions::filter
 };
 
 // An instance in use. Counts as pending until destroyed.
@@ -111,6 +119,7 @@ struct DiscoveryOptions {
   ExpiryProtection protection = {};
   // on_change waits for so much quiet, at most ten times as long. snapshot() and pick() do not wait for it.
   std::chrono::milliseconds settle{100};
+  InstanceFilter filter = {};  // other instances are left out of snapshot(), on_change and pick()
 };
 
 class [[nodiscard]] Discovery {
@@ -131,6 +140,9 @@ class [[nodiscard]] Discovery {
   explicit Discovery(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
 };
+
+// Returns the sorted names of the services that have at least one record, whatever its health.
+Result<std::vector<std::string>> list_services(const Client& client, CallOptions call = {});
 
 }  // namespace v1
 }  // namespace conclave

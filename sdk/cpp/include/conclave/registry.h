@@ -49,7 +49,7 @@ enum class RegistrationState : std::uint8_t {
 struct ServiceOptions {
   std::string service = {};  // [A-Za-z0-9][A-Za-z0-9._-]{0,127}
   std::string id = {};       // same alphabet; empty: <host>-<pid>-<8 hex digits>
-  std::string address = {};  // host or bare IP
+  std::string address = {};  // host name or IP address, without brackets or port; not 0.0.0.0 or ::
   std::uint16_t port = 0;
   std::string version = {};
   std::string zone = {};
@@ -75,6 +75,11 @@ class [[nodiscard]] Registration {
   RegistrationState state() const;
   // Until registered; without a timeout for as long as it takes. kAborted: displaced. kFailedPrecondition: gone.
   Status wait_ready(CallOptions call = {}) const;
+  // These change the record and wait until the cluster has stored it. The change also applies to later
+  // re-registrations. After a timeout or stop request (kMayHaveHappened), it is stored in the background. kAborted:
+  // displaced. kFailedPrecondition: draining or gone.
+  Status set_weight(int weight, CallOptions call = {});                                     // 0 to 65535
+  Status set_metadata(std::map<std::string, std::string> metadata, CallOptions call = {});  // replaces all entries
   // Marks the instance draining, waits until `idle` (asked every 50 ms) or `grace` is over, removes it. kAborted: it
   // was displaced before. Not confirmed in time: kMayHaveHappened; it is removed in the background, or expires.
   Status drain(DrainOptions options = {});

@@ -41,6 +41,15 @@ Result<InstanceList> read_copy(const std::string& path, const std::string& servi
   return list;
 }
 
+std::shared_ptr<const InstanceList> apply_filter(const std::shared_ptr<const InstanceList>& all,
+                                                 const InstanceFilter& filter) {
+  const auto rejected = [&](const Instance& instance) { return !filter.matches(instance); };
+  if (std::ranges::none_of(all->instances, rejected)) return all;
+  auto list = std::make_shared<InstanceList>(*all);
+  std::erase_if(list->instances, rejected);
+  return list;
+}
+
 }  // namespace
 
 DiscoveryCore::DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions options)
@@ -173,7 +182,8 @@ void DiscoveryCore::publish(Lock& lock, ViewSource source) {
   list->revision = revision_;
   list->source = source;
   list->resets = resets_;
-  list_ = std::move(list);
+  unfiltered_ = std::move(list);
+  list_ = apply_filter(unfiltered_, options_.filter);
   from_disk_ = source == ViewSource::kDisk ? core_->connection().serving_from_cache() : nullptr;
   picker_->update(list_);
   wake_.notify_all();
@@ -225,7 +235,7 @@ void DiscoveryCore::save() {
     std::scoped_lock lock(mutex_);
     saving_ = false;
     saved_at_ = BootClock::now();
-    now = list_;
+    now = unfiltered_;
   }
   if (auto saved = write_cache_file(options_.cache_file, kInstancesFile, encode_copy(options_.service, *now)); !saved)
     core_->log(LogLevel::kWarning, "cannot write the discovery cache file: " + saved.error().message);
@@ -283,12 +293,21 @@ Result<Picker::Choice> DiscoveryCore::pick(const PickOptions& options) {
     return fail(Code::kInvalidArgument, options_.service + ": a pick by consistent hash needs a hash_key");
   auto choice = picker_->pick(options, BootClock::now());
   if (choice) return std::move(*choice);
-  const auto now = snapshot();
-  if (now->source == ViewSource::kNone)
-    return fail(Code::kUnavailable, options_.service + ": no instance available: the instance list is not loaded yet");
-  return fail(Code::kUnavailable, options_.service + ": no instance available: all " +
-                                      std::to_string(now->instances.size()) +
-                                      " instances are critical, draining, excluded or have weight 0");
+  return fail(Code::kUnavailable, options_.service + ": no instance available: " + why_no_pick(options.filter));
+}
+
+std::string DiscoveryCore::why_no_pick(const InstanceFilter& filter) const {
+  std::scoped_lock lock(mutex_);
+  if (list_->source == ViewSource::kNone) return "the instance list is not loaded yet";
+  const std::string unreadable = table_.describe_unreadable();
+  const std::size_t all = unfiltered_->instances.size();
+  if (all == 0) return unreadable.empty() ? "none is registered" : "there is no instance, and " + unreadable;
+  const auto matching = static_cast<std::size_t>(
+      std::ranges::count_if(list_->instances, [&](const Instance& instance) { return filter.matches(instance); }));
+  const std::string why = matching == 0 ? "none of " + std::to_string(all) + " instances matches the filter"
+                                        : "all " + std::to_string(matching) + (matching < all ? " matching" : "") +
+                                              " instances are critical, draining, excluded or have weight 0";
+  return unreadable.empty() ? why : why + "; " + unreadable;
 }
 
 }  // namespace conclave::inline v1::internal

@@ -40,6 +40,7 @@ class DiscoveryCore : public std::enable_shared_from_this<DiscoveryCore> {
   void publish(Lock& lock, ViewSource source);
   void tell_soon(Lock& lock);
   void tell();
+  std::string why_no_pick(const InstanceFilter& filter) const;
   void load();
   void save_soon();
   void save();
@@ -59,6 +60,7 @@ class DiscoveryCore : public std::enable_shared_from_this<DiscoveryCore> {
   bool records_known_ = false;
   bool overrides_known_ = false;
   std::shared_ptr<const InstanceList> list_ = std::make_shared<const InstanceList>();
+  std::shared_ptr<const InstanceList> unfiltered_ = list_;  // the cache file does not depend on the filter
   std::uint64_t resets_ = 0;
   std::string trouble_;
   std::string copy_trouble_;

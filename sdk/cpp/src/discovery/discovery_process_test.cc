@@ -271,6 +271,88 @@ TEST(Discovery, DoesNotUseADamagedCopyOrThatOfAnotherService) {
   EXPECT_NE(ready.error().message.find("checksum"), std::string::npos) << ready.error().message;
 }
 
+TEST(Discovery, FindsRegistrationsOfOtherProgramsAndCachesThem) {
+  const Folder folder;
+  TestServer server;
+  const auto addresses = [](const Discovery& view) {
+    view.wait_ready({.timeout = 1s}).or_throw();
+    std::string text;
+    for (const Instance& instance : view.snapshot()->instances) text += instance.id + "=" + instance.host_port() + " ";
+    return text;
+  };
+  const std::string expected = "node1=192.168.1.100:8080 node2=10.0.0.7:8080 node3=10.0.0.8:8080 ";
+  {
+    const Client client = server.client();
+    const auto session = Session::open(client, {.ttl = 60s}).or_throw();
+    (void)client.put("/services/user-api/node1", "192.168.1.100:8080", {.lease = session.lease()}).or_throw();
+    (void)client.put("/services/user-api/node2", R"({"Op":0,"Addr":"10.0.0.7:8080","Metadata":null})").or_throw();
+    (void)client.put("/services/user-api/node3", R"({"address":"10.0.0.8","port":8080})").or_throw();
+    const auto view = Discovery::open(client, {.service = "user-api"}).or_throw();
+    view.wait_ready({.timeout = 10s}).or_throw();
+    EXPECT_EQ(addresses(view), expected);
+    // The cache file also holds the instances that the filter leaves out.
+    const auto filtered =
+        Discovery::open(client, {.service = "user-api", .cache_file = folder.file(), .filter = {.version = "9"}})
+            .or_throw();
+    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(folder.file()); }));
+  }
+  server.kill();
+  EXPECT_EQ(
+      addresses(Discovery::open(server.client(), {.service = "user-api", .cache_file = folder.file()}).or_throw()),
+      expected);
+}
+
+TEST(Discovery, PickExplainsWhyThereIsNoInstance) {
+  TestServer server;
+  const Client client = server.client();
+  const auto view = Discovery::open(client, {.service = "pay"}).or_throw();
+  const auto fails_with = [&](const std::string& why) {
+    return eventually([&] { return view.pick().error().message == "pay: no instance available: " + why; });
+  };
+  EXPECT_TRUE(fails_with("none is registered"));
+  (void)client.put("/services/pay/a", "node1").or_throw();
+  const std::string unreadable =
+      "1 record cannot be read (/services/pay/a: 'node1' is not a usable host:port: the port is missing)";
+  EXPECT_TRUE(fails_with("there is no instance, and " + unreadable));
+  put_record(client, "b", R"(,"draining":true)");
+  EXPECT_TRUE(fails_with("all 1 instances are critical, draining, excluded or have weight 0; " + unreadable));
+}
+
+TEST(Discovery, FiltersByVersionAndMetadata) {
+  TestServer server;
+  const Client client = server.client();
+  put_record(client, "old", R"(,"version":"1.9","metadata":{"canary":"yes"})");
+  put_record(client, "stable", R"(,"version":"2.0")");
+  put_record(client, "canary", R"(,"version":"2.1","metadata":{"canary":"yes"})");
+  const auto view = Discovery::open(client, {.service = "pay", .filter = {.version = "2.*"}}).or_throw();
+  view.wait_ready({.timeout = 10s}).or_throw();
+  EXPECT_EQ(ids(*view.snapshot()), (std::set<std::string>{"canary", "stable"}));
+  const PickOptions canaries{.filter = {.metadata = {{"canary", "yes"}}}};
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(view.pick(canaries)->instance().id, "canary");
+
+  put_record(client, "canary", R"(,"version":"3.0","metadata":{"canary":"yes"})");
+  ASSERT_TRUE(eventually([&] { return ids(*view.snapshot()) == std::set<std::string>{"stable"}; }));
+  EXPECT_EQ(view.pick(canaries).error().message, "pay: no instance available: none of 3 instances matches the filter");
+}
+
+TEST(Discovery, ListsServicesAcrossPages) {
+  TestServer server;
+  ClientOptions options = server.options();
+  options.key_prefix = "tenant";
+  const Client client = Client::open(options).or_throw();
+  EXPECT_TRUE(list_services(client).or_throw().empty());
+  for (int batch = 0; batch < 6; ++batch) {
+    Txn txn;
+    for (int i = 0; i < 100; ++i) txn.then(op::put("/services/pay/" + std::to_string(batch * 100 + i), "h:1"));
+    (void)client.commit(txn).or_throw();
+  }
+  for (const char* key : {"/services/pay-eu/a", "/services/pay0/a", "/services/zoo/a", "/services/readme",
+                          "/services/empty/", "/services//a", "/service-overrides/other/a"})
+    (void)client.put(key, "h:1").or_throw();
+  put_record(server.client(), "outside-the-prefix");
+  EXPECT_EQ(list_services(client).or_throw(), (std::vector<std::string>{"pay", "pay-eu", "pay0", "zoo"}));
+}
+
 TEST(Discovery, EndsWithItsClientAndRefusesBadArguments) {
   Client client = Client::open({.endpoints = {"http://127.0.0.1:1"}}).or_throw();
   EXPECT_EQ(Discovery::open(client, {.service = "a/b"}).error().code, Code::kInvalidArgument);

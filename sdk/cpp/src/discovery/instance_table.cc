@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/proxy_reply.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -14,16 +16,23 @@ InstanceTable::InstanceTable(std::string service, ExpiryProtection protection)
 
 void InstanceTable::complain(const std::string& key, const Error& error) {
   if (told_.size() < kToldMax && told_.insert(key).second)
-    complaints_.push_back(key + ": skipping an invalid record: " + error.message);
+    complaints_.push_back(printable_excerpt(key) + ": skipping an invalid record: " + printable_excerpt(error.message));
 }
 
 std::vector<std::string> InstanceTable::take_complaints() { return std::exchange(complaints_, {}); }
+
+std::string InstanceTable::describe_unreadable() const {
+  if (unreadable_.empty()) return {};
+  const auto& [key, cause] = *unreadable_.begin();
+  const char* what = unreadable_.size() == 1 ? " record cannot be read (" : " records cannot be read (first: ";
+  return std::to_string(unreadable_.size()) + what + printable_excerpt(key) + ": " + cause + ")";
+}
 
 // What cannot be read is as if it had not been written: an instance that was known stays as it was.
 void InstanceTable::read(const KeyValue& kv) {
   auto instance = decode_record(kv.key, kv.value);
   if (!instance) {
-    unreadable_.insert(kv.key);
+    unreadable_.insert_or_assign(kv.key, printable_excerpt(instance.error().message));
     return complain(kv.key, instance.error());
   }
   unreadable_.erase(kv.key);

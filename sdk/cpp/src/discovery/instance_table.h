@@ -37,6 +37,7 @@ class InstanceTable {
   std::vector<Instance> visible(TimePoint now);
   TimePoint next_change() const;  // when visible() gives less without any news; kNever
   std::size_t unreadable() const { return unreadable_.size(); }
+  std::string describe_unreadable() const;     // their number and the first cause; empty if there are none
   std::vector<std::string> take_complaints();  // for the log; each unreadable key once
 
  private:
@@ -59,7 +60,7 @@ class InstanceTable {
   std::map<std::string, Instance> records_;                 // by key
   std::map<std::string, Override, std::less<>> overrides_;  // by id
   std::map<std::string, Gone> gone_;                        // by key: expired within kExpiryWindow, or kept
-  std::set<std::string> unreadable_;                        // keys
+  std::map<std::string, std::string> unreadable_;           // the cause, by key
   std::set<std::string> told_;                              // keys
   std::vector<std::string> complaints_;
   bool from_copy_ = false;

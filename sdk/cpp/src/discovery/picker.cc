@@ -71,6 +71,7 @@ std::vector<std::size_t> Picker::candidates(const PickOptions& options, TimePoin
   for (std::size_t i = 0; i < loads_.size(); ++i) {
     const Instance& instance = list_->instances[i];
     if (!instance.usable() || std::ranges::find(options.exclude, instance.id) != options.exclude.end()) continue;
+    if (!options.filter.matches(instance)) continue;
     const bool elsewhere = !zone_.empty() && instance.zone != zone_;
     const int rank = (loads_[i]->out_until > now ? 2 : 0) + (elsewhere ? 1 : 0);
     if (rank > best) continue;

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/address.h"
 #include "codec/json.h"
+#include "discovery/foreign_record.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -11,6 +13,13 @@ inline namespace v1 {
 std::string Instance::host_port() const {
   const bool ipv6 = address.find(':') != std::string::npos;
   return (ipv6 ? "[" + address + "]" : address) + ":" + std::to_string(port);
+}
+
+bool InstanceFilter::matches(const Instance& instance) const {
+  const bool version_matches =
+      version.ends_with('*') ? instance.version.starts_with(std::string_view(version).substr(0, version.size() - 1))
+                             : version.empty() || version == instance.version;
+  return version_matches && std::ranges::includes(instance.metadata, metadata);
 }
 
 namespace internal {
@@ -92,6 +101,33 @@ Status read_optional(const Json& record, Instance& instance) {
   return read_adjustable(record, instance);
 }
 
+// Removes brackets, white space and a repeated port. False if host_port() would be malformed.
+bool repair_address(Instance& instance) {
+  const auto parsed = parse_network_address(instance.address);
+  if (!parsed || !parsed->scheme.empty() || (parsed->port != 0 && parsed->port != instance.port))
+    return instance.address.find_first_of(":[]") == std::string::npos;
+  instance.address = parsed->host;
+  return true;
+}
+
+Result<Instance> read_record(const Json& record) {
+  if (!record.is_object()) return bad("not a JSON object");
+  Instance instance;
+  if (auto read = read_required(record, instance); !read) return fail(std::move(read.error()));
+  if (auto read = read_optional(record, instance); !read) return fail(std::move(read.error()));
+  return instance;
+}
+
+// Returns a stored value as a version 1 record, which may lack service and id.
+Result<Json> parse_any_record(std::string_view text) {
+  text = strip_padding(text);
+  if (text.empty()) return bad("the value is empty");
+  auto value = text.starts_with('{') || text.starts_with('"') ? Json::parse(text) : Result<Json>(Json(text));
+  if (!value || value->has("v")) return value;
+  if (!valid_utf8(text)) return bad("the value is not UTF-8");
+  return convert_foreign_record(*value);
+}
+
 }  // namespace
 
 bool valid_name(std::string_view name) {
@@ -147,7 +183,18 @@ std::string_view to_string(HealthLevel level) {
   return "critical";
 }
 
-std::string service_prefix(std::string_view service) { return "/services/" + std::string(service) + "/"; }
+std::string service_prefix(std::string_view service) {
+  return std::string(kServicesPrefix) + std::string(service) + "/";
+}
+
+std::optional<RecordName> parse_record_key(std::string_view key) {
+  if (!key.starts_with(kServicesPrefix)) return std::nullopt;
+  key.remove_prefix(kServicesPrefix.size());
+  const std::size_t slash = key.find('/');
+  if (slash == std::string_view::npos || slash + 1 == key.size() || !valid_name(key.substr(0, slash)))
+    return std::nullopt;
+  return RecordName{key.substr(0, slash), key.substr(slash + 1)};
+}
 
 std::string override_prefix(std::string_view service) { return "/service-overrides/" + std::string(service) + "/"; }
 
@@ -175,24 +222,35 @@ std::string encode_record(const Instance& instance) {
 }
 
 Result<Instance> decode_record(std::string_view text) {
-  auto record = Json::parse(text);
-  if (!record) return fail(std::move(record.error()));
-  if (!record->is_object()) return bad("not a JSON object");
-  Instance instance;
-  if (auto read = read_required(*record, instance); !read) return fail(std::move(read.error()));
-  if (auto read = read_optional(*record, instance); !read) return fail(std::move(read.error()));
+  const auto record = Json::parse(text);
+  if (!record) return fail(record.error());
+  auto instance = read_record(*record);
+  if (instance) (void)repair_address(*instance);  // one bad address must not invalidate a cache file
   return instance;
 }
 
 Result<Instance> decode_record(std::string_view key, std::string_view text) {
-  auto instance = decode_record(text);
-  if (instance && record_key(*instance) != key)
+  const auto name = parse_record_key(key);
+  if (!name || !valid_utf8(key)) return bad("the key is not /services/<service>/<id> in UTF-8");
+  auto record = parse_any_record(text);
+  if (!record) return fail(std::move(record.error()));
+  if (!record->has("service")) record->set("service", name->service);
+  if (!record->has("id")) {
+    // A key such as /services/orders/config/db may hold an address, but not that of an instance.
+    if (name->id.find('/') != std::string_view::npos) return bad("the key is nested below /services/<service>/<id>");
+    record->set("id", name->id);
+  }
+  auto instance = read_record(*record);
+  if (!instance) return instance;
+  if (record_key(*instance) != key)
     return bad("the record describes " + record_key(*instance) + ", which does not match its key");
+  if (!repair_address(*instance))
+    return bad("address: '" + instance->address + "' is not a host name or an IP address");
   return instance;
 }
 
 Result<Override> Override::decode(std::string_view text) {
-  auto record = Json::parse(text);
+  auto record = Json::parse(strip_padding(text));
   if (!record) return fail(std::move(record.error()));
   if (!record->is_object()) return bad("not a JSON object");
   Instance anyone;

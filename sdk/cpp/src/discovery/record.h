@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,6 +21,14 @@ constexpr int kWeightMax = 65535;
 bool valid_name(std::string_view name);  // of a service or an instance: [A-Za-z0-9][A-Za-z0-9._-]{0,127}
 bool valid_utf8(std::string_view text);
 
+constexpr std::string_view kServicesPrefix = "/services/";
+
+struct RecordName {
+  std::string_view service;
+  std::string_view id;
+};
+std::optional<RecordName> parse_record_key(std::string_view key);  // the result points into `key`
+
 std::string service_prefix(std::string_view service);  // with the slash: `pay` never sees `pay-eu`
 std::string override_prefix(std::string_view service);
 std::string record_key(const Instance& instance);
@@ -27,7 +36,7 @@ std::string record_key(const Instance& instance);
 std::string encode_record(const Instance& instance);
 // Unknown members are ignored. kInvalidArgument: required ones are missing, or a value is of the wrong kind or range.
 Result<Instance> decode_record(std::string_view text);
-// The same, and service and id must be those of the key.
+// Reads a stored key, whose value may also be in a format of foreign_record.h. Service and id come from the key.
 Result<Instance> decode_record(std::string_view key, std::string_view text);
 
 // An operator's word on one instance: `weight`, `draining`, `health` and `metadata` (name by name), as in a record.

@@ -25,7 +25,7 @@ RegistrationCore::RegistrationCore(ServiceOptions options, Instance instance, st
       record(std::move(instance)),
       health_known(check.check == nullptr),
       filter(check.fall, check.rise) {
-  if (!health_known) why = "the first health check has not answered yet";
+  if (!health_known) why = "waiting for the result of the first health check";
 }
 
 RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl) : core_(std::move(core)), ttl_(ttl) {}
@@ -179,6 +179,30 @@ Status RegistryCore::wait_ready(const RegistrationPtr& registration, const CallO
   if (registration->state == RegistrationState::kRegistered) return {};
   return fail(registration->state == RegistrationState::kDisplaced ? Code::kAborted : Code::kFailedPrecondition,
               registration->why);
+}
+
+Status RegistryCore::update(const RegistrationPtr& registration, const CallOptions& call,
+                            const std::function<void(Instance&)>& edit) {
+  if (core_->forked()) return fail(Core::forked_error());
+  RegistrationCore& own = *registration;
+  const auto ended = [&] { return own.final() || own.state == RegistrationState::kDraining; };
+  const auto ended_error = [&] {
+    return fail(own.state == RegistrationState::kDisplaced ? Code::kAborted : Code::kFailedPrecondition,
+                "cannot update " + own.key + ": " + own.why);
+  };
+  Lock lock(mutex_);
+  if (ended()) return ended_error();
+  edit(own.record);
+  own.write = true;
+  const std::uint64_t sequence = ++own.updates;
+  changed();
+  auto waited = wait(lock, deadline_of(call, core_->call_timeout()), call.stop,
+                     [&] { return own.updates_stored >= sequence || ended(); });
+  if (own.updates_stored >= sequence) return {};
+  Error error = waited ? ended_error().value() : std::move(waited.error());
+  if (!waited) error.message = own.key + ": " + error.message + "; the update continues in the background";
+  error.outcome = Outcome::kMayHaveHappened;
+  return fail(std::move(error));
 }
 
 Status RegistryCore::drain(const RegistrationPtr& registration, const DrainOptions& options) {

@@ -38,6 +38,7 @@ struct RegistrationCore {
   // What is wanted.
   Instance record;
   bool removal = false;
+  std::uint64_t updates = 0;  // calls of update() so far
 
   // What is known.
   RegistrationState state = RegistrationState::kRegistering;
@@ -48,6 +49,7 @@ struct RegistrationCore {
   bool ever = false;        // was registered once
   bool in_cluster = false;  // may be there under the present lease
   bool draining_stored = false;
+  std::uint64_t updates_stored = 0;
   bool uncertain = false;         // a put was never answered: it may still arrive
   std::int64_t mod_revision = 0;  // of the key as last seen; 0: missing
   std::shared_ptr<WatchCore> watch;
@@ -78,6 +80,8 @@ class RegistryCore : public std::enable_shared_from_this<RegistryCore> {
 
   RegistrationState state(const RegistrationPtr& registration) const;
   Status wait_ready(const RegistrationPtr& registration, const CallOptions& call);
+  Status update(const RegistrationPtr& registration, const CallOptions& call,
+                const std::function<void(Instance&)>& edit);
   Status drain(const RegistrationPtr& registration, const DrainOptions& options);
 
  private:

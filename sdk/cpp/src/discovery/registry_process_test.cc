@@ -16,6 +16,7 @@
 #include "conclave/conclave.h"
 #include "discovery/record.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::registry_test {
 namespace {
@@ -397,6 +398,45 @@ TEST(Registry, EndsWithItsClient) {
   EXPECT_EQ(registry.add(orders("y")).error().code, Code::kFailedPrecondition);
 }
 
+TEST(Registry, UpdateIsStoredAndSurvivesReregistration) {
+  TestServer server;
+  const Client client = server.client();
+  Registry registry{client};
+  auto self = registry.add(orders("a")).or_throw();
+  const auto weight = [&] { return stored(client, "a").value_or(Instance{.weight = -1}).weight; };
+  const auto metadata = [&] { return stored(client, "a").value_or(Instance{}).metadata; };
+  self.set_weight(7).or_throw();
+  EXPECT_EQ(weight(), 7);
+  EXPECT_EQ(metadata(), orders().metadata);
+  const std::map<std::string, std::string> canary{{"canary", "yes"}};
+  self.set_metadata({{"canary", "yes"}}).or_throw();
+  EXPECT_EQ(metadata(), canary);
+
+  EXPECT_EQ(self.set_weight(-1).error().code, Code::kInvalidArgument);
+  const std::map<std::string, std::string> oversized{{"x", std::string(70000, 'x')}};
+  EXPECT_EQ(self.set_metadata(oversized).error().code, Code::kInvalidArgument);
+
+  testing::revoke(client, client.get("/services/orders/a").or_throw().value_or(KeyValue{}).lease);
+  EXPECT_TRUE(eventually([&] { return weight() == 7 && metadata() == canary; }));
+  self.close().or_throw();
+  EXPECT_EQ(self.set_weight(1).error().code, Code::kFailedPrecondition);
+}
+
+TEST(Registry, UpdateDuringAnOutageIsStoredLater) {
+  TestServer server;
+  const Client client = server.client();
+  Registry registry{client};
+  auto self = registry.add(orders("a")).or_throw();
+  self.wait_ready({.timeout = 10s}).or_throw();
+  server.kill();
+  const Status updated = self.set_weight(7, {.timeout = 100ms});
+  ASSERT_FALSE(updated);
+  EXPECT_EQ(updated.error().code, Code::kDeadlineExceeded);
+  EXPECT_EQ(updated.error().outcome, Outcome::kMayHaveHappened);
+  server.start();
+  EXPECT_TRUE(eventually([&] { return stored(client, "a").value_or(Instance{}).weight == 7; }, 30s));
+}
+
 TEST(Registry, RefusesBadArgumentsByName) {
   const Client client = Client::open({.endpoints = {"http://127.0.0.1:1"}}).or_throw();
   Registry registry{client};
@@ -412,6 +452,14 @@ TEST(Registry, RefusesBadArgumentsByName) {
   refused([](auto& o) { o.id = "a b"; }, "id");
   refused([](auto& o) { o.address = ""; }, "address");
   refused([](auto& o) { o.address = "[::1]"; }, "address");
+  for (const char* address : {"192.168.1.100:8080", "node1:8080", "[fd00::7]:8080"})
+    refused([&](auto& o) { o.address = address; }, "address: '" + std::string(address) + "' includes a port");
+  for (const char* address : {"0.0.0.0", "::", "0:0::0", "::ffff:0.0.0.0", "*"})
+    refused([&](auto& o) { o.address = address; }, "address: '" + std::string(address) + "' is a wildcard");
+  for (const char* address : {"http://node1", "10.0.0.256", "0", "a,b", "fd00:::7"})
+    refused([&](auto& o) { o.address = address; }, "address");
+  for (const char* address : {"fd00::7", "fe80::1%eth0", "my_host", "m\xC3\xBCnchen.example"})
+    EXPECT_TRUE(registry.add({.service = "orders", .address = address, .port = 1})) << address;
   refused([](auto& o) { o.port = 0; }, "port");
   refused([](auto& o) { o.weight = 65536; }, "weight");
   refused([](auto& o) { o.zone = "\xFF"; }, "zone");

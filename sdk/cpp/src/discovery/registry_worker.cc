@@ -200,6 +200,10 @@ bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const s
     own.in_cluster = true;
     own.draining_stored = there->draining;
     own.write = kv.value != encode_record(own.record);
+    if (!own.write) {
+      own.updates_stored = own.updates;
+      changed();
+    }
     start_watch(registration);
     if (!own.write && own.state == RegistrationState::kRegistering)
       set_state(own, RegistrationState::kRegistered, "registered");
@@ -211,6 +215,7 @@ void RegistryCore::write(Lock& lock, const RegistrationPtr& registration, const 
   RegistrationCore& own = *registration;
   const std::string text = encode_record(own.record);
   const bool draining = own.record.draining;
+  const std::uint64_t updates = own.updates;
   own.in_cluster = true;
   Txn txn;
   txn.when(compare::mod_revision(own.key) == own.mod_revision)
@@ -230,6 +235,7 @@ void RegistryCore::write(Lock& lock, const RegistrationPtr& registration, const 
   own.ever = true;
   own.draining_stored = draining;
   own.write = encode_record(own.record) != text;
+  own.updates_stored = own.write ? updates : own.updates;
   own.backoff.reset();
   start_watch(registration);
   if (own.state == RegistrationState::kRegistering) set_state(own, RegistrationState::kRegistered, "registered");
