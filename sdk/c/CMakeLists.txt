@@ -8,6 +8,7 @@ add_library(conclave_c_objects OBJECT
   src/config.cc
   src/counter.cc
   src/discovery.cc
+  src/election.cc
   src/kv.cc
   src/mutex.cc
   src/queue.cc

@@ -72,6 +72,15 @@ Status need(std::initializer_list<Needed> all) {
   return {};
 }
 
+Result<std::map<std::string, std::string>> map_of(const conclave_pair* pairs, std::size_t count,
+                                                  const std::string& name) {
+  if (count != 0 && pairs == nullptr)
+    return fail(Code::kInvalidArgument, name + ": must not be NULL when " + name + "_count is not 0");
+  std::map<std::string, std::string> entries;
+  for (std::size_t i = 0; i < count; ++i) entries.insert_or_assign(text(pairs[i].key), text(pairs[i].value));
+  return entries;
+}
+
 CallOptions call_of(std::int64_t timeout_ms, const conclave_stop* stop) {
   CallOptions call;
   if (timeout_ms != kDefault) call.timeout = std::chrono::milliseconds(timeout_ms);
@@ -104,6 +113,13 @@ std::string reason_of(const char (&buffer)[kReasonSize]) {
 }  // namespace conclave::c
 
 conclave_str conclave_str_of(const char* text) { return {text, text != nullptr ? std::strlen(text) : 0}; }
+
+size_t conclave_strings_size(const conclave_strings* strings) { return strings != nullptr ? strings->items.size() : 0; }
+conclave_str conclave_strings_at(const conclave_strings* strings, size_t index) {
+  if (index >= conclave_strings_size(strings)) return {};
+  return conclave::c::borrow(std::string_view(strings->items[index]));
+}
+void conclave_strings_free(conclave_strings* strings) { delete strings; }
 
 conclave_stop* conclave_stop_new() { return new conclave_stop; }
 void conclave_stop_request(conclave_stop* stop) {

@@ -5,10 +5,12 @@
 #include <cstring>
 #include <functional>
 #include <initializer_list>
+#include <map>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "conclave/call.h"
 #include "conclave/kv.h"
@@ -18,6 +20,10 @@
 
 struct conclave_stop {
   std::stop_source source;
+};
+
+struct conclave_strings {
+  std::vector<std::string> items;
 };
 
 namespace conclave::c {
@@ -54,6 +60,10 @@ inline std::string_view view(conclave_str text) noexcept {
 }
 inline std::string text(conclave_str from) { return std::string(view(from)); }
 inline conclave_str borrow(std::string_view from) noexcept { return {from.data(), from.size()}; }
+
+// `name` is that of the pointer; the count is called <name>_count.
+Result<std::map<std::string, std::string>> map_of(const conclave_pair* pairs, std::size_t count,
+                                                  const std::string& name);
 
 CallOptions call_of(std::int64_t timeout_ms, const conclave_stop* stop = nullptr);
 

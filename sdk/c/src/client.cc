@@ -18,17 +18,6 @@ static_assert(static_cast<int>(conclave::ConnectionState::kServingFromCache) == 
 
 constexpr std::int64_t kThreadsMax = 64;
 
-std::vector<std::string> split(std::string_view list) {
-  std::vector<std::string> parts;
-  while (!list.empty()) {
-    const std::size_t comma = list.find(',');
-    parts.emplace_back(list.substr(0, comma));
-    if (comma == std::string_view::npos) break;
-    list.remove_prefix(comma + 1);
-  }
-  return parts;
-}
-
 conclave::Result<ClientOptions> options_from(const conclave_client_options* given) {
   if (given == nullptr) return ClientOptions::from_environment();
   auto read = options_of<conclave_client_options>(given, CONCLAVE_CLIENT_OPTIONS_INIT, "conclave_client_options");
@@ -36,10 +25,18 @@ conclave::Result<ClientOptions> options_from(const conclave_client_options* give
   if (read->callback_threads < 1 || read->callback_threads > kThreadsMax)
     return conclave::fail(conclave::Code::kInvalidArgument, "callback_threads: must be 1 to 64");
   ClientOptions options;
-  options.endpoints = split(view(read->endpoints));
+  options.endpoints = {text(read->endpoints)};  // open() splits the list
   options.key_prefix = text(read->key_prefix);
   if (read->call_timeout_ms != -1) options.call_timeout = std::chrono::milliseconds(read->call_timeout_ms);
   options.callback_threads = static_cast<int>(read->callback_threads);
+  options.tls.ca_file = text(read->ca_file);
+  options.tls.cert_file = text(read->cert_file);
+  options.tls.key_file = text(read->key_file);
+  options.tls.server_name = text(read->server_name);
+  options.user = text(read->user_name);
+  options.password = text(read->password);
+  options.password_file = text(read->password_file);
+  options.follow_members = read->follow_members != 0;
   if (read->log != nullptr) {
     options.log = [log = read->log, user = read->user](const conclave::LogLine& line) {
       log(static_cast<conclave_log_level>(line.level), borrow(std::string_view(line.text)), user);

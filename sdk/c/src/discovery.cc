@@ -44,6 +44,13 @@ struct InstanceView {
   conclave_instance view{};
 };
 
+template <class Options>
+conclave::Result<conclave::InstanceFilter> filter_of(const Options& options) {
+  auto metadata = map_of(options.filter_metadata, options.filter_metadata_count, "filter_metadata");
+  if (!metadata) return fail(std::move(metadata.error()));
+  return conclave::InstanceFilter{.version = text(options.filter_version), .metadata = std::move(*metadata)};
+}
+
 }  // namespace
 
 struct conclave_instances {
@@ -76,7 +83,10 @@ conclave_code conclave_discovery_open(conclave_client* client, const conclave_di
     if (!read) return fail(std::move(read.error()));
     auto balancer = enum_of(read->balancer, conclave::Balancer::kConsistentHash, "balancer");
     if (!balancer) return fail(std::move(balancer.error()));
+    auto filter = filter_of(*read);
+    if (!filter) return fail(std::move(filter.error()));
     conclave::DiscoveryOptions wanted;
+    wanted.filter = std::move(*filter);
     wanted.service = text(read->service);
     wanted.balancer = *balancer;
     wanted.zone = text(read->zone);
@@ -135,7 +145,10 @@ conclave_code conclave_pick(const conclave_discovery* discovery, const conclave_
     if (!read) return fail(std::move(read.error()));
     if (read->exclude_count != 0 && read->exclude == nullptr)
       return fail(conclave::Code::kInvalidArgument, "exclude: must not be NULL when exclude_count is not 0");
+    auto filter = filter_of(*read);
+    if (!filter) return fail(std::move(filter.error()));
     conclave::PickOptions wanted;
+    wanted.filter = std::move(*filter);
     wanted.hash_key = text(read->hash_key);
     for (std::size_t i = 0; i < read->exclude_count; ++i) wanted.exclude.push_back(text(read->exclude[i]));
     auto picked = discovery->discovery.pick(std::move(wanted));
@@ -152,3 +165,15 @@ void conclave_pick_failed(conclave_pick_result* pick) {
   if (pick != nullptr) pick->pick.failed();
 }
 void conclave_pick_free(conclave_pick_result* pick) { delete pick; }
+
+conclave_code conclave_list_services(conclave_client* client, int64_t timeout_ms, conclave_stop* stop,
+                                     conclave_strings** names, conclave_error* error) {
+  if (names != nullptr) *names = nullptr;
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"client", client}, {"names", names}}); !given) return given;
+    auto listed = conclave::list_services(client->client, call_of(timeout_ms, stop));
+    if (!listed) return fail(std::move(listed.error()));
+    *names = new conclave_strings{std::move(*listed)};
+    return {};
+  });
+}

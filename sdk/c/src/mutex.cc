@@ -3,37 +3,16 @@
 #include "binding.h"
 #include "conclave/mutex.h"
 #include "handles.h"
+#include "lost_callback.h"
 
 using namespace conclave::c;
 using conclave::fail;
 using conclave::Status;
 
-namespace {
-
-// Set while this thread installs a callback, which runs inside that if the session is lost already.
-thread_local bool installing = false;
-thread_local bool lost_already = false;
-
-struct Lost {
-  void (*call)(void* user);
-  void* user;
-  void operator()() const {
-    if (installing) {
-      lost_already = true;
-      return;
-    }
-    // The call may free the lock and this with it.
-    const Lost self = *this;
-    self.call(self.user);
-  }
-};
-
-}  // namespace
-
 struct conclave_lock {
   explicit conclave_lock(conclave::Lock of) : lock(std::move(of)) {}
   conclave::Lock lock;
-  std::optional<std::stop_callback<Lost>> on_lost;  // goes first
+  LostCallback on_lost;  // goes first
 };
 
 conclave_lock* conclave::c::new_lock(Lock lock) { return new conclave_lock(std::move(lock)); }
@@ -57,14 +36,7 @@ conclave_str conclave_lock_key(const conclave_lock* lock) {
 int conclave_lock_held(const conclave_lock* lock) { return lock != nullptr && lock->lock.held(); }
 
 void conclave_lock_on_lost(conclave_lock* lock, void (*lost)(void* user), void* user) {
-  if (lock == nullptr) return;
-  lock->on_lost.reset();
-  if (lost == nullptr) return;
-  installing = true;
-  lost_already = false;
-  lock->on_lost.emplace(lock->lock.lost(), Lost{lost, user});
-  installing = false;
-  if (lost_already) lost(user);  // only now: it may free the lock
+  if (lock != nullptr) lock->on_lost.set(lock->lock.lost(), lost, user);
 }
 
 conclave_code conclave_lock_commit(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,

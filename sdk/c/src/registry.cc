@@ -39,8 +39,8 @@ conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_o
     return fail(conclave::Code::kInvalidArgument, "port: " + std::to_string(given.port));
   if (given.weight < 0 || given.weight > kWeightMax)
     return fail(conclave::Code::kInvalidArgument, "weight: must be 0 to 65535");
-  if (given.metadata_count != 0 && given.metadata == nullptr)
-    return fail(conclave::Code::kInvalidArgument, "metadata: must not be NULL when metadata_count is not 0");
+  auto metadata = map_of(given.metadata, given.metadata_count, "metadata");
+  if (!metadata) return fail(std::move(metadata.error()));
   conclave::ServiceOptions service{.service = text(given.service),
                                    .id = text(given.id),
                                    .address = text(given.address),
@@ -52,8 +52,7 @@ conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_o
                                               .every = std::chrono::milliseconds(given.check_every_ms),
                                               .fall = given.fall,
                                               .rise = given.rise}};
-  for (std::size_t i = 0; i < given.metadata_count; ++i)
-    service.metadata.insert_or_assign(text(given.metadata[i].key), text(given.metadata[i].value));
+  service.metadata = std::move(*metadata);
   if (given.on_state != nullptr) {
     service.on_state = [call = given.on_state, user = given.user](conclave::RegistrationState state,
                                                                   const std::string& why) {
@@ -99,6 +98,25 @@ conclave_code conclave_registration_wait_ready(conclave_registration* registrati
   return guarded(error, [&]() -> Status {
     if (auto given = need({{"registration", registration}}); !given) return given;
     return registration->registration.wait_ready(call_of(timeout_ms));
+  });
+}
+
+conclave_code conclave_registration_set_weight(conclave_registration* registration, int64_t weight, int64_t timeout_ms,
+                                               conclave_error* error) {
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"registration", registration}}); !given) return given;
+    if (weight < 0 || weight > kWeightMax) return fail(conclave::Code::kInvalidArgument, "weight: must be 0 to 65535");
+    return registration->registration.set_weight(static_cast<int>(weight), call_of(timeout_ms));
+  });
+}
+
+conclave_code conclave_registration_set_metadata(conclave_registration* registration, const conclave_pair* metadata,
+                                                 size_t metadata_count, int64_t timeout_ms, conclave_error* error) {
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"registration", registration}}); !given) return given;
+    auto entries = map_of(metadata, metadata_count, "metadata");
+    if (!entries) return fail(std::move(entries.error()));
+    return registration->registration.set_metadata(std::move(*entries), call_of(timeout_ms));
   });
 }
 

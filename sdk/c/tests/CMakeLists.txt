@@ -2,18 +2,19 @@
 set(CONCLAVE_C_WARNINGS -std=c99 -Wall -Wextra -Wpedantic -Werror)
 
 # Run against a server by sdk_c_process_test, one scenario after the other.
-add_executable(c_scenarios main.c abi_layout.c async_scenarios.c kv_scenarios.c options_scenarios.c recipe_scenarios.c
-  sharing_scenarios.c view_scenarios.c)
+set(scenarios main.c abi_layout.c async_scenarios.c connection_scenarios.c discovery_scenarios.c election_scenarios.c
+  kv_scenarios.c options_scenarios.c recipe_scenarios.c sharing_scenarios.c view_scenarios.c)
+add_executable(c_scenarios ${scenarios})
 target_compile_options(c_scenarios PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(c_scenarios PRIVATE conclave_c Threads::Threads)
 set_target_properties(c_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 conclave_sdk_process_test(sdk_c_process_test SOURCES c_process_test.cc LABELS sdk_process)
-target_compile_definitions(sdk_c_process_test PRIVATE CONCLAVE_C_SCENARIOS="$<TARGET_FILE:c_scenarios>")
+target_compile_definitions(sdk_c_process_test PRIVATE CONCLAVE_C_SCENARIOS="$<TARGET_FILE:c_scenarios>"
+  CONCLAVE_ETCD="${ETCD}")
 add_dependencies(sdk_c_process_test c_scenarios)
 
 # The static library is whole.
-add_executable(c_scenarios_static main.c abi_layout.c async_scenarios.c kv_scenarios.c options_scenarios.c
-  recipe_scenarios.c sharing_scenarios.c view_scenarios.c)
+add_executable(c_scenarios_static ${scenarios})
 target_compile_options(c_scenarios_static PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(c_scenarios_static PRIVATE conclave_c_static Threads::Threads)
 set_target_properties(c_scenarios_static PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

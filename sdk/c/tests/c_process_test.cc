@@ -4,27 +4,40 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <string>
 
+#include "client/core.h"
 #include "support/test_server.h"
 
 namespace conclave {
 namespace {
 
-// What the program ended with: 0 when all was as the scenario says; its own lines are on stderr. `before` does what C
-// cannot.
-int run_scenario(std::string name, const std::function<void(const Client&)>& before = nullptr) {
-  testing::TestServer server;
-  if (before) before(server.client());
+// Returns the program's exit status: 0 if the scenario passed. Its messages go to stderr.
+int run_program(std::string name, const testing::TestServer& server, const std::string& directory = ".") {
   std::string program = CONCLAVE_C_SCENARIOS;
   std::string endpoint = server.endpoint();
   char* arguments[] = {program.data(), name.data(), endpoint.data(), nullptr};
   pid_t process = -1;
-  if (::posix_spawn(&process, program.c_str(), nullptr, nullptr, arguments, environ) != 0) return -1;
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_addchdir_np(&actions, directory.c_str());
+  const int failure = ::posix_spawn(&process, program.c_str(), &actions, nullptr, arguments, environ);
+  ::posix_spawn_file_actions_destroy(&actions);
+  if (failure != 0) return -1;
   int status = 0;
   if (::waitpid(process, &status, 0) != process) return -1;
   return WIFEXITED(status) ? WEXITSTATUS(status) : 1000 + WTERMSIG(status);
+}
+
+// `before` does what C cannot.
+int run_scenario(std::string name, const std::function<void(const Client&)>& before = nullptr) {
+  const testing::TestServer server;
+  if (before) before(server.client());
+  return run_program(std::move(name), server);
 }
 
 class C : public ::testing::TestWithParam<const char*> {};
@@ -36,7 +49,8 @@ INSTANTIATE_TEST_SUITE_P(, C,
                                            "errors_are_filled", "null_is_fine", "struct_sizes", "environment",
                                            "lock_excludes", "lock_is_lost", "shared_lock_and_semaphore", "barriers",
                                            "queues_and_counter", "register_and_discover", "health_and_refusals",
-                                           "configuration"),
+                                           "configuration", "election_changes_leader", "leadership_is_lost",
+                                           "filter_update_and_list", "follows_members"),
                          [](const auto& info) { return std::string(info.param); });
 
 TEST(CScenarios, WatchTellsWhatAGapHid) {
@@ -46,6 +60,42 @@ TEST(CScenarios, WatchTellsWhatAGapHid) {
     (void)client.compact(client.put("app/a", "2").or_throw().revision).or_throw();
   };
   EXPECT_EQ(run_scenario("watch_after_a_gap", compacted), 0);
+}
+
+class CCredentials : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(::mkdtemp(directory_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(directory_); }
+  std::string directory_ = "/tmp/conclave-c-test-XXXXXX";
+};
+
+TEST_F(CCredentials, MutualTls) {
+  const std::string cert = directory_ + "/cert.pem";
+  const std::string key = directory_ + "/key.pem";
+  const std::string command =
+      "openssl req -x509 -days 2 -subj /O=test -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+      "-addext subjectAltName=DNS:etcd.test -keyout " +
+      key + " -out " + cert;
+  ASSERT_EQ(std::system(command.c_str()), 0);
+  const testing::TestServer server(
+      {.scheme = "https",
+       .arguments = {"--cert-file=" + cert, "--key-file=" + key, "--trusted-ca-file=" + cert, "--client-cert-auth"}});
+  EXPECT_EQ(run_program("mutual_tls", server, directory_), 0);
+}
+
+TEST_F(CCredentials, PasswordLogin) {
+  using internal::Json;
+  const testing::TestServer server({.program = CONCLAVE_ETCD});
+  const Client admin = server.client();
+  const auto call = [&](const char* path, const Json& body) {
+    (void)internal::Access::core(admin).call(path, body, internal::Effect::kOnce, {}).or_throw();
+  };
+  call("/v3/auth/user/add", Json::object().set("name", "root").set("password", "secret"));
+  call("/v3/auth/role/add", Json::object().set("name", "root"));
+  call("/v3/auth/user/grant", Json::object().set("user", "root").set("role", "root"));
+  call("/v3/auth/enable", Json::object());
+  std::ofstream(directory_ + "/password") << "secret\n";
+  EXPECT_EQ(run_program("password_login", server, directory_), 0);
 }
 
 TEST(CScenarios, ThatAreUnknownFail) { EXPECT_EQ(run_scenario("no_such_scenario"), 2); }

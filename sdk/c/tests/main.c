@@ -86,6 +86,12 @@ int main(int argc, char** argv) {
       {"register_and_discover", register_and_discover},
       {"health_and_refusals", health_and_refusals},
       {"configuration", configuration},
+      {"election_changes_leader", election_changes_leader},
+      {"leadership_is_lost", leadership_is_lost},
+      {"filter_update_and_list", filter_update_and_list},
+      {"follows_members", follows_members},
+      {"mutual_tls", mutual_tls},
+      {"password_login", password_login},
   };
   check_layout();
   for (size_t i = 0; argc == 3 && i < sizeof all / sizeof *all; ++i) {

@@ -42,11 +42,12 @@ void errors_are_filled(const char* endpoint) {
   for (size_t i = 0; i + 2 < sizeof name; i += 2) memcpy(name + i, "\xc3\xa4", 2);
   conclave_client* other = NULL;
   conclave_client_options where = CONCLAVE_CLIENT_OPTIONS_INIT;
+  where.endpoints = conclave_str_of(endpoint + strlen("http://"));
   for (size_t shift = 0; shift < 2; ++shift) {
     name[0] = shift == 0 ? '\xc3' : 'x';
     name[1] = shift == 0 ? '\xa4' : 'x';
-    where.endpoints.data = name + shift; /* either way one of the two would be cut in its middle */
-    where.endpoints.size = sizeof name - 2 - shift;
+    where.ca_file.data = name + shift; /* either way one of the two would be cut in its middle */
+    where.ca_file.size = sizeof name - 2 - shift;
     CHECK(conclave_client_open(&where, &other, &error) == CONCLAVE_INVALID_ARGUMENT);
     const size_t size = strlen(error.message);
     CHECK(size >= CONCLAVE_MESSAGE_SIZE - 2 && size < CONCLAVE_MESSAGE_SIZE);
@@ -70,12 +71,16 @@ void null_is_fine(const char* endpoint) {
   conclave_instances_free(NULL);
   conclave_item_free(NULL);
   conclave_kv_result_free(NULL);
+  conclave_leader_free(NULL);
+  conclave_leader_view_free(NULL);
+  conclave_leadership_free(NULL);
   conclave_lock_free(NULL);
   conclave_pick_free(NULL);
   conclave_presence_free(NULL);
   conclave_registration_free(NULL);
   conclave_session_free(NULL);
   conclave_stop_free(NULL);
+  conclave_strings_free(NULL);
   conclave_txn_free(NULL);
   conclave_txn_result_free(NULL);
   conclave_watch_batch_free(NULL);
@@ -93,6 +98,10 @@ void null_is_fine(const char* endpoint) {
   CHECK(conclave_watch_batch_gap(NULL) == NULL && conclave_str_of(NULL).size == 0);
   CHECK(conclave_watch_synced(NULL) == 0 && conclave_watch_lag_ms(NULL) == 0);
   CHECK(conclave_instances_resets(NULL) == 0 && conclave_config_set_resets(NULL) == 0);
+  CHECK(conclave_leadership_held(NULL) == 0 && conclave_leadership_token(NULL) == 0);
+  CHECK(conclave_leader_view_leader(NULL) == NULL && conclave_leader_value(NULL).size == 0);
+  CHECK(conclave_strings_size(NULL) == 0 && conclave_strings_at(NULL, 0).size == 0);
+  conclave_leadership_on_lost(NULL, NULL, NULL);
   conclave_session_orphan(NULL);
   conclave_watch_close(NULL);
   conclave_pick_failed(NULL);

@@ -30,14 +30,27 @@ typedef struct conclave_client_options {
   int64_t callback_threads;  // 1 to 64
   void (*log)(conclave_log_level level, conclave_str line, void* user);  // on a callback thread, one line at a time
   void* user;
+  // TLS. The files are PEM, and are reloaded when they change. With any of these set, "host:port" means https.
+  conclave_str ca_file;      // trusted CAs; empty: the system's
+  conclave_str cert_file;    // client certificate for mutual TLS
+  conclave_str key_file;     // its unencrypted key
+  conclave_str server_name;  // expected in server certificates; empty: the endpoint's host
+  // Password login. Set either `password` or `password_file`.
+  conclave_str user_name;
+  conclave_str password;
+  conclave_str password_file;
+  int64_t follow_members;  // not 0: also use the client URLs in the cluster's member list
 } conclave_client_options;
-#define CONCLAVE_CLIENT_OPTIONS_INIT \
-  { sizeof(conclave_client_options), {NULL, 0}, {NULL, 0}, -1, 2, NULL, NULL }
+#define CONCLAVE_CLIENT_OPTIONS_INIT                                                                           \
+  {                                                                                                            \
+    sizeof(conclave_client_options), {NULL, 0}, {NULL, 0}, -1, 2, NULL, NULL, {NULL, 0}, {NULL, 0}, {NULL, 0}, \
+        {NULL, 0}, {NULL, 0}, {NULL, 0}, {NULL, 0}, 0                                                          \
+  }
 
 // Checks the options and returns at once; members that do not answer are no error here. CONCLAVE_INVALID_ARGUMENT: no
 // endpoint, or a malformed one. `options` NULL: all from the environment, CONCLAVE_ENDPOINTS (http://127.0.0.1:2379 if
-// unset) and CONCLAVE_KEY_PREFIX, and what the options have no member for: CONCLAVE_CA_FILE, CONCLAVE_CERT_FILE,
-// CONCLAVE_KEY_FILE, CONCLAVE_USER, CONCLAVE_PASSWORD_FILE.
+// unset), CONCLAVE_KEY_PREFIX, CONCLAVE_CA_FILE, CONCLAVE_CERT_FILE, CONCLAVE_KEY_FILE, CONCLAVE_USER,
+// CONCLAVE_PASSWORD_FILE and CONCLAVE_FOLLOW_MEMBERS.
 CONCLAVE_API conclave_code conclave_client_open(const conclave_client_options* options, conclave_client** client,
                                                 conclave_error* error);
 CONCLAVE_API conclave_connection_state conclave_client_state(const conclave_client* client);  // in memory

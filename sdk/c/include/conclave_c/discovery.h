@@ -64,11 +64,13 @@ typedef struct conclave_discovery_options {
   void (*on_change)(const conclave_instances* now, void* user);
   void* user;
   conclave_str zone;  // instances of this zone are preferred while one of them can be picked
+  // Instances that do not match are left out of snapshots, on_change and picks.
+  conclave_str filter_version;           // exact, or a prefix followed by `*`; empty: any
+  const conclave_pair* filter_metadata;  // entries that an instance must have
+  size_t filter_metadata_count;
 } conclave_discovery_options;
-#define CONCLAVE_DISCOVERY_OPTIONS_INIT                                                  \
-  {                                                                                      \
-    sizeof(conclave_discovery_options), {NULL, 0}, {NULL, 0}, 0, NULL, NULL, { NULL, 0 } \
-  }
+#define CONCLAVE_DISCOVERY_OPTIONS_INIT \
+  { sizeof(conclave_discovery_options), {NULL, 0}, {NULL, 0}, 0, NULL, NULL, {NULL, 0}, {NULL, 0}, NULL, 0 }
 
 CONCLAVE_API conclave_code conclave_discovery_open(conclave_client* client, const conclave_discovery_options* options,
                                                    conclave_discovery** discovery, conclave_error* error);
@@ -84,11 +86,13 @@ typedef struct conclave_pick_options {
   const conclave_str* exclude;  // ids, `exclude_count` of them
   size_t exclude_count;
   conclave_str hash_key;  // the same key gets the same instance, in all programs with the same list
+  // Applies in addition to the filter of the discovery.
+  conclave_str filter_version;           // exact, or a prefix followed by `*`; empty: any
+  const conclave_pair* filter_metadata;  // entries that an instance must have
+  size_t filter_metadata_count;
 } conclave_pick_options;
-#define CONCLAVE_PICK_OPTIONS_INIT                      \
-  {                                                     \
-    sizeof(conclave_pick_options), NULL, 0, { NULL, 0 } \
-  }
+#define CONCLAVE_PICK_OPTIONS_INIT \
+  { sizeof(conclave_pick_options), NULL, 0, {NULL, 0}, {NULL, 0}, NULL, 0 }
 
 // An instance in use; counts as pending until freed. In memory, never blocks. CONCLAVE_UNAVAILABLE: nobody to call.
 typedef struct conclave_pick_result conclave_pick_result;
@@ -98,6 +102,10 @@ CONCLAVE_API const conclave_instance* conclave_pick_instance(const conclave_pick
 // The call did not work. Three in a row keep the instance out for 10 s, never more than half of the list at once.
 CONCLAVE_API void conclave_pick_failed(conclave_pick_result* pick);
 CONCLAVE_API void conclave_pick_free(conclave_pick_result* pick);  // a success, unless it failed
+
+// Returns the sorted names of the services that have at least one record, whatever its health.
+CONCLAVE_API conclave_code conclave_list_services(conclave_client* client, int64_t timeout_ms, conclave_stop* stop,
+                                                  conclave_strings** names, conclave_error* error);
 
 #ifdef __cplusplus
 }

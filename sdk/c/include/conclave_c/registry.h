@@ -27,7 +27,7 @@ typedef struct conclave_service_options {
   size_t struct_size;
   conclave_str service;  // [A-Za-z0-9][A-Za-z0-9._-]{0,127}
   conclave_str id;       // same alphabet; empty: <host>-<pid>-<8 hex digits>
-  conclave_str address;  // host or bare IP
+  conclave_str address;  // host name or IP address, without brackets or port; not 0.0.0.0 or ::
   int64_t port;          // 1 to 65535
   conclave_str version;
   conclave_str zone;
@@ -60,6 +60,13 @@ CONCLAVE_API conclave_registration_state_code conclave_registration_state(const 
 // Until registered; -1: for as long as it takes. CONCLAVE_ABORTED: displaced. CONCLAVE_FAILED_PRECONDITION: gone.
 CONCLAVE_API conclave_code conclave_registration_wait_ready(conclave_registration* registration, int64_t timeout_ms,
                                                             conclave_error* error);
+// These change the record and wait until the cluster has stored it. The change also applies to later re-registrations.
+// After a timeout (CONCLAVE_MAY_HAVE_HAPPENED), it is stored in the background. `metadata` replaces all entries.
+CONCLAVE_API conclave_code conclave_registration_set_weight(conclave_registration* registration, int64_t weight,
+                                                            int64_t timeout_ms, conclave_error* error);
+CONCLAVE_API conclave_code conclave_registration_set_metadata(conclave_registration* registration,
+                                                              const conclave_pair* metadata, size_t metadata_count,
+                                                              int64_t timeout_ms, conclave_error* error);
 // Marks the instance draining, waits until `idle` or for `grace_ms` (-1: 10 s), removes it. CONCLAVE_ABORTED: it was
 // displaced before. Not confirmed in time: CONCLAVE_MAY_HAVE_HAPPENED; it is removed in the background, or expires.
 CONCLAVE_API conclave_code conclave_registration_drain(conclave_registration* registration, int64_t grace_ms,

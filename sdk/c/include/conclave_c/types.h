@@ -95,6 +95,12 @@ typedef struct conclave_pair {
   conclave_str value;
 } conclave_pair;
 
+// An immutable list of strings. An index that is out of range returns {NULL, 0}.
+typedef struct conclave_strings conclave_strings;
+CONCLAVE_API size_t conclave_strings_size(const conclave_strings* strings);
+CONCLAVE_API conclave_str conclave_strings_at(const conclave_strings* strings, size_t index);
+CONCLAVE_API void conclave_strings_free(conclave_strings* strings);
+
 // Ends calls early, also several at once: they give CONCLAVE_CANCELLED. Its free may come before the calls' end.
 typedef struct conclave_stop conclave_stop;
 CONCLAVE_API conclave_stop* conclave_stop_new(void);
