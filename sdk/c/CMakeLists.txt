@@ -6,10 +6,12 @@ add_library(conclave_c_objects OBJECT
   src/binding.cc
   src/client.cc
   src/config.cc
+  src/contender.cc
   src/counter.cc
   src/discovery.cc
   src/election.cc
   src/kv.cc
+  src/lease.cc
   src/mutex.cc
   src/queue.cc
   src/registry.cc

@@ -12,8 +12,12 @@ using conclave::Status;
 namespace {
 
 // What is handed to the callback belongs to it.
-conclave_kv_result* give(std::unique_ptr<conclave_kv_result> result) { return result.release(); }
-conclave_txn_result* give(conclave_txn_result* result) { return result; }
+template <class Answer>
+conclave_kv_result* give(Answer answer) {
+  return result_of(std::move(answer)).release();
+}
+conclave_txn_result* give(conclave::TxnResult answer) { return result_of(std::move(answer)); }
+conclave_lock* give(conclave::Lock lock) { return new_lock(std::move(lock)); }
 
 template <class Answer, class Handle>
 Callback<Answer> tell(void (*done)(Handle*, const conclave_error*, void*), void* user) {
@@ -24,7 +28,7 @@ Callback<Answer> tell(void (*done)(Handle*, const conclave_error*, void*), void*
       return done(nullptr, &error, user);
     }
     succeeded(&error);
-    done(give(result_of(std::move(*answer))), &error, user);
+    done(give(std::move(*answer)), &error, user);
   };
 }
 
@@ -35,6 +39,17 @@ Status ready(const conclave_client* client, bool done) {
   if (client->client.state() != conclave::ConnectionState::kClosed) return {};
   auto refused = client->client.status();
   return refused ? Status() : fail(std::move(refused.error()));
+}
+
+template <class Start>
+conclave_code start_acquisition(const conclave_session* session, conclave_lock_done done, void* user,
+                                conclave_error* error, Start start) {
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"session", session}}); !given) return given;
+    if (auto usable = ready(&session->client, done != nullptr); !usable) return usable;
+    start(tell<conclave::Lock>(done, user));
+    return {};
+  });
 }
 
 }  // namespace
@@ -93,5 +108,39 @@ conclave_code conclave_commit_async(conclave_client* client, const conclave_txn*
     if (txn->bad) return fail(*txn->bad);
     commit_async(client->client, txn->txn, call_of(timeout_ms, stop), tell<conclave::TxnResult>(done, user));
     return {};
+  });
+}
+
+conclave_code conclave_mutex_lock_async(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                        conclave_stop* stop, conclave_lock_done done, void* user,
+                                        conclave_error* error) {
+  return start_acquisition(session, done, user, error, [&](Callback<conclave::Lock> callback) {
+    lock_async(conclave::Mutex(session->session, text(name)), call_of(timeout_ms, stop), std::move(callback));
+  });
+}
+
+conclave_code conclave_shared_mutex_lock_async(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                               conclave_stop* stop, conclave_lock_done done, void* user,
+                                               conclave_error* error) {
+  return start_acquisition(session, done, user, error, [&](Callback<conclave::Lock> callback) {
+    lock_async(conclave::SharedMutex(session->session, text(name)), call_of(timeout_ms, stop), std::move(callback));
+  });
+}
+
+conclave_code conclave_shared_mutex_lock_shared_async(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                                      conclave_stop* stop, conclave_lock_done done, void* user,
+                                                      conclave_error* error) {
+  return start_acquisition(session, done, user, error, [&](Callback<conclave::Lock> callback) {
+    lock_shared_async(conclave::SharedMutex(session->session, text(name)), call_of(timeout_ms, stop),
+                      std::move(callback));
+  });
+}
+
+conclave_code conclave_semaphore_acquire_async(conclave_session* session, conclave_str name, int32_t limit,
+                                               int64_t timeout_ms, conclave_stop* stop, conclave_lock_done done,
+                                               void* user, conclave_error* error) {
+  return start_acquisition(session, done, user, error, [&](Callback<conclave::Lock> callback) {
+    acquire_async(conclave::Semaphore(session->session, text(name), limit), call_of(timeout_ms, stop),
+                  std::move(callback));
   });
 }

@@ -21,6 +21,7 @@ struct conclave_client {
 };
 
 struct conclave_session {
+  conclave_client client;
   conclave::Session session;
 };
 

@@ -19,6 +19,7 @@ conclave_code conclave_session_open(conclave_client* client, const conclave_sess
     if (!read) return fail(std::move(read.error()));
     conclave::SessionOptions wanted;
     wanted.ttl = std::chrono::seconds(read->ttl_s);
+    wanted.reopen = read->reopen != 0;
     wanted.call = call_of(read->timeout_ms, read->stop);
     if (read->on_state != nullptr) {
       wanted.on_state = [call = read->on_state, user = read->user](conclave::SessionState state,
@@ -28,7 +29,7 @@ conclave_code conclave_session_open(conclave_client* client, const conclave_sess
     }
     auto opened = conclave::Session::open(client->client, std::move(wanted));
     if (!opened) return fail(std::move(opened.error()));
-    *session = new conclave_session{std::move(*opened)};
+    *session = new conclave_session{*client, std::move(*opened)};
     return {};
   });
 }
@@ -43,6 +44,13 @@ int64_t conclave_session_lease(const conclave_session* session) {
 }
 int64_t conclave_session_ttl_s(const conclave_session* session) {
   return session != nullptr ? session->session.ttl().count() : 0;
+}
+
+conclave_code conclave_session_wait_ready(conclave_session* session, int64_t timeout_ms, conclave_error* error) {
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"session", session}}); !given) return given;
+    return session->session.wait_ready(call_of(timeout_ms));
+  });
 }
 
 conclave_code conclave_session_close(conclave_session* session, int64_t timeout_ms, conclave_error* error) {

@@ -15,7 +15,7 @@ SIZE_IS(conclave_range_options, 96);
 SIZE_IS(conclave_put_options, 48);
 SIZE_IS(conclave_delete_options, 48);
 SIZE_IS(conclave_watch_options, 72);
-SIZE_IS(conclave_session_options, 48);
+SIZE_IS(conclave_session_options, 56);
 SIZE_IS(conclave_service_options, 176);
 SIZE_IS(conclave_discovery_options, 112);
 SIZE_IS(conclave_pick_options, 72);
@@ -36,11 +36,13 @@ LIES_AT(conclave_service_options, user, 168);
 LIES_AT(conclave_instance, port, 112);
 LIES_AT(conclave_instance, started_ms, 152);
 LIES_AT(conclave_config_options, validate, 56);
+LIES_AT(conclave_contender, since_ms, 64);
 
 // Fields added in release 0.2 begin where the structs of release 0.1 ended.
 LIES_AT(conclave_client_options, ca_file, 72);
 LIES_AT(conclave_discovery_options, filter_version, 80);
 LIES_AT(conclave_pick_options, filter_version, 40);
+LIES_AT(conclave_session_options, reopen, 48);
 #endif
 
 // Nothing to do at run time: that this file compiles is the check.

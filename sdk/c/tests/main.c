@@ -92,6 +92,10 @@ int main(int argc, char** argv) {
       {"follows_members", follows_members},
       {"mutual_tls", mutual_tls},
       {"password_login", password_login},
+      {"plain_leases", plain_leases},
+      {"session_reopens", session_reopens},
+      {"async_mutex_and_contenders", async_mutex_and_contenders},
+      {"async_shared_mutex_and_semaphore", async_shared_mutex_and_semaphore},
   };
   check_layout();
   for (size_t i = 0; argc == 3 && i < sizeof all / sizeof *all; ++i) {

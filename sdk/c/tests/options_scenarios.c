@@ -67,6 +67,7 @@ void null_is_fine(const char* endpoint) {
   conclave_client_free(NULL);
   conclave_config_free(NULL);
   conclave_config_set_free(NULL);
+  conclave_contenders_free(NULL);
   conclave_discovery_free(NULL);
   conclave_instances_free(NULL);
   conclave_item_free(NULL);
@@ -101,6 +102,7 @@ void null_is_fine(const char* endpoint) {
   CHECK(conclave_leadership_held(NULL) == 0 && conclave_leadership_token(NULL) == 0);
   CHECK(conclave_leader_view_leader(NULL) == NULL && conclave_leader_value(NULL).size == 0);
   CHECK(conclave_strings_size(NULL) == 0 && conclave_strings_at(NULL, 0).size == 0);
+  CHECK(conclave_contenders_size(NULL) == 0 && conclave_contenders_at(NULL, 0) == NULL);
   conclave_leadership_on_lost(NULL, NULL, NULL);
   conclave_session_orphan(NULL);
   conclave_watch_close(NULL);

@@ -63,5 +63,9 @@ void filter_update_and_list(const char* endpoint);
 void follows_members(const char* endpoint);
 void mutual_tls(const char* endpoint);
 void password_login(const char* endpoint);
+void plain_leases(const char* endpoint);
+void session_reopens(const char* endpoint);
+void async_mutex_and_contenders(const char* endpoint);
+void async_shared_mutex_and_semaphore(const char* endpoint);
 
 #endif

@@ -11,6 +11,7 @@
 #ifndef CONCLAVE_C_ASYNC_H
 #define CONCLAVE_C_ASYNC_H
 
+#include "conclave_c/mutex.h"
 #include "conclave_c/txn.h"
 
 #ifdef __cplusplus
@@ -38,6 +39,23 @@ CONCLAVE_API conclave_code conclave_delete_async(conclave_client* client, concla
 CONCLAVE_API conclave_code conclave_commit_async(conclave_client* client, const conclave_txn* txn, int64_t timeout_ms,
                                                  conclave_stop* stop, conclave_txn_done done, void* user,
                                                  conclave_error* error);
+
+// Locks, with the order, timeouts and errors of the blocking calls. `done` runs like the callbacks above, even after
+// the session is freed. It owns `lock`, which is NULL after an error. A session has at most 4,096 pending acquisitions.
+typedef void (*conclave_lock_done)(conclave_lock* lock, const conclave_error* error, void* user);
+CONCLAVE_API conclave_code conclave_mutex_lock_async(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                                     conclave_stop* stop, conclave_lock_done done, void* user,
+                                                     conclave_error* error);
+CONCLAVE_API conclave_code conclave_shared_mutex_lock_async(conclave_session* session, conclave_str name,
+                                                            int64_t timeout_ms, conclave_stop* stop,
+                                                            conclave_lock_done done, void* user, conclave_error* error);
+CONCLAVE_API conclave_code conclave_shared_mutex_lock_shared_async(conclave_session* session, conclave_str name,
+                                                                   int64_t timeout_ms, conclave_stop* stop,
+                                                                   conclave_lock_done done, void* user,
+                                                                   conclave_error* error);
+CONCLAVE_API conclave_code conclave_semaphore_acquire_async(conclave_session* session, conclave_str name, int32_t limit,
+                                                            int64_t timeout_ms, conclave_stop* stop,
+                                                            conclave_lock_done done, void* user, conclave_error* error);
 
 #ifdef __cplusplus
 }

@@ -1,4 +1,4 @@
-// A lease kept alive: the life of a program, as the cluster sees it. Lost is final: open a new one.
+// A lease kept alive: the life of a program, as the cluster sees it. Loss is final unless `reopen` is set.
 #ifndef CONCLAVE_C_SESSION_H
 #define CONCLAVE_C_SESSION_H
 
@@ -14,7 +14,7 @@ typedef int32_t conclave_session_state_code;
 enum {
   CONCLAVE_SESSION_LIVE = 0,
   CONCLAVE_SESSION_SUSPECT = 1,  // two thirds of the TTL passed without an answer; it may still recover
-  CONCLAVE_SESSION_LOST = 2      // final: expired, revoked, closed or freed
+  CONCLAVE_SESSION_LOST = 2      // expired, revoked, closed or freed; final without `reopen`
 };
 
 typedef struct conclave_session_options {
@@ -25,9 +25,12 @@ typedef struct conclave_session_options {
   // On a callback thread. Not for what must stop at once: that is conclave_lock_on_lost.
   void (*on_state)(conclave_session_state_code state, conclave_str why, void* user);
   void* user;
+  // Not 0: after a loss, obtains a new lease in the background. on_state reports LOST, then LIVE. Locks and leaderships
+  // of the lost lease stay lost; new acquisitions wait for the new lease.
+  int64_t reopen;
 } conclave_session_options;
 #define CONCLAVE_SESSION_OPTIONS_INIT \
-  { sizeof(conclave_session_options), -1, NULL, 10, NULL, NULL }
+  { sizeof(conclave_session_options), -1, NULL, 10, NULL, NULL, 0 }
 
 // Waits until the lease is granted.
 CONCLAVE_API conclave_code conclave_session_open(conclave_client* client, const conclave_session_options* options,
@@ -36,6 +39,9 @@ CONCLAVE_API int conclave_session_held(const conclave_session* session);  // rea
 CONCLAVE_API conclave_session_state_code conclave_session_state(const conclave_session* session);
 CONCLAVE_API int64_t conclave_session_lease(const conclave_session* session);
 CONCLAVE_API int64_t conclave_session_ttl_s(const conclave_session* session);  // as granted
+// Blocks until the session is held; timeout -1 means no limit. CONCLAVE_ABORTED: lost, and it will not reopen.
+CONCLAVE_API conclave_code conclave_session_wait_ready(conclave_session* session, int64_t timeout_ms,
+                                                       conclave_error* error);
 
 // Revokes the lease, waits, and tells.
 CONCLAVE_API conclave_code conclave_session_close(conclave_session* session, int64_t timeout_ms, conclave_error* error);

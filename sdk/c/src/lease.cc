@@ -1,0 +1,89 @@
+#include "conclave_c/lease.h"
+
+#include "binding.h"
+#include "conclave/lease.h"
+#include "handles.h"
+
+using namespace conclave::c;
+using conclave::fail;
+using conclave::LeaseId;
+using conclave::Status;
+
+namespace {
+
+void set_output(int64_t* output, int64_t value) {
+  if (output != nullptr) *output = value;
+}
+
+}  // namespace
+
+conclave_code conclave_lease_grant(conclave_client* client, int64_t ttl_s, int64_t timeout_ms, conclave_stop* stop,
+                                   int64_t* lease, int64_t* granted_ttl_s, conclave_error* error) {
+  set_output(lease, 0);
+  set_output(granted_ttl_s, 0);
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"client", client}}); !given) return given;
+    const auto granted = grant_lease(client->client, std::chrono::seconds(ttl_s), call_of(timeout_ms, stop));
+    if (!granted) return fail(granted.error());
+    set_output(lease, number(granted->id));
+    set_output(granted_ttl_s, granted->ttl.count());
+    return {};
+  });
+}
+
+conclave_code conclave_lease_keep_alive(conclave_client* client, int64_t lease, int64_t timeout_ms, conclave_stop* stop,
+                                        int64_t* granted_ttl_s, conclave_error* error) {
+  set_output(granted_ttl_s, 0);
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"client", client}}); !given) return given;
+    const auto ttl = keep_lease_alive(client->client, LeaseId{lease}, call_of(timeout_ms, stop));
+    if (!ttl) return fail(ttl.error());
+    set_output(granted_ttl_s, ttl->count());
+    return {};
+  });
+}
+
+conclave_code conclave_lease_time_to_live(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                          conclave_stop* stop, int64_t* remaining_s, int64_t* granted_ttl_s,
+                                          conclave_strings** keys, conclave_error* error) {
+  set_output(remaining_s, 0);
+  set_output(granted_ttl_s, 0);
+  if (keys != nullptr) *keys = nullptr;
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"client", client}}); !given) return given;
+    auto info = lease_time_to_live(client->client, LeaseId{lease},
+                                   {.keys = keys != nullptr, .call = call_of(timeout_ms, stop)});
+    if (!info) return fail(std::move(info.error()));
+    set_output(remaining_s, info->remaining.count());
+    set_output(granted_ttl_s, info->ttl.count());
+    if (keys != nullptr) *keys = new conclave_strings{std::move(info->keys)};
+    return {};
+  });
+}
+
+conclave_code conclave_lease_revoke(conclave_client* client, int64_t lease, int64_t timeout_ms, conclave_stop* stop,
+                                    conclave_error* error) {
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"client", client}}); !given) return given;
+    return revoke_lease(client->client, LeaseId{lease}, call_of(timeout_ms, stop));
+  });
+}
+
+conclave_code conclave_put_with_ttl(conclave_client* client, conclave_str key, conclave_str value, int64_t ttl_s,
+                                    const conclave_put_options* options, int64_t* lease, conclave_kv_result** result,
+                                    conclave_error* error) {
+  set_output(lease, 0);
+  if (result != nullptr) *result = nullptr;
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"client", client}}); !given) return given;
+    auto put = put_from(options);
+    if (!put) return fail(std::move(put.error()));
+    auto stored = put_with_ttl(client->client, view(key), view(value), std::chrono::seconds(ttl_s), std::move(*put));
+    if (!stored) return fail(std::move(stored.error()));
+    set_output(lease, number(stored->lease.id));
+    if (result != nullptr)
+      *result = result_of(conclave::PutResult{.revision = stored->revision, .previous = std::move(stored->previous)})
+                    .release();
+    return {};
+  });
+}
