@@ -37,6 +37,7 @@ enum Object : std::size_t {
   kC,
   kWatchOnly,
   kLockWaiter,
+  kReopening,
   kObjects
 };
 
@@ -86,6 +87,7 @@ std::unique_ptr<Probe> informer_probe(const Client& client, const Client& other,
 // Each of these two needs a client that nothing else uses.
 std::unique_ptr<Probe> watch_only_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
 std::unique_ptr<Probe> lock_waiter_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
+std::unique_ptr<Probe> reopening_probe(const Client& client, const Client& other, std::chrono::seconds ttl);
 // In sdk/c/tests. It opens a client of its own, from the endpoints.
 std::unique_ptr<Probe> c_probe(const std::vector<std::string>& endpoints, std::chrono::seconds ttl);
 

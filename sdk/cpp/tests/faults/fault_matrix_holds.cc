@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "conclave/async.h"
 #include "conclave/mutex.h"
 #include "conclave/session.h"
 #include "conclave/watch.h"
@@ -200,6 +201,34 @@ class LockWaiterProbe : public Probe {
   std::jthread waiter_;
 };
 
+// Holds a lock through the fault, then acquires the same Mutex again without blocking.
+class ReopeningProbe : public Probe {
+ public:
+  ReopeningProbe(const Client& client, std::chrono::seconds ttl)
+      : session_(Session::open(client, {.ttl = ttl, .call = {.timeout = kTimeout}, .reopen = true}).or_throw()),
+        first_lease_(session_.lease()),
+        mutex_(session_, "reopening"),
+        first_(mutex_.lock({.timeout = kTimeout}).or_throw()) {}
+
+  Seen look(Verdict expected, const Client&, Clock::time_point until) override {
+    Seen seen;
+    if (expected == Verdict::kAnew && !StoppedAt(first_->lost()).wait(until)) seen.trouble = "the lock was not lost; ";
+    first_.reset();
+    const auto next = lock_async(mutex_, rest(until)).get();
+    if (!next) seen.trouble += to_string(next.error());
+    seen.at = Clock::now();
+    if (session_.lease() != first_lease_) seen.verdict = Verdict::kAnew;
+    return seen;
+  }
+
+ private:
+  static constexpr std::chrono::seconds kTimeout{30};
+  Session session_;
+  const LeaseId first_lease_;
+  const Mutex mutex_;
+  std::optional<Lock> first_;
+};
+
 class ElectionProbe : public Probe {
  public:
   ElectionProbe(const Client& client, std::chrono::seconds ttl)
@@ -238,6 +267,9 @@ std::unique_ptr<Probe> watch_only_probe(const Client& client, const Client& othe
 }
 std::unique_ptr<Probe> lock_waiter_probe(const Client& client, const Client& other, std::chrono::seconds ttl) {
   return std::make_unique<LockWaiterProbe>(client, other, ttl);
+}
+std::unique_ptr<Probe> reopening_probe(const Client& client, const Client&, std::chrono::seconds ttl) {
+  return std::make_unique<ReopeningProbe>(client, ttl);
 }
 std::unique_ptr<Probe> session_probe(const Client& client, const Client&, std::chrono::seconds ttl) {
   return std::make_unique<SessionProbe>(client, ttl);

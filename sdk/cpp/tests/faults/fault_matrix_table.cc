@@ -19,7 +19,8 @@ constexpr std::array<const char*, kObjects> kNames = {"`Watch`",
                                                       "`Informer`",
                                                       "C: session and lock",
                                                       "`Watch`, in a client that makes no calls",
-                                                      "`Mutex::lock`, waiting"};
+                                                      "`Mutex::lock`, waiting",
+                                                      "`Session` with `reopen`"};
 
 // What each object does, by verdict: goes on, anew, lost.
 const std::array<std::array<Phrase, 3>, kObjects>& phrases() {
@@ -55,6 +56,9 @@ const std::array<std::array<Phrase, 3>, kObjects>& phrases() {
       {{{"none", "it acquires the lock once the holder releases it"},
         {},
         {"`kAborted`, or `lost()` fires on a lock that was granted first", "open a new session and wait again"}}},
+      {{{"none, or `kSuspect` followed by `kLive`", "the lease and its locks remain"},
+        {"`kLost`, then `kLive`; `lost()` fires on its locks", "the same `Mutex` locks again under a new lease"},
+        {}}},
   }};
   return all;
 }
@@ -88,12 +92,14 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
+                  {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3}}}},
       {.id = "KilledForGood",
        .name = "The leader crashes permanently",
        .what = "The client was using the leader. The other two members keep quorum.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 3},
+                  {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
@@ -119,6 +125,7 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
+                  {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3}}}},
       {.id = "BlackHole",
        .name = "One of three members becomes unreachable",
@@ -135,6 +142,7 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
+                  {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5}}}},
       {.id = "FrozenFollower",
        .name = "A follower freezes",
@@ -142,6 +150,7 @@ const std::vector<Fault>& table() {
                "limits count from the start of the fault.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 5},
+                  {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5},
@@ -168,12 +177,14 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5},
                   {kGoesOn, 0, 10},
                   {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5}}}},
+                  {kGoesOn, 0, 5},
+                  {kGoesOn, 0, 10}}}},
       {.id = "LeaderChange",
        .name = "Another member becomes the leader",
        .what = "Leadership changes without a member failure.",
        .ttl = std::chrono::seconds(15),
        .cells = {{{kGoesOn, 0, 3},
+                  {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
                   {kGoesOn, 0, 3},
@@ -198,7 +209,8 @@ const std::vector<Fault>& table() {
                   {kGoesOn, 0, 5},
                   {kLost, 1, 0},
                   {kGoesOn, 0, 5},
-                  {kLost, 1, 0}}}},
+                  {kLost, 1, 0},
+                  {kAnew, 1, 5}}}},
       {.id = "Compacted",
        .name = "The history is compacted while the client is disconnected",
        .what =
@@ -214,6 +226,7 @@ const std::vector<Fault>& table() {
                   {kAnew, 0, 5},
                   {kGoesOn, 0, 5},
                   {kAnew, 0, 5},
+                  {kGoesOn, 0, 5},
                   {kGoesOn, 0, 5}}}},
       {.id = "Restored",
        .name = "The cluster is restored from older data",
@@ -230,7 +243,8 @@ const std::vector<Fault>& table() {
                   {kAnew, 0, 10},
                   {kLost, 1, 0},
                   {kAnew, 0, 10},
-                  {kLost, 1, 0}}}},
+                  {kLost, 1, 0},
+                  {kAnew, 1, 5}}}},
   };
   return all;
 }

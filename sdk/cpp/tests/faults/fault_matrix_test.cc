@@ -140,6 +140,7 @@ void check(const Fault& fault, std::ostream& report) {
       c_probe(scene.one_endpoint ? std::vector{cluster.endpoint(victim)} : cluster.endpoints(), fault.ttl));
   for (const auto& make : {watch_only_probe, lock_waiter_probe})
     probes.push_back(make(client_at(cluster, victim, scene.one_endpoint), other, fault.ttl));
+  probes.push_back(reopening_probe(client, other, fault.ttl));
 
   const Times times = scene.play(cluster, victim, fault.ttl, [&] {
     for (const auto& probe : probes) probe->meanwhile(other);
