@@ -3,7 +3,8 @@ file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE
 foreach(folder ${folders})
   get_filename_component(folder ${folder} DIRECTORY)
   add_subdirectory(${folder})
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/main.cc)
+  # order_service needs the flags of its own libraries, which the precompiled header lacks.
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/main.cc AND NOT folder STREQUAL order_service)
     conclave_compile_quickly(${folder})
   endif()
 endforeach()

@@ -1,0 +1,13 @@
+# The only sample that needs libraries besides the SDK. It is left out when they are missing.
+find_package(cpprestsdk QUIET)
+find_package(SQLite3 3.35 QUIET)
+if(NOT cpprestsdk_FOUND OR NOT SQLite3_FOUND)
+  message(STATUS "samples/order_service is not built: it needs cpprestsdk and SQLite 3.35 or later")
+  return()
+endif()
+add_executable(order_service main.cc order_api.cc order_store.cc)
+target_link_libraries(order_service PRIVATE conclave::sdk cpprestsdk::cpprest SQLite::SQLite3)
+# -O0 saves build time. GCC 12 reports false -Wrestrict warnings (bug 105651), and TSan does not model the
+# fences in Asio's headers.
+target_compile_options(order_service PRIVATE -Wall -Wextra -Wpedantic -Werror -O0
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-tsan>)
