@@ -1,4 +1,4 @@
-// Publishes the settings that config_reload follows: a whole file of NAME=VALUE lines at once, or nothing of it.
+// Publishes the settings that config_reload follows: a .properties file (NAME=VALUE lines), in one transaction.
 //
 //   config_publish FILE [SCHEMA]        endpoints from CONCLAVE_ENDPOINTS, else http://127.0.0.1:2379
 //   config_publish --restore REVISION   as it was then
@@ -15,28 +15,10 @@
 
 namespace {
 
-std::ifstream open_file(const std::string& path) {
-  std::ifstream file(path);
+std::string read_file(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
   if (!file) throw std::runtime_error(path + ": cannot be read");
-  return file;
-}
-
-conclave::ConfigMap read_settings(const std::string& path) {
-  conclave::ConfigMap settings;
-  std::ifstream file = open_file(path);
-  for (std::string line; std::getline(file, line);) {
-    if (line.empty() || line.front() == '#') continue;
-    const std::size_t sign = line.find('=');
-    if (sign == line.npos) throw std::runtime_error(path + ": '" + line + "' is not like NAME=VALUE");
-    settings[line.substr(0, sign)] = line.substr(sign + 1);
-  }
-  return settings;
-}
-
-void check(const conclave::ConfigMap& settings, const std::string& path) {
-  std::ifstream file = open_file(path);
-  const std::string text(std::istreambuf_iterator<char>(file), {});
-  conclave::Schema::parse(text).or_throw().check(conclave::ConfigSet(settings, {})).or_throw();
+  return {std::istreambuf_iterator<char>(file), {}};
 }
 
 }  // namespace
@@ -53,9 +35,9 @@ int main(int argc, char** argv) try {
   if (what == "--restore") {
     done = publisher.restore(conclave::Revision{std::stoll(argv[2])}).or_throw();
   } else {
-    const conclave::ConfigMap settings = read_settings(what);
-    if (argc > 2) check(settings, argv[2]);
-    done = publisher.publish(settings, {.remove_others = true}).or_throw();
+    const conclave::ConfigSet settings = conclave::read_properties(read_file(what)).or_throw();
+    if (argc > 2) conclave::Schema::parse(read_file(argv[2])).or_throw().check(settings).or_throw();
+    done = publisher.publish(settings.values(), {.remove_others = true}).or_throw();
   }
   std::cout << "revision " << number(done.revision) << ": " << done.stored << " stored, " << done.deleted
             << " deleted\n";

@@ -1,12 +1,16 @@
-# conclave::yaml, an optional component of the C++ SDK: configuration as one document. Only where yaml-cpp is.
-# For a C library: conclave_find_library(fyaml libfyaml.h), then the target conclave_dependency::fyaml.
-find_package(yaml-cpp QUIET)
-if(NOT yaml-cpp_FOUND)
-  message(STATUS "conclave::yaml is left out: there is no yaml-cpp (libyaml-cpp-dev)")
+# conclave::yaml, an optional component of the C++ SDK: configuration as one YAML document.
+conclave_find_library(fyaml libfyaml.h)
+if(NOT TARGET conclave_dependency::fyaml)
+  message(STATUS "conclave::yaml is left out: libfyaml (libfyaml-dev) was not found")
   return()
 endif()
-conclave_sdk_component(yaml SOURCES src/yaml.cc LIBS yaml-cpp)
+conclave_sdk_component(yaml SOURCES src/event_parser.cc src/yaml.cc LIBS conclave_dependency::fyaml)
 
 if(CONCLAVE_TESTS)
   conclave_test(sdk_yaml_test SOURCES src/yaml_test.cc DEPS yaml)
+  # Tests across all formats. They are declared here because sdk/schema and sdk/toml are read before this directory.
+  if(TARGET conclave_schema AND TARGET conclave_toml)
+    conclave_test(sdk_formats_test SOURCES ../cpp/tests/documents/formats_test.cc DEPS schema toml yaml LABELS cpu)
+    conclave_fuzzer(sdk_document_fuzzer SOURCES ../cpp/tests/documents/document_fuzzer.cc DEPS toml yaml)
+  endif()
 endif()

@@ -1,28 +1,17 @@
 #include "place.h"
 
+#include "config/text.h"
+
 namespace conclave::inline v1::internal {
 
-namespace {
-
-constexpr std::size_t kNameShownMax = 80;
-
-std::string shown(std::string_view name) {
-  if (name.size() <= kNameShownMax) return std::string(name);
-  std::size_t end = kNameShownMax;
-  while ((static_cast<unsigned char>(name[end]) & 0xC0U) == 0x80) --end;  // not within a character
-  return std::string(name.substr(0, end)) + "...";
-}
-
-std::string path(const Place& place) {
-  const std::string own = place.index ? std::to_string(*place.index) : shown(place.name);
-  const std::string above = place.above != nullptr ? path(*place.above) : "";
+std::string dotted_name(const Place& place, std::size_t part_bytes_max) {
+  const std::string own = place.index ? std::to_string(*place.index) : config::printable(place.name, part_bytes_max);
+  const std::string above = place.above != nullptr ? dotted_name(*place.above, part_bytes_max) : "";
   return above.empty() ? own : above + "." + own;
 }
 
-}  // namespace
-
 std::string fault_at(const Place& place, const std::string& what) {
-  const std::string where = path(place);
+  const std::string where = dotted_name(place, 80);
   return where.empty() ? what : where + ": " + what;
 }
 

@@ -15,6 +15,7 @@ struct Place {
   std::optional<std::size_t> index = std::nullopt;  // instead of a name
 };
 
-std::string fault_at(const Place& place, const std::string& what);  // "servers.0.host: what"; at the root "what"
+std::string dotted_name(const Place& place, std::size_t part_bytes_max);  // "servers.0.host"
+std::string fault_at(const Place& place, const std::string& what);        // "servers.0.host: what"; at the root "what"
 
 }  // namespace conclave::inline v1::internal

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <limits>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "config/reader.h"
 #include "place.h"
 #include "values.h"
 
@@ -16,14 +18,7 @@ namespace {
 
 constexpr std::size_t kBytesMax = 1 << 20;
 constexpr std::size_t kNestingMax = 64;
-constexpr std::size_t kPatternBytesMax = 4096;  // std::regex calls itself for each part of a pattern
-
-// libstdc++'s usual way calls itself for each character, and may take for ever; this one does neither.
-#ifdef __GLIBCXX__
-constexpr auto kPatternFlags = std::regex::ECMAScript | std::regex_constants::__polynomial;
-#else
-constexpr auto kPatternFlags = std::regex::ECMAScript;
-#endif
+constexpr std::size_t kPatternBytesMax = 4096;
 
 enum class Shape {
   kSchema,
@@ -101,11 +96,11 @@ constexpr std::string_view kTypes[] = {"array", "boolean", "integer", "null", "n
 tl::unexpected<Error> bad(const Place& place, const std::string& what) {
   return fail(Code::kInvalidArgument, fault_at(place, what));
 }
-tl::unexpected<Error> bad(const Place& place, const Json& value, const char* wanted) {
+tl::unexpected<Error> bad(const Place& place, const Value& value, const char* wanted) {
   return bad(place, shown(value) + " is not " + wanted);
 }
 
-Status expect(bool fine, const Place& place, const Json& value, const char* wanted) {
+Status expect(bool fine, const Place& place, const Value& value, const char* wanted) {
   if (!fine) return bad(place, value, wanted);
   return {};
 }
@@ -145,60 +140,68 @@ class Reader {
   }
 
  private:
-  Status walk(const Json& schema, const Place& place) {
-    if (schema.is_bool() || !seen_.insert(&schema).second) return {};
-    if (!schema.is_object()) return bad(place, schema, "a schema (an object, true or false)");
-    for (const auto& [name, value] : schema.members()) {
+  Status walk(const Value& schema, const Place& place) {
+    if (schema.is(Value::Kind::kBoolean) || !seen_.insert(&schema).second) return {};
+    if (!schema.is(Value::Kind::kMapping)) return bad(place, schema, "a schema (an object, true or false)");
+    for (const auto& [name, value] : schema.members) {
       const Place inner{.above = &place, .name = name};
       if (name == "$id" && &schema != &rules_.root) return bad(inner, "is only supported at the schema root");
       const auto* keyword = std::ranges::find(kKeywords, name, &Keyword::name);
       if (keyword == std::end(kKeywords)) continue;
+      if (name == "properties" || name == "patternProperties" || name == "required") note_leading_slashes(value);
       if (auto fine = look_at(keyword->shape, value, inner); !fine) return fine;
     }
     return {};
   }
 
-  Status look_at(Shape shape, const Json& value, const Place& place) {
-    const bool number = is_number(value);
+  void note_leading_slashes(const Value& names) {
+    for (const Value& name : names.items) rules_.has_leading_slashes |= name.text.starts_with('/');
+    for (const auto& [name, value] : names.members)
+      rules_.has_leading_slashes |= name.starts_with('/') || name.starts_with("^/");
+  }
+
+  Status look_at(Shape shape, const Value& value, const Place& place) {
+    const bool number = value.is(Value::Kind::kNumber);
     switch (shape) {
       case Shape::kSchema:
         return walk(value, place);
       case Shape::kSchemas:
-        if (value.items().empty()) return bad(place, value, "a list of schemas");
+        if (value.items.empty()) return bad(place, value, "a list of schemas");
         return each(value, Shape::kSchema, place);
       case Shape::kSchemaOrSchemas:
-        return value.is_array() ? each(value, Shape::kSchema, place) : walk(value, place);
+        return value.is(Value::Kind::kList) ? each(value, Shape::kSchema, place) : walk(value, place);
       case Shape::kSchemasByName:
         return each_named(value, Shape::kSchema, place);
       case Shape::kSchemasByPattern:
-        for (const auto& member : value.members())
+        for (const auto& member : value.members)
           if (auto fine = add_pattern(member.first, place); !fine) return fine;
         return each_named(value, Shape::kSchema, place);
       case Shape::kNumber:
         return expect(number, place, value, "a number");
       case Shape::kPositive:
-        return expect(number && exact(value) > 0, place, value, "a positive number");
+        return expect(number && value.number > 0, place, value, "a positive number");
       case Shape::kCount:
-        return expect(is_of_type(value, "integer") && exact(value) >= 0, place, value, "a whole number of 0 or more");
+        return expect(is_of_type(value, "integer") && value.number >= 0, place, value, "a whole number of 0 or more");
       case Shape::kFlag:
-        return expect(value.is_bool(), place, value, "true or false");
+        return expect(value.is(Value::Kind::kBoolean), place, value, "true or false");
       case Shape::kNames:
-        return expect(value.is_array() && std::ranges::all_of(value.items(), &Json::is_string), place, value,
+        return expect(value.is(Value::Kind::kList) && std::ranges::all_of(value.items, is_text), place, value,
                       "a list of names");
       case Shape::kNamesByName:
         return each_named(value, Shape::kNames, place);
       case Shape::kNamesOrSchemaByName:
-        for (const auto& [name, part] : value.members())
-          if (auto fine = look_at(part.is_array() ? Shape::kNames : Shape::kSchema, part, {&place, name}); !fine)
+        for (const auto& [name, part] : value.members)
+          if (auto fine = look_at(part.is(Value::Kind::kList) ? Shape::kNames : Shape::kSchema, part, {&place, name});
+              !fine)
             return fine;
-        return expect(value.is_object(), place, value, "an object");
+        return expect(value.is(Value::Kind::kMapping), place, value, "an object");
       case Shape::kTypes:
         return look_at_types(value, place);
       case Shape::kPattern:
-        if (!value.is_string()) return bad(place, value, "a string");
-        return add_pattern(value.text(), place);
+        if (!is_text(value)) return bad(place, value, "a string");
+        return add_pattern(value.text, place);
       case Shape::kValues:
-        return expect(value.is_array(), place, value, "a list of values");
+        return expect(value.is(Value::Kind::kList), place, value, "a list of values");
       case Shape::kReference:
         return add_reference(value, place);
       case Shape::kUnknownHere:
@@ -207,100 +210,80 @@ class Reader {
     return {};
   }
 
-  Status each(const Json& list, Shape shape, const Place& place) {
-    for (std::size_t i = 0; i < list.items().size(); ++i)
-      if (auto fine = look_at(shape, list.items()[i], {.above = &place, .index = i}); !fine) return fine;
+  Status each(const Value& list, Shape shape, const Place& place) {
+    for (std::size_t i = 0; i < list.items.size(); ++i)
+      if (auto fine = look_at(shape, list.items[i], {.above = &place, .index = i}); !fine) return fine;
     return {};
   }
 
-  Status each_named(const Json& object, Shape shape, const Place& place) {
-    if (!object.is_object()) return bad(place, object, "an object");
-    for (const auto& [name, value] : object.members())
+  Status each_named(const Value& object, Shape shape, const Place& place) {
+    if (!object.is(Value::Kind::kMapping)) return bad(place, object, "an object");
+    for (const auto& [name, value] : object.members)
       if (auto fine = look_at(shape, value, {.above = &place, .name = name}); !fine) return fine;
     return {};
   }
 
-  static Status look_at_types(const Json& value, const Place& place) {
-    const auto known = [](const Json& type) { return std::ranges::find(kTypes, type.text()) != std::end(kTypes); };
-    const bool fine = value.is_array()
-                          ? value.items().size() <= std::size(kTypes) && std::ranges::all_of(value.items(), known)
+  static Status look_at_types(const Value& value, const Place& place) {
+    const auto known = [](const Value& type) { return std::ranges::find(kTypes, type.text) != std::end(kTypes); };
+    const bool fine = value.is(Value::Kind::kList)
+                          ? value.items.size() <= std::size(kTypes) && std::ranges::all_of(value.items, known)
                           : known(value);
     return expect(fine, place, value, "array, boolean, integer, null, number, object or string");
   }
 
-  // Kept with all that may stand before it: a search would begin anew at each character, and take the square of the
-  // text's length.
   Status add_pattern(const std::string& text, const Place& place) {
     if (text.size() > kPatternBytesMax)
-      return bad(place, shown(Json(text)) + " is longer than " + std::to_string(kPatternBytesMax) + " bytes");
-    try {
-      if (rules_.patterns.contains(text)) return {};
-      const std::regex alone(text, kPatternFlags);  // "a)(b" is a pattern only within others
-      rules_.patterns.emplace(text, std::regex("[^]*?(?:" + text + ")", kPatternFlags));
-      return {};
-    } catch (const std::regex_error& e) {
-      return bad(place, shown(Json(text)) + " is not a regular expression: " + e.what());
-    }
+      return bad(place, shown(string_value(text)) + " is longer than " + std::to_string(kPatternBytesMax) + " bytes");
+    if (rules_.patterns.contains(text)) return {};
+    auto pattern = Pattern::compile(text);
+    if (!pattern)
+      return bad(place, shown(string_value(text)) + " is not a regular expression: " + pattern.error().message);
+    rules_.patterns.emplace(text, std::move(*pattern));
+    return {};
   }
 
-  Status add_reference(const Json& value, const Place& place) {
-    const std::string& text = value.text();
+  Status add_reference(const Value& value, const Place& place) {
+    const std::string& text = value.text;
     if (!text.starts_with('#'))
       return bad(
           place, value,
           "in this schema, and external references are not fetched: copy it into $defs and refer to #/$defs/NAME");
-    const Json* target = resolve(std::string_view(text).substr(1));
+    const Value* target = resolve(std::string_view(text).substr(1));
     if (target == nullptr) return bad(place, value, "a location in this schema, such as #/$defs/NAME");
     rules_.references.emplace(text, target);
     referred_.emplace_back(target, text);
     return {};
   }
 
-  const Json* resolve(std::string_view path) const {
-    const Json* at = &rules_.root;
+  const Value* resolve(std::string_view path) const {
+    const Value* at = &rules_.root;
     while (!path.empty() && at != nullptr) {
       if (path.front() != '/') return nullptr;
       const std::string_view step = path.substr(1, path.find('/', 1) - 1);
       path.remove_prefix(step.size() + 1);
-      if (at->is_array()) {
-        std::size_t index = at->items().size();
+      if (at->is(Value::Kind::kList)) {
+        std::size_t index = at->items.size();
         std::from_chars(step.data(), step.data() + step.size(), index);
-        at = index < at->items().size() ? &at->items()[index] : nullptr;
+        at = index < at->items.size() ? &at->items[index] : nullptr;
       } else {
-        at = find(*at, decoded(step));
+        at = at->find(decoded(step));
       }
     }
     return at;
   }
 
   SchemaRules& rules_;
-  std::set<const Json*> seen_;
-  std::vector<std::pair<const Json*, std::string>> referred_;  // with what the reference says
+  std::set<const Value*> seen_;
+  std::vector<std::pair<const Value*, std::string>> referred_;  // with what the reference says
 };
-
-Status look_over(const Json& value, const Place& place, std::size_t depth) {
-  if (depth > kNestingMax) return bad(place, "nested deeper than " + std::to_string(kNestingMax));
-  for (std::size_t i = 0; i < value.items().size(); ++i)
-    if (auto fine = look_over(value.items()[i], {.above = &place, .index = i}, depth + 1); !fine) return fine;
-  const std::string* before = nullptr;
-  for (const auto& [name, member] : value.members()) {
-    const Place inner{.above = &place, .name = name};
-    if (before != nullptr && *before == name) return bad(inner, "given twice");
-    if (auto fine = look_over(member, inner, depth + 1); !fine) return fine;
-    before = &name;
-  }
-  return {};
-}
 
 }  // namespace
 
-Result<Json> read_document(std::string_view text) {
-  if (text.size() > kBytesMax)
-    return fail(Code::kInvalidArgument, "larger than " + std::to_string(kBytesMax) + " bytes");
-  auto json = Json::parse(text);
-  if (!json) return fail(Code::kInvalidArgument, "not JSON: " + json.error().message);
-  if (auto fine = look_over(*json, {}, 1); !fine) return fail(std::move(fine.error()));
-  return json;
+Result<Value> read_document(std::string_view text) {
+  constexpr std::size_t kUnlimited = std::numeric_limits<std::size_t>::max();  // bytes_max bounds a JSON tree
+  return config::read_tree(
+      config::parse_json, text,
+      {.bytes_max = kBytesMax, .depth_max = kNestingMax, .values_max = kUnlimited, .expanded_bytes_max = kUnlimited});
 }
 
 Result<std::shared_ptr<const SchemaRules>> read_rules(std::string_view text) {

@@ -4,24 +4,25 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <regex>
 #include <string>
 #include <string_view>
 
-#include "codec/json.h"
 #include "conclave/result.h"
+#include "pattern.h"
+#include "values.h"
 
 namespace conclave::inline v1::internal {
 
 struct SchemaRules {
-  Json root;
-  std::map<std::string, std::regex, std::less<>> patterns;     // by their text; each begins with "anything"
-  std::map<std::string, const Json*, std::less<>> references;  // into `root`, by what $ref says
+  Value root;
+  std::map<std::string, Pattern, std::less<>> patterns;         // by their text
+  std::map<std::string, const Value*, std::less<>> references;  // into `root`, by what $ref says
+  bool has_leading_slashes = false;                             // it names properties such as "/workers"
 };
 
 Result<std::shared_ptr<const SchemaRules>> read_rules(std::string_view text);
 
 // JSON within the limits, no name twice in an object.
-Result<Json> read_document(std::string_view text);
+Result<Value> read_document(std::string_view text);
 
 }  // namespace conclave::inline v1::internal

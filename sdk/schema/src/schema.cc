@@ -1,10 +1,30 @@
 #include "conclave/schema.h"
 
+#include <algorithm>
+
 #include "checker.h"
+#include "config/set_content.h"
 #include "rules.h"
 
 namespace conclave {
 inline namespace v1 {
+
+namespace {
+
+// The keys of a prefix as one mapping, named as ConfigSet::find resolves them.
+internal::Value mapping_of(const internal::config::SetContent& content, bool keep_slashes) {
+  using internal::Value;
+  Value mapping{.kind = Value::Kind::kMapping};
+  for (const auto& [name, text] : content.values) {
+    const bool strip =
+        content.slash_optional && !keep_slashes && name.starts_with('/') && !content.values.contains(name.substr(1));
+    mapping.members.emplace_back(name.substr(strip ? 1 : 0), Value{.kind = Value::Kind::kUntyped, .text = text});
+  }
+  std::ranges::sort(mapping.members, {}, &Value::Member::first);
+  return mapping;
+}
+
+}  // namespace
 
 Result<Schema> Schema::parse(std::string_view text) {
   auto rules = internal::read_rules(text);
@@ -19,9 +39,18 @@ Status Schema::check_document(std::string_view json) const {
 }
 
 Status Schema::check(const ConfigSet& set) const {
-  internal::Json::Object members;
-  for (const auto& [name, text] : set.values()) members.emplace_back(name, text);
-  return internal::Checker(*rules_, true).check(internal::Json(std::move(members)));
+  if (auto accepted = accept(set); !accepted) return fail(std::move(accepted.error()));
+  return {};
+}
+
+Result<ConfigSet> Schema::accept(const ConfigSet& set) const {
+  using internal::config::SetAccess;
+  const auto& content = SetAccess::content(set);
+  internal::Checker checker(*rules_, true);
+  auto checked = content.document ? checker.check(*content.document)
+                                  : checker.check(mapping_of(content, rules_->has_leading_slashes));
+  if (!checked) return fail(std::move(checked.error()));
+  return SetAccess::with_trimmed(set, checker.padded_names());
 }
 
 }  // namespace v1

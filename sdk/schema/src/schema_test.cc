@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "config/set_content.h"
+
 namespace conclave {
 namespace {
 
@@ -39,14 +41,15 @@ TEST(Schema, NamesThePlaceAndWhatIsWrong) {
   EXPECT_EQ(check(kService, R"({"pool": {"workers": 8}, "servers": [{"host": "a.b"}], "mode": "fast"})"), "fits");
   EXPECT_EQ(check(kService, "{}"), "pool: missing");
   EXPECT_EQ(check(kService, "[1]"), "[1] is not of type object");
-  EXPECT_EQ(check(kService, R"({"pool": {"workers": 80}})"), "pool.workers: 80 is more than 64");
-  EXPECT_EQ(check(kService, R"({"pool": {"workers": "8"}})"), "pool.workers: \"8\" is not of type integer");
-  EXPECT_EQ(check(kService, R"({"pool": {"wrkers": 8}})"), "pool.wrkers: is not allowed here");
-  EXPECT_EQ(check(kService, R"({"pool": {}, "mode": "slow"})"), "mode: \"slow\" is not one of \"fast\", \"safe\"");
+  EXPECT_EQ(check(kService, R"({"pool": {"workers": 80}})"), "line 1: pool.workers: 80 is more than 64");
+  EXPECT_EQ(check(kService, R"({"pool": {"workers": "8"}})"), "line 1: pool.workers: \"8\" is not of type integer");
+  EXPECT_EQ(check(kService, R"({"pool": {"wrkers": 8}})"), "line 1: pool.wrkers: is not allowed here");
+  EXPECT_EQ(check(kService, R"({"pool": {}, "mode": "slow"})"),
+            "line 1: mode: \"slow\" is not one of \"fast\", \"safe\"");
   EXPECT_EQ(check(kService, R"({"pool": {}, "servers": [{"host": "a"}, {"host": "B"}]})"),
-            "servers.1.host: \"B\" does not match ^[a-z.]+$");
+            "line 1: servers.1.host: \"B\" does not match ^[a-z.]+$");
   EXPECT_EQ(check(kService, R"({"pool": {}, "servers": [{"host": "a"}, {"host": "a"}]})"),
-            "servers.1: {\"host\":\"a\"} is a duplicate");
+            "line 1: servers.1: {\"host\":\"a\"} is a duplicate");
   EXPECT_EQ(check(R"({"anyOf": [{"type": "integer"}, {"const": "auto"}]})", "\"x\""),
             "\"x\" is not of type integer; or \"x\" is not \"auto\"");
   EXPECT_EQ(check(R"({"type": ["integer", "null"]})", "[]"), "[] is not of type integer or null");
@@ -54,7 +57,7 @@ TEST(Schema, NamesThePlaceAndWhatIsWrong) {
 }
 
 TEST(Schema, RefusesABadSchema) {
-  EXPECT_EQ(fault_of_schema("{").substr(0, 18), "Schema: not JSON: ");
+  EXPECT_EQ(fault_of_schema("{").substr(0, 36), "Schema: line 1, column 1: not JSON: ");
   EXPECT_EQ(fault_of_schema("[]"), "Schema: [] is not a schema (an object, true or false)");
   EXPECT_EQ(fault_of_schema(R"({"properties": {"a": {"minimum": "1"}}})"),
             "Schema: properties.a.minimum: \"1\" is not a number");
@@ -65,7 +68,7 @@ TEST(Schema, RefusesABadSchema) {
   EXPECT_EQ(fault_of_schema(R"({"$ref": "#/$defs/none"})"),
             "Schema: $ref: \"#/$defs/none\" is not a location in this schema, such as #/$defs/NAME");
   EXPECT_EQ(fault_of_schema(R"({"unevaluatedProperties": false})"), "Schema: unevaluatedProperties: is not supported");
-  EXPECT_EQ(fault_of_schema(R"({"type": "object", "type": "array"})"), "Schema: type: given twice");
+  EXPECT_EQ(fault_of_schema(R"({"type": "object", "type": "array"})"), "Schema: line 1, column 25: type: given twice");
   EXPECT_EQ(fault_of_schema(R"({"x-note": [1], "format": "email"})"), "accepted");
   // A schema only because the reference says so.
   EXPECT_EQ(fault_of_schema(R"({"$ref": "#/parts/0", "parts": [{"minLength": -1}]})"),
@@ -92,18 +95,20 @@ TEST(Schema, HasLimits) {
     doubling += ", \"" + std::to_string(i) + R"(": {"allOf": [)" + next + ", " + next + "]}";
   }
   EXPECT_EQ(check(doubling + "}}", "1"), endless);
-  // Patterns neither call themselves for each character nor try every way to split the text.
-  EXPECT_EQ(check(R"({"pattern": "^(a|b|ab)*c$"})", "\"" + std::string(200000, 'a') + "\"").substr(0, 4), "\"aaa");
+  EXPECT_EQ(check(R"({"pattern": "^(a|b|ab)*c$"})", "\"" + std::string(200000, 'a') + "\""),
+            "matching \"" + std::string(59, 'a') + "... against ^(a|b|ab)*c$ exceeds the work or memory limit");
 }
 
 TEST(Schema, SearchesALongTextForAPatternInOnePass) {
   const std::string text(200000, 'a');
   EXPECT_EQ(check(R"({"pattern": ".*x"})", "\"" + text + "\"").substr(0, 4), "\"aaa");
   EXPECT_EQ(check(R"({"pattern": ".*x"})", "\"" + text + "\\nax\""), "fits");
-  EXPECT_EQ(check(R"({"pattern": "^b|c$"})", R"("ab\nb")"), R"("ab\u000ab" does not match ^b|c$)");
+  EXPECT_EQ(check(R"({"pattern": "^b|c$"})", R"("ab\nb")"), R"("ab\nb" does not match ^b|c$)");
   EXPECT_EQ(check(R"({"pattern": "^b|c$"})", R"("a\nc")"), "fits");
   EXPECT_EQ(check(R"({"pattern": "\\bb\\b"})", R"("a b")"), "fits");
   EXPECT_EQ(check(R"({"pattern": "\\bb\\b"})", R"("ab")"), R"("ab" does not match \bb\b)");
+  EXPECT_EQ(check(R"({"pattern": "^b$"})", R"("b\n")"), R"("b\n" does not match ^b$)");
+  EXPECT_EQ(check(R"({"pattern": "^.\\u00e9\\p{L}(?!x)$"})", R"("€éж")"), "fits");
   EXPECT_NE(fault_of_schema(R"({"pattern": "a)(b"})"), "accepted");
 }
 
@@ -160,10 +165,10 @@ TEST(Schema, LongListsMayHaveToBeUnique) {
   std::string list = "[0";
   for (int i = 1; i < 50'000; ++i) list += "," + std::to_string(i);
   EXPECT_EQ(check(R"({"uniqueItems": true})", list + "]"), "fits");
-  EXPECT_EQ(check(R"({"uniqueItems": true})", list + ",7.0,3]"), "50000: 7 is a duplicate");
+  EXPECT_EQ(check(R"({"uniqueItems": true})", list + ",7.0,3]"), "line 1: 50000: 7.0 is a duplicate");
   const std::string mixed = R"([null, false, true, 0, 1, "", "1", [], [1], [1, 2], {}, {"a": 1}, {"a": 2}, {"b": 1})";
   EXPECT_EQ(check(R"({"uniqueItems": true})", mixed + "]"), "fits");
-  EXPECT_EQ(check(R"({"uniqueItems": true})", mixed + R"(, {"a": 2.0}])"), "14: {\"a\":2} is a duplicate");
+  EXPECT_EQ(check(R"({"uniqueItems": true})", mixed + R"(, {"a": 2.0}])"), "line 1: 14: {\"a\":2.0} is a duplicate");
 }
 
 TEST(Schema, ChecksTheKeysOfAPrefix) {
@@ -195,6 +200,14 @@ TEST(Schema, ChecksTheKeysOfAPrefix) {
   EXPECT_EQ(check({}), "workers: missing");
 }
 
+TEST(Schema, NamesTheKeysBelowAPrefixWithoutASlashAsFieldsDoes) {
+  const ConfigSet set = internal::config::set_below("config/orders", {{"/workers", "80"}}, {});
+  EXPECT_EQ(Schema::parse(R"({"properties": {"workers": {"maximum": 64}}})")->check(set).error().message,
+            "workers: 80 is more than 64");
+  EXPECT_EQ(Schema::parse(R"({"properties": {"/workers": {"maximum": 64}}})")->check(set).error().message,
+            "/workers: 80 is more than 64");
+}
+
 TEST(Schema, StandsBeforeABind) {
   const auto schema = Schema::parse(R"({"properties": {"workers": {"maximum": 64}}})");
   ASSERT_TRUE(schema) << schema.error().message;
@@ -202,8 +215,9 @@ TEST(Schema, StandsBeforeABind) {
   const std::function<Result<std::size_t>(const ConfigSet&)> bind = with_schema("app.json", *schema, size);
   EXPECT_EQ(*bind(ConfigSet({{"app.json", R"({"workers": 8})"}}, {})), 14u);
   EXPECT_EQ(bind(ConfigSet({{"app.json", R"({"workers": 80})"}}, {})).error().message,
-            "app.json: workers: 80 is more than 64");
-  EXPECT_EQ(bind(ConfigSet({{"app.json", "workers: 8"}}, {})).error().message.substr(0, 20), "app.json: not JSON: ");
+            "app.json: line 1: workers: 80 is more than 64");
+  EXPECT_EQ(bind(ConfigSet({{"app.json", "workers: 8"}}, {})).error().message.substr(0, 38),
+            "app.json: line 1, column 1: not JSON: ");
   EXPECT_EQ(bind(ConfigSet({{"other", ""}}, {})).error().message, "app.json: missing");
 
   const auto all = Schema::parse(R"({"required": ["app.json"]})");

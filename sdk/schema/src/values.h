@@ -1,4 +1,4 @@
-// JSON values as JSON Schema sees them.
+// Values as JSON Schema sees them.
 #pragma once
 
 #include <compare>
@@ -6,24 +6,29 @@
 #include <string>
 #include <string_view>
 
-#include "codec/json.h"
+#include "config/value.h"
 
 namespace conclave::inline v1::internal {
 
-// The member of an object that was parsed, as these are in the order of their names; null: it has none.
-const Json* find(const Json& object, std::string_view name);
+using config::Value;
 
-bool is_number(const Json& value);
-long double exact(const Json& number);  // holds every integer of 64 bits
-bool is_multiple(const Json& number, const Json& of);
-bool is_of_type(const Json& value, std::string_view type);  // 1.0 is an integer
-std::weak_ordering order(const Json& a, const Json& b);     // any one; 1.0 is 1
-bool same(const Json& a, const Json& b);
+inline bool is_true(const Value& value) { return value.is(Value::Kind::kBoolean) && value.text == "true"; }
+inline bool is_text(const Value& value) { return value.is(Value::Kind::kString) || value.is(Value::Kind::kUntyped); }
+inline Value string_value(std::string text) { return {.kind = Value::Kind::kString, .text = std::move(text)}; }
 
-// A text as what `types` (one, or a list) ask for, read as Fields does; nothing: it is a text, or no such value.
-std::optional<Json> read_as(const Json& types, const std::string& text);
+bool is_multiple(long double number, long double of);
+bool is_of_type(const Value& value, std::string_view type);  // 1.0 is an integer; untyped text is a string
+bool names_type(const Value& types, std::string_view type);  // `types`: one name or a list
+std::weak_ordering order(const Value& a, const Value& b);    // an arbitrary total order in which 1.0 equals 1
 
-std::string shown(const Json& value);    // as JSON, cut to a few words
-std::string listed(const Json& values);  // the first 20 of them
+// The number that a value is, or that its untyped text reads as.
+std::optional<long double> number_of(const Value& value);
+// Untyped text as YAML types it: a number, true, false, or else a string.
+Value with_natural_type(const Value& untyped);
+// Untyped text as one of `types`, read as Fields reads it. Null if it is a string or fits none of them.
+std::optional<Value> read_as(const Value& types, const Value& untyped);
+
+std::string shown(const Value& value);    // as JSON, cut to a few words
+std::string listed(const Value& values);  // the first 20 of them
 
 }  // namespace conclave::inline v1::internal

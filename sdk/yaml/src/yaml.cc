@@ -1,146 +1,177 @@
+// Turns YAML events into a value tree: resolves tags, aliases and merge keys.
 #include "conclave/yaml.h"
 
-#include <yaml-cpp/yaml.h>
-
-#include <algorithm>
-#include <charconv>
-#include <cstdio>
-#include <exception>
 #include <map>
+#include <optional>
 #include <vector>
+
+#include "config/reader.h"
+#include "config/tree_builder.h"
+#include "event_parser.h"
 
 namespace conclave {
 inline namespace v1 {
-
+namespace internal::config {
 namespace {
 
-constexpr std::size_t kDepthMax = 100;  // yaml-cpp's parser calls itself for each
+using Kind = Value::Kind;
+using Type = YamlEvent::Type;
 
-tl::unexpected<Error> bad(std::string why) { return fail(Code::kInvalidArgument, std::move(why)); }
+constexpr std::string_view kStandardTags = "tag:yaml.org,2002:";
 
-std::string place(const YAML::Mark& mark) {
-  return mark.is_null()
-             ? ""
-             : "line " + std::to_string(mark.line + 1) + ", column " + std::to_string(mark.column + 1) + ": ";
+// The tag as people write it: "!!str", "!secret".
+std::string short_tag(const std::string& tag) {
+  return tag.starts_with(kStandardTags) ? "!!" + tag.substr(kStandardTags.size()) : tag;
 }
 
-// One value of a list as Fields takes it apart again.
-std::string quoted(const std::string& value) {
-  constexpr const char* kBlank = " \t\r\n";
-  const bool plain = !value.empty() && value.find(',') == value.npos && value.front() != '"' &&
-                     value.find_first_of(kBlank) != 0 && value.find_last_of(kBlank) != value.size() - 1;
-  if (plain) return value;
-  std::string out(1, '"');
-  for (const char c : value) out.append(c == '"' ? 2 : 1, c);
-  return out + '"';
+bool is_null_text(std::string_view text) {
+  return text.empty() || text == "~" || text == "null" || text == "Null" || text == "NULL";
 }
 
-// The half of a pair of escapes ("\ud83d\ude00") that `text` begins with; 0: it does not.
-unsigned surrogate(std::string_view text, unsigned first) {
-  unsigned code = 0;
-  if (text.size() < 6 || !text.starts_with("\\u")) return 0;
-  const auto [end, error] = std::from_chars(text.data() + 2, text.data() + 6, code, 16);
-  return error == std::errc{} && end == text.data() + 6 && (code & 0xFC00U) == first ? code : 0;
+// Null if the tag is unknown or does not fit the node.
+std::optional<Kind> kind_of(const YamlEvent& event) {
+  const std::string tag = short_tag(event.tag);
+  const bool untagged = tag.empty() || tag == "!";
+  if (event.type == Type::kList && (untagged || tag == "!!seq")) return Kind::kList;
+  if (event.type == Type::kMapping && (untagged || tag == "!!map")) return Kind::kMapping;
+  if (event.type != Type::kScalar) return std::nullopt;
+  if (tag.empty() && event.plain) return is_null_text(event.text) ? Kind::kNull : Kind::kUntyped;
+  if (untagged || tag == "!!str" || tag == "!!timestamp" || tag == "!!merge") return Kind::kString;
+  if (tag == "!!null" && is_null_text(event.text)) return Kind::kNull;
+  if ((tag == "!!int" && (parse_int(event.text) || parse_uint(event.text))) ||
+      (tag == "!!float" && parse_double(event.text)))
+    return Kind::kNumber;
+  if (tag == "!!bool" && parse_bool(event.text)) return Kind::kBoolean;
+  return std::nullopt;
 }
 
-// JSON writes a character above U+FFFF as such a pair, YAML as one escape of eight digits. Only in documents that are
-// JSON: elsewhere a backslash may stand for itself.
-std::string with_long_escapes(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == text.npos || text[first] != '{') return std::string(text);
-  std::string out;
-  while (true) {
-    const std::size_t plain = std::min(text.find('\\'), text.size());
-    out += text.substr(0, plain);
-    text.remove_prefix(plain);
-    if (text.empty()) return out;
-    const unsigned high = surrogate(text, 0xD800);
-    const unsigned low = high != 0 ? surrogate(text.substr(6), 0xDC00) : 0;
-    if (low != 0) {
-      char escape[11];
-      std::snprintf(escape, sizeof escape, "\\U%08x", 0x10000 + ((high & 0x3FFU) << 10) + (low & 0x3FFU));
-      out += escape;
-      text.remove_prefix(12);
-    } else {  // with what it escapes, which may be a backslash
-      out += text.substr(0, 2);
-      text.remove_prefix(std::min<std::size_t>(2, text.size()));
-    }
-  }
-}
-
-class Flattener {
+// An alias replays the recorded events of its anchor, so the builder's limits count every copy and anchors themselves
+// cost no copy.
+class Composer {
  public:
-  explicit Flattener(const YamlLimits& limits) : limits_(limits) {}
+  explicit Composer(const DocumentLimits& limits) : builder_(limits) {}
 
-  Status add(const std::string& name, const YAML::Node& node, std::size_t depth) {
-    if (depth > limits_.depth_max)
-      return bad(place(node.Mark()) + "nested deeper than " + std::to_string(limits_.depth_max));
-    if (++count_ > limits_.values_max) return bad("more than " + std::to_string(limits_.values_max) + " values");
-    if (node.IsMap()) return add_map(name, node, depth);
-    if (node.IsSequence()) return add_list(name, node, depth);
-    if (!node.IsScalar()) return {};  // null
-    return store(name, node.Scalar(), node);
+  Result<Value> compose(YamlEventParser& parser) {
+    bool complete = false;
+    while (true) {
+      auto event = parser.next();
+      if (!event) return fail(builder_.with_path(std::move(event.error())));
+      if (event->type == Type::kStreamEnd) break;
+      if (event->type == Type::kDocumentEnd) {
+        complete = !steps_.empty();
+        continue;
+      }
+      const bool empty_document = open_.empty() && event->plain && event->text.empty() && event->tag.empty();
+      if (empty_document) continue;
+      if (complete) return error_at(event->position, "a second document starts here; expected one");
+      if (auto added = record(std::move(*event)); !added) return fail(std::move(added.error()));
+    }
+    if (!complete) return error_at({}, "the document is empty; write {} to use the defaults");
+    return builder_.take();
   }
-  std::map<std::string, std::string, std::less<>> take() { return std::move(values_); }
 
  private:
-  Status add_map(const std::string& name, const YAML::Node& node, std::size_t depth) {
-    for (const auto& member : node) {
-      if (!member.first.IsScalar()) return bad(place(member.first.Mark()) + "a mapping key is not a scalar");
-      if (member.first.Scalar() == "<<" && member.second.IsMap())
-        return bad(place(member.first.Mark()) + "merge keys (<<) are not supported");
-      const std::string inner = name.empty() ? member.first.Scalar() : name + "." + member.first.Scalar();
-      if (auto added = add(inner, member.second, depth + 1); !added) return added;
+  struct Step {
+    YamlEvent event;
+    Kind kind = Kind::kNull;
+    std::size_t target = 0;  // of an alias: the first step of the anchored node
+    std::size_t end = 0;     // of a node: one past its last step, or 0 while it is open
+  };
+
+  Status record(YamlEvent event) {
+    const std::size_t index = steps_.size();
+    Step step{.event = std::move(event)};
+    const YamlEvent& added = step.event;
+    if (added.type == Type::kCollectionEnd) {
+      steps_[open_.back()].end = index + 1;
+      open_.pop_back();
+    } else if (added.type == Type::kAlias) {
+      const auto anchor = anchors_.find(added.anchor);
+      if (anchor == anchors_.end() || steps_[anchor->second].end == 0) {
+        return error_at(added.position,
+                        "the alias *" + printable(added.anchor) +
+                            (anchor == anchors_.end() ? " has no anchor before it" : " is inside its own anchor"));
+      }
+      step.target = anchor->second;
+    } else {
+      const auto kind = kind_of(added);
+      if (!kind) {
+        return fail(builder_.with_path(
+            error_at(added.position, "the tag " + printable(short_tag(added.tag)) +
+                                         " is unknown or does not fit its value; quote a value that starts with !")
+                .value()));
+      }
+      step.kind = *kind;
+      if (!added.anchor.empty()) anchors_[added.anchor] = index;
+      if (added.type == Type::kScalar) {
+        step.end = index + 1;
+      } else {
+        open_.push_back(index);
+      }
     }
-    return {};
+    return play(steps_.emplace_back(std::move(step)));
   }
 
-  Status add_list(const std::string& name, const YAML::Node& node, std::size_t depth) {
-    const bool plain = std::all_of(node.begin(), node.end(), [](const YAML::Node& part) { return part.IsScalar(); });
-    if (plain) {
-      count_ += node.size();
-      std::string parts;
-      for (const auto& part : node) parts += (parts.empty() ? "" : ", ") + quoted(part.Scalar());
-      return store(name, std::move(parts), node);
+  Status play(const Step& step) {
+    const YamlEvent& event = step.event;
+    if (event.type == Type::kCollectionEnd) return builder_.close();
+    if (event.type == Type::kAlias) {
+      for (std::size_t i = step.target; i < steps_[step.target].end; ++i) {
+        if (auto played = play(steps_[i]); !played) return played;
+      }
+      return {};
     }
-    for (std::size_t i = 0; i < node.size(); ++i)
-      if (auto added = add(name + "." + std::to_string(i), node[i], depth + 1); !added) return added;
-    return {};
+    if (builder_.expects_key()) {
+      if (event.type != Type::kScalar) return error_at(event.position, "a mapping key is not a scalar");
+      if (event.text == "<<" && (step.kind == Kind::kUntyped || short_tag(event.tag) == "!!merge")) {
+        builder_.merge_key(event.position);
+      } else {
+        builder_.key(event.text, event.position);
+      }
+      return {};
+    }
+    if (event.type != Type::kScalar) return builder_.open(step.kind, event.position);
+    if (step.kind == Kind::kBoolean)
+      return builder_.scalar(step.kind, *parse_bool(event.text) ? "true" : "false", event.position);
+    return builder_.scalar(step.kind, event.text, event.position);
   }
 
-  Status store(const std::string& name, std::string value, const YAML::Node& node) {
-    if (!values_.emplace(name, std::move(value)).second) return bad(place(node.Mark()) + name + ": given twice");
-    return {};
-  }
-
-  const YamlLimits limits_;
-  std::size_t count_ = 0;
-  std::map<std::string, std::string, std::less<>> values_;
+  TreeBuilder builder_;
+  std::vector<Step> steps_;
+  std::vector<std::size_t> open_;
+  std::map<std::string, std::size_t> anchors_;
 };
 
-Result<ConfigSet> read(std::string_view text, Revision revision, const YamlLimits& limits) {
-  const std::vector<YAML::Node> documents = YAML::LoadAll(with_long_escapes(text));
-  if (documents.size() > 1) return bad(std::to_string(documents.size()) + " documents; expected one");
-  Flattener flattener(limits);
-  if (!documents.empty() && !documents.front().IsNull()) {
-    if (!documents.front().IsMap()) return bad("expected a mapping, not a scalar or a list");
-    if (auto added = flattener.add("", documents.front(), 1); !added) return fail(std::move(added.error()));
+bool is_closing_bracket_at(std::string_view text, Position position) {
+  PositionFinder positions(text);
+  for (std::size_t at = text.find_first_of("]}"); at != text.npos; at = text.find_first_of("]}", at + 1)) {
+    const Position found = positions.at(at);
+    if (found.line == position.line && found.column == position.column) return true;
   }
-  return ConfigSet(flattener.take(), revision);
+  return false;
+}
+
+Result<Value> parse_yaml(std::string_view text, const DocumentLimits& limits) {
+  // JSON is also YAML. Its own parser reads every valid object, and needs no lookahead.
+  if (trim_value(text).starts_with('{')) {
+    if (auto json = parse_json(text, limits)) return json;
+  }
+  if (auto checked = check_yaml_input(text, limits.values_max); !checked) return fail(std::move(checked.error()));
+  {
+    YamlEventParser strict(text, false);
+    auto tree = Composer(limits).compose(strict);
+    if (tree || !is_closing_bracket_at(text, strict.error_position())) return tree;
+  }
+  // YAML 1.2 requires the ] or } that ends a multi-line value to be indented. Most files do not indent it.
+  YamlEventParser lenient(text, true);
+  return Composer(limits).compose(lenient);
 }
 
 }  // namespace
+}  // namespace internal::config
 
 Result<ConfigSet> read_yaml(std::string_view text, Revision revision, const YamlLimits& limits) {
-  if (limits.depth_max > kDepthMax) return bad("YamlLimits: depth_max: at most " + std::to_string(kDepthMax));
-  if (text.size() > limits.bytes_max) return bad("larger than " + std::to_string(limits.bytes_max) + " bytes");
-  try {
-    return read(text, revision, limits);
-  } catch (const YAML::Exception& e) {
-    return bad(place(e.mark) + e.msg);
-  } catch (const std::exception& e) {
-    return bad(e.what());
-  }
+  return read_set(internal::config::parse_yaml, internal::config::Layout::kNested, text, revision, limits);
 }
 
 }  // namespace v1

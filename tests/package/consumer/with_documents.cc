@@ -1,10 +1,15 @@
-// The optional components: a document that a schema allows becomes a set of values.
+// The optional components link from an installed prefix: a schema checks a document of each format.
 #include <conclave/schema.h>
+#include <conclave/toml.h>
 #include <conclave/yaml.h>
 
 int main() {
-  const auto schema = conclave::Schema::parse(R"({"properties": {"workers": {"maximum": 64}}})");
+  const auto schema =
+      conclave::Schema::parse(R"({"properties": {"workers": {"maximum": 64}, "host": {"pattern": "^db"}}})");
   if (!schema || !schema->check_document(R"({"workers": 8})") || schema->check_document(R"({"workers": 80})")) return 1;
-  const auto set = conclave::read_yaml("workers: 8");
-  return set && set->find("workers") != nullptr ? 0 : 2;
+  for (const auto& set :
+       {conclave::read_yaml("host: db1"), conclave::read_toml("host = 'db1'"), conclave::read_env("host=db1")}) {
+    if (!set || set->find("host") == nullptr || !schema->check(*set)) return 2;
+  }
+  return 0;
 }

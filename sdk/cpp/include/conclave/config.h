@@ -12,6 +12,7 @@
 #include "conclave/call.h"
 #include "conclave/client.h"
 #include "conclave/discovery.h"
+#include "conclave/document.h"
 #include "conclave/fields.h"
 #include "conclave/result.h"
 #include "conclave/types.h"

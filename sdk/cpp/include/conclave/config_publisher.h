@@ -51,6 +51,9 @@ class [[nodiscard]] ConfigPublisher {
   // kInvalidArgument, and nothing was written: the set and what it deletes are more than `operations_max` (the message
   // has the numbers), or it is empty and deletes nothing. kMayHaveHappened: it was sent and never answered; read()
   // tells.
+  //
+  // If the prefix ends in a letter or digit ("config/orders"), only keys below "config/orders/" are ever deleted. A
+  // call that would delete another one, such as "config/orders-eu/workers", fails with kInvalidArgument.
   Result<Published> publish(const ConfigMap& values, PublishOptions options = {}) const;
 
   // Publishes the set as it was at `revision`, keys that came later deleted (`remove_others` is implied). kNotFound:

@@ -1,9 +1,12 @@
 // From text to a struct: which key fills which member, with which limits. Used as ConfigReloader's `bind`.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -12,40 +15,34 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/byte_size.h"
+#include "conclave/config_set.h"
 #include "conclave/result.h"
 #include "conclave/types.h"
 
 namespace conclave {
 inline namespace v1 {
 
-// All values below a prefix at one revision; names are what follows the prefix.
-class ConfigSet {
- public:
-  ConfigSet() = default;
-  ConfigSet(std::map<std::string, std::string, std::less<>> values, Revision revision)
-      : values_(std::move(values)), revision_(revision) {}
-  const std::string* find(std::string_view name) const {
-    const auto it = values_.find(name);
-    return it == values_.end() ? nullptr : &it->second;
-  }
-  const std::map<std::string, std::string, std::less<>>& values() const { return values_; }
-  Revision revision() const { return revision_; }
-
- private:
-  std::map<std::string, std::string, std::less<>> values_;
-  Revision revision_{};
-};
-
 namespace internal {
 
+// The parsers ignore a leading byte order mark and surrounding white space. Their errors quote the text and name the
+// rule; the caller adds the field's name.
+std::string_view trim_value(std::string_view text);
+tl::unexpected<Error> invalid_value(std::string_view text, std::string_view problem);  // "\"text\" problem"
+
 Result<bool> parse_bool(std::string_view text);
+// Decimal, 0x or 0o. A fraction or an exponent is allowed if the value is whole: "8.0", "1e3".
 Result<std::int64_t> parse_int(std::string_view text);
 Result<std::uint64_t> parse_uint(std::string_view text);
 Result<double> parse_double(std::string_view text);
+Result<float> parse_float(std::string_view text);
 // "500ms", "2s", "1m30s"; a bare number is refused.
 Result<std::chrono::nanoseconds> parse_duration(std::string_view text);
-// Comma-separated, blanks trimmed. A part in double quotes may hold anything, a quote as two of them.
+Result<ByteSize> parse_byte_size(std::string_view text);
+// A JSON array of scalars, or comma-separated items. An item in double quotes may hold anything; "" is a quote.
 Result<std::vector<std::string>> parse_list(std::string_view text);
+
+using ExactDuration = std::chrono::duration<long double, std::nano>;
 
 template <class T>
 struct IsVector : std::false_type {};
@@ -59,6 +56,21 @@ template <class T>
 struct IsDuration : std::false_type {};
 template <class R, class P>
 struct IsDuration<std::chrono::duration<R, P>> : std::true_type {};
+
+template <class T>
+Result<T> parse_duration_as(std::string_view text) {
+  const auto parsed = parse_duration(text);
+  if (!parsed) return fail(parsed.error());
+  const ExactDuration exact = *parsed;
+  if (exact > ExactDuration(T::max())) return invalid_value(text, "is out of range");
+  if constexpr (std::is_floating_point_v<typename T::rep>) {
+    return std::chrono::duration_cast<T>(exact);
+  } else {
+    const auto rounded = std::chrono::duration_cast<T>(*parsed);
+    if (rounded != *parsed) return invalid_value(text, "is finer than the unit of this setting");
+    return rounded;
+  }
+}
 
 template <class T>
 Result<T> parse_value(std::string_view text) {
@@ -75,18 +87,21 @@ Result<T> parse_value(std::string_view text) {
       }
     }();
     if (!parsed) return fail(std::move(parsed.error()));
-    if (!std::in_range<T>(*parsed)) return fail(Code::kInvalidArgument, "out of range");
+    if (!std::in_range<T>(*parsed)) {
+      return invalid_value(text, "is out of range (" + std::to_string(std::numeric_limits<T>::min()) + " to " +
+                                     std::to_string(std::numeric_limits<T>::max()) + ")");
+    }
     return static_cast<T>(*parsed);
+  } else if constexpr (std::is_same_v<T, float>) {
+    return parse_float(text);
   } else if constexpr (std::is_floating_point_v<T>) {
     auto parsed = parse_double(text);
     if (!parsed) return fail(std::move(parsed.error()));
     return static_cast<T>(*parsed);
   } else if constexpr (IsDuration<T>::value) {
-    auto parsed = parse_duration(text);
-    if (!parsed) return fail(std::move(parsed.error()));
-    const auto rounded = std::chrono::duration_cast<T>(*parsed);
-    if (rounded != *parsed) return fail(Code::kInvalidArgument, "finer than the unit of this setting");
-    return rounded;
+    return parse_duration_as<T>(text);
+  } else if constexpr (std::is_same_v<T, ByteSize>) {
+    return parse_byte_size(text);
   } else if constexpr (IsOptional<T>::value) {
     auto parsed = parse_value<typename T::value_type>(text);
     if (!parsed) return fail(std::move(parsed.error()));
@@ -133,24 +148,45 @@ OneOf<V> one_of(std::map<std::string, V, std::less<>> names) {
 namespace internal {
 
 std::string format_duration(std::chrono::nanoseconds value);  // "500ms", "2s"
+std::string format_byte_size(ByteSize value);                 // "10MiB"
+std::string format_number(double value);                      // the shortest text that reads back as `value`
+std::string format_number(float value);
+// The index of the name that `text` equals, ignoring surrounding white space and, if that is unambiguous, letter case.
+Result<std::size_t> match_name(std::string_view text, const std::vector<std::string_view>& names);
 
 template <class V>
 std::string format_limit(const V& value) {
   if constexpr (IsDuration<V>::value) {
     return format_duration(std::chrono::duration_cast<std::chrono::nanoseconds>(value));
-  } else if constexpr (std::is_arithmetic_v<V>) {
-    std::string text = std::to_string(value);
-    if constexpr (std::is_floating_point_v<V>) text.erase(text.find_last_not_of('0') + 1);
-    return text;
+  } else if constexpr (std::is_same_v<V, ByteSize>) {
+    return format_byte_size(value);
+  } else if constexpr (std::is_same_v<V, float>) {
+    return format_number(value);
+  } else if constexpr (std::is_floating_point_v<V>) {
+    return format_number(static_cast<double>(value));
+  } else if constexpr (std::is_integral_v<V>) {
+    return std::to_string(value);
   } else {
     return std::string(value);
   }
 }
 
 template <class A, class B>
+constexpr bool kIsCoarser = std::is_floating_point_v<A> && (!std::is_floating_point_v<B> || sizeof(A) < sizeof(B));
+
+// Compares at the precision of the less precise type, so that a value that is written like its limit equals it.
+template <class A, class B>
 bool less(const A& a, const B& b) {
   if constexpr (std::is_integral_v<A> && std::is_integral_v<B>) {
     return std::cmp_less(a, b);
+  } else if constexpr (std::is_floating_point_v<A> && std::is_floating_point_v<B>) {
+    using Narrow = std::conditional_t<kIsCoarser<A, B>, A, B>;
+    if (std::max<long double>(std::fabs(a), std::fabs(b)) > std::numeric_limits<Narrow>::max()) return a < b;
+    return static_cast<Narrow>(a) < static_cast<Narrow>(b);
+  } else if constexpr (IsDuration<A>::value && IsDuration<B>::value) {
+    using Narrow = std::conditional_t<kIsCoarser<typename A::rep, typename B::rep>, A, B>;
+    using Common = std::conditional_t<std::is_floating_point_v<typename Narrow::rep>, Narrow, ExactDuration>;
+    return std::chrono::duration_cast<Common>(ExactDuration(a)) < std::chrono::duration_cast<Common>(ExactDuration(b));
   } else {
     return a < b;
   }
@@ -178,22 +214,37 @@ Result<Member> read_value(std::string_view text, const Between<V>& limits) {
   auto parsed = parse_value<typename Unwrap<Member>::Type>(text);
   if (!parsed) return fail(std::move(parsed.error()));
   if (less(*parsed, limits.low) || less(limits.high, *parsed))
-    return fail(Code::kInvalidArgument,
-                "must be between " + format_limit(limits.low) + " and " + format_limit(limits.high));
+    return invalid_value(text, "must be between " + format_limit(limits.low) + " and " + format_limit(limits.high));
   return Member(std::move(*parsed));
 }
 template <class Member, class V>
 Result<Member> read_value(std::string_view text, const OneOf<V>& table) {
   if (const auto it = table.names.find(text); it != table.names.end()) return Member(it->second);
-  std::string names;
-  for (const auto& [name, value] : table.names) names += (names.empty() ? "" : ", ") + name;
-  return fail(Code::kInvalidArgument, "not one of " + names);
+  std::vector<std::string_view> names;
+  for (const auto& entry : table.names) names.push_back(entry.first);
+  const auto index = match_name(text, names);
+  if (!index) return fail(index.error());
+  return Member(table.names.find(names[*index])->second);
 }
+// The parser gets the exact bytes first, because it may read binary data.
 template <class Member, class Parser>
 requires std::is_invocable_r_v < Result<Member>,
 const Parser&, std::string_view > Result<Member> read_value(std::string_view text, const Parser& parser) {
-  return parser(text);
+  Result<Member> parsed = parser(text);
+  const std::string_view trimmed = trim_value(text);
+  if (parsed || trimmed.size() == text.size()) return parsed;
+  return parser(trimmed);
 }
+
+struct FieldSpec {
+  std::string name;
+  bool required = false;
+  bool accepts_list = false;
+};
+
+// Checks the presence and shape of each field's value, and calls `read` with the field's index and the value's text.
+Status bind_fields(const ConfigSet& set, const std::vector<FieldSpec>& fields,
+                   const std::function<Status(std::size_t, std::string_view)>& read);
 
 }  // namespace internal
 
@@ -211,29 +262,17 @@ class Fields {
     return add(std::move(name), false, member, std::move(rule));
   }
 
-  // Names of the set that no field reads are left alone. kInvalidArgument with the first field that is missing or
-  // wrong.
+  // kInvalidArgument with the first field that is missing or wrong. Names that no field reads are not an error; see
+  // ConfigSet::unread.
   Result<T> operator()(const ConfigSet& set) const {
     T value{};
-    for (const Field& field : fields_) {
-      const std::string* text = set.find(field.name);
-      if (text == nullptr) {
-        if (field.required) return fail(Code::kInvalidArgument, field.name + ": missing");
-        continue;
-      }
-      if (auto read = field.read(value, *text); !read)
-        return fail(Code::kInvalidArgument, field.name + ": " + read.error().message);
-    }
+    auto bound = internal::bind_fields(
+        set, fields_, [&](std::size_t index, std::string_view text) { return readers_[index](value, text); });
+    if (!bound) return fail(std::move(bound.error()));
     return value;
   }
 
  private:
-  struct Field {
-    std::string name;
-    bool required;
-    std::function<Status(T&, std::string_view)> read;
-  };
-
   template <class Member, class Rule>
   Fields& add(std::string name, bool required, Member T::*member, Rule rule) {
     auto read = [member, rule = std::move(rule)](T& into, std::string_view text) -> Status {
@@ -242,10 +281,14 @@ class Fields {
       into.*member = std::move(*parsed);
       return {};
     };
-    fields_.push_back({std::move(name), required, std::move(read)});
+    constexpr bool kAcceptsList = internal::IsVector<typename internal::Unwrap<Member>::Type>::value ||
+                                  std::is_invocable_v<const Rule&, std::string_view>;
+    fields_.push_back({std::move(name), required, kAcceptsList});
+    readers_.emplace_back(std::move(read));
     return *this;
   }
-  std::vector<Field> fields_;
+  std::vector<internal::FieldSpec> fields_;
+  std::vector<std::function<Status(T&, std::string_view)>> readers_;  // one for each field
 };
 
 }  // namespace v1

@@ -11,9 +11,12 @@
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "client/core.h"
 #include "config/config_values.h"
+#include "config/set_content.h"
+#include "config/text.h"
 #include "runtime/callbacks.h"
 #include "runtime/settle.h"
 #include "watch/list_watch.h"
@@ -43,7 +46,8 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   void news(std::unique_lock<std::mutex>& lock);
   void arm(std::unique_lock<std::mutex>& lock);
   void take_over();
-  Result<std::shared_ptr<const void>> call_build(const ConfigValues& state, ViewSource source) const;
+  Result<std::shared_ptr<const void>> call_build(const ConfigSet& set, ViewSource source, std::uint64_t resets) const;
+  void warn_of_unread(const ConfigSet& set);
   Status build(const ConfigValues& state, ViewSource source);
   Status from_disk();
   void rejected(Revision revision, const Error& why);
@@ -66,6 +70,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   std::uint64_t resets_ = 0;                                                 // of that
   bool on_disk_only_ = false;                                                // that is from disk
   std::optional<std::map<std::string, std::string, std::less<>>> rejected_;  // by the last build of the server's set
+  std::vector<std::string> unread_;  // as last logged; only build() uses it, and builds never overlap
   Settle settle_;
   Loop::TimerId timer_ = 0;
   std::shared_ptr<void> from_disk_;  // held while it is
@@ -218,9 +223,10 @@ void Reloader::Impl::take_over() {
 }
 
 // The user's code: an exception means no.
-Result<std::shared_ptr<const void>> Reloader::Impl::call_build(const ConfigValues& state, ViewSource source) const {
+Result<std::shared_ptr<const void>> Reloader::Impl::call_build(const ConfigSet& set, ViewSource source,
+                                                               std::uint64_t resets) const {
   try {
-    return hooks_.build(ConfigSet(state.values, state.revision), source, state.resets);
+    return hooks_.build(set, source, resets);
   } catch (const std::exception& e) {
     return fail(Code::kInvalidArgument, std::string("bind or validate threw: ") + e.what());
   } catch (...) {
@@ -228,8 +234,24 @@ Result<std::shared_ptr<const void>> Reloader::Impl::call_build(const ConfigValue
   }
 }
 
+void Reloader::Impl::warn_of_unread(const ConfigSet& set) {
+  std::vector<std::string> unread = set.unread();
+  if (unread == unread_) return;
+  unread_ = std::move(unread);
+  if (unread_.empty()) return;
+  std::string names;
+  for (const std::string& name : unread_) names += (names.empty() ? "" : "; ") + name;
+  core().log(LogLevel::kWarning,
+             "configuration " + config::quote(hooks_.prefix) + " has keys that no field reads: " + names);
+}
+
 Status Reloader::Impl::build(const ConfigValues& state, ViewSource source) {
-  auto built = call_build(state, source);
+  if (state.values.empty() && source == ViewSource::kServer) {
+    core().log(LogLevel::kWarning, "configuration: there are no keys below the prefix " + config::quote(hooks_.prefix) +
+                                       "; check its spelling, including a leading \"/\"");
+  }
+  const ConfigSet set = config::set_below(hooks_.prefix, state.values, state.revision);
+  auto built = call_build(set, source, state.resets);
   if (source == ViewSource::kServer) {
     const std::lock_guard lock(mutex_);
     rejected_.reset();
@@ -237,9 +259,10 @@ Status Reloader::Impl::build(const ConfigValues& state, ViewSource source) {
   }
   if (!built) {
     Error why = std::move(built.error());
-    why.message = hooks_.prefix + why.message;
+    why.message = hooks_.prefix + (config::is_alphanumeric(hooks_.prefix.back()) ? ": " : "") + why.message;
     return fail(std::move(why));
   }
+  warn_of_unread(set);
   {
     const std::lock_guard lock(mutex_);
     const std::size_t next = 1 - current_;

@@ -6,7 +6,9 @@
 #include <stdexcept>
 
 #include "conclave/config.h"
+#include "support/test_log.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::config_test {
 namespace {
@@ -89,6 +91,58 @@ TEST(ConfigReloader, TakesOverWhatIsValidAndKeepsTheOldElse) {
   ASSERT_TRUE(told.wait([&] { return told.changes.size() == 2; }));
   EXPECT_EQ(told.changes[1], (std::pair{8, 9}));
   EXPECT_EQ(config.snapshot()->value.timeout, 2s);
+}
+
+TEST(ConfigReloader, FindsKeysBelowAPrefixWithoutAFinalSlash) {
+  TestServer server;
+  const Client client = server.client();
+  (void)client.put("config/orders/workers", "8\n").or_throw();
+  (void)client.put("config/orders-eu/workers", "9").or_throw();
+  for (const char* name : {"workers", "/workers"}) {
+    const auto fields = Fields<OrderConfig>().optional(name, &OrderConfig::workers);
+    EXPECT_EQ(Reloader::open(client, {.prefix = "config/orders", .bind = fields}).or_throw().snapshot()->value.workers,
+              8);
+  }
+  (void)client.put("config/ordersworkers", "7").or_throw();
+  const auto fields = Fields<OrderConfig>().optional("workers", &OrderConfig::workers);
+  EXPECT_EQ(Reloader::open(client, {.prefix = "config/orders", .bind = fields}).or_throw().snapshot()->value.workers,
+            7);
+}
+
+TEST(ConfigReloader, WarnsOfAPrefixWithoutKeys) {
+  TestServer server;
+  const testing::LogCounter warnings(R"(no keys below the prefix "config/orders/")");
+  ClientOptions logging = server.options();
+  logging.log = warnings.sink();
+  const Client client = Client::open(logging).or_throw();
+  (void)client.put("/config/orders/workers", "8").or_throw();
+  const auto fields = Fields<OrderConfig>().optional("workers", &OrderConfig::workers);
+  const auto config = Reloader::open(client, {.prefix = "config/orders/", .bind = fields}).or_throw();
+  EXPECT_EQ(config.snapshot()->value.workers, 4);
+  EXPECT_TRUE(testing::eventually([&] { return warnings.count() == 1; }));
+}
+
+TEST(ConfigReloader, WarnsOfUnreadKeysAndKeepsTheLastGoodDocument) {
+  TestServer server;
+  const testing::LogCounter warnings("has keys that no field reads: app.json: line 2: timeuot; stray");
+  ClientOptions logging = server.options();
+  logging.log = warnings.sink();
+  const Client client = Client::open(logging).or_throw();
+  (void)client.put("config/orders/app.json", "{\"workers\": 8,\n\"timeuot\": \"1s\"}").or_throw();
+  (void)client.put("config/orders/stray", "").or_throw();
+  Told told;
+  auto document = options(told);
+  document.bind = json_document("app.json", document.bind);
+  const auto config = Reloader::open(client, document).or_throw();
+  EXPECT_TRUE(testing::eventually([&] { return warnings.count() == 1; }));
+
+  (void)client.put("config/orders/app.json", "{\n\"workers\": 80}").or_throw();
+  ASSERT_TRUE(told.wait([&] { return told.rejections.size() == 1; }));
+  EXPECT_EQ(told.rejections[0].second, R"(config/orders/app.json: line 2: workers: "80" must be between 1 and 64)");
+  (void)client.put("config/orders/app.json", "").or_throw();
+  ASSERT_TRUE(told.wait([&] { return told.rejections.size() == 2; }));
+  EXPECT_EQ(told.rejections[1].second, "config/orders/app.json: the document is empty");
+  EXPECT_EQ(config.snapshot()->value.workers, 8);
 }
 
 TEST(ConfigReloader, RejectsASetOnceHoweverOftenItIsRead) {

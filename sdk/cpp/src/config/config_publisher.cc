@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "client/core.h"
+#include "config/set_content.h"
+#include "config/text.h"
 #include "runtime/retry.h"
 
 namespace conclave {
@@ -18,6 +20,12 @@ constexpr std::chrono::milliseconds kDeletePauseMax{100};  // between two attemp
 Error no_prefix() {
   return {
       .code = Code::kInvalidArgument, .outcome = Outcome::kNeverWorks, .message = "ConfigPublisher: prefix is not set"};
+}
+
+// Whether `prefix + name` continues the prefix's last word, as "config/orders-eu" continues "config/orders".
+bool extends_prefix(std::string_view prefix, std::string_view name) {
+  const bool ends_in_word = internal::config::is_alphanumeric(prefix.back()) || (prefix.back() & 0x80) != 0;
+  return ends_in_word && !name.empty() && name.front() != '/';
 }
 
 }  // namespace
@@ -36,7 +44,8 @@ Result<ConfigSet> ConfigPublisher::read(GetOptions options) const {
   if (!found) return fail(found.error());
   ConfigMap values;
   for (const KeyValue& kv : found->kvs) values.emplace(kv.key.substr(prefix.size()), kv.value);
-  return ConfigSet(std::move(values), options.revision == Revision{} ? found->revision : options.revision);
+  return internal::config::set_below(prefix, std::move(values),
+                                     options.revision == Revision{} ? found->revision : options.revision);
 }
 
 // What the compares hold against: nobody creates a key between the look at what there is and the deletion of the others
@@ -80,8 +89,17 @@ Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptio
     }
     for (const auto& [name, value] : values) txn.then(op::put(prefix + name, value));
     if (options.remove_others) {
-      for (const KeyValue& kv : there.kvs)
-        if (!values.contains(kv.key.substr(prefix.size()))) txn.then(op::del(kv.key));
+      for (const KeyValue& kv : there.kvs) {
+        const std::string_view name = std::string_view(kv.key).substr(prefix.size());
+        if (values.contains(name)) continue;
+        if (extends_prefix(prefix, name)) {
+          return fail(Code::kInvalidArgument,
+                      "ConfigPublisher: prefix " + internal::config::quote(prefix) +
+                          " does not end in \"/\", so the publication would delete " + internal::config::quote(kv.key) +
+                          ", which may belong to another service; add the \"/\" to the prefix. Nothing was written");
+        }
+        txn.then(op::del(kv.key));
+      }
     }
     if (txn.then_ops().size() > options_.operations_max)
       return too_many(std::to_string(values.size()) + " keys and " +
@@ -92,6 +110,14 @@ Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptio
       Published published{.revision = result->revision, .stored = values.size()};
       for (const OpResult& one : result->results)
         if (one.del() != nullptr) published.deleted += static_cast<std::size_t>(one.del()->deleted);
+      const auto joined =
+          std::ranges::find_if(values, [&](const auto& one) { return extends_prefix(prefix, one.first); });
+      if (joined != values.end()) {
+        internal::Access::core(client_).log(LogLevel::kWarning, "ConfigPublisher: prefix " +
+                                                                    internal::config::quote(prefix) +
+                                                                    " does not end in \"/\"; published " +
+                                                                    internal::config::quote(prefix + joined->first));
+      }
       return published;
     }
     if (options.based_on)

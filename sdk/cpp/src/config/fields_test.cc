@@ -72,15 +72,15 @@ TEST(Fields, NameWhatIsWrong) {
       {{{"banks", "a"}}, "workers: missing"},
       {{{"banks", "\"a\" b, c"}, {"workers", "8"}}, "banks: \"\"a\" b, c\": a quoted part does not end before"},
       {{{"banks", "a"}, {"workers", "many"}}, "workers: \"many\" is not a whole number"},
-      {{{"banks", "a"}, {"workers", "65"}}, "workers: must be between 1 and 64"},
-      {{{"banks", "a"}, {"workers", "99999999999"}}, "workers: out of range"},
+      {{{"banks", "a"}, {"workers", "65"}}, "workers: \"65\" must be between 1 and 64"},
+      {{{"banks", "a"}, {"workers", "99999999999"}}, "workers: \"99999999999\" is out of range"},
       {{{"banks", "a"}, {"workers", "8"}, {"timeout", "500"}}, "timeout: \"500\" is not a duration with a unit"},
-      {{{"banks", "a"}, {"workers", "8"}, {"timeout", "1us"}}, "timeout: finer than the unit"},
+      {{{"banks", "a"}, {"workers", "8"}, {"timeout", "1us"}}, "timeout: \"1us\" is finer than the unit"},
       {{{"banks", "a"}, {"workers", "8"}, {"timeout", "1x"}}, "timeout: \"1x\" is not a duration"},
       {{{"banks", "a"}, {"workers", "8"}, {"strict", "maybe"}}, "strict: \"maybe\" is neither true nor false"},
       {{{"banks", "a"}, {"workers", "8"}, {"share", "nan"}}, "share: \"nan\" is not a finite number"},
       {{{"banks", "a"}, {"workers", "8"}, {"port", "-1"}}, "port: \"-1\" is not a whole number of zero or more"},
-      {{{"banks", "a"}, {"workers", "8"}, {"port", "70000"}}, "port: out of range"},
+      {{{"banks", "a"}, {"workers", "8"}, {"port", "70000"}}, "port: \"70000\" is out of range (0 to 65535)"},
   };
   for (const auto& [values, text] : cases) {
     const auto read = bind(values);
@@ -116,10 +116,13 @@ TEST(Fields, TakeATableAParserOrLimitsOfTwoUnits) {
   EXPECT_EQ(read->pause, 10s);
   EXPECT_EQ(read->limit, 9);
   EXPECT_EQ(read->range, (std::pair{1, 2}));
-  EXPECT_EQ(bind({{"level", "middle"}}).error().message, "level: not one of high, low");
-  EXPECT_EQ(bind({{"pause", "5ms"}}).error().message, "pause: must be between 10ms and 10s");
-  EXPECT_EQ(bind({{"limit", "-1"}}).error().message, "limit: must be between 1 and 9");
+  EXPECT_EQ(bind({{"level", "middle"}}).error().message, "level: \"middle\" is not one of high, low");
+  EXPECT_EQ(bind({{"pause", "5ms"}}).error().message, "pause: \"5ms\" must be between 10ms and 10s");
+  EXPECT_EQ(bind({{"limit", "-1"}}).error().message, "limit: \"-1\" must be between 1 and 9");
   EXPECT_EQ(bind({{"range", "2-1"}}).error().message, "range: not 1-2");
+  EXPECT_EQ(bind({{"range", "1-2\n"}})->range, (std::pair{1, 2}));
+  EXPECT_EQ(bind({{"level", "high\n"}})->level, Level::kHigh);
+  EXPECT_EQ(bind({{"level", "HIGH"}})->level, Level::kHigh);
 }
 
 TEST(Fields, ReadDurationsOfSeveralParts) {

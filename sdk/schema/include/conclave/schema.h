@@ -2,15 +2,18 @@
 //
 //   auto schema = conclave::Schema::parse(text);
 //   options.bind = conclave::with_schema(*schema, fields);              // all keys below the prefix, as one object
+//   options.bind = conclave::yaml_document("app.yaml", conclave::with_schema(*schema, fields));  // any document format
 //   options.bind = conclave::with_schema("app.json", *schema, decode);  // one key that holds a JSON document
 //
 // Draft 2020-12; schemas of drafts 6, 7 and 2019-09 do, too, and what stands beside a $ref always counts. `format` and
-// unknown keywords are notes, as the draft has it. `pattern` sees bytes. Nothing is ever fetched: a $ref leads to
-// another place of the same schema. What a schema asks for and this does not know (unevaluatedProperties, $dynamicRef,
-// an $id within) is refused by parse.
+// unknown keywords are notes, as the draft has it. `pattern` sees UTF-8 characters. Nothing is ever fetched: a $ref
+// leads to another place of the same schema. What a schema asks for and this does not know (unevaluatedProperties,
+// $dynamicRef, an $id within) is refused by parse.
 //
 // Schemas and documents of more than 1 MiB, or nested deeper than 64, are refused, and patterns of more than 4 KiB. So
-// is a document that its schema has too much to do with: about a second's work. Link conclave::schema.
+// is a document that its schema has too much to do with: about a second's work.
+//
+// Link conclave::schema. It uses PCRE2.
 #pragma once
 
 #include <memory>
@@ -35,12 +38,17 @@ class Schema {
   // kInvalidArgument with the place in the schema: "Schema: properties.workers.minimum: "1" is not a number".
   static Result<Schema> parse(std::string_view text);
 
-  // kInvalidArgument with the first value that is wrong: "pool.workers: 80 is more than 64".
+  // kInvalidArgument with the first value that is wrong: "line 3: pool.workers: 80 is more than 64".
   Status check_document(std::string_view json) const;
 
-  // The names of the set are the properties, as they are ("workers", "pool.workers"). All values are texts, taken for
-  // what the schema's `type` asks, as Fields reads them: "8" for an integer, "north, south" for an array.
+  // Checks the keys of a prefix, or the document that the set was read from. Nested properties and dotted names
+  // ("pool.workers") match each other. Text without a type of its own (a key's value, an unquoted YAML scalar) is read
+  // as the schema asks, by the rules of Fields: "8" as an integer, "north, south" as an array.
   Status check(const ConfigSet& set) const;
+
+  // Like check, but returns the set to bind: a value that matched an `enum` or `const` apart from surrounding white
+  // space has that white space removed.
+  Result<ConfigSet> accept(const ConfigSet& set) const;
 
  private:
   explicit Schema(std::shared_ptr<const internal::SchemaRules> rules) : rules_(std::move(rules)) {}
@@ -52,8 +60,9 @@ template <class Bind>
 auto with_schema(Schema schema, Bind bind) {
   return [schema = std::move(schema),
           bind = std::move(bind)](const ConfigSet& set) -> std::invoke_result_t<const Bind&, const ConfigSet&> {
-    if (auto checked = schema.check(set); !checked) return fail(std::move(checked.error()));
-    return bind(set);
+    auto accepted = schema.accept(set);
+    if (!accepted) return fail(std::move(accepted.error()));
+    return bind(std::as_const(*accepted));
   };
 }
 

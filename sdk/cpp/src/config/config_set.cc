@@ -1,0 +1,127 @@
+#include "conclave/config_set.h"
+
+#include <atomic>
+#include <set>
+#include <utility>
+
+#include "conclave/document.h"
+#include "conclave/fields.h"
+#include "config/set_content.h"
+#include "runtime/guarded.h"
+
+namespace conclave {
+inline namespace v1 {
+namespace internal::config {
+
+constexpr std::size_t kUnreadNamesMax = 20;
+
+// Records which names were read. find() and values() take no lock, so they also work in a forked child.
+struct SetUsage {
+  std::map<std::string, std::atomic<bool>, std::less<>> read;
+  std::atomic<bool> all_read = false;
+  std::atomic<bool> enabled = false;
+  AnnotatedMutex mutex;
+  std::set<std::string> unread_in_documents CONCLAVE_GUARDED_BY(mutex);
+};
+
+TextMap::const_iterator SetContent::find(std::string_view name) const {
+  const auto found = values.find(name);
+  return found == values.end() && slash_optional ? values.find(std::string("/").append(name)) : found;
+}
+
+const Value* SetContent::node(std::string_view name) const {
+  const auto found = nodes.find(name);
+  return found == nodes.end() ? nullptr : found->second;
+}
+
+std::uint32_t SetContent::line_of(std::string_view name) const {
+  const Value* value = node(name);
+  return value == nullptr ? 0 : value->position.line;
+}
+
+ConfigSet SetAccess::make(std::shared_ptr<const SetContent> content, Revision revision) {
+  ConfigSet set;
+  set.usage_ = std::make_shared<SetUsage>();
+  for (const auto& value : content->values) set.usage_->read.emplace_hint(set.usage_->read.end(), value.first, false);
+  set.content_ = std::move(content);
+  set.revision_ = revision;
+  return set;
+}
+
+const SetContent& SetAccess::content(const ConfigSet& set) {
+  static const auto* const empty = new SetContent();  // never destroyed: sets may be used during exit
+  return set.content_ ? *set.content_ : *empty;
+}
+
+void SetAccess::enable_unread(const ConfigSet& set) {
+  if (set.usage_) set.usage_->enabled = true;
+}
+
+ConfigSet SetAccess::with_trimmed(const ConfigSet& set, const std::vector<std::string>& names) {
+  if (names.empty()) return set;
+  const SetContent& original = content(set);
+  auto trimmed = std::make_shared<SetContent>(original);
+  for (const std::string& name : names) {
+    const auto found = original.find(name);
+    if (found != original.values.end()) trimmed->values.at(found->first) = trim_value(found->second);
+  }
+  ConfigSet copy = set;
+  copy.content_ = std::move(trimmed);
+  return copy;
+}
+
+ConfigSet set_below(std::string_view prefix, TextMap values, Revision revision) {
+  auto content = std::make_shared<SetContent>();
+  content->values = std::move(values);
+  content->slash_optional = !prefix.ends_with('/');
+  return SetAccess::make(std::move(content), revision);
+}
+
+}  // namespace internal::config
+
+void internal::report_unread(const ConfigSet& set, const std::string& name, const ConfigSet& document) {
+  config::SetUsage* usage = config::SetAccess::usage(set);
+  if (usage == nullptr) return;
+  usage->enabled = true;
+  const std::vector<std::string> names = document.unread();
+  const MutexGuard lock(usage->mutex);
+  std::set<std::string>& unread = usage->unread_in_documents;
+  for (const std::string& inner : names) {
+    if (unread.size() < config::kUnreadNamesMax) unread.insert(config::printable(name) + ": " + inner);
+  }
+}
+
+ConfigSet::ConfigSet(std::map<std::string, std::string, std::less<>> values, Revision revision)
+    : ConfigSet(internal::config::set_below("/", std::move(values), revision)) {}
+
+const std::string* ConfigSet::find(std::string_view name) const {
+  if (!content_) return nullptr;
+  const auto found = content_->find(name);
+  if (found == content_->values.end()) return nullptr;
+  usage_->read.at(found->first).store(true, std::memory_order_relaxed);
+  return &found->second;
+}
+
+const std::map<std::string, std::string, std::less<>>& ConfigSet::values() const {
+  if (usage_) usage_->all_read.store(true, std::memory_order_relaxed);
+  return internal::config::SetAccess::content(*this).values;
+}
+
+std::vector<std::string> ConfigSet::unread() const {
+  namespace config = internal::config;
+  if (!usage_ || !usage_->enabled) return {};
+  std::vector<std::string> names;
+  {
+    config::SetUsage& usage = *usage_;
+    const internal::MutexGuard lock(usage.mutex);
+    names.assign(usage.unread_in_documents.begin(), usage.unread_in_documents.end());
+  }
+  for (const auto& [name, read] : usage_->read) {
+    if (usage_->all_read || names.size() == config::kUnreadNamesMax) break;
+    if (!read) names.push_back(config::line_prefix(content_->line_of(name)) + config::printable(name));
+  }
+  return names;
+}
+
+}  // namespace v1
+}  // namespace conclave

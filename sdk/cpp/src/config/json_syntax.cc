@@ -1,0 +1,113 @@
+// JSON documents, parsed by nlohmann's SAX interface so that the limits apply before a large tree exists.
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "codec/json_library.h"
+#include "conclave/document.h"
+#include "config/reader.h"
+#include "config/tree_builder.h"
+
+namespace conclave {
+inline namespace v1 {
+namespace internal::config {
+namespace {
+
+// The SAX events carry no position, so this iterator reports how many bytes the parser has consumed.
+struct CountingIterator {
+  // NOLINTBEGIN(readability-identifier-naming): names required of an iterator
+  using iterator_category = std::input_iterator_tag;
+  using value_type = char;
+  using difference_type = std::ptrdiff_t;
+  using pointer = const char*;
+  using reference = const char&;
+  // NOLINTEND(readability-identifier-naming)
+
+  const char* at = nullptr;
+  std::size_t* consumed = nullptr;
+
+  reference operator*() const { return *at; }
+  CountingIterator& operator++() {
+    ++at;
+    ++*consumed;
+    return *this;
+  }
+  bool operator==(const CountingIterator& other) const { return at == other.at; }
+};
+
+// Keeps the cause from "[json.exception...] parse error at ...: syntax error while ... - CAUSE; last read: '...'".
+std::string json_error_cause(std::string_view what) {
+  what = what.substr(0, what.find("; last read"));
+  const std::size_t dash = what.find(" - ");
+  return printable(what.substr(dash != what.npos ? dash + 3 : what.find(' ') + 1), 160);
+}
+
+class JsonParser {
+ public:
+  JsonParser(std::string_view text, const DocumentLimits& limits) : text_(text), positions_(text), builder_(limits) {}
+
+  Result<Value> parse() {
+    const CountingIterator begin{text_.data(), &consumed_};
+    const CountingIterator end{text_.data() + text_.size(), &consumed_};
+    if (!conclave_nlohmann::json::sax_parse(begin, end, this)) return fail(std::move(status_.error()));
+    return builder_.take();
+  }
+
+  // The SAX interface. Returning false stops the parser.
+  bool null() { return scalar(Value::Kind::kNull, ""); }
+  bool boolean(bool value) { return scalar(Value::Kind::kBoolean, value ? "true" : "false"); }
+  bool number_integer(std::int64_t value) { return scalar(Value::Kind::kNumber, std::to_string(value)); }
+  bool number_unsigned(std::uint64_t value) { return scalar(Value::Kind::kNumber, std::to_string(value)); }
+  bool number_float(double /*value*/, std::string text) {
+    // The library has replaced the decimal point with that of the current locale.
+    std::ranges::replace_if(
+        text, [](char c) { return !is_alphanumeric(c) && c != '+' && c != '-'; }, '.');
+    return scalar(Value::Kind::kNumber, std::move(text));
+  }
+  bool string(const std::string& text) { return scalar(Value::Kind::kString, text); }
+  bool binary(const conclave_nlohmann::json::binary_t& /*bytes*/) {
+    return keep(error_at(position(), "not JSON: binary data"));
+  }
+  bool start_object(std::size_t /*size*/) { return keep(builder_.open(Value::Kind::kMapping, position())); }
+  bool start_array(std::size_t /*size*/) { return keep(builder_.open(Value::Kind::kList, position())); }
+  bool end_object() { return keep(builder_.close()); }
+  bool end_array() { return keep(builder_.close()); }
+  bool key(const std::string& name) {
+    builder_.key(name, position());
+    return true;
+  }
+  bool parse_error(std::size_t /*offset*/, const std::string& /*token*/, const std::exception& error) {
+    return keep(fail(builder_.with_path(error_at(position(), "not JSON: " + json_error_cause(error.what())).value())));
+  }
+
+ private:
+  Position position() { return positions_.at(std::max<std::size_t>(consumed_, 1) - 1); }
+  bool scalar(Value::Kind kind, std::string text) { return keep(builder_.scalar(kind, std::move(text), position())); }
+  bool keep(Status status) {
+    status_ = std::move(status);
+    return status_.has_value();
+  }
+
+  const std::string_view text_;
+  std::size_t consumed_ = 0;
+  PositionFinder positions_;
+  TreeBuilder builder_;
+  Status status_;
+};
+
+}  // namespace
+
+Result<Value> parse_json(std::string_view text, const DocumentLimits& limits) {
+  return JsonParser(text, limits).parse();
+}
+
+}  // namespace internal::config
+
+Result<ConfigSet> read_json(std::string_view text, Revision revision, const DocumentLimits& limits) {
+  return read_set(internal::config::parse_json, internal::config::Layout::kNested, text, revision, limits);
+}
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,148 @@
+#include "config/text.h"
+
+#include <algorithm>
+
+namespace conclave::inline v1::internal::config {
+namespace {
+
+bool is_continuation(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80; }
+
+// The length of the UTF-8 character at the start of `text`, or 0 if it is malformed, overlong or a surrogate.
+std::size_t character_length(std::string_view text) {
+  const auto first = static_cast<unsigned char>(text.front());
+  if (first < 0x80) return 1;
+  if (first < 0xC2 || first > 0xF4) return 0;
+  const std::size_t length = first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
+  if (text.size() < length || !std::ranges::all_of(text.substr(1, length - 1), is_continuation)) return 0;
+  const auto second = static_cast<unsigned char>(text[1]);
+  const bool overlong = (first == 0xE0 && second < 0xA0) || (first == 0xF0 && second < 0x90);
+  const bool not_a_character = (first == 0xED && second > 0x9F) || (first == 0xF4 && second > 0x8F);
+  return overlong || not_a_character ? 0 : length;
+}
+
+std::size_t valid_prefix_length(std::string_view text) {
+  std::size_t offset = 0;
+  while (offset < text.size()) {
+    const std::size_t length = character_length(text.substr(offset));
+    if (length == 0) break;
+    offset += length;
+  }
+  return offset;
+}
+
+void append_escaped(std::string& out, std::string_view bytes) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  for (const unsigned char byte : bytes) {
+    if (byte == '\n' || byte == '\r' || byte == '\t') {
+      out += byte == '\n' ? "\\n" : byte == '\r' ? "\\r" : "\\t";
+    } else {
+      out += {'\\', 'x', kHex[byte >> 4U], kHex[byte & 15U]};
+    }
+  }
+}
+
+// ASCII and Latin-1 control characters, the no-break space and the byte order mark.
+bool is_invisible(std::string_view character) {
+  return character < " " || character == "\x7F" || (character >= "\xC2\x80" && character <= "\xC2\xA0") ||
+         character == kByteOrderMark;
+}
+
+void append_utf8(std::string& out, char32_t code_point) {
+  constexpr unsigned kLeadBits[] = {0, 0xC0, 0xE0, 0xF0};
+  unsigned following = code_point < 0x80 ? 0 : code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
+  out += static_cast<char>(kLeadBits[following] | (code_point >> (6 * following)));
+  while (following-- > 0) out += static_cast<char>(0x80U | ((code_point >> (6 * following)) & 0x3FU));
+}
+
+std::u16string utf16_units(std::string_view bytes, bool big_endian) {
+  std::u16string units;
+  for (std::size_t i = 0; i + 1 < bytes.size(); i += 2) {
+    const auto high = static_cast<unsigned char>(bytes[big_endian ? i : i + 1]);
+    const auto low = static_cast<unsigned char>(bytes[big_endian ? i + 1 : i]);
+    units += static_cast<char16_t>(high * 256U + low);
+  }
+  return units;
+}
+
+}  // namespace
+
+bool equals_ignoring_case(std::string_view a, std::string_view b) {
+  return std::ranges::equal(a, b, [](char x, char y) { return x == y || (is_letter(x) && (x ^ 0x20) == y); });
+}
+
+Position PositionFinder::at(std::size_t offset) {
+  if (offset < offset_) *this = PositionFinder(text_);
+  for (; offset_ < std::min(offset, text_.size()); ++offset_) {
+    const char c = text_[offset_];
+    if (c == '\n' || (c == '\r' && text_.substr(offset_, 2) != "\r\n")) {
+      position_ = {position_.line + 1, 1};
+    } else if (!is_continuation(c)) {
+      ++position_.column;
+    }
+  }
+  return position_;
+}
+
+tl::unexpected<Error> error_at(Position position, std::string_view problem) {
+  std::string message;
+  if (position.line != 0) {
+    message = "line " + std::to_string(position.line) + ", column " + std::to_string(position.column) + ": ";
+  }
+  return fail(Code::kInvalidArgument, message.append(problem));
+}
+
+std::string line_prefix(std::uint32_t line) { return line == 0 ? "" : "line " + std::to_string(line) + ": "; }
+
+std::string printable(std::string_view text, std::size_t bytes_max) {
+  std::string out;
+  for (std::size_t offset = 0; offset < text.size();) {
+    const std::size_t length = character_length(text.substr(offset));
+    const std::string_view character = text.substr(offset, std::max<std::size_t>(length, 1));
+    offset += character.size();
+    if (offset > bytes_max) return out + "...";
+    if (length == 0 || is_invisible(character)) {
+      append_escaped(out, character);
+    } else {
+      out += character;
+    }
+  }
+  return out;
+}
+
+std::string quote(std::string_view text) { return '"' + printable(text) + '"'; }
+
+std::string utf8_from_utf16(std::u16string_view units) {
+  std::string out;
+  for (std::size_t i = 0; i < units.size(); ++i) {
+    char32_t code_point = units[i];
+    if ((code_point & 0xFC00U) == 0xD800 && i + 1 < units.size() && (units[i + 1] & 0xFC00U) == 0xDC00) {
+      code_point = 0x10000 + ((code_point & 0x3FFU) << 10U) + (units[++i] & 0x3FFU);
+    }
+    append_utf8(out, code_point);
+  }
+  return out;
+}
+
+bool is_utf8(std::string_view text) { return valid_prefix_length(text) == text.size(); }
+
+Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_max) {
+  if (bytes.size() > bytes_max) return error_at({}, "larger than " + std::to_string(bytes_max) + " bytes");
+  const bool big_endian = bytes.starts_with("\xFE\xFF");
+  const bool utf16 = (big_endian || bytes.starts_with("\xFF\xFE")) && bytes.size() % 2 == 0;
+  std::string text = utf16 ? utf8_from_utf16(utf16_units(bytes, big_endian)) : std::string(bytes);
+  std::size_t start = 0;
+  while (std::string_view(text).substr(start).starts_with(kByteOrderMark)) start += kByteOrderMark.size();
+  text.erase(0, start);
+
+  if (const std::size_t valid = valid_prefix_length(text); valid < text.size()) {
+    return error_at(PositionFinder(text).at(valid),
+                    "not UTF-8 (byte " + printable(text.substr(valid, 1)) + "); save the document as UTF-8");
+  }
+  if (const std::size_t nul = text.find('\0'); nul != text.npos) {
+    return error_at(PositionFinder(text).at(nul), "NUL character; save the document as UTF-8 text");
+  }
+  if (text.find_first_not_of(kWhiteSpace) == text.npos) return error_at({}, "the document is empty");
+  return text;
+}
+
+}  // namespace conclave::inline v1::internal::config

@@ -1,0 +1,57 @@
+// Builds a value tree from a parser's events and enforces the document limits while it grows.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "conclave/document.h"
+#include "conclave/result.h"
+#include "config/value.h"
+
+namespace conclave::inline v1::internal::config {
+
+// The caller sends well-formed events, with a key before each value of a mapping, and stops at the first error.
+class TreeBuilder {
+ public:
+  explicit TreeBuilder(const DocumentLimits& limits);
+
+  bool expects_key() const {
+    return !open_.empty() && open_.back().value.is(Value::Kind::kMapping) && !open_.back().has_key;
+  }
+  void key(std::string name, Position position);
+  // YAML's `<<`: the next value, a mapping or a list of mappings, supplies the members that this mapping lacks.
+  void merge_key(Position position);
+
+  Status scalar(Value::Kind kind, std::string text, Position position);
+  Status open(Value::Kind kind, Position position);  // a list or a mapping
+  Status close();
+
+  Error with_path(Error error) const;  // for a syntax error: appends " (in pool.size)"
+  Value take() { return std::move(root_); }
+
+ private:
+  struct Collection {
+    Value value = {};
+    std::size_t path_bytes = 0;  // of its dotted name
+    bool has_key = false;
+    bool merging = false;
+    std::string key = {};
+    Position key_position = {};
+    std::vector<Value> merged = {};  // in order of precedence
+  };
+
+  std::size_t next_path_bytes() const;
+  Status count(const Value& value);
+  Status add(Value value);
+  std::string path() const;  // the dotted name of the pending key, or else of the innermost open collection
+
+  const DocumentLimits limits_;
+  const std::size_t expanded_bytes_max_;
+  std::size_t values_ = 0;
+  std::size_t expanded_bytes_ = 0;
+  std::vector<Collection> open_;
+  Value root_;
+};
+
+}  // namespace conclave::inline v1::internal::config

@@ -1,0 +1,42 @@
+// The value tree that every document reader produces, and that field binding and schema checks consume.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "config/text.h"
+
+namespace conclave::inline v1::internal::config {
+
+struct Value {
+  enum class Kind : std::uint8_t {
+    kNull,
+    kBoolean,  // `text` is "true" or "false"
+    kNumber,
+    kString,
+    kUntyped,  // a key's value, a .properties value or an unquoted YAML scalar: its consumer decides on the type
+    kList,
+    kMapping,
+  };
+  using Member = std::pair<std::string, Value>;
+
+  Kind kind = Kind::kNull;
+  Position position = {};  // for a member of a mapping, that of its key
+  long double number = 0;  // of a kNumber; holds every 64-bit integer exactly
+  std::string text = {};   // of a scalar
+  std::vector<Value> items = {};
+  std::vector<Member> members = {};  // sorted by name, without duplicates
+
+  bool is(Kind other) const { return kind == other; }
+  bool is_collection() const { return is(Kind::kList) || is(Kind::kMapping); }
+  const Value* find(std::string_view name) const;  // null if there is no such member
+};
+
+std::optional<long double> read_number(std::string_view text);  // any form that a numeric field accepts
+std::string describe(const Value& value);  // for messages: "a mapping", "a list", "null" or the quoted text
+
+}  // namespace conclave::inline v1::internal::config

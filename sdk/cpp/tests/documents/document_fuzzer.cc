@@ -1,0 +1,51 @@
+// Feeds the same bytes to every document reader and every value parser.
+#include <chrono>
+#include <cstdint>
+#include <cstdlib>
+#include <string_view>
+
+#include "conclave/toml.h"
+#include "conclave/yaml.h"
+
+namespace {
+
+using namespace conclave;
+
+void require(bool condition) {
+  if (!condition) std::abort();
+}
+
+// Messages are logged, so they must be short and free of control characters.
+template <class T>
+void check_message(const Result<T>& result) {
+  if (result) return;
+  require(!result.error().message.empty() && result.error().message.size() < 2000);
+  for (const unsigned char c : result.error().message) require(c >= ' ');
+}
+
+void parse_values(std::string_view text) {
+  check_message(internal::parse_value<bool>(text));
+  check_message(internal::parse_value<std::int8_t>(text));
+  check_message(internal::parse_value<float>(text));
+  check_message(internal::parse_value<std::chrono::duration<int, std::milli>>(text));
+  check_message(internal::parse_value<std::vector<std::vector<std::uint64_t>>>(text));
+  if (const auto number = internal::parse_int(text))
+    require(internal::parse_double(text) == static_cast<double>(*number));
+  if (const auto time = internal::parse_duration(text))
+    require(internal::parse_duration(internal::format_duration(*time)) == *time);
+  if (const auto size = internal::parse_byte_size(text))
+    require(internal::parse_byte_size(internal::format_byte_size(*size)) == *size);
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string_view text(reinterpret_cast<const char*>(data), size);
+  parse_values(text);
+  for (const auto read : {read_yaml, read_toml, read_properties, read_env}) check_message(read(text, {}, {}));
+  const auto json = read_json(text);
+  check_message(json);
+  if (json) require(read_yaml(text)->values() == json->values());
+  return 0;
+}

@@ -1,0 +1,100 @@
+// Copies the tree that toml++ parsed into a value tree.
+#include "conclave/toml.h"
+
+#include <cmath>
+#include <locale>
+#include <sstream>
+
+#include "config/reader.h"
+#include "config/tree_builder.h"
+#include "prescan.h"
+#include "toml_library.h"
+
+namespace conclave {
+inline namespace v1 {
+namespace internal::config {
+namespace {
+
+namespace library = ::conclave_tomlplusplus;
+
+Position start_of(const library::source_region& region) { return {region.begin.line, region.begin.column}; }
+
+class TomlConverter {
+ public:
+  TomlConverter(const DocumentLimits& limits, DottedWords words) : builder_(limits), words_(std::move(words)) {}
+
+  Status add(const library::node& node) {
+    using Kind = Value::Kind;
+    const Position position = start_of(node.source());
+    if (const auto* table = node.as_table()) return add_table(*table, position);
+    if (const auto* array = node.as_array()) return add_array(*array, position);
+    if (const auto* text = node.as_string()) return builder_.scalar(Kind::kString, text->get(), position);
+    if (const auto* flag = node.as_boolean())
+      return builder_.scalar(Kind::kBoolean, flag->get() ? "true" : "false", position);
+    if (const auto* whole = node.as_integer())
+      return builder_.scalar(Kind::kNumber, std::to_string(whole->get()), position);
+    if (const auto* real = node.as_floating_point()) {
+      return builder_.scalar(std::isfinite(real->get()) ? Kind::kNumber : Kind::kString,
+                             float_text(real->get(), position), position);
+    }
+    std::ostringstream out;
+    out.imbue(std::locale::classic());
+    if (const auto* date = node.as_date()) out << date->get();
+    if (const auto* time = node.as_time()) out << time->get();
+    if (const auto* date_time = node.as_date_time()) out << date_time->get();
+    return builder_.scalar(Kind::kString, out.str(), position);
+  }
+
+  Value take() { return builder_.take(); }
+
+ private:
+  Status add_table(const library::table& table, Position position) {
+    if (auto opened = builder_.open(Value::Kind::kMapping, position); !opened) return opened;
+    for (const auto& [name, member] : table) {
+      builder_.key(std::string(name.str()), start_of(name.source()));
+      if (auto added = add(member); !added) return added;
+    }
+    return builder_.close();
+  }
+
+  Status add_array(const library::array& array, Position position) {
+    if (auto opened = builder_.open(Value::Kind::kList, position); !opened) return opened;
+    for (const library::node& item : array) {
+      if (auto added = add(item); !added) return added;
+    }
+    return builder_.close();
+  }
+
+  // As written, so that `version = 1.10` does not reach a string field as "1.1".
+  std::string float_text(double value, Position position) const {
+    const auto word = words_.find({position.line, position.column});
+    if (word == words_.end()) return format_number(value);
+    std::string text(word->second);
+    std::erase(text, '_');
+    return text;
+  }
+
+  TreeBuilder builder_;
+  const DottedWords words_;
+};
+
+Result<Value> parse_toml(std::string_view text, const DocumentLimits& limits) {
+  auto words = prescan_toml(text, limits);
+  if (!words) return fail(std::move(words.error()));
+  const library::parse_result parsed = library::parse(text);
+  if (!parsed)
+    return error_at(start_of(parsed.error().source()), "not TOML: " + printable(parsed.error().description(), 200));
+  TomlConverter converter(limits, std::move(*words));
+  if (auto added = converter.add(parsed.table()); !added) return fail(std::move(added.error()));
+  return converter.take();
+}
+
+}  // namespace
+}  // namespace internal::config
+
+Result<ConfigSet> read_toml(std::string_view text, Revision revision, const DocumentLimits& limits) {
+  return read_set(internal::config::parse_toml, internal::config::Layout::kNested, text, revision, limits);
+}
+
+}  // namespace v1
+}  // namespace conclave
