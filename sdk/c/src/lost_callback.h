@@ -13,9 +13,9 @@ class LostCallback {
     callback_.reset();
     if (function == nullptr) return;
     bool lost_already = false;
-    deferred_ = &lost_already;
+    deferred = &lost_already;
     callback_.emplace(lost, Invoker{function, user});
-    deferred_ = nullptr;
+    deferred = nullptr;
     if (lost_already) function(user);
   }
 
@@ -24,8 +24,8 @@ class LostCallback {
     void (*function)(void* user);
     void* user;
     void operator()() const {
-      if (deferred_ != nullptr) {
-        *deferred_ = true;
+      if (deferred != nullptr) {
+        *deferred = true;
         return;
       }
       const Invoker copy = *this;  // the function may destroy this object
@@ -34,7 +34,7 @@ class LostCallback {
   };
 
   // Set during emplace(), which invokes the callback if the token has fired. The object must outlive emplace().
-  static inline thread_local bool* deferred_ = nullptr;
+  static inline thread_local bool* deferred = nullptr;
   std::optional<std::stop_callback<Invoker>> callback_;
 };
 

@@ -8,6 +8,7 @@
 extern "C" {
 #endif
 
+// NOLINTNEXTLINE(readability-identifier-naming): C naming convention.
 typedef struct conclave_contender {
   conclave_str key;
   int64_t lease;

@@ -63,6 +63,7 @@ CONCLAVE_API conclave_code conclave_election_leader(conclave_session* session, c
 // Follows the leader in memory, without a session. It opens even if the cluster is down.
 typedef struct conclave_leader_view conclave_leader_view;
 
+// NOLINTNEXTLINE(readability-identifier-naming): C naming convention.
 typedef struct conclave_leader_view_options {
   size_t struct_size;
   conclave_str election;  // its name

@@ -64,7 +64,7 @@ Result<NetworkAddress> read_foreign_address(const Json& value) {
   if (is_wildcard_host(address->host)) return invalid("callers cannot connect to a wildcard address");
   if (const Json port = coerce_to_integer(field_ignoring_case(value, "port")); !port.is_null()) {
     if (!port.is_integer() || port.integer() < 1 || port.integer() > UINT16_MAX)
-      return fail(Code::kInvalidArgument, "port: not 1 to 65535");
+      return fail(Code::kInvalidArgument, "port: not an integer from 1 to 65535");
     if (address->port != 0 && address->port != port.integer()) return invalid("the field `port` names another port");
     address->port = static_cast<std::uint16_t>(port.integer());
   }

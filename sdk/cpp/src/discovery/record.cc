@@ -49,14 +49,15 @@ Status read_text(const Json& record, const char* name, std::string& into) {
 }
 
 Status read_required(const Json& record, Instance& instance) {
-  if (!record["v"].is_integer() || record["v"].integer() != kVersion) return bad("v: not 1");
+  if (!record["v"].is_integer() || record["v"].integer() != kVersion) return bad("v: not the integer 1");
   for (const auto& [name, into] : {std::pair{"id", &instance.id}, std::pair{"service", &instance.service},
                                    std::pair{"address", &instance.address}}) {
     if (auto read = read_text(record, name, *into); !read) return read;
     if (into->empty()) return bad(std::string(name) + ": missing");
   }
   const Json& port = record["port"];
-  if (!port.is_integer() || port.integer() < 1 || port.integer() > kPortMax) return bad("port: not 1 to 65535");
+  if (!port.is_integer() || port.integer() < 1 || port.integer() > kPortMax)
+    return bad("port: not an integer from 1 to 65535");
   instance.port = static_cast<std::uint16_t>(port.integer());
   return {};
 }
@@ -77,7 +78,7 @@ Status read_adjustable(const Json& record, Instance& instance) {
   if (record.has("weight")) {
     const Json& weight = record["weight"];
     if (!weight.is_integer() || weight.integer() < 0 || weight.integer() > kWeightMax)
-      return bad("weight: not 0 to " + std::to_string(kWeightMax));
+      return bad("weight: not an integer from 0 to " + std::to_string(kWeightMax));
     instance.weight = static_cast<int>(weight.integer());
   }
   if (record.has("metadata") && !record["metadata"].is_object()) return bad("metadata: not an object");

@@ -136,9 +136,9 @@ TEST(Record, NamesTheCauseOfARejection) {
       {"redis://:secret@h:80", "'...@h:80'"},
       {R"({"name":"x"})", "address: missing"},
       {R"({"address":"h:1","port":2})", "another port"},
-      {R"({"address":"h","port":80.5})", "port: not 1 to 65535"},
+      {R"({"address":"h","port":80.5})", "port: not an integer from 1 to 65535"},
       {R"({"address":"h:1","weight":"heavy"})", "weight"},
-      {R"({"v":2,"address":"h","port":1})", "v: not 1"},
+      {R"({"v":2,"address":"h","port":1})", "v: not the integer 1"},
       {R"({"v":1,"address":"h:2","port":1})", "address"},
   };
   for (const auto& [value, cause] : cases) {
