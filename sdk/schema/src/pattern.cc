@@ -13,7 +13,8 @@ namespace {
 constexpr std::uint32_t kMatchLimit = 10'000'000;
 constexpr std::uint32_t kDepthLimit = 1'000'000;
 constexpr std::uint32_t kHeapLimitKiB = 32 * 1024;
-constexpr std::size_t kScannedBytesPerUnit = 8;
+constexpr std::size_t kScannedBytesPerUnit = 4;
+constexpr std::size_t kWorkPerStep = 6;
 
 // ECMAScript's syntax and meanings, as JSON Schema specifies. PCRE2's match limit starts again at every position of the
 // text and ignores scanning, so it does not bound a search. The automatic callouts let count_work do that.
@@ -69,7 +70,7 @@ Result<Pattern> Pattern::compile(std::string_view source) {
   }
   Pattern pattern;
   pattern.code_ = owned(code, pcre2_code_free);
-  pattern.work_per_step_ = 2 + largest_repeat_count(source) / kScannedBytesPerUnit;
+  pattern.work_per_step_ = kWorkPerStep + largest_repeat_count(source) / kScannedBytesPerUnit;
   return pattern;
 }
 

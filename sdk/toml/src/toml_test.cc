@@ -51,12 +51,13 @@ host = "b"
   EXPECT_EQ(values("\xEF\xBB\xBF"
                    "a = 1\r\nb = 2.50\r\n"),
             (Values{{"a", "1"}, {"b", "2.50"}}));
+  EXPECT_EQ(values("a = \"\"\"\\\n  éж\uFEEF\"\"\""), (Values{{"a", "éж\uFEEF"}}));
   EXPECT_EQ(values("# defaults\n"), Values{});
 }
 
 TEST(Toml, RejectsMistakesWithTheirLine) {
-  for (const char* mistake : {"a = 2", "host = db1", "host = \"db1", "b: 1", "[", "[.]", "[[]]", "b = [}", "b = {,}",
-                              "b = 1979-05-27T", "b = \xB1"}) {
+  for (const char* mistake : {"a = 2", "host = db1", "é = 1", "b = 1é", "host = \"db1", "b: 1", "[", "[.]", "[[]]",
+                              "b = [}", "b = {,}", "b = 1979-05-27T", "b = \xB1"}) {
     EXPECT_THAT(error_of(read_toml(std::string("a = 1\n") + mistake)), StartsWith("line 2, ")) << mistake;
   }
   EXPECT_EQ(error_of(read_toml("")), "the document is empty");

@@ -1,16 +1,8 @@
 #include "config/value.h"
 
-#include <algorithm>
-
 #include "conclave/fields.h"
 
 namespace conclave::inline v1::internal::config {
-
-const Value* Value::find(std::string_view name) const {
-  const auto name_of = [](const Member& member) -> std::string_view { return member.first; };
-  const auto found = std::ranges::lower_bound(members, name, {}, name_of);
-  return found != members.end() && found->first == name ? &found->second : nullptr;
-}
 
 std::optional<long double> read_number(std::string_view text) {
   if (const auto value = parse_int(text)) return static_cast<long double>(*value);

@@ -1,6 +1,7 @@
 // The value tree that every document reader produces, and that field binding and schema checks consume.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -35,6 +36,13 @@ struct Value {
   bool is_collection() const { return is(Kind::kList) || is(Kind::kMapping); }
   const Value* find(std::string_view name) const;  // null if there is no such member
 };
+
+// Inline, because a schema check spends most of its time here.
+inline const Value* Value::find(std::string_view name) const {
+  const auto before = [](const Member& member, std::string_view other) { return other.compare(member.first) > 0; };
+  const auto found = std::lower_bound(members.begin(), members.end(), name, before);
+  return found != members.end() && found->first == name ? &found->second : nullptr;
+}
 
 std::optional<long double> read_number(std::string_view text);  // any form that a numeric field accepts
 std::string describe(const Value& value);  // for messages: "a mapping", "a list", "null" or the quoted text
