@@ -1,4 +1,3 @@
-find_package(Protobuf REQUIRED)
 set(protos
   auth.proto
   auth_kinds.proto

@@ -7,6 +7,11 @@
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
+# From version 22, protobuf needs Abseil, which only its own package links. Debian's older version has no package.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf REQUIRED)
+endif()
 
 add_library(conclave_options INTERFACE)
 target_compile_options(conclave_options INTERFACE -Wall -Wextra -Wpedantic -Werror)

@@ -28,8 +28,7 @@ std::string framed(const google::protobuf::Message& message) {
   const size_t size = message.ByteSizeLong();
   std::string out(1, '\0');
   for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(size >> shift & 0xff);
-  message.AppendToString(&out);
-  return out;
+  return out + message.SerializeAsString();
 }
 
 }  // namespace

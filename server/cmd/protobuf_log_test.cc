@@ -1,7 +1,6 @@
 #include "cmd/protobuf_log.h"
 
 #include <gmock/gmock.h>
-#include <google/protobuf/stubs/logging.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>

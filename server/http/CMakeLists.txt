@@ -1,6 +1,5 @@
 # Boost is used as headers only; its Asio and Beast are compiled into our own files.
-find_package(Protobuf REQUIRED)
-find_package(Boost REQUIRED)
+find_package(Boost CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(ZLIB REQUIRED)

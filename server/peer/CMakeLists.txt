@@ -1,5 +1,5 @@
 # Boost is used as headers only; its Asio is compiled into our own files.
-find_package(Boost REQUIRED)
+find_package(Boost CONFIG REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|test_[a-z]+)\\.cc$")
 conclave_library(peer SOURCES ${sources} DEPS base metrics LIBS Boost::headers)

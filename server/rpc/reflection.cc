@@ -118,7 +118,8 @@ class Reflection final : public http::StreamHandler {
 
 template <class Request, class Response>
 void add(http::Router& router) {
-  router.stream({.name = "/" + Request::descriptor()->file()->service(0)->full_name() + "/ServerReflectionInfo",
+  const std::string service(Request::descriptor()->file()->service(0)->full_name());
+  router.stream({.name = "/" + service + "/ServerReflectionInfo",
                  .paths = {},
                  .request = &Request::default_instance(),
                  .open = [](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {

@@ -36,19 +36,16 @@ int choose_protocol(SSL*, const unsigned char** out, unsigned char* out_size, co
 }
 
 // OpenSSL's own writes with write(), which kills the process by SIGPIPE when the client is gone.
+// This BIO only writes. Its data is the connection's socket BIO, which reads.
 BIO_METHOD* socket_method() {
   static BIO_METHOD* const made = [] {
-    const BIO_METHOD* base = BIO_s_socket();
-    BIO_METHOD* method = BIO_meth_new(BIO_TYPE_SOCKET, "socket");
+    BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "socket writer");
     CHECK(method != nullptr);
-    BIO_meth_set_read(method, BIO_meth_get_read(base));
-    BIO_meth_set_ctrl(method, BIO_meth_get_ctrl(base));
-    BIO_meth_set_create(method, BIO_meth_get_create(base));
-    BIO_meth_set_destroy(method, BIO_meth_get_destroy(base));
+    BIO_meth_set_ctrl(method, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
     BIO_meth_set_write(method, [](BIO* bio, const char* data, int size) {
       BIO_clear_retry_flags(bio);
       int socket = -1;
-      BIO_get_fd(bio, &socket);
+      BIO_get_fd(static_cast<BIO*>(BIO_get_data(bio)), &socket);
       const auto sent = static_cast<int>(::send(socket, data, static_cast<size_t>(size), MSG_NOSIGNAL | MSG_DONTWAIT));
       if (sent < 0 && BIO_sock_should_retry(sent) != 0) BIO_set_retry_write(bio);
       return sent;
@@ -151,13 +148,17 @@ std::unique_ptr<TlsSession> Tls::accept(int socket) {
     context = context_;
   }
   SSL* const ssl = SSL_new(context.get());  // holds on to the context
-  BIO* const bio = ssl != nullptr ? BIO_new(socket_method()) : nullptr;
-  if (bio == nullptr) {
+  BIO* const reader = BIO_new_socket(socket, BIO_NOCLOSE);
+  BIO* const writer = BIO_new(socket_method());
+  if (ssl == nullptr || reader == nullptr || writer == nullptr) {
+    BIO_free(writer);
+    BIO_free(reader);
     SSL_free(ssl);
     return nullptr;
   }
-  BIO_set_fd(bio, socket, BIO_NOCLOSE);
-  SSL_set_bio(ssl, bio, bio);
+  BIO_set_data(writer, reader);
+  BIO_set_init(writer, 1);
+  SSL_set_bio(ssl, reader, writer);
   SSL_set_accept_state(ssl);
   return std::make_unique<TlsSession>(ssl);
 }

@@ -1,4 +1,3 @@
-find_package(Protobuf REQUIRED)
 set(out ${PROJECT_BINARY_DIR}/generated/history)
 add_custom_command(
   OUTPUT ${out}/record.pb.cc ${out}/record.pb.h

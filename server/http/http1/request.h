@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -53,6 +54,9 @@ class RequestParser : private boost::beast::http::basic_parser<true> {
   void on_request_impl(verb, string_view method, string_view target, int version, error_code&) override;
   void on_response_impl(int, string_view, int, error_code&) override {}
   void on_field_impl(field name, string_view text, string_view value, error_code&) override;
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(field, string_view, string_view, error_code&) override {}  // body.cc skips trailers
+#endif
   void on_header_impl(error_code&) override {}
   void on_body_init_impl(boost::optional<std::uint64_t> const&, error_code&) override {}
   std::size_t on_body_impl(string_view data, error_code&) override { return data.size(); }

@@ -55,8 +55,8 @@ bool Parser::invalid_value(const Field& field, const char* from) {
   in_.move_to(from);
   if (!in_.skip_value(depth_)) return false;
   const size_t length = *from == '[' || *from == '{' ? 1 : static_cast<size_t>(in_.at() - from);
-  return in_.fail("proto: " + in_.place(from) + ": invalid value for " + field.descriptor->type_name() + " field " +
-                  field.descriptor->json_name() + ": " + std::string(from, length));
+  return in_.fail("proto: " + in_.place(from) + ": invalid value for " + std::string(field.descriptor->type_name()) +
+                  " field " + std::string(field.descriptor->json_name()) + ": " + std::string(from, length));
 }
 
 bool Parser::message(Message& message, const Table& table) {
@@ -91,7 +91,7 @@ bool Parser::members(Message& message, const Table& table) {
         if (field->oneof >= 0) {
           if (seen_oneofs >> field->oneof & 1) {
             return in_.fail("proto: " + in_.place(from) + ": error parsing \"" + std::string(name) + "\", oneof " +
-                            table.descriptor->oneof_decl(field->oneof)->full_name() + " is already set");
+                            std::string(table.descriptor->oneof_decl(field->oneof)->full_name()) + " is already set");
           }
           seen_oneofs |= uint64_t{1} << field->oneof;
         }

@@ -74,7 +74,7 @@ class Tables {
   void add(Table& table, const FieldDescriptor& descriptor) REQUIRES(mutex_) {
     CHECK(!descriptor.is_map(), descriptor.full_name());
     // An `optional` scalar has presence without a value of its own kind; none of etcd's messages has one.
-    CHECK(!descriptor.has_optional_keyword(), descriptor.full_name());
+    CHECK(descriptor.containing_oneof() == descriptor.real_containing_oneof(), descriptor.full_name());
     Field field;
     field.descriptor = &descriptor;
     field.kind = kind_of(descriptor);
@@ -85,8 +85,8 @@ class Tables {
     field.key = ",\"" + field.name + "\":" + (field.repeated ? "[" : quoted(field.kind) ? "\"" : "");
     if (field.kind == Kind::kMessage) field.message = &make(descriptor.message_type());
     const auto index = static_cast<uint16_t>(table.fields.size());
-    table.names.push_back({descriptor.json_name(), index});
-    if (descriptor.json_name() != descriptor.name()) table.names.push_back({descriptor.name(), index});
+    table.names.push_back({std::string(descriptor.json_name()), index});
+    if (descriptor.json_name() != descriptor.name()) table.names.push_back({field.name, index});
     table.fields.push_back(std::move(field));
   }
 

@@ -98,7 +98,8 @@ PartsEncoder::~PartsEncoder() = default;
 void PartsEncoder::add(const Message& part) {
   if (divisible()) return state_->writer.add(state_->bytes, part);
   if (state_->bytes.empty()) state_->bytes.resize(grpc::kPrefixBytes);
-  part.AppendToString(&state_->bytes);
+  const bool appended = part.AppendToString(&state_->bytes);
+  CHECK(appended);
 }
 
 void PartsEncoder::close() {

@@ -26,7 +26,9 @@ void append(std::string& out, const google::protobuf::Message& message) {
   const size_t at = out.size();
   out.resize(at + kPrefixBytes + size);
   write_prefix(out.data() + at, size);
-  message.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out.data() + at + kPrefixBytes));
+  auto* const begin = reinterpret_cast<uint8_t*>(out.data() + at + kPrefixBytes);
+  const uint8_t* const end = message.SerializeWithCachedSizesToArray(begin);
+  CHECK(end == begin + size);
 }
 
 std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
