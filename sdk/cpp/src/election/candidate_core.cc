@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "lock/claim.h"
-#include "runtime/shutdown_signals.h"
 #include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
@@ -113,7 +112,6 @@ void CandidateCore::pause(std::chrono::milliseconds time, const std::stop_token&
 }
 
 void CandidateCore::work(const std::stop_token& stop) {
-  unblock_shutdown_signals();
   Backoff backoff;
   while (!stop.stop_requested()) {
     const TimePoint start = BootClock::now();

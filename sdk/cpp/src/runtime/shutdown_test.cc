@@ -11,7 +11,6 @@
 #include <cstdlib>
 #include <string>
 
-#include "runtime/shutdown_signals.h"
 #include "runtime/thread.h"
 
 namespace conclave::shutdown_test {
@@ -59,10 +58,7 @@ TEST(ShutdownSignal, LeavesChildProcessesTheirSignals) {
 
 TEST(ShutdownSignal, LeavesChildrenOfSdkThreadsTheirSignals) {
   const ShutdownSignal shutdown;
-  internal::start_thread("test", [] {
-    internal::unblock_shutdown_signals();
-    EXPECT_EQ(fatal_signal_of_spawned(SIGTERM), SIGTERM);
-  }).join();
+  internal::start_thread("test", [] { EXPECT_EQ(fatal_signal_of_spawned(SIGTERM), SIGTERM); }).join();
 }
 
 TEST(ShutdownSignal, FiresForAllObjectsAndRestoresTheHandlers) {

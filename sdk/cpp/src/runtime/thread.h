@@ -8,6 +8,8 @@
 #include <string>
 #include <thread>
 
+#include "runtime/shutdown_signals.h"
+
 namespace conclave::inline v1::internal {
 
 // Blocks all signals of this thread, and so of those it starts, while it lives.
@@ -30,6 +32,7 @@ inline std::thread start_thread(const std::string& name, std::function<void()> r
   SignalsBlocked blocked;
   return std::thread([name, run = std::move(run)] {
     pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+    unblock_shutdown_signals();
     run();
   });
 }
