@@ -46,6 +46,16 @@ TEST(Json, KeepsStringsThatAreNotUtf8) {
   EXPECT_EQ(Json::parse("\"\xb1\\u00e4\"")->text(), "\xb1\xc3\xa4");
 }
 
+TEST(Json, KeepsLongStringsInPlace) {
+  const std::string a(600, 'a');
+  const std::string b(64, '/');
+  const std::string text = "{\"" + b + R"(":["",")" + a + R"(",1,"x",")" + b + R"("],"z":["\"",")" + a + R"("]})";
+  EXPECT_EQ(Json::parse(text)->dump(), text);
+  EXPECT_EQ(Json::parse("[\"" + a + "\" /* \"" + b + "\" */, \"\"]")->dump(), "[\"" + a + "\",\"\"]");
+  EXPECT_FALSE(Json::parse("[\"" + a + "\n\"]"));
+  EXPECT_NE(Json::parse("[\"" + a + "\"}").error().message.find("column 604"), std::string::npos);
+}
+
 TEST(Json, ReportsThePositionWithoutQuotingTheInput) {
   const auto read = Json::parse("{\n\"a\": \"" + std::string(5000, 'x'));
   ASSERT_FALSE(read);
