@@ -33,6 +33,7 @@ list(FILTER coordination INCLUDE REGEX "/(session|lock|watch)/[^/]+$")
 set(client ${process})
 list(FILTER client INCLUDE REGEX "/client/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
+list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
   SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
          Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
@@ -50,11 +51,14 @@ conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluste
 
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
-target_compile_definitions(sdk_fork_process_test PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
 conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
 set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})
+conclave_sdk_process_test(sdk_transport_process_test SOURCES src/http/transport_process_test.cc LABELS sdk_process)
+foreach(test sdk_fork_process_test sdk_transport_process_test)
+  target_compile_definitions(${test} PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
+endforeach()
 conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
 conclave_long_test(long_sdk_soak sdk_soak_process_test 1000)

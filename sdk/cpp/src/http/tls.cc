@@ -35,6 +35,13 @@ void set_up(context& context, const TlsTexts& texts) {
   if (SSL_CTX_check_private_key(raw) != 1) throw std::runtime_error("the key does not belong to the certificate");
 }
 
+void require_server_name(context& context, const std::string& name) {
+  X509_VERIFY_PARAM* const parameters = SSL_CTX_get0_param(context.native_handle());
+  if (X509_VERIFY_PARAM_set1_ip_asc(parameters, name.c_str()) == 1) return;
+  if (X509_VERIFY_PARAM_set1_host(parameters, name.data(), name.size()) != 1)
+    throw std::runtime_error("the TLS server name is invalid");
+}
+
 Status check(const TlsTexts& texts) {
   try {
     context trial(context::tls_client);

@@ -7,10 +7,8 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
-#include <exception>
 #include <iostream>
 
 #include "http/transport.h"
@@ -20,8 +18,6 @@
 namespace conclave::inline v1::internal {
 
 namespace {
-
-constexpr std::size_t kThreads = 2;  // more only wake each other: a call takes a tenth longer with four
 
 std::atomic<const Birthplace*> started{nullptr};
 
@@ -39,10 +35,7 @@ void end_child(int status, void*) {
 void start_transport() {
   [[maybe_unused]] static const bool once = [] {
     SignalsBlocked blocked;
-    try {
-      crossplat::threadpool::initialize_with_threads(kThreads);
-    } catch (const std::exception&) {  // the program has set it, and that is fine
-    }
+    crossplat::threadpool::shared_instance();  // the application shares the pool and chooses its size
     started = new Birthplace;
     return ::on_exit(&end_child, nullptr) == 0;
   }();

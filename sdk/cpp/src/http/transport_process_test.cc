@@ -1,0 +1,109 @@
+// Behaviour that both transports must have inside a real service.
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "conclave/client.h"
+#include "support/test_proxy.h"
+#include "support/test_server.h"
+
+namespace conclave::transport_test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::TestProxy;
+using testing::TestServer;
+
+TEST(Transport, BusyThreadsReuseTheirConnections) {
+  constexpr int kThreads = 64;
+  const TestServer server;
+  const TestProxy proxy(server.port());
+  const Client client = Client::open({.endpoints = {proxy.endpoint()}, .call_timeout = 60s}).or_throw();
+  std::atomic<int> succeeded = 0;
+  // Each round ends with all connections idle.
+  for (int round = 0; round < 6; ++round) {
+    std::vector<std::jthread> threads;
+    threads.reserve(kThreads);
+    for (int i = 0; i < kThreads; ++i) {
+      threads.emplace_back([&] {
+        for (int call = 0; call < 4; ++call) succeeded += client.put("k", "v") ? 1 : 0;
+      });
+    }
+  }
+  EXPECT_EQ(succeeded, 6 * 4 * kThreads);
+  // cpprestsdk reports a response before it pools the socket, so the next request may open another one beside it.
+  const int per_thread = std::string_view(CONCLAVE_TRANSPORT) == "beast" ? 1 : 3;
+  EXPECT_LE(proxy.connections(), per_thread * kThreads + 8);  // health probes may need a few more
+}
+
+TEST(Transport, LeavesTheApplicationsSocketsAlone) {
+  const TestServer server;
+  const int own = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  address.sin_port = htons(server.port());
+  ASSERT_EQ(::connect(own, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+  EXPECT_TRUE(server.client().put("k", "v"));
+  EXPECT_EQ(::fcntl(own, F_GETFD), 0);
+  ::close(own);
+}
+
+class TransportTls : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(::mkdtemp(directory_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(directory_); }
+
+  // Starts a server whose self-signed certificate has this common name and these subject alternative names.
+  TestServer serve(const std::string& common_name, const std::string& names) const {
+    const std::string command = "cd " + directory_ +
+                                " && openssl req -x509 -days 2 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+                                " -keyout key.pem -out cert.pem -subj /CN=" +
+                                common_name + " -addext subjectAltName=" + names + " 2>log";
+    EXPECT_EQ(std::system(command.c_str()), 0);
+    return TestServer(
+        {.scheme = "https",
+         .arguments = {"--cert-file=" + directory_ + "/cert.pem", "--key-file=" + directory_ + "/key.pem"}});
+  }
+
+  bool connects(const std::string& host, const TestServer& server, const std::string& server_name,
+                std::chrono::seconds timeout) const {
+    const Client client = Client::open({.endpoints = {"https://" + host + ":" + std::to_string(server.port())},
+                                        .tls = {.ca_file = directory_ + "/cert.pem", .server_name = server_name}})
+                              .or_throw();
+    return client.get("k", {.call = {.timeout = timeout}}).has_value();
+  }
+
+ private:
+  std::string directory_ = std::filesystem::temp_directory_path() / "conclave-tls-XXXXXX";
+};
+
+TEST_F(TransportTls, IgnoresTheCommonNameIfThereIsAnAlternativeName) {
+  const TestServer server = serve("localhost", "DNS:other.example");
+  EXPECT_TRUE(connects("localhost", server, "other.example", 20s));
+  EXPECT_FALSE(connects("localhost", server, "", 1s));
+}
+
+TEST_F(TransportTls, MatchesAnAddressOnlyAgainstAlternativeNames) {
+  {
+    const TestServer server = serve("127.0.0.1", "DNS:other.example");
+    EXPECT_FALSE(connects("127.0.0.1", server, "", 1s));
+  }
+  const TestServer server = serve("other.example", "IP:127.0.0.1,DNS:localhost");
+  EXPECT_TRUE(connects("127.0.0.1", server, "", 20s));
+  EXPECT_TRUE(connects("localhost", server, "", 20s));
+}
+
+}  // namespace
+}  // namespace conclave::transport_test
