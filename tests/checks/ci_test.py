@@ -19,6 +19,7 @@ foreach(label unit fuzz sdk_process threads threads_cluster)
   add_test(NAME ${label} COMMAND true)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
 endforeach()
+add_test(NAME sdk_test COMMAND true)
 """
 UNQUOTED_VARIABLE = "#!/bin/sh\nls $1\n"
 
@@ -76,6 +77,13 @@ class CiTest(unittest.TestCase):
         result = self.run_with_test(script, when="CONCLAVE_SANITIZE")
         self.expect_failure(result, "tsan", "planted (Failed)")
         self.assertIn("planted_test.cc:7: Failure\nwrong value", "\n".join(result.stdout.splitlines()[-12:]))
+
+    def test_failure_with_the_second_transport_only(self):
+        result = self.run_ci("""if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)
+            add_test(NAME sdk_planted COMMAND false)
+            endif()""")
+        self.expect_failure(result, "cpprestsdk", "sdk_planted (Failed)")
+        self.assertNotIn("CONCLAVE_TRANSPORT", (self.root / "build/CMakeCache.txt").read_text())
 
     def test_empty_label(self):
         result = self.run_ci("set_property(TEST fuzz PROPERTY LABELS renamed)")

@@ -226,6 +226,7 @@ def python_once(world):
 
 def main(program, samples, library, *names):
     names = names or [name for name in sorted(os.listdir(samples)) if os.path.isdir(os.path.join(samples, name))]
+    names = [name for name in names if name != "order_service"]  # tests/order_service runs it
     assert names, f"no samples found in {samples}"
     with Server(program) as server, tempfile.TemporaryDirectory() as folder:
         world = World(server, samples, library, folder)
