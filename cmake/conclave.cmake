@@ -81,6 +81,8 @@ function(conclave_precompile target kind)
   elseif(folder MATCHES "^(server|tests|bench)")
     string(APPEND name _api)
     list(APPEND headers <api/entry.pb.h> <api/rpc.pb.h>)
+    # A precompiled header is valid only with the macros that it was compiled with.
+    target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_COMPILE_DEFINITIONS>)
   endif()
   if(NOT TARGET ${name})
     file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled/${name}.cc CONTENT "")

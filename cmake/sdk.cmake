@@ -21,6 +21,9 @@ endfunction()
 # Common settings of a target that compiles or links SDK code. A subproject builds it only if its parent links it.
 function(conclave_sdk_target target)
   add_dependencies(conclave_sdk_libraries ${target})
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    set_target_properties(${target} PROPERTIES SYSTEM ON)  # as for an installed package: no warnings from its headers
+  endif()
   if(NOT PROJECT_IS_TOP_LEVEL AND NOT CONCLAVE_INSTALL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()

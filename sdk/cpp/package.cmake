@@ -23,7 +23,7 @@ conclave_install(TARGETS conclave_sdk EXPORT conclave-targets)
 conclave_install(DIRECTORY include/conclave DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 conclave_install(EXPORT conclave-targets NAMESPACE conclave:: DESTINATION ${CONCLAVE_PACKAGE_DIR})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/conclave-config-version.cmake
-  VERSION ${PROJECT_VERSION} COMPATIBILITY SameMinorVersion)
+  VERSION ${PROJECT_VERSION} COMPATIBILITY SameMajorVersion)  # source compatibility; the SONAME covers binaries
 configure_file(conclave-config.cmake.in conclave-config.cmake @ONLY)
 conclave_install(FILES ${CMAKE_CURRENT_BINARY_DIR}/conclave-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/conclave-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/find_library.cmake DESTINATION ${CONCLAVE_PACKAGE_DIR})

@@ -21,6 +21,23 @@ for program in with_cpprest with_documents with_shared; do
   ./$program || { echo "$program: exit status $?"; exit 1; }
 done
 
+configure_service() {
+  cmake -S "$here/service" -B "$work/service" -G Ninja -DCMAKE_PREFIX_PATH="$work/prefix" -DCMAKE_CXX_COMPILER="$cxx" "$@"
+}
+if configure_service -DCONCLAVE_COMPONENTS=ymal >"$work/unknown.log" 2>&1; then
+  echo "an unknown component was accepted"
+  exit 1
+fi
+grep -q 'component "ymal" does not exist' "$work/unknown.log" || { cat "$work/unknown.log"; exit 1; }
+configure_service -DCONCLAVE_COMPONENTS=testing
+cmake --build "$work/service"
+"$work/service/service" "$build/bin/conclave" | diff "$here/service/expected.txt" -
+
+# The SDK's copy of nlohmann/json shares no symbol with an application's copy.
+find "$work/prefix" -name 'libconclave*.a' -exec nm -C {} + >"$work/symbols" 2>/dev/null
+grep -q 'conclave_nlohmann::' "$work/symbols"
+if grep -E '(^|[^_])nlohmann::' "$work/symbols"; then exit 1; fi
+
 libraries=$(dirname "$(find "$work/prefix" -name libconclave.so)")
 export PKG_CONFIG_PATH="$libraries/pkgconfig"
 "$cxx" -std=c++20 "$here/consumer/with_shared.cc" -o "$work/by_pkg_config" \
@@ -35,4 +52,12 @@ cd "$work/prefix/include"
 ls conclave/*.h | grep -v spdlog.h | xargs -P "$(nproc)" -I '{}' \
   "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fsyntax-only -I. -include '{}' -x c++ /dev/null
 "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fno-exceptions -fsyntax-only -I. -include conclave/conclave.h -x c++ /dev/null
+for header in conclave/*.h; do
+  "$cxx" -std=c++17 -fsyntax-only -I. -include "$header" -x c++ /dev/null 2>"$work/errors" || true
+  errors=$(grep -c ': error: ' "$work/errors" || true)
+  if [ "$errors" != 1 ] || ! grep -q 'requires C++20' "$work/errors"; then
+    echo "$header gives $errors errors with C++17 instead of one clear one"
+    exit 1
+  fi
+done
 echo "package: ok"

@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(consumer C CXX)
 set(CMAKE_CXX_STANDARD 20)
 
-find_package(conclave REQUIRED COMPONENTS yaml)
+find_package(conclave 0.1 REQUIRED COMPONENTS yaml)
 find_package(conclave_c REQUIRED)
 find_package(cpprestsdk REQUIRED)
 

@@ -9,6 +9,8 @@
 #include <tl/expected.hpp>
 #include <utility>
 
+#include "conclave/language.h"
+
 namespace conclave {
 inline namespace v1 {
 

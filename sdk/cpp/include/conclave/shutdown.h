@@ -7,6 +7,8 @@
 #include <memory>
 #include <stop_token>
 
+#include "conclave/language.h"
+
 namespace conclave {
 inline namespace v1 {
 

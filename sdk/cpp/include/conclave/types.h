@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "conclave/language.h"
+
 namespace conclave {
 inline namespace v1 {
 
