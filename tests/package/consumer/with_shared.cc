@@ -4,7 +4,7 @@
 #include <chrono>
 
 int main() {
-  auto client = conclave::Client::open({.endpoints = {"http://127.0.0.1:1"}});
+  auto client = conclave::Client::open({.endpoints = {"http://localhost:1", "http://127.0.0.1:1"}});
   if (!client) return 1;
   const auto value = client->get("key", {.call = {.timeout = std::chrono::milliseconds(200)}});
   return !value && value.error().code == conclave::Code::kUnavailable ? 0 : 2;

@@ -30,12 +30,12 @@ using web::http::client::http_client_config;
 // cpprestsdk's limit for each single read. Deadlines are ours; this one only must not come first.
 constexpr std::chrono::hours kReadTimeout{24};
 
-http_client_config config_of(const Target& target, const Address& address) {
+http_client_config config_of(const Target& target, const std::shared_ptr<ClientSocket>& socket) {
   http_client_config config;
   config.set_timeout(kReadTimeout);
   config.set_max_redirects(0);
   config.set_nativehandle_options(
-      [tls = target.tls != nullptr, ipv6 = address.is_v6()](void* handle) { prepare_socket(handle, tls, ipv6); });
+      [socket, tls = target.tls != nullptr](void* handle) { socket->before_request(handle, tls); });
   if (target.tls) {
     config.set_ssl_context_callback(
         [texts = target.tls(), name = target.server_name](boost::asio::ssl::context& context) {
@@ -88,7 +88,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
     const Address address = untried_.back();
     untried_.pop_back();
     try {
-      client_.emplace(url_of(*target_, address), config_of(*target_, address));
+      client_.emplace(url_of(*target_, address), config_of(*target_, socket_));
     } catch (const std::exception& e) {
       return exchange->on_end(0, e.what());
     }
@@ -116,10 +116,13 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
     const auto writer =
         std::make_shared<ReplyWriter>([exchange](std::string_view piece) { exchange->on_piece(piece); });
     request.set_response_stream(concurrency::streams::streambuf<std::uint8_t>(writer).create_ostream());
-    request.set_progress_handler([exchange](web::http::message_direction::direction direction, utility::size64_t) {
-      if (direction == web::http::message_direction::upload && !exchange->leaving())
-        throw std::runtime_error("request abandoned");  // cpprestsdk drops it before the body is written
-    });
+    request.set_progress_handler(
+        [socket = socket_, exchange](web::http::message_direction::direction direction, utility::size64_t) {
+          if (direction != web::http::message_direction::upload) return;
+          if (!exchange->leaving())
+            throw std::runtime_error("request abandoned");  // cpprestsdk drops it before the body is written
+          socket->on_upload();
+        });
     send(std::move(request), std::move(exchange));
   }
 
@@ -147,6 +150,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
   }
 
   const std::shared_ptr<const Target> target_;
+  const std::shared_ptr<ClientSocket> socket_ = std::make_shared<ClientSocket>();
   pplx::cancellation_token_source give_up_;
   // Used by one request at a time.
   std::vector<Address> untried_;  // the next one last

@@ -1,15 +1,13 @@
 #include "http/cpprestsdk/sockets.h"
 
+#include <fcntl.h>
 #include <pplx/threadpool.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ssl/stream.hpp>
 #include <cerrno>
 #include <exception>
 #include <memory>
-#include <system_error>
 
 #include "runtime/thread.h"
 
@@ -38,24 +36,19 @@ void resolve_host(const std::string& host, const std::function<void(Result<std::
   }
 }
 
-void prepare_socket(void* handle, bool tls, bool ipv6) {
+void ClientSocket::before_request(void* handle, bool tls) {
   tcp::socket& socket = tls ? static_cast<boost::asio::ssl::stream<tcp::socket&>*>(handle)->next_layer()
                             : *static_cast<tcp::socket*>(handle);
-  if (socket.is_open()) {
-    // An idle connection has nothing to read.
-    char byte = 0;
-    const auto received = ::recv(socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
-    if (received >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK)) throw StaleConnection();
-    return;
-  }
-  const tcp protocol = ipv6 ? tcp::v6() : tcp::v4();
-  const int descriptor = ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) throw std::system_error(errno, std::system_category(), "Failed to connect: cannot open a socket");
-  boost::system::error_code error;
-  socket.assign(protocol, descriptor, error);
-  if (!error) return;
-  ::close(descriptor);
-  throw std::runtime_error("Failed to connect: cannot register the socket: " + error.message());
+  unopened_ = socket.is_open() ? nullptr : &socket;
+  if (!socket.is_open()) return;
+  // An idle connection has nothing to read.
+  char byte = 0;
+  const auto received = ::recv(socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+  if (received >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK)) throw StaleConnection();
+}
+
+void ClientSocket::on_upload() {
+  if (tcp::socket* const socket = unopened_.exchange(nullptr)) ::fcntl(socket->native_handle(), F_SETFD, FD_CLOEXEC);
 }
 
 }  // namespace conclave::inline v1::internal
