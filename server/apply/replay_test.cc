@@ -1,6 +1,8 @@
 // Apply is a function of the log: however it is cut into batches, whatever fails and is tried again, wherever the
 // member was started again, the answers, the content and what watchers hear are the same.
+#if __has_include(<google/protobuf/stubs/logging.h>)
 #include <google/protobuf/stubs/logging.h>
+#endif
 #include <gtest/gtest.h>
 
 #include <map>
@@ -148,7 +150,9 @@ INSTANTIATE_TEST_SUITE_P(Seeds, Replay, testing::Range(1u, 41u));
 
 // Damaged commands: any answer or a clean refusal of the whole batch, never a crash, and nothing half done.
 TEST(Fuzz, DamagedEntries) {
+#if __has_include(<google/protobuf/stubs/logging.h>)
   const google::protobuf::LogSilencer silence;  // it tells of broken UTF-8
+#endif
   RandomEntries random(4711);
   Machine machine;
   uint64_t stops = 0;

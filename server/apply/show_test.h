@@ -78,7 +78,7 @@ inline std::string show(const Result<Message>& response) {
   if (auto* alarms = dynamic_cast<const etcdserverpb::AlarmResponse*>(message)) {
     return show(alarms->header()) + " alarms " + show_list(alarms->alarms());
   }
-  return message->GetTypeName();
+  return std::string(message->GetTypeName());
 }
 
 }  // namespace apply

@@ -241,7 +241,7 @@ TEST_F(Streams, ReflectionTellsEverythingThatIsNeededToCallAService) {
     const auto* service = pool.FindServiceByName(name);
     ASSERT_NE(service, nullptr) << name;
     for (int i = 0; i < service->method_count(); ++i) {
-      const auto* own = router.find_name("/" + name + "/" + service->method(i)->name());
+      const auto* own = router.find_name("/" + name + "/" + std::string(service->method(i)->name()));
       const bool elsewhere = name == "etcdserverpb.Watch";  // needs a hub
       EXPECT_TRUE(own != nullptr || elsewhere) << service->method(i)->full_name() << " is promised and not there";
       if (own == nullptr) continue;

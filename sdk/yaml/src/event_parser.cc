@@ -1,6 +1,11 @@
 #include "event_parser.h"
 
+// The umbrella header of libfyaml 0.9.6 does not compile as C++.
+#if __has_include(<libfyaml/libfyaml-core.h>)
+#include <libfyaml/libfyaml-core.h>
+#else
 #include <libfyaml.h>
+#endif
 
 #include <algorithm>
 #include <optional>
