@@ -122,7 +122,8 @@ class Composer {
       return {};
     }
     if (builder_.expects_key()) {
-      if (event.type != Type::kScalar) return error_at(event.position, "a mapping key is not a scalar");
+      if (event.type != Type::kScalar)
+        return error_at(event.position, "a mapping key is not a scalar; quote text that starts with { or [");
       if (event.text == "<<" && (step.kind == Kind::kUntyped || short_tag(event.tag) == "!!merge")) {
         builder_.merge_key(event.position);
       } else {

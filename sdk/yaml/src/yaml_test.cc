@@ -117,7 +117,7 @@ TEST(Yaml, RefusesWhatIsNotOneSetOfValues) {
   EXPECT_EQ(why("a: 1\n---\nb: 2\n"), "line 3, column 1: a second document starts here; expected one");
   EXPECT_EQ(why("[1, 2]"), "line 1, column 1: expected a mapping of names to values, but found a list");
   EXPECT_THAT(why("null"), EndsWith("but found null"));
-  EXPECT_EQ(why("{[1]: 2}"), "line 1, column 2: a mapping key is not a scalar");
+  EXPECT_EQ(why("{[1]: 2}"), "line 1, column 2: a mapping key is not a scalar; quote text that starts with { or [");
   for (const char* empty : {"", " \n", "\xEF\xBB\xBF", "# exported\n", "---\n"}) {
     EXPECT_THAT(why(empty), StartsWith("the document is empty")) << empty;
   }

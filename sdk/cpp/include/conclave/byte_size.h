@@ -4,6 +4,8 @@
 #include <compare>
 #include <cstdint>
 
+#include "conclave/language.h"
+
 namespace conclave {
 inline namespace v1 {
 

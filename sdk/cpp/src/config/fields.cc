@@ -44,6 +44,24 @@ Status check_parents(const SetContent& content, const std::vector<FieldSpec>& fi
   return {};
 }
 
+// A required name is often missing because it is misspelled or misplaced, so list the first names that have no field.
+std::string unknown_names(const SetContent& content, const std::vector<FieldSpec>& fields) {
+  std::string names;
+  int count = 0;
+  for (const auto& entry : content.values) {
+    const std::string& name = entry.first;
+    const auto reads = [&name](const FieldSpec& field) {
+      return name == field.name || name.starts_with(field.name + '.') || name == '/' + field.name;
+    };
+    if (std::ranges::any_of(fields, reads)) continue;
+    if (++count > 3) return names + ", ...";
+    const auto line = content.line_of(name);
+    names += (count == 1 ? "; no field reads " : ", ") + printable(name);
+    if (line != 0) names += " (line " + std::to_string(line) + ")";
+  }
+  return names;
+}
+
 }  // namespace
 }  // namespace config
 
@@ -63,7 +81,7 @@ Status bind_fields(const ConfigSet& set, const std::vector<FieldSpec>& fields,
     if (content.nested) {
       if (auto fits = config::check_parents(content, fields, field.name); !fits) return fits;
     }
-    if (field.required) return config::field_error(0, field.name, "missing");
+    if (field.required) return config::field_error(0, field.name, "missing" + config::unknown_names(content, fields));
   }
   config::SetAccess::enable_unread(set);
   return {};

@@ -70,6 +70,7 @@ TEST(Fields, LeaveDefaultsAlone) {
 TEST(Fields, NameWhatIsWrong) {
   const std::pair<std::map<std::string, std::string, std::less<>>, const char*> cases[] = {
       {{{"banks", "a"}}, "workers: missing"},
+      {{{"banks", "a"}, {"wokers", "8"}}, "workers: missing; no field reads wokers"},
       {{{"banks", "\"a\" b, c"}, {"workers", "8"}}, "banks: \"\"a\" b, c\": a quoted part does not end before"},
       {{{"banks", "a"}, {"workers", "many"}}, "workers: \"many\" is not a whole number"},
       {{{"banks", "a"}, {"workers", "65"}}, "workers: \"65\" must be between 1 and 64"},

@@ -52,7 +52,9 @@ Status SessionGroup::wait_for_releases(const std::string& name, TimePoint deadli
     wait_for_stop(AnyStop{ended, stop}.token(), deadline);
     if (ended.stop_requested()) continue;
     if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-    return fail(Code::kDeadlineExceeded, "timed out waiting for the cluster to confirm an earlier release");
+    return fail(
+        Code::kDeadlineExceeded,
+        "the cluster has not confirmed the release of a lock or of a lost session; check that a member is reachable");
   }
   return {};
 }
