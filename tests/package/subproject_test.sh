@@ -8,7 +8,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 set --
-for package in cpprestsdk GTest Protobuf spdlog SQLite3 absl PkgConfig Python3; do
+for package in cpprestsdk GTest Protobuf spdlog SQLite3 absl Python3; do
   set -- "$@" "-DCMAKE_DISABLE_FIND_PACKAGE_$package=ON"
 done
 cmake -S "$here/service" -B "$work" -G Ninja --no-warn-unused-cli -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_UNITY_BUILD=ON \
