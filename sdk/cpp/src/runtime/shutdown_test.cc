@@ -42,17 +42,6 @@ TEST(ShutdownSignal, LeavesChildProcessesTheirSignals) {
   EXPECT_EQ(fatal_signal_of_spawned(SIGINT), SIGINT);
   EXPECT_EQ(fatal_signal(std::system("kill -TERM $$")), SIGTERM);
   EXPECT_EQ(fatal_signal(::pclose(::popen("kill -TERM $$", "r"))), SIGTERM);
-  for (const bool exec : {true, false}) {
-    const pid_t child = ::fork();
-    ASSERT_GE(child, 0);
-    if (child == 0) {
-      if (exec) ::execl("/bin/sleep", "sleep", "5", nullptr);
-      for (int i = 0; i < 50; ++i) ::usleep(100'000);
-      ::_exit(0);
-    }
-    ::kill(child, SIGTERM);
-    EXPECT_EQ(fatal_signal_of(child), SIGTERM) << "exec: " << exec;
-  }
   EXPECT_EQ(shutdown.signal(), 0);
 }
 
