@@ -1,6 +1,7 @@
 set(protos
   auth.proto
   auth_kinds.proto
+  auth_state.proto
   election.proto
   entry.proto
   health.proto

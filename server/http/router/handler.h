@@ -30,6 +30,7 @@ using Answer = Result<std::unique_ptr<const Message>>;
 // The far end of a connection; shared by its calls.
 struct Peer {
   std::string address;  // "127.0.0.1:51234", "[::1]:51234", or "unix"
+  std::string certificate_name = {};  // common name of the verified client certificate; empty without one
 };
 
 struct CallInfo {
