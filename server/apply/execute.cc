@@ -150,6 +150,8 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
       if (Status set = batch.members.set_attributes(entry.member_attributes()); !set) return refuse(set.error());
       batch.attributes = true;
       return Reply{};
+    case Entry::kAuthChange:
+    case Entry::kLogin:
     case Entry::COMMAND_NOT_SET:
       break;
   }
