@@ -24,10 +24,7 @@ constexpr std::string_view kRetention = "log segments and snapshots are kept exa
 constexpr std::string_view kCompaction = "compaction always works in slices of at most 2 ms between writes";
 constexpr std::string_view kGone = "etcd's v2 API and proxy are not implemented";
 
-constexpr std::string_view kTls = "peer TLS is not implemented; remove the flag";
-constexpr std::string_view kTlsDetail = "the feature is not implemented; remove the flag";
 constexpr std::string_view kOwnClient = "the JSON gateway is built into the server and needs no client certificate";
-constexpr std::string_view kAuth = "user authentication is not implemented; remove the flag";
 constexpr std::string_view kPings = "client pings are not rate limited; remove the flag";
 constexpr std::string_view kKeepalive = "TCP keepalive detects dead clients within 90 s; remove the flag";
 constexpr std::string_view kDiscovery = "cluster discovery is not implemented; use --initial-cluster";
@@ -94,24 +91,6 @@ std::vector<Flag> make_flags_of_others() {
       no_effect("enable-v2v3", Kind::kText, kGone),
 
       missing("config-file", Kind::kText, "give its settings as flags or ETCD_... variables", ""),
-      missing("client-crl-file", Kind::kText, kTlsDetail, ""),
-      missing("client-cert-allowed-hostname", Kind::kText, kTlsDetail, ""),
-      missing("cipher-suites", Kind::kText, kTlsDetail, ""),
-      missing("peer-cert-file", Kind::kText, kTls, ""),
-      missing("peer-key-file", Kind::kText, kTls, ""),
-      missing("peer-client-cert-auth", Kind::kSwitch, kTls, "false"),
-      missing("peer-client-cert-file", Kind::kText, kTls, ""),
-      missing("peer-client-key-file", Kind::kText, kTls, ""),
-      missing("peer-trusted-ca-file", Kind::kText, kTls, ""),
-      missing("peer-cert-allowed-cn", Kind::kText, kTls, ""),
-      missing("peer-cert-allowed-hostname", Kind::kText, kTls, ""),
-      missing("peer-auto-tls", Kind::kSwitch, kTls, "false"),
-      missing("peer-crl-file", Kind::kText, kTls, ""),
-      missing("peer-skip-client-san-verification", Kind::kSwitch, kTls, "false"),
-
-      missing("auth-token", Kind::kText, kAuth, "simple|"),
-      missing("auth-token-ttl", Kind::kNumber, kAuth, "300"),
-      missing("bcrypt-cost", Kind::kNumber, kAuth, "10"),
 
       missing("grpc-keepalive-min-time", Kind::kDuration, kPings, "5s"),
       missing("grpc-keepalive-interval", Kind::kDuration, kKeepalive, "2h"),
@@ -120,8 +99,6 @@ std::vector<Flag> make_flags_of_others() {
 
       missing("socket-reuse-port", Kind::kSwitch, kSockets, "false"),
       missing("socket-reuse-address", Kind::kSwitch, kSockets, "false"),
-      missing("cors", Kind::kText, "all origins are allowed; remove the flag", "*|"),
-      missing("host-whitelist", Kind::kText, "all host names are accepted; remove the flag", "*|"),
 
       missing("discovery", Kind::kText, kDiscovery, ""),
       missing("discovery-token", Kind::kText, kDiscovery, ""),

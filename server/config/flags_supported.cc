@@ -4,17 +4,14 @@
 
 #include "config/duration.h"
 #include "config/flag.h"
+#include "config/flag_table.h"
 
 namespace config {
 
 namespace {
 
-using Kind = Flag::Kind;
-using Store = std::function<Result<bool>(Draft&, std::string_view)>;
-
 constexpr std::string_view kMember = "Member";
 constexpr std::string_view kClustering = "Clustering";
-constexpr std::string_view kSecurity = "Security";
 constexpr std::string_view kLimits = "Limits";
 constexpr std::string_view kHistory = "History";
 constexpr std::string_view kLogging = "Logging";
@@ -26,39 +23,6 @@ constexpr std::string_view kLegalUrls =
 constexpr uint64_t kRequestBytesMax = uint64_t{512} * 1024 * 1024;  // well below the store's limit for one row
 constexpr uint64_t kCacheBytesMin = uint64_t{1} * 1024 * 1024;
 constexpr uint32_t kIoThreadsMax = 64;
-
-Flag works(std::string_view group, std::string_view name, Kind kind, std::string_view initial, std::string_view text,
-           std::string_view legal, Store store) {
-  return {.name = name,
-          .kind = kind,
-          .standing = Flag::Standing::kWorks,
-          .group = group,
-          .initial = initial,
-          .text = text,
-          .legal = legal,
-          .values = {},
-          .store = std::move(store)};
-}
-
-Store store_text(std::string Options::*member, bool may_be_empty) {
-  return [=](Draft& draft, std::string_view value) -> Result<bool> {
-    if (value.empty() && !may_be_empty) return false;
-    draft.options.*member = value;
-    return true;
-  };
-}
-
-template <class Integer>
-Store store_number(Integer Options::*member, uint64_t min, uint64_t max) {
-  return [=](Draft& draft, std::string_view value) -> Result<bool> {
-    const auto number = parse_number(value);
-    if (!number || *number < 0) return false;
-    const auto unsigned_number = static_cast<uint64_t>(*number);
-    if (unsigned_number < min || unsigned_number > max) return false;
-    draft.options.*member = static_cast<Integer>(unsigned_number);
-    return true;
-  };
-}
 
 Store store_milliseconds(std::chrono::milliseconds Options::*member, int64_t max) {
   return [=](Draft& draft, std::string_view value) -> Result<bool> {
@@ -77,21 +41,6 @@ Store store_urls(std::vector<Url> Options::*member, bool Draft::*given = nullptr
     draft.options.*member = std::move(*urls);
     if (given != nullptr) draft.*given = true;
     return true;
-  };
-}
-
-Store store_switch(bool Options::*member) {
-  return [=](Draft& draft, std::string_view value) -> Result<bool> {
-    draft.options.*member = *parse_switch(value);  // apply_flag() saw that it is one
-    return true;
-  };
-}
-
-// "" is for the default.
-Store store_tls_version(TlsVersion Options::*member) {
-  return [=](Draft& draft, std::string_view value) -> Result<bool> {
-    if (!value.empty()) draft.options.*member = value == "TLS1.3" ? TlsVersion::k1_3 : TlsVersion::k1_2;
-    return value.empty() || value == "TLS1.2" || value == "TLS1.3";
   };
 }
 
@@ -263,26 +212,6 @@ std::vector<Flag> make_flags_supported() {
             "etcd's experimental features, each NAME=true or NAME=false.",
             "comma separated NAME=true or NAME=false with a name that etcd 3.7 knows", store_feature_gates),
 
-      works(kSecurity, "cert-file", Kind::kText, "", "Server TLS certificate (PEM); reloaded when the file changes.",
-            "a file path", store_text(&Options::cert_file, true)),
-      works(kSecurity, "key-file", Kind::kText, "", "Private key for --cert-file (unencrypted PEM).", "a file path",
-            store_text(&Options::key_file, true)),
-      works(kSecurity, "client-cert-auth", Kind::kSwitch, "false", "Require a TLS certificate from clients.",
-            "true or false", store_switch(&Options::client_cert_auth)),
-      works(kSecurity, "trusted-ca-file", Kind::kText, "",
-            "CA certificates (PEM) for verifying clients; implies --client-cert-auth.", "a file path",
-            store_text(&Options::trusted_ca_file, true)),
-      works(kSecurity, "auto-tls", Kind::kSwitch, "false",
-            "Generate a self-signed certificate in the data directory unless --cert-file is set.", "true or false",
-            store_switch(&Options::auto_tls)),
-      works(kSecurity, "self-signed-cert-validity", Kind::kNumber, "1",
-            "Validity of the --auto-tls certificate in years.", "a whole number from 1 to 100",
-            store_number(&Options::self_signed_cert_years, 1, 100)),
-      works(kSecurity, "tls-min-version", Kind::kText, "TLS1.2", "Minimum TLS version.", "TLS1.2 or TLS1.3",
-            store_tls_version(&Options::tls_min_version)),
-      works(kSecurity, "tls-max-version", Kind::kText, "TLS1.3", "Maximum TLS version.", "TLS1.2 or TLS1.3",
-            store_tls_version(&Options::tls_max_version)),
-
       works(kLimits, "quota-backend-bytes", Kind::kNumber, "0",
             "Database size in bytes at which writes are rejected (0: 2 GiB; negative: no quota).",
             "a whole number of bytes", store_quota),
@@ -331,7 +260,13 @@ std::vector<Flag> make_flags_supported() {
 }  // namespace
 
 const std::vector<Flag>& supported_flags() {
-  static const std::vector<Flag> flags = make_flags_supported();
+  static const std::vector<Flag> flags = [] {
+    std::vector<Flag> all = make_flags_supported();
+    const std::vector<Flag> security = security_flags();
+    const auto limits = std::find_if(all.begin(), all.end(), [](const Flag& flag) { return flag.group == kLimits; });
+    all.insert(limits, security.begin(), security.end());
+    return all;
+  }();
   return flags;
 }
 

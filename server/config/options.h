@@ -46,6 +46,32 @@ struct Options {
   uint32_t self_signed_cert_years = 1;
   TlsVersion tls_min_version = TlsVersion::k1_2;
   TlsVersion tls_max_version = TlsVersion::k1_3;
+  std::vector<std::string> cipher_suites;  // Go's names, validated by server/tls; empty: the default
+  std::string client_crl_file;
+  std::vector<std::string> client_cert_allowed_hostnames;
+
+  // For https and unixs peer URLs.
+  std::string peer_cert_file;
+  std::string peer_key_file;
+  std::string peer_client_cert_file;  // for outgoing connections; empty: peer_cert_file
+  std::string peer_client_key_file;
+  std::string peer_trusted_ca_file;
+  std::string peer_crl_file;
+  std::vector<std::string> peer_cert_allowed_cns;
+  std::vector<std::string> peer_cert_allowed_hostnames;
+  bool peer_client_cert_auth = false;
+  bool peer_skip_client_san_verification = false;
+  bool peer_auto_tls = false;
+
+  std::string auth_token = "simple";  // as given
+  std::chrono::seconds auth_token_ttl{300};
+  uint32_t bcrypt_cost = 10;
+  std::vector<std::string> cors;            // empty: all origins
+  std::vector<std::string> host_whitelist;  // empty: all host names
+  std::string audit_log;                    // empty: off
+  uint64_t audit_log_max_bytes = uint64_t{100} * 1024 * 1024;
+  uint32_t audit_log_max_files = 10;  // rotated files kept
+
   std::vector<Url> listen_peer_urls;  // http://localhost:2380
   std::vector<Url> initial_advertise_peer_urls;
   // Of a new cluster, or of the one to join; by name, this member among them. Counts while the data folder is empty.

@@ -272,6 +272,32 @@ TEST(Parse, TlsOfClients) {
   EXPECT_THAT(plain->warnings, testing::ElementsAre(HasSubstr("http://localhost:2379 is not encrypted")));
 }
 
+TEST(Parse, AuthenticationAndAuditFlags) {
+  const Options defaults = options({"--auth-token-ttl=0"});
+  EXPECT_EQ(defaults.auth_token, "simple");
+  EXPECT_EQ(defaults.auth_token_ttl, 300s);
+  EXPECT_EQ(defaults.bcrypt_cost, 10u);
+  EXPECT_EQ(defaults.audit_log, "");
+  const Options made = options({"--auth-token=jwt,pub-key=a", "--auth-token-ttl=7", "--bcrypt-cost=4", "--audit-log=/a",
+                                "--audit-log-max-bytes=4096", "--audit-log-max-files=2"});
+  EXPECT_EQ(made.auth_token, "jwt,pub-key=a");
+  EXPECT_EQ(made.auth_token_ttl, 7s);
+  EXPECT_EQ(made.bcrypt_cost, 4u);
+  EXPECT_EQ(made.audit_log, "/a");
+  EXPECT_EQ(made.audit_log_max_bytes, 4096u);
+  EXPECT_EQ(made.audit_log_max_files, 2u);
+  for (const char* wrong : {"--bcrypt-cost=3", "--bcrypt-cost=32", "--auth-token-ttl=-1", "--audit-log-max-bytes=0"}) {
+    EXPECT_THAT(refusal({wrong}), HasSubstr("illegal value"));
+  }
+}
+
+TEST(Parse, AllowListsAreTrimmedAndAStarAllowsEverything) {
+  EXPECT_THAT(options({"--cors= https://a , https://b,"}).cors, ElementsAre("https://a", "https://b"));
+  EXPECT_THAT(options({"--host-whitelist=a, *"}).host_whitelist, IsEmpty());
+  EXPECT_THAT(options({"--cors="}).cors, IsEmpty());
+  EXPECT_THAT(refusal({"--host-whitelist= ,"}), HasSubstr("illegal value"));
+}
+
 TEST(Parse, FlagsWithoutEffectWarnOnceAndByName) {
   for (const Flag& flag : config::flags_of_others()) {
     if (flag.standing != Flag::Standing::kNoEffect) continue;
@@ -306,8 +332,6 @@ TEST(Parse, MissingFeaturesAreRefusedByNameUnlessNothingIsAsked) {
 TEST(Parse, EqualValuesInOtherSpellingsAskForNothing) {
   EXPECT_TRUE(parse({"--client-cert-auth=F"}));
   EXPECT_TRUE(parse({"--grpc-keepalive-interval=120m"}));
-  EXPECT_TRUE(parse({"--auth-token", "simple"}));
-  EXPECT_THAT(refusal({"--auth-token=jwt,pub-key=a"}), HasSubstr("user authentication is not implemented"));
   EXPECT_THAT(refusal({"--max-learners=2"}), HasSubstr("--max-learners"));
 }
 
