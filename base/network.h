@@ -22,6 +22,7 @@ class Network {
     kSnapshot = 3,  // chunks of snapshots, asked for one by one by the member that needs them
   };
   static constexpr int kLanes = 4;
+  static constexpr uint16_t kFormatAuth = 2;  // the first format whose members can apply authentication entries
   static constexpr size_t kFrameBytesMax = 64 << 20;
 
   // What a joining member requests from an existing one.
@@ -32,7 +33,7 @@ class Network {
 
   struct Peer {
     uint64_t id = 0;
-    std::vector<std::string> urls = {};  // "http://host:port"; tried in turn. Names are resolved at each attempt.
+    std::vector<std::string> urls = {};  // tried in turn. Names are resolved at each attempt.
     uint64_t folder_id = 0;              // of its data folder; one that comes with another is told so. 0: not known
     friend bool operator==(const Peer&, const Peer&) = default;
   };
@@ -67,4 +68,11 @@ class Network {
 
   // Any thread; never blocks. False: no connection, or the lane's queue is full; the frame is dropped.
   virtual bool send(uint64_t to, Lane lane, Bytes frame) = 0;
+
+  // Any thread. The format version in the most recent accepted handshake with `peer`, in either direction; 0 if there
+  // was none since this process started. Handshakes with all peers happen without traffic.
+  virtual uint16_t peer_format(uint64_t peer) const = 0;
+  // Any thread, also before start(). From now on, peers and join requests of an older format are refused, and existing
+  // connections to such peers are closed. The requirement is never lowered.
+  virtual void require_format(uint16_t format) = 0;
 };

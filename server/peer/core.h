@@ -1,6 +1,7 @@
 // What all connections of a network share. Belongs to the network's thread, but for what says otherwise.
 #pragma once
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <functional>
@@ -29,11 +30,15 @@ class Roster {
   Standing of(uint64_t id, uint64_t folder) const EXCLUDES(mutex_);  // folder 0: it is not told
   bool admit(uint64_t id) EXCLUDES(mutex_);                          // as a peer, unless it was removed
   void dismiss(uint64_t id) EXCLUDES(mutex_);                        // is a stranger again
+  // The format in the peer's last accepted handshake; 0: none.
+  void note_format(uint64_t id, uint16_t format) EXCLUDES(mutex_);
+  uint16_t format_of(uint64_t id) const EXCLUDES(mutex_);
 
  private:
   mutable Mutex mutex_;
   std::map<uint64_t, uint64_t> peers_ GUARDED_BY(mutex_);  // by id, with their folders
   std::set<uint64_t> removed_ GUARDED_BY(mutex_);
+  std::map<uint64_t, uint16_t> formats_ GUARDED_BY(mutex_);
 };
 
 // A message about the same thing is due once in kLogPeriod.
@@ -64,6 +69,7 @@ struct Core {
   const Timing timing;
   Meters meters;
   Roster roster;
+  std::atomic<uint16_t> format_required{kFormatOldest};  // any thread
   Resolver resolver{io};
   LogLimit log_limit;
   std::minstd_rand jitter;  // so that members do not dial in step; nothing else hangs on it
@@ -78,6 +84,8 @@ struct Core {
 
   const LaneLimits& limits(Network::Lane lane) const { return options.lanes[static_cast<size_t>(lane)]; }
 };
+
+std::string format_too_old(uint16_t format, uint16_t required);  // the reason for refusing a peer
 
 const char* lane_name(Network::Lane lane);
 

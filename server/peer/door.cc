@@ -90,7 +90,9 @@ void Door::expel() {
   for (const auto& inbound : all()) {
     const auto found = known_.find({inbound->peer(), inbound->lane()});
     const bool known = found != known_.end() && found->second == inbound;
-    if (known && core_.roster.of(inbound->peer(), inbound->folder()) != Roster::Standing::kPeer) inbound->close();
+    if (!known) continue;
+    const bool is_peer = core_.roster.of(inbound->peer(), inbound->folder()) == Roster::Standing::kPeer;
+    if (!is_peer || inbound->format() < core_.format_required) inbound->close();
   }
 }
 

@@ -20,7 +20,7 @@ class Door {
 
   void open(const std::vector<int>& sockets);  // owns them from here on
   void tick(TimePoint now);
-  void expel();  // those who are no peers any more
+  void expel();  // those who are no peers any more, or whose format is too old
   void close();
 
   // By a connection: its hello was accepted. An older one of the same peer and lane is closed: the sender has given it

@@ -21,10 +21,10 @@ constexpr size_t kAnswerBodyBytes = 24;
 
 uint32_t checksum(BytesView preamble, BytesView body) { return crc32c(body, crc32c(preamble.first(kCrcOffset))); }
 
-Bytes frame(std::string_view magic, std::string_view body) {
+Bytes frame(std::string_view magic, uint16_t format, uint16_t format_oldest, std::string_view body) {
   Bytes out(magic);
-  append_integer(out, kFormat);
-  append_integer(out, kFormatOldest);
+  append_integer(out, format);
+  append_integer(out, format_oldest);
   append_integer(out, static_cast<uint32_t>(body.size()));
   append_integer(out, checksum(as_bytes(out), as_bytes(body)));
   CHECK(out.size() == kPreambleBytes);
@@ -84,7 +84,7 @@ Bytes encode(const Hello& hello) {
   append_integer(body, static_cast<uint16_t>(urls.size()));
   body += urls;
   append_integer(body, hello.folder_id);
-  return frame(kHelloMagic, body);
+  return frame(kHelloMagic, hello.format, hello.format_oldest, body);
 }
 
 Bytes encode(const Answer& answer) {
@@ -96,7 +96,7 @@ Bytes encode(const Answer& answer) {
   CHECK(body.size() == kAnswerBodyBytes);
   body.append(answer.text);
   CHECK(body.size() <= kAnswerBodyBytesMax, body.size());
-  return frame(kAnswerMagic, body);
+  return frame(kAnswerMagic, answer.format, answer.format_oldest, body);
 }
 
 Result<Preamble> parse_preamble(BytesView bytes, Side side) {
@@ -127,7 +127,9 @@ Result<Hello> parse_hello(BytesView preamble, BytesView body) {
               .lane = static_cast<Network::Lane>(lane),
               .cluster = load_integer<uint64_t>(body, 8),
               .sender = load_integer<uint64_t>(body, 16),
-              .addressee = load_integer<uint64_t>(body, 24)};
+              .addressee = load_integer<uint64_t>(body, 24),
+              .format = load_integer<uint16_t>(preamble, 4),
+              .format_oldest = load_integer<uint16_t>(preamble, 6)};
   TRY(parse_rest(body.subspan(kHelloBodyBytes), hello));
   return hello;
 }
@@ -141,7 +143,9 @@ Result<Answer> parse_answer(BytesView preamble, BytesView body) {
   return Answer{.verdict = static_cast<Verdict>(verdict),
                 .cluster = load_integer<uint64_t>(body, 8),
                 .member = load_integer<uint64_t>(body, 16),
-                .text = Bytes(as_text(body.subspan(kAnswerBodyBytes)))};
+                .text = Bytes(as_text(body.subspan(kAnswerBodyBytes))),
+                .format = load_integer<uint16_t>(preamble, 4),
+                .format_oldest = load_integer<uint16_t>(preamble, 6)};
 }
 
 }  // namespace peer

@@ -12,7 +12,7 @@
 
 namespace peer {
 
-inline constexpr uint16_t kFormat = 1;        // what this build writes
+inline constexpr uint16_t kFormat = 2;        // what this build writes
 inline constexpr uint16_t kFormatOldest = 1;  // the oldest reader that can cope with it
 inline constexpr size_t kPreambleBytes = 16;  // before either body; this much never changes its layout
 inline constexpr uint8_t kMagicFirst = 0xc7;  // no letter: HTTP begins with one, TLS with 0x16
@@ -31,6 +31,8 @@ struct Hello {
   // Where the sender is reached: the addressee may not have heard of it yet. Those that do not fit are left out.
   std::vector<std::string> urls = {};
   uint64_t folder_id = 0;  // of the sender's data folder; 0: it does not say
+  uint16_t format = kFormat;
+  uint16_t format_oldest = kFormatOldest;  // the oldest format that the sender accepts in a peer
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -40,7 +42,7 @@ enum class Verdict : uint8_t {
   kWrongMember = 2,
   kUnknownSender = 3,
   kRemoved = 4,
-  kTooNew = 5,
+  kTooNew = 5,         // one side requires a newer format than the other has
   kNotUnderstood = 6,  // a kind or lane that this version does not have
   kOtherFolder = 7,    // the sender is known by another data folder
 };
@@ -50,6 +52,8 @@ struct Answer {
   uint64_t cluster = 0;  // of the one that answers
   uint64_t member = 0;
   Bytes text = {};  // the description that was asked for, or words on a refusal
+  uint16_t format = kFormat;
+  uint16_t format_oldest = kFormatOldest;
   friend bool operator==(const Answer&, const Answer&) = default;
 };
 

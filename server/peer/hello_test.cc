@@ -53,6 +53,50 @@ TEST(Hello, AnswerComesBackAsItWas) {
   EXPECT_EQ(parse_answer(preamble(bytes), body(bytes)), answer);
 }
 
+Bytes from_hex(std::string_view hex) {
+  Bytes bytes;
+  for (size_t at = 0; at < hex.size(); at += 2)
+    bytes += static_cast<char>(std::stoi(std::string(hex.substr(at, 2)), nullptr, 16));
+  return bytes;
+}
+
+// These bytes follow docs/format-peer.md and must never change.
+TEST(Hello, GoldenBytesOfEachFormat) {
+  const Bytes hello_body = from_hex(
+      "0003000000000000010000000000000002000000000000000300000000000000"
+      "0c0068747470733a2f2f613a310a0400000000000000");
+  const Bytes answer_body = from_hex("000000000000000001000000000000000300000000000000");
+  struct Golden {
+    uint16_t format;
+    uint16_t oldest;
+    std::string_view hello_preamble;
+    std::string_view answer_preamble;
+  };
+  for (const Golden& golden : {
+           Golden{1, 1, "c743567001000100360000001885459d", "c74356610100010018000000795bd4d2"},
+           Golden{2, 1, "c74356700200010036000000f2995588", "c74356610200010018000000242a3f94"},
+           Golden{2, 2, "c743567002000200360000001f759916", "c743566102000200180000003fe9f2aa"},
+       }) {
+    const Hello hello{.lane = Network::Lane::kSnapshot,
+                      .cluster = 1,
+                      .sender = 2,
+                      .addressee = 3,
+                      .urls = {"https://a:1"},
+                      .folder_id = 4,
+                      .format = golden.format,
+                      .format_oldest = golden.oldest};
+    const Bytes hello_bytes = from_hex(golden.hello_preamble) + hello_body;
+    EXPECT_EQ(encode(hello), hello_bytes);
+    EXPECT_EQ(parse_hello(preamble(hello_bytes), body(hello_bytes)), hello);
+    const Answer answer{.cluster = 1, .member = 3, .format = golden.format, .format_oldest = golden.oldest};
+    const Bytes answer_bytes = from_hex(golden.answer_preamble) + answer_body;
+    EXPECT_EQ(encode(answer), answer_bytes);
+    EXPECT_EQ(parse_answer(preamble(answer_bytes), body(answer_bytes)), answer);
+  }
+  EXPECT_EQ(Hello{}.format, 2);
+  EXPECT_EQ(Hello{}.format_oldest, 1);
+}
+
 TEST(Hello, RefusesEveryChangedByte) {
   const Bytes good = encode(kHello);
   for (size_t at = 0; at < good.size(); ++at) {
@@ -69,7 +113,9 @@ TEST(Hello, LaterVersionIsReadWhenItSaysThatWeCan) {
   const auto length = static_cast<uint32_t>(body(bytes).size());
   std::memcpy(bytes.data() + 8, &length, sizeof(length));
   bytes = sealed(bytes);
-  EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), kHello);
+  Hello later = kHello;
+  later.format = 9;
+  EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), later);
   bytes[6] = static_cast<char>(kFormat + 1);  // oldest reader
   bytes = sealed(bytes);
   const auto refused = parse_hello(preamble(bytes), body(bytes));

@@ -83,8 +83,13 @@ void Inbound::read_hello() {
                    }));
 }
 
+Answer Inbound::own_answer() const {
+  return {
+      .cluster = core_.options.cluster_id, .member = core_.options.member_id, .format_oldest = core_.format_required};
+}
+
 void Inbound::judge() {
-  Answer answer{.cluster = core_.options.cluster_id, .member = core_.options.member_id};
+  Answer answer = own_answer();
   const auto hello = parse_hello(as_bytes(preamble_), as_bytes(body_));
   if (!hello && hello.error().code == Code::kDataLoss) return drop(hello.error().message);
   if (!hello) {
@@ -101,6 +106,7 @@ void Inbound::judge() {
     meters_ = &core_.meters.of(peer());
     parser_.emplace(lane(), core_.limits(lane()).frame_bytes_max);
     in_.resize(kReadBytes);
+    core_.roster.note_format(peer(), format());
     door_.let_in(*this);
     return say(encode(answer), /*and_close=*/false);
   }
@@ -113,12 +119,15 @@ void Inbound::judge() {
 }
 
 Answer Inbound::judge(const Hello& hello) const {
-  Answer answer{.cluster = core_.options.cluster_id, .member = core_.options.member_id};
+  Answer answer = own_answer();
   const auto refuse = [&](Verdict verdict, std::string why) {
     answer.verdict = verdict;
     answer.text = std::move(why);
     return answer;
   };
+  if (hello.format < answer.format_oldest) {
+    return refuse(Verdict::kTooNew, format_too_old(hello.format, answer.format_oldest));
+  }
   if (hello.kind != Hello::Kind::kLane) return answer;
   if (hello.cluster != answer.cluster) {
     return refuse(Verdict::kWrongCluster, "the sender belongs to cluster " + id_text(hello.cluster) +
@@ -156,8 +165,8 @@ void Inbound::describe_cluster() {
 
 void Inbound::say_cluster(Bytes description) {
   if (phase_ != Phase::kAsked) return;
-  Answer answer{.cluster = core_.options.cluster_id, .member = core_.options.member_id};
-  answer.text = std::move(description);
+  Answer answer = own_answer();
+  if (format() >= answer.format_oldest) answer.text = std::move(description);
   say(encode(answer), /*and_close=*/true);
 }
 

@@ -25,6 +25,7 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   uint64_t peer() const { return hello_.sender; }
   Network::Lane lane() const { return hello_.lane; }
   uint64_t folder() const { return hello_.folder_id; }
+  uint16_t format() const { return hello_.format; }
 
  private:
   using ErrorCode = boost::system::error_code;
@@ -42,6 +43,7 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   void sort_out(uint8_t first_byte);
   void answer_tool();
   void read_hello();
+  Answer own_answer() const;
   void judge();
   Answer judge(const Hello& hello) const;
   void describe_cluster();

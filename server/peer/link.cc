@@ -120,7 +120,8 @@ void Link::dial() {
                     .sender = core_.options.member_id,
                     .addressee = peer_,
                     .urls = core_.options.own_urls,
-                    .folder_id = core_.options.folder_id};
+                    .folder_id = core_.options.folder_id,
+                    .format_oldest = core_.format_required};
   dial_ = Dial::start(core_.io, core_.resolver, {.url = url(), .hello = hello, .timeout = core_.timing.dial},
                       [self = shared_from_this()](Result<Dialed> result) {
                         if (self->state_ == State::kDialing) self->dialed(std::move(result));
@@ -142,6 +143,12 @@ void Link::dialed(Result<Dialed> result) {
     refused(answer);
     return retry();
   }
+  if (answer.format < core_.format_required) {  // raised during the handshake
+    failed({Code::kUnimplemented, format_too_old(answer.format, core_.format_required)});
+    return retry();
+  }
+  format_ = answer.format;
+  core_.roster.note_format(peer_, format_);
   connected(std::move(*result));
 }
 
@@ -220,6 +227,10 @@ void Link::break_off(const std::string& why) {
   if (state_ != State::kUp) return;
   wire_->close();
   on_broken(why, /*silent=*/false);
+}
+
+void Link::check_format() {
+  if (format_ < core_.format_required) break_off(format_too_old(format_, core_.format_required));
 }
 
 void Link::close() {

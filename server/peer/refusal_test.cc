@@ -53,7 +53,45 @@ TEST(Refusal, NewerFormatIsToldSo) {
   const auto answer = stranger.answer();
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->verdict, Verdict::kTooNew);
-  EXPECT_THAT(answer->text, HasSubstr("format 1"));
+  EXPECT_THAT(answer->text, HasSubstr("needs a reader of format 3"));
+}
+
+TEST(Refusal, PeerFormatIsKnownWithoutTraffic) {
+  Node a(1);
+  Node b(2);
+  EXPECT_EQ(a.network().peer_format(2), 0);
+  a.know({b.as_peer()});
+  b.know({a.as_peer()});
+  EXPECT_TRUE(eventually([&] { return a.network().peer_format(2) == 2 && b.network().peer_format(1) == 2; }));
+  b.restart();
+  EXPECT_EQ(b.network().peer_format(1), 0);
+  b.know({a.as_peer()});
+  EXPECT_TRUE(eventually([&] { return b.network().peer_format(1) == 2; }));
+}
+
+TEST(Refusal, RequiredFormatClosesAndRefusesOlderPeers) {
+  Node a(1);
+  Node b(3);
+  a.know({{.id = 2}, b.as_peer()});
+  b.know({a.as_peer()});
+  const Hello old{.cluster = kCluster, .sender = 2, .addressee = 1, .format = 1};
+  Stranger connected(a.url());
+  connected.say(encode(old));
+  ASSERT_EQ(connected.answer(), (Answer{.cluster = kCluster, .member = 1}));
+  EXPECT_EQ(a.network().peer_format(2), 1);
+
+  a.network().require_format(2);
+  a.network().require_format(1);  // ignored
+  EXPECT_TRUE(connected.closed());
+  for (const Hello& hello : {old, Hello{.kind = Hello::Kind::kAsk, .format = 1}}) {
+    const auto answer = told(a, hello);
+    ASSERT_TRUE(answer);
+    EXPECT_EQ(answer->verdict, Verdict::kTooNew);
+    EXPECT_EQ(answer->format_oldest, 2);
+    EXPECT_THAT(answer->text, HasSubstr("requires format 2; upgrade the peer"));
+  }
+  EXPECT_TRUE(a.deliver(3, Lane::kControl, "x"));
+  EXPECT_TRUE(b.deliver(1, Lane::kControl, "x"));
 }
 
 TEST(Refusal, UnknownSenderIsLetInOnceItIsKnown) {

@@ -72,6 +72,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // connection has a part in it.
   bool account(size_t kept);
   bool closed() const { return !socket_; }
+  bool secure() const { return tls_ != nullptr; }
   int native_socket() { return socket_->native_handle(); }
   void end_sending();  // the client reads to here
   // Another class goes on with the socket; this object is over.
