@@ -1,0 +1,39 @@
+// A file of text lines with a size limit. When "audit.log" is full it becomes "audit.1.log", the previous
+// "audit.1.log" becomes "audit.2.log", and so on. One thread at a time; calls block on the disk.
+#pragma once
+
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+class RotatingFile {
+ public:
+  // Appends to the regular file `path`, whose directory must exist, and sets its mode to 0600. `max_files` is the
+  // number of rotated files kept beside it. A line longer than `max_bytes` gets a file of its own.
+  static Result<std::unique_ptr<RotatingFile>> open(const std::string& path, uint64_t max_bytes, uint32_t max_files);
+  ~RotatingFile();
+  RotatingFile(const RotatingFile&) = delete;
+  RotatingFile& operator=(const RotatingFile&) = delete;
+
+  // Buffers `line` and a newline. If write() or flush() fails, lines since the last successful flush() may be lost or
+  // cut short. The next write() reopens the file and starts on a new line.
+  Status write(std::string_view line);
+  // Passes buffered lines to the operating system, without fsync.
+  Status flush();
+
+ private:
+  struct Sink;
+
+  RotatingFile(std::string path, uint64_t max_bytes, uint32_t max_files);
+  Status reopen();
+  Status close_after(const std::exception& error);
+
+  const std::string path_;
+  const uint64_t max_bytes_;
+  const uint32_t max_files_;
+  std::unique_ptr<Sink> sink_;  // null after a failure
+};
