@@ -112,6 +112,32 @@ class CiTest(unittest.TestCase):
         self.expect_failure(result, "lint", "In new.sh")
         self.assertNotIn("moved.sh", result.stdout)
 
+    def test_lint_findings_in_batched_cpp_files(self):
+        if not shutil.which("clang-tidy"):  # .ci/run installs it
+            print("SKIPPED: ci_self_test: the lint case needs clang-tidy")
+            return
+        shutil.copy(ROOT / ".clang-tidy", self.root)
+        (self.root / "src").mkdir()
+        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(miniature CXX)\n"
+                   "set(CMAKE_EXPORT_COMPILE_COMMANDS ON)\nadd_library(code src/a.cc src/b.cc)\n")
+        clean = {"a.h": "#pragma once\nnamespace lib { int f(); }\n", "alone.h": "#pragma once\n",
+                 "a.cc": '#include "a.h"\n', "b.cc": '#include "a.h"\nusing lib::f;\nint g() { return f(); }\n'}
+
+        def lint(changes):
+            for name, text in clean.items():
+                self.write(f"src/{name}", text + changes.get(name, ""))
+            return subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, timeout=200, check=False)
+
+        result = lint({})
+        self.assertEqual((result.returncode, result.stdout), (0, ""), result.stderr)
+        result = lint(dict.fromkeys(("a.cc", "b.cc"), "static int same_name = 0;\n"))
+        self.assertEqual(result.returncode, 0, result.stdout)
+        for name, text, check in (*((name, "int* pointer = 0;\n", "modernize-use-nullptr") for name in clean),
+                                  ("a.cc", "using lib::f;\n", "misc-unused-using-decls")):
+            result = lint({name: text})
+            self.assertEqual(result.returncode, 1, (name, result.stdout))
+            self.assertRegex(result.stdout, rf"src/{name}:{clean[name].count(chr(10)) + 1}:\d+: error: .*{check}")
+
 
 if __name__ == "__main__":
     unittest.main()

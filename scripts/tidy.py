@@ -1,0 +1,91 @@
+"""Runs clang-tidy on the files named on standard input: tidy.py BUILD_DIRECTORY.
+
+clang-tidy spends most of its time in library headers, so files are checked in batches. A batch is the concatenated text of
+similar files, which keeps checks working that only look at the main file. A batch that fails, because of a finding or
+because its files define the same local name, is split. Only failures of single files are reported.
+"""
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from itertools import chain
+from pathlib import Path
+
+BATCH_FILES = 24
+# In a batch, a use in one file would hide an unused declaration in another, so this check also runs on single files.
+USING_CHECK = "--checks=-*,misc-unused-using-decls"
+USING_DECLARATION = re.compile(r"\busing\s+(?!namespace\b)[\w:<>, ]+(operator[^;]+)?;")
+
+
+def read_flags(build: Path) -> dict[Path, list[str]]:
+    """Returns each source's language standard, macros and include directories, as one word per flag."""
+    return {Path(entry["file"]): [word for word in shlex.split(entry["command"].replace("-isystem ", "-isystem"))
+                                  if word.startswith(("-std=", "-D", "-I", "-isystem"))]
+            for entry in json.loads((build / "compile_commands.json").read_text())}
+
+
+class Tidy:
+    def __init__(self, build: Path, files: list[Path]) -> None:
+        self.build, self.files, self.flags = build, files, read_flags(build)
+        self.hosts = {file: self.nearest_source(file) if file.suffix == ".h" else file for file in files}
+
+    def nearest_source(self, header: Path) -> Path:
+        return max(self.flags, key=lambda source: (len(os.path.commonpath([source, header])), source.suffix == ".cc"))
+
+    def batches(self) -> list[list[Path]]:
+        groups: dict[object, list[Path]] = {}
+        for file, host in self.hosts.items():
+            if file.suffix == ".h" and {file.with_suffix(".cc"), file.with_suffix(".c")}.intersection(self.files):
+                continue  # checked through its source file
+            is_test = any("GTEST" in flag for flag in self.flags.get(host, []))
+            kind = file.relative_to(Path.cwd()).parts[0], host.suffix, is_test
+            groups.setdefault(kind if host in self.flags else file, []).append(file)
+        batches = []
+        for group in groups.values():
+            count = -(-len(group) // BATCH_FILES)
+            batches += [group[len(group) * i // count:len(group) * (i + 1) // count] for i in range(count)]
+        return sorted(batches, key=len, reverse=True)
+
+    def run(self, file: Path, *options: str) -> str:
+        """Returns the findings, or an empty string."""
+        reported = json.dumps([{"name": os.path.relpath(name)} for name in (*self.files, file)])
+        done = subprocess.run(["clang-tidy", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
+                               f"--line-filter={reported}", file, *options], capture_output=True, text=True, check=False)
+        return f"{done.stdout}{done.stderr}{file}: clang-tidy failed\n" if done.returncode else ""
+
+    def run_together(self, files: list[Path]) -> str:
+        flags = [flag for file in files for flag in (*self.flags[self.hosts[file]], f"-iquote{file.parent}")]
+        with tempfile.NamedTemporaryFile("w", dir=self.build, suffix=self.hosts[files[0]].suffix) as batch:
+            for file in files:
+                print(f'#include "{file}"' if file.suffix == ".h" else file.read_text(), file=batch, flush=True)
+            return self.run(Path(batch.name), "--", *dict.fromkeys(flags))
+
+    def check(self, files: list[Path]) -> str:
+        if len(files) == 1:
+            return self.run(files[0], f"-p={self.build}")
+        if failure := self.run_together(files):
+            cause = next((line for line in failure.splitlines() if "error: " in line), "").partition("error: ")[2]
+            print(f"tidy: splitting a batch of {len(files)} files: {cause}", flush=True)
+            return self.check(files[:len(files) // 2]) + self.check(files[len(files) // 2:])
+        return ""
+
+    def check_using_declarations(self, file: Path) -> str:
+        return self.run(file, f"-p={self.build}", USING_CHECK) if USING_DECLARATION.search(file.read_text()) else ""
+
+
+def main() -> int:
+    tidy = Tidy(Path(sys.argv[1]).resolve(), [Path(line).resolve() for line in sys.stdin.read().splitlines()])
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        batches = tidy.batches()
+        batched = [file for batch in batches if len(batch) > 1 for file in batch]
+        findings = "".join(chain(pool.map(tidy.check, batches), pool.map(tidy.check_using_declarations, batched)))
+    print(findings, end="")
+    return 1 if findings else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
