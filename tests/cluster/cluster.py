@@ -1,6 +1,7 @@
 """Starts several real members for a test: kills, pauses, cuts off, adds and removes them."""
 import http.client, os, random, shutil, signal, tempfile, time
 
+from certificates import Authority
 from ports import reserve_port
 from proxy import Wires, has_socket, listen_on
 from server import Server, b64
@@ -37,16 +38,18 @@ class Member(Server):
         self.name, self.state, self.initial, self.token = name, state, initial, cluster.token
         self.advertised_port = reserve_port() if cluster.wires else self.peer_port
         self.paused, self.lives, self.member_id = False, 0, None
+        if cluster.authority:
+            self.use_tls(cluster.authority)
 
     @property
     def peer_url(self):
-        return f"http://127.0.0.1:{self.advertised_port}"
+        return f"{self.scheme}://127.0.0.1:{self.advertised_port}"
 
     def command(self):
-        client = f"http://127.0.0.1:{self.port}"
+        client = f"{self.scheme}://127.0.0.1:{self.port}"
         return [self.program, "--name", self.name, "--data-dir", self.data,
                 "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", f"http://127.0.0.1:{self.peer_port}",
+                "--listen-peer-urls", f"{self.scheme}://127.0.0.1:{self.peer_port}",
                 "--initial-advertise-peer-urls", self.peer_url, "--initial-cluster", self.initial,
                 "--initial-cluster-state", self.state, "--initial-cluster-token", self.token,
                 "--heartbeat-interval", str(HEARTBEAT_MS), "--election-timeout", str(ELECTION_MS), *self.flags]
@@ -98,11 +101,12 @@ class Member(Server):
 
 
 class Cluster:
-    """`proxied`: with wires between the members that can be cut."""
+    """`proxied`: with wires between the members that can be cut. `tls`: mutual TLS on all ports."""
 
-    def __init__(self, program, size=3, proxied=False, flags=()):
+    def __init__(self, program, size=3, proxied=False, flags=(), tls=False):
         self.program, self.flags, self.token = program, list(flags), f"test-{os.getpid()}-{random.randrange(1 << 32)}"
         self.folder = tempfile.mkdtemp(prefix="conclave-cluster-")
+        self.authority = Authority(self.folder) if tls else None
         self.wires = Wires(self.owner) if proxied else None
         self.members = {}
         for _ in range(size):

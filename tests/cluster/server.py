@@ -1,5 +1,5 @@
 """Starts the real server for a test: reserved ports, a temporary folder, requests over the JSON gateway."""
-import base64, http.client, json, os, shutil, signal, subprocess, tempfile, time
+import base64, contextlib, http.client, json, os, shutil, signal, subprocess, tempfile, time
 
 from ports import reserve_port
 
@@ -21,6 +21,12 @@ class Server:
         self.owns_folder = folder is None
         self.port, self.peer_port, self.process = reserve_port(), reserve_port(), None
         self.log_path = os.path.join(self.folder, "server.log")
+        self.scheme, self.tls, self.headers = "http", None, {}
+
+    def use_tls(self, authority):
+        """Requires mutual TLS on the client and peer ports. Call it before the first start."""
+        self.scheme, self.tls = "https", authority.context(authority.anonymous)
+        self.flags += authority.server_flags()
 
     def __enter__(self):
         self.start()
@@ -32,7 +38,7 @@ class Server:
             shutil.rmtree(self.folder, ignore_errors=True)
 
     def command(self):
-        client, peer = f"http://127.0.0.1:{self.port}", f"http://127.0.0.1:{self.peer_port}"
+        client, peer = f"{self.scheme}://127.0.0.1:{self.port}", f"{self.scheme}://127.0.0.1:{self.peer_port}"
         return [self.program, "--name", "m0", "--data-dir", os.path.join(self.folder, "data"),
                 "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
                 "--initial-advertise-peer-urls", peer, "--initial-cluster", f"m0={peer}", *self.flags]
@@ -50,12 +56,18 @@ class Server:
             if self.process.poll() is not None:
                 raise AssertionError(f"server exited with {self.process.returncode}:\n{self.log()[-2000:]}")
             try:
-                if self.post("/v3/kv/range", {"key": b64("ready")}, timeout=1)[0] == 200:
+                status, _ = self.post("/v3/kv/range", {"key": b64("ready")}, timeout=1)
+                if status == 200 or status in (400, 401) and self.is_healthy():  # refused if authentication is enabled
                     return
             except (OSError, ValueError, http.client.HTTPException):
                 pass
             time.sleep(0.005)
         raise AssertionError(f"server not ready in {seconds} s:\n{self.log()[-2000:]}")
+
+    def is_healthy(self):
+        with contextlib.closing(self.connect()) as connection:
+            connection.request("GET", "/health")
+            return connection.getresponse().status == 200
 
     def kill(self, sig=signal.SIGKILL):
         """Sends the signal, waits for the end, gives the exit code."""
@@ -74,13 +86,15 @@ class Server:
             return f.read()
 
     def connect(self, timeout=5):
+        if self.tls:
+            return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=timeout, context=self.tls)
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)
 
     def post(self, path, body, timeout=5, connection=None):
         own = connection is None
         connection = connection or self.connect(timeout)
         try:
-            connection.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
+            connection.request("POST", path, json.dumps(body), {"Content-Type": "application/json", **self.headers})
             response = connection.getresponse()
             return response.status, json.loads(response.read() or b"{}")
         finally:

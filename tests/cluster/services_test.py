@@ -157,7 +157,7 @@ def test_one_stream_renews_thousands_of_leases(program):
 def save(server, path):
     """As etcdctl does: the blobs, one after another."""
     connection = server.connect(timeout=60)
-    connection.request("POST", "/v3/maintenance/snapshot", "{}")
+    connection.request("POST", "/v3/maintenance/snapshot", "{}", server.headers)
     response, remaining = connection.getresponse(), None
     with open(path, "wb") as file:
         while line := response.readline():
