@@ -23,7 +23,8 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                      epilog="\n  ".join(["workloads:", *WORKLOADS]))
     parser.add_argument("--server", action="append", required=True, type=parse_server, metavar="NAME=COMMAND",
-                        help="for example etcd='etcd {flags}'; the first server is the baseline")
+                        help="for example etcd='etcd {flags}'; add {tls} or {auth} to enable them; "
+                             "the first server is the baseline")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results of all rounds to FILE")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD", help="default: all")

@@ -114,9 +114,11 @@ WORKLOADS = {
     "json-range-random-1m": Workload(lambda members: wrk(members[0], "kv/range", RANDOM_RANGE_LUA),
                                      prepare=keys(1_000_000)),
     "grpc-put": Workload(lambda members: h2load(members[0], "KV/Put", PUT, 60_000)),
+    "grpc-put-5s": Workload(lambda members: h2load(members[0], "KV/Put", PUT, seconds=5)),
     "grpc-put-serial-3": Workload(
         lambda members: h2load(leader(members), "KV/Put", PUT, 3_000, connections=1, streams=1), size=3),
     "grpc-range": Workload(grpc_range(RANGE)),
+    "grpc-range-5s": Workload(lambda members: h2load(members[0], "KV/Range", RANGE, seconds=5)),
     "grpc-range-under-writes": Workload(under_writes(grpc_range(RANGE))),
     "grpc-range-serializable": Workload(grpc_range(SERIALIZABLE_RANGE)),
     "grpc-range-follower-3": Workload(lambda members: h2load(follower(members), "KV/Range", RANGE, 100_000), size=3),

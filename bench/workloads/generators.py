@@ -5,7 +5,9 @@ import struct
 import subprocess
 import tempfile
 
-from .servers import Member
+from accounts import password
+
+from .servers import USER, Member
 
 # key(n) is the base64 encoding of "key/" followed by n in eight digits.
 LUA_PRELUDE = """
@@ -25,33 +27,50 @@ local function key(n) return (string.format("key/%08d", n):gsub("...", encode)) 
 """
 
 
-def run(command: list[str], rate_pattern: str, error_pattern: str) -> float:
+def run(command: list[str], result_pattern: str, error_pattern: str) -> list[float]:
+    """Returns the groups of the last match of result_pattern."""
     done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
-    rates = re.findall(rate_pattern, done.stdout)
-    if done.returncode != 0 or not rates or re.search(error_pattern, done.stdout):
+    results = list(re.finditer(result_pattern, done.stdout))
+    if done.returncode != 0 or not results or re.search(error_pattern, done.stdout):
         raise RuntimeError(f"{command[0]} failed:\n{done.stdout[-1000:]}{done.stderr[-1000:]}")
-    return float(rates[-1])
+    return [float(group) for group in results[-1].groups()]
+
+
+def header_options(member: Member) -> list[str]:
+    return [word for name, value in member.headers.items() for word in ("-H", f"{name}: {value}")]
 
 
 def wrk(member: Member, method: str, lua: str, seconds: int = 6, connections: int = 64) -> float:
     with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
         script.write(LUA_PRELUDE + lua)
         script.flush()
-        return run(["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "-s", script.name,
-                    f"http://127.0.0.1:{member.port}/v3/{method}"], r"Requests/sec:\s+([\d.]+)", "Non-2xx")
+        return run(["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "-s", script.name, *header_options(member),
+                    f"{member.url}/v3/{method}"], r"Requests/sec:\s+([\d.]+)", "Non-2xx")[0]
 
 
-def h2load(member: Member, method: str, message: bytes, total: int, connections: int = 8, streams: int = 50) -> float:
+def h2load(member: Member, method: str, message: bytes, total: int = 0, seconds: int = 0, connections: int = 8,
+           streams: int = 50) -> float:
+    """Runs for `total` requests or for `seconds`. h2load ignores the gRPC status, so the server's counters verify it."""
+    name = method.split("/")[1]
+    before = member.successes(name)
     with tempfile.NamedTemporaryFile(suffix=".bin") as body:
         body.write(struct.pack(">BI", 0, len(message)) + message)
         body.flush()
-        return run(["h2load", "-t1", f"-n{total}", f"-c{connections}", f"-m{streams}", "-d", body.name,
-                    "-H", "content-type: application/grpc", "-H", "te: trailers",
-                    f"http://127.0.0.1:{member.port}/etcdserverpb.{method}"],
-                   r"([\d.]+) req/s", f"status codes: (?!{total} 2xx)")
+        rate, responses = run(
+            ["h2load", "-t1", f"-n{total}" if total else f"-D{seconds}", f"-c{connections}", f"-m{streams}",
+             "-d", body.name, "-H", "content-type: application/grpc", "-H", "te: trailers", *header_options(member),
+             f"{member.url}/etcdserverpb.{method}"],
+            r"([\d.]+) req/s.*\nrequests: .* (\d+) succeeded", r"\b[1-9]\d* (failed|errored)|\b0 succeeded")
+    if (successes := member.successes(name) - before) < responses:
+        raise RuntimeError(f"only {successes} of {responses:.0f} {name} calls succeeded")
+    return rate
 
 
 def go_benchmark(members: list[Member], arguments: str) -> float:
-    endpoints = ",".join(f"127.0.0.1:{member.port}" for member in members)
-    return run([os.environ.get("BENCHMARK", "benchmark"), f"--endpoints={endpoints}", "--conns=8", "--clients=200",
-                *arguments.split()], r"Requests/sec:\s+([\d.]+)", "Error distribution")
+    options = ["--endpoints=" + ",".join(member.url for member in members), "--conns=8", "--clients=200"]
+    if members[0].ca_file:
+        options.append(f"--cacert={members[0].ca_file}")
+    if members[0].headers:
+        options.append(f"--user={USER}:{password(USER)}")
+    return run([os.environ.get("BENCHMARK", "benchmark"), *options, *arguments.split()],
+               r"Requests/sec:\s+([\d.]+)", "Error distribution")[0]

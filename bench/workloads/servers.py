@@ -1,24 +1,52 @@
 """Starts a cluster of any etcd-compatible server from a command template."""
+import re
 import shlex
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from typing import Any
 
+from accounts import act_as, add_user, enable_auth, span
+from certificates import Authority
 from server import Server
 
 QUOTA_BYTES = 8 << 30
 READY_SECONDS = 60
+USER = "bench"  # not root, whose requests skip the permission checks
 
 
 class Member(Server):
     def __init__(self, template: str, name: str) -> None:
         super().__init__(template, ["--name", name, "--quota-backend-bytes", str(QUOTA_BYTES)])
         self.name = name
+        self.ca_file = ""
+
+    def use_tls(self, authority: Authority) -> None:
+        """Clients need no certificate, because h2load and wrk cannot send one."""
+        super().use_tls(authority)
+        self.flags = [flag for flag in self.flags if not flag.startswith(("--trusted-ca-file", "--client-cert-auth"))]
+        self.ca_file = authority.cert
+
+    @property
+    def url(self) -> str:
+        return f"{self.scheme}://127.0.0.1:{self.port}"
+
+    def successes(self, method: str) -> int:
+        """Returns how many calls of a gRPC method, such as "Put", have ended with status OK."""
+        with closing(self.connect()) as connection:
+            connection.request("GET", "/metrics")
+            metrics = connection.getresponse().read().decode()
+        pattern = rf'^grpc_server_handled_total{{grpc_code="OK",grpc_method="{method}",.*}} (\S+)$'
+        return sum(int(float(count)) for count in re.findall(pattern, metrics, re.MULTILINE))
 
     def command(self) -> list[str]:
         template, *flags = super().command()
-        return shlex.split(template.replace("{flags}", shlex.join(flags)))
+        return shlex.split(template.replace("{tls}", "").replace("{auth}", "").replace("{flags}", shlex.join(flags)))
+
+    def start(self, wait: bool = True) -> None:
+        super().start(wait)
+        if self.headers:  # tokens do not survive a restart
+            act_as(USER, self)
 
     def wait_ready(self, seconds: float = READY_SECONDS) -> None:
         super().wait_ready(seconds)
@@ -34,12 +62,20 @@ class Member(Server):
 def running_cluster(template: str, size: int) -> Iterator[list[Member]]:
     with ExitStack() as cleanup:
         members = [cleanup.push(Member(template, f"m{index}")) for index in range(size)]
-        peers = ",".join(f"{member.name}=http://127.0.0.1:{member.peer_port}" for member in members)
+        if "{tls}" in template:
+            authority = Authority(members[0].folder)
+            for member in members:
+                member.use_tls(authority)
+        peers = ",".join(f"{member.name}={member.scheme}://127.0.0.1:{member.peer_port}" for member in members)
         for member in members:
             member.flags += ["--initial-cluster", peers]
             member.start(wait=False)
         for member in members:
             member.wait_ready()
+        if "{auth}" in template:
+            add_user(members[0], USER, readwrite=span("\0", "\0"))
+            enable_auth(*members)
+            act_as(USER, *members)
         yield members
 
 
