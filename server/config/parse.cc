@@ -14,9 +14,10 @@ namespace {
 constexpr std::string_view kPrefixes[] = {"ETCD_", "CONCLAVE_"};  // the later one wins
 
 // Variables with our prefix that are the SDK's and the tests', not the server's.
-constexpr std::string_view kNotTheServers[] = {"CONCLAVE_ENDPOINTS",  "CONCLAVE_USER",       "CONCLAVE_PASSWORD_FILE",
-                                               "CONCLAVE_CA_FILE",    "CONCLAVE_KEY_PREFIX", "CONCLAVE_BIN",
-                                               "CONCLAVE_CONFORMANCE"};
+constexpr std::string_view kNotTheServers[] = {
+    "CONCLAVE_ENDPOINTS",     "CONCLAVE_USER",        "CONCLAVE_PASSWORD_FILE", "CONCLAVE_CA_FILE",
+    "CONCLAVE_KEY_PREFIX",    "CONCLAVE_BIN",         "CONCLAVE_CONFORMANCE",   "CONCLAVE_FOLLOW_MEMBERS",
+    "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE"};
 
 struct Given {
   const Flag* flag = nullptr;
@@ -37,6 +38,16 @@ std::string flag_name(std::string_view variable, std::string_view prefix) {
   return name;
 }
 
+// The values are not quoted, because some are secret.
+void warn_of_override(const std::vector<Given>& all, const Given& given, std::vector<std::string>& warnings) {
+  const auto earlier = std::ranges::find(all, given.flag, &Given::flag);
+  if (earlier == all.end() || earlier->value == given.value) return;
+  std::string warning = given.source + " overrides " + earlier->source + ", which has a different value";
+  if (given.source == "CONCLAVE_CERT_FILE" || given.source == "CONCLAVE_KEY_FILE")
+    warning += "; for SDK programs, set CONCLAVE_SDK_CERT_FILE and CONCLAVE_SDK_KEY_FILE instead";
+  warnings.push_back(std::move(warning));
+}
+
 void read_environment(const char* const* environ, std::vector<Given>& all, std::vector<std::string>& warnings) {
   for (const std::string_view prefix : kPrefixes) {
     for (const char* const* entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
@@ -51,7 +62,9 @@ void read_environment(const char* const* environ, std::vector<Given>& all, std::
       if (flag == nullptr) {
         warnings.push_back("unrecognized environment variable " + std::string(variable));
       } else if (!value.empty()) {
-        remember(all, {flag, std::string(variable), std::string(value)});
+        Given given{flag, std::string(variable), std::string(value)};
+        warn_of_override(all, given, warnings);
+        remember(all, std::move(given));
       }
     }
   }

@@ -88,8 +88,8 @@ TEST(Parse, RefusesWhatIsNoFlag) {
 
 TEST(Parse, FlagWinsOverOwnVariableWinsOverEtcds) {
   EXPECT_EQ(options({}, {"ETCD_NAME=etcd"}).name, "etcd");
-  EXPECT_EQ(options({}, {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd"}).name, "ours");
-  EXPECT_EQ(options({"--name=flag"}, {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd"}).name, "flag");
+  EXPECT_EQ(parse({}, {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd"}).value().options.name, "ours");
+  EXPECT_EQ(parse({"--name=flag"}, {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd"}).value().options.name, "flag");
   EXPECT_EQ(options({}, {"CONCLAVE_NAME=", "ETCD_NAME=etcd"}).name, "etcd") << "empty is not set";
   EXPECT_EQ(options({}, {"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=2s"}).watch_progress_notify_interval, 2s);
   EXPECT_EQ(options({"--heartbeat-interval=50"}, {"ETCD_HEARTBEAT_INTERVAL=nonsense"}).heartbeat_interval, 50ms)
@@ -103,6 +103,19 @@ TEST(Parse, UnknownVariablesWarnAndForeignOnesDoNot) {
   EXPECT_THAT(parsed->warnings, ElementsAre(HasSubstr("ETCD_UNKNOWN"), HasSubstr("ETCD_VERSION"),
                                             HasSubstr("ETCD_name"), HasSubstr("CONCLAVE_TYPO")));
   EXPECT_TRUE(config::parse(1, std::vector<const char*>{"conclave"}.data(), nullptr)) << "no environment at all";
+}
+
+TEST(Parse, ConflictingVariablesWarnAndTheSdksDoNot) {
+  const auto parsed =
+      parse({"--listen-client-urls=https://localhost:2379", "--advertise-client-urls=https://localhost:2379"},
+            {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd", "CONCLAVE_DATA_DIR=same", "ETCD_DATA_DIR=same",
+             "CONCLAVE_CERT_FILE=client.pem", "ETCD_CERT_FILE=server.pem", "ETCD_KEY_FILE=server.key",
+             "CONCLAVE_SDK_CERT_FILE=a", "CONCLAVE_SDK_KEY_FILE=b", "CONCLAVE_FOLLOW_MEMBERS=true"});
+  ASSERT_TRUE(parsed) << parsed.error().message;
+  EXPECT_THAT(parsed->warnings,
+              ElementsAre("CONCLAVE_NAME overrides ETCD_NAME, which has a different value",
+                          "CONCLAVE_CERT_FILE overrides ETCD_CERT_FILE, which has a different value; for SDK programs, "
+                          "set CONCLAVE_SDK_CERT_FILE and CONCLAVE_SDK_KEY_FILE instead"));
 }
 
 TEST(Parse, AnErrorFromAVariableNamesIt) {
