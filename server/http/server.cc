@@ -35,6 +35,12 @@ class LogLimit {
   std::chrono::steady_clock::time_point next_{};
 };
 
+bool is_tcp(int socket) {
+  int domain = AF_UNSPEC;
+  socklen_t size = sizeof(domain);
+  return ::getsockopt(socket, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain != AF_UNIX;
+}
+
 // A listening socket at work, on the first io thread.
 class Acceptor {
  public:
@@ -101,8 +107,11 @@ class Server::Impl {
   Status listen(const std::vector<std::string>& urls, Serves serves) {
     CHECK(!started_, "listen() comes before start()");
     TRY_ASSIGN(std::vector<Bound> all, bind_urls(urls));
-    if (std::any_of(all.begin(), all.end(), [](const Bound& one) { return one.speaks != Speaks::kPlain; })) {
-      auto tls = Tls::load(shared_.options.tls);
+    const auto is_secure = [](const Bound& one) { return one.speaks != Speaks::kPlain; };
+    if (shared_.tls == nullptr && std::any_of(all.begin(), all.end(), is_secure)) {
+      auto tls = shared_.options.tls.cert_file.empty()
+                     ? fail(Code::kInvalidArgument, "https needs a certificate and its key")
+                     : Tls::load(shared_.options.tls);
       if (!tls) {
         for (const Bound& one : all) unbind(one);
         return fail(std::move(tls.error()));
@@ -135,13 +144,22 @@ class Server::Impl {
     for (const auto& thread : threads_) thread->start();
   }
 
-  void adopt(int socket) {
+  void adopt(int socket, std::unique_ptr<TlsSession> tls) {
+    IoThread& thread = *threads_[0];
     // Closed with the call, if that never runs.
-    auto owner = std::make_shared<asio::posix::stream_descriptor>(threads_[0]->context(), socket);
-    asio::post(threads_[0]->context(), [this, owner] {
-      if (shared_.accepting.load()) take(owner->release(), Bound(), Serves::kAll);
+    auto owner = std::make_shared<asio::posix::stream_descriptor>(thread.context(), socket);
+    asio::post(thread.context(), [this, &thread, owner, tls = std::move(tls)]() mutable {
+      if (!shared_.accepting.load()) return;
+      const int adopted = owner->release();
+      if (!admit(adopted)) return;
+      const bool tcp = is_tcp(adopted);
+      const auto connection = shared_.make_connection(thread, adopted, peer_of(adopted, tcp), tcp);
+      if (tls != nullptr) connection->adopt_tls(std::move(tls));
+      thread.add(connection);
     });
   }
+
+  std::shared_ptr<Tls> tls() const { return shared_.tls; }
 
   void stop(std::chrono::milliseconds patience, const std::function<void()>& refuse) {
     if (stopped_) return;
@@ -191,8 +209,8 @@ class Server::Impl {
         shared_.mutex, patience, [this] { return shared_.connections_open.load() == 0 && !shared_.accepting.load(); });
   }
 
-  // First io thread.
-  void take(int socket, const Bound& by, Serves serves) {
+  // First io thread. False: the socket was closed because of the connection limit.
+  bool admit(int socket) {
     shared_.connections_accepted.fetch_add(1);
     if (shared_.connections_open.fetch_add(1) >= shared_.options.limits.connections_max) {
       shared_.connections_open.fetch_sub(1);
@@ -202,8 +220,14 @@ class Server::Impl {
         log_warn("client connection rejected: connection limit reached; check the open file limit",
                  {{"connections_max", shared_.options.limits.connections_max}});
       }
-      return;
+      return false;
     }
+    return true;
+  }
+
+  // First io thread.
+  void take(int socket, const Bound& by, Serves serves) {
+    if (!admit(socket)) return;
     IoThread& thread = *threads_[next_++ % threads_.size()];
     auto peer = peer_of(socket, by.tcp);
     if (IoThread::current() == &thread) {
@@ -231,7 +255,8 @@ Server::~Server() { impl_->stop(std::chrono::milliseconds(0), {}); }
 Status Server::listen(const std::vector<std::string>& urls, Serves serves) { return impl_->listen(urls, serves); }
 std::vector<std::string> Server::urls() const { return impl_->urls(); }
 void Server::start() { impl_->start(); }
-void Server::adopt(int socket) { impl_->adopt(socket); }
+void Server::adopt(int socket, std::unique_ptr<TlsSession> tls) { impl_->adopt(socket, std::move(tls)); }
+std::shared_ptr<Tls> Server::tls() const { return impl_->tls(); }
 void Server::stop(std::chrono::milliseconds patience, const std::function<void()>& refuse) {
   impl_->stop(patience, refuse);
 }

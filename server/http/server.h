@@ -14,6 +14,7 @@
 #include "http/io/server_options.h"
 #include "http/router/call_counts.h"
 #include "http/router/handler.h"
+#include "tls/tls_session.h"
 
 namespace http {
 
@@ -30,9 +31,10 @@ class Server {
   // The bound URLs in the order given, port 0 replaced by the real one.
   std::vector<std::string> urls() const;
   void start();
-  // A connection that somebody else accepted (nonblocking, close-on-exec, TCP); nothing was read from it. Any thread,
-  // after start(); after stop() it is closed.
-  void adopt(int socket);
+  // A connection that somebody else accepted (nonblocking, close-on-exec); no request bytes were read from it. `tls` is
+  // its established session, if it has one. Any thread, after start(); after stop() it is closed.
+  void adopt(int socket, std::unique_ptr<TlsSession> tls = nullptr);
+  std::shared_ptr<Tls> tls() const;  // after listen(); null if no URL uses TLS
 
   // Stops accepting, cancels open streams (they end with etcd's Unavailable message), lets calls in flight finish
   // until `patience` is over, closes the rest, joins the threads. Handlers must stay usable until it returns; Replies

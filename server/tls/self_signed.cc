@@ -117,7 +117,8 @@ Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std:
   }));
   TRY(write_file(made.cert_file, 0644, [&](BIO* file) { return PEM_write_bio_X509(file, x509); }));
   log_info(
-      "generated a self-signed certificate: connections are encrypted, but clients cannot verify the server's identity",
+      "generated a self-signed certificate: connections are encrypted, but the remote side cannot verify this member's "
+      "identity",
       {{"cert_file", made.cert_file}, {"days", 365 * years}});
   return made;
 }

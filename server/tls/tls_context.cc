@@ -1,15 +1,13 @@
 #include "tls/tls_context.h"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/ssl.h>
-#include <sys/socket.h>
+#include <openssl/x509.h>
 #include <sys/stat.h>
 
-#include <cstring>
+#include <algorithm>
 
-#include "base/check.h"
 #include "base/log.h"
+#include "tls/credentials.h"
 #include "tls/tls_session.h"
 
 namespace http {
@@ -17,150 +15,179 @@ namespace {
 
 constexpr std::chrono::seconds kTlsLogInterval{30};  // between repeated warnings
 
-auto refuse(const std::string& file, const std::string& what) {
-  const auto error = ERR_peek_error();
-  const char* why = ERR_SYSTEM_ERROR(error) ? std::strerror(ERR_GET_REASON(error)) : ERR_reason_error_string(error);
+template <class File>
+auto unreadable(const File& file, const std::string& cause) {
+  return fail(Code::kInvalidArgument, file.path + ": cannot be read as " + file.expected + ": " + cause);
+}
+
+template <class File, class Value>
+Status parse_into(Value& value, const File& file, Result<Value> (*parse)(const std::string&)) {
+  auto parsed = parse(file.content);
+  if (!parsed) return unreadable(file, parsed.error().message);
+  value = std::move(*parsed);
+  return {};
+}
+
+template <class File>
+Status parse_identity(TlsIdentity& identity, const File& cert, const File& key, bool reloading) {
+  TRY(parse_into(identity.chain, cert, parse_certificates));
+  TRY(parse_into(identity.key, key, parse_private_key));
+  const X509* const leaf = identity.chain.front().get();
+  const bool matches = X509_check_private_key(leaf, identity.key.get()) == 1;
   ERR_clear_error();
-  return fail(Code::kInvalidArgument, file + ": " + what + (why != nullptr ? std::string(": ") + why : ""));
+  if (!matches) return unreadable(key, "the key belongs to another certificate");
+  const bool expired = X509_cmp_current_time(X509_get0_notAfter(leaf)) < 0;
+  if (!expired && X509_cmp_current_time(X509_get0_notBefore(leaf)) <= 0) return {};
+  const std::string problem =
+      cert.path + (expired ? ": the certificate has expired" : ": the certificate is not valid yet");
+  if (reloading) return fail(Code::kInvalidArgument, problem);
+  log_warn("the TLS certificate will be rejected by the remote side", {{"error", problem}});
+  return {};
 }
 
-// http/1.1 for whoever has it, as the JSON gateway speaks nothing else; gRPC's clients have h2 alone. (etcd takes h2
-// from both.)
-int choose_protocol(SSL*, const unsigned char** out, unsigned char* out_size, const unsigned char* in, unsigned in_size,
-                    void*) {
-  static constexpr unsigned char kKnown[] = "\x08http/1.1\x02h2";
-  unsigned char* chosen = nullptr;
-  const int found = SSL_select_next_proto(&chosen, out_size, kKnown, sizeof(kKnown) - 1, in, in_size);
-  *out = chosen;
-  return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+// A pipe, as in --key-file <(command), can be read only once.
+bool is_pipe(const std::string& path) {
+  struct stat status {};
+  return ::stat(path.c_str(), &status) == 0 && S_ISFIFO(status.st_mode);
 }
 
-// OpenSSL's own writes with write(), which kills the process by SIGPIPE when the client is gone.
-// This BIO only writes. Its data is the connection's socket BIO, which reads.
-BIO_METHOD* socket_method() {
-  static BIO_METHOD* const made = [] {
-    BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "socket writer");
-    CHECK(method != nullptr);
-    BIO_meth_set_ctrl(method, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
-    BIO_meth_set_write(method, [](BIO* bio, const char* data, int size) {
-      BIO_clear_retry_flags(bio);
-      int socket = -1;
-      BIO_get_fd(static_cast<BIO*>(BIO_get_data(bio)), &socket);
-      const auto sent = static_cast<int>(::send(socket, data, static_cast<size_t>(size), MSG_NOSIGNAL | MSG_DONTWAIT));
-      if (sent < 0 && BIO_sock_should_retry(sent) != 0) BIO_set_retry_write(bio);
-      return sent;
-    });
-    return method;
-  }();
-  return made;
-}
-
-void set_modes(SSL_CTX* context) {
-  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE |
-                                   SSL_OP_IGNORE_UNEXPECTED_EOF);
-  SSL_CTX_set_mode(context,
-                   SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-  SSL_CTX_set_read_ahead(context, 1);
-  // Clients resume with tickets; nothing is kept here for those that do not come back.
-  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  constexpr unsigned char kName[] = "conclave";
-  SSL_CTX_set_session_id_context(context, kName, sizeof(kName) - 1);
-  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });  // else it asks the terminal
-  SSL_CTX_set_alpn_select_cb(context, choose_protocol, nullptr);
+void keep_earliest(std::optional<int64_t>& earliest, const ASN1_TIME* time) {
+  if (time != nullptr) earliest = std::min(unix_seconds(*time), earliest.value_or(INT64_MAX));
 }
 
 }  // namespace
 
+std::vector<Tls::Source> Tls::sources_of(const TlsOptions& options) {
+  using Files = std::vector<Source::File>;
+  const auto identity = [](const std::string& cert, const std::string& key, TlsIdentity TlsMaterial::*member) {
+    return Source{.files = {{cert, "a certificate in PEM"}, {key, "the key of " + cert + " in PEM"}},
+                  .parse = [member](const Files& files, TlsMaterial& material, bool reloading) {
+                    return parse_identity(material.*member, files[0], files[1], reloading);
+                  }};
+  };
+  std::vector<Source> sources = {
+      identity(options.cert_file, options.key_file, &TlsMaterial::server),
+      identity(options.client_cert_file, options.client_key_file, &TlsMaterial::client),
+      {.files = {{options.trusted_ca_file, "certificates of CAs in PEM"}},
+       .parse = [](const Files& files, TlsMaterial& material,
+                   bool) { return parse_into(material.authorities, files[0], parse_certificates); }},
+      {.files = {{options.crl_file, "certificate revocation lists in PEM or DER"}},
+       .parse = [](const Files& files, TlsMaterial& material, bool) {
+         return parse_into(material.revocations, files[0], parse_revocation_lists);
+       }}};
+  std::erase_if(sources, [](const Source& source) { return source.files[0].path.empty(); });
+  return sources;
+}
+
 Result<std::shared_ptr<Tls>> Tls::load(TlsOptions options) {
-  if (options.cert_file.empty()) return fail(Code::kInvalidArgument, "https needs a certificate and its key");
+  std::vector<Source> sources = sources_of(options);
+  TlsMaterial material;
+  for (Source& source : sources) {
+    for (Source::File& file : source.files) {
+      auto content = read_tls_file(file.path);
+      if (!content) return unreadable(file, content.error().message);
+      file.content = std::move(*content);
+    }
+    TRY(source.parse(source.files, material, /*reloading=*/false));
+  }
+  TRY_ASSIGN(auto credentials, Credentials::make(options, std::move(material)));
   std::shared_ptr<Tls> tls(new Tls(std::move(options)));
-  MutexLock lock(tls->mutex_);
-  tls->stamp_ = tls->stamp();
-  TRY_ASSIGN(tls->context_, tls->read());
+  {
+    MutexLock reload_lock(tls->reload_mutex_);
+    MutexLock lock(tls->mutex_);
+    tls->sources_ = std::move(sources);
+    tls->credentials_ = std::move(credentials);
+  }
+  tls->watcher_ = std::thread([self = tls.get()] { self->watch(); });
   return tls;
 }
 
-Result<Tls::Context> Tls::read() const {
-  ERR_clear_error();
-  const Context context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
-  CHECK(context != nullptr, "out of memory");
-  const auto number = [](TlsVersion version) { return version == TlsVersion::k1_2 ? TLS1_2_VERSION : TLS1_3_VERSION; };
-  SSL_CTX_set_min_proto_version(context.get(), number(options_.min_version));
-  SSL_CTX_set_max_proto_version(context.get(), number(options_.max_version));
-  set_modes(context.get());
-  if (SSL_CTX_use_certificate_chain_file(context.get(), options_.cert_file.c_str()) != 1) {
-    return refuse(options_.cert_file, "cannot be read as a certificate in PEM");
+Tls::~Tls() {
+  {
+    MutexLock lock(mutex_);
+    stopping_ = true;
   }
-  if (SSL_CTX_use_PrivateKey_file(context.get(), options_.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context.get()) != 1) {
-    return refuse(options_.key_file, "cannot be read as the key of " + options_.cert_file + " in PEM");
-  }
-  if (options_.trusted_ca_file.empty() && !options_.client_cert_auth) return context;
-  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  if (options_.trusted_ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(context.get());
-    return context;
-  }
-  STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(options_.trusted_ca_file.c_str());
-  if (names == nullptr || SSL_CTX_load_verify_file(context.get(), options_.trusted_ca_file.c_str()) != 1) {
-    sk_X509_NAME_pop_free(names, X509_NAME_free);
-    return refuse(options_.trusted_ca_file, "cannot be read as certificates of CAs in PEM");
-  }
-  SSL_CTX_set_client_CA_list(context.get(), names);
-  return context;
+  stop_.notify_all();
+  if (watcher_.joinable()) watcher_.join();
 }
 
-std::string Tls::stamp() const {
-  std::string all;
-  for (const std::string* file : {&options_.cert_file, &options_.key_file, &options_.trusted_ca_file}) {
-    struct stat found {};
-    if (file->empty() || ::stat(file->c_str(), &found) != 0) continue;
-    for (const int64_t part :
-         {static_cast<int64_t>(found.st_ino), static_cast<int64_t>(found.st_size),
-          static_cast<int64_t>(found.st_mtim.tv_sec), static_cast<int64_t>(found.st_mtim.tv_nsec)}) {
-      all += std::to_string(part) + " ";
+void Tls::watch() {
+  begin_thread("tls-reload");
+  while (true) {
+    {
+      MutexLock lock(mutex_);
+      if (!stopping_) stop_.wait_for(mutex_, options_.reload_period);
+      if (stopping_) return;
     }
+    reload();
   }
-  return all;
 }
 
-// Certificate and key are rarely replaced in one step: until they fit each other, the old ones are used.
-void Tls::refresh() {
-  const auto now = std::chrono::steady_clock::now();
-  if (now < next_look_) return;
-  next_look_ = now + options_.look_period;
-  std::string stamp = this->stamp();
-  if (stamp == stamp_) return;
-  stamp_ = std::move(stamp);
-  auto context = read();
-  if (!context) {
-    return log_warn("the new TLS files cannot be used; the old ones stay in use", {{"error", context.error().message}});
+// Compares contents, because timestamps miss changes of permissions and copies that preserve them.
+Result<bool> Tls::reload(Source& source, std::shared_ptr<const Credentials>& credentials) const {
+  std::vector<Source::File> files;
+  bool changed = false;
+  for (const Source::File& file : source.files) {
+    auto content = is_pipe(file.path) ? Result<std::string>(file.content) : read_tls_file(file.path);
+    if (!content) return unreadable(file, content.error().message);
+    changed = changed || *content != file.content;
+    files.push_back({file.path, file.expected, std::move(*content)});
   }
-  context_ = std::move(*context);
-  log_info("the TLS files have changed: new connections use them", {{"cert_file", options_.cert_file}});
+  if (!changed) return false;
+  TlsMaterial material = credentials->material();
+  TRY(source.parse(files, material, /*reloading=*/true));
+  TRY_ASSIGN(credentials, Credentials::make(options_, std::move(material)));
+  source.files = std::move(files);
+  return true;
+}
+
+void Tls::reload() {
+  MutexLock reload_lock(reload_mutex_);
+  std::shared_ptr<const Credentials> next = credentials();
+  std::vector<std::string> reloaded;
+  bool failing = false;
+  for (Source& source : sources_) {
+    const Result<bool> changed = reload(source, next);
+    const std::string error = changed ? "" : changed.error().message;
+    if (!changed && error != source.error) {
+      log_warn("the new TLS files cannot be used; the old ones stay in use", {{"error", error}});
+    }
+    source.error = error;
+    failing = failing || !changed;
+    if (changed && *changed) reloaded.push_back(source.files[0].path);
+  }
+  reload_failing_ = failing;
+  if (reloaded.empty()) return;
+  {
+    MutexLock lock(mutex_);
+    credentials_.swap(next);
+  }
+  ++generation_;
+  for (const std::string& file : reloaded) log_info("reloaded a TLS file", {{"file", file}});
+}
+
+std::shared_ptr<const Credentials> Tls::credentials() const {
+  MutexLock lock(mutex_);
+  return credentials_;
+}
+
+Tls::Expiry Tls::expiry() const {
+  const auto current = credentials();
+  const TlsMaterial& material = current->material();
+  Expiry expiry;
+  for (const auto& one : material.server.chain) keep_earliest(expiry.cert, X509_get0_notAfter(one.get()));
+  for (const auto& one : material.client.chain) keep_earliest(expiry.client_cert, X509_get0_notAfter(one.get()));
+  for (const auto& one : material.authorities) keep_earliest(expiry.ca, X509_get0_notAfter(one.get()));
+  for (const auto& one : material.revocations) keep_earliest(expiry.crl, X509_CRL_get0_nextUpdate(one.get()));
+  return expiry;
 }
 
 std::unique_ptr<TlsSession> Tls::accept(int socket) {
-  Context context;
-  {
-    MutexLock lock(mutex_);
-    refresh();
-    context = context_;
-  }
-  SSL* const ssl = SSL_new(context.get());  // holds on to the context
-  BIO* const reader = BIO_new_socket(socket, BIO_NOCLOSE);
-  BIO* const writer = BIO_new(socket_method());
-  if (ssl == nullptr || reader == nullptr || writer == nullptr) {
-    BIO_free(writer);
-    BIO_free(reader);
-    SSL_free(ssl);
-    return nullptr;
-  }
-  BIO_set_data(writer, reader);
-  BIO_set_init(writer, 1);
-  SSL_set_bio(ssl, reader, writer);
-  SSL_set_accept_state(ssl);
-  return std::make_unique<TlsSession>(ssl);
+  return TlsSession::open(shared_from_this(), socket, TlsRole::kServer, {});
+}
+
+std::unique_ptr<TlsSession> Tls::connect(int socket, const std::string& host) {
+  return TlsSession::open(shared_from_this(), socket, TlsRole::kClient, host);
 }
 
 void Tls::refused(const std::string& client, const std::string& why) {

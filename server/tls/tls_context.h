@@ -1,61 +1,91 @@
-// TLS of the client port: the certificates, read again when their files change, and from them the session of each
-// connection (tls_session.h). OpenSSL over the connection's own socket: Asio's stream for it keeps 34 KiB of buffers
-// for every connection, idle or not.
+// TLS of one port: loads its files, reloads them when they change, and creates the session of each connection
+// (tls_session.h). OpenSSL works directly on the socket, because Asio's stream keeps 34 KiB of buffers per connection.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/result.h"
 #include "base/thread.h"
-
-typedef struct ssl_ctx_st SSL_CTX;
+#include "tls/tls_options.h"
 
 namespace http {
 
+class Credentials;
 class TlsSession;
+struct TlsMaterial;
 
-enum class TlsVersion : uint8_t { k1_2, k1_3 };
-
-struct TlsOptions {
-  std::string cert_file = {};  // PEM: the server's certificate, then those between it and its CA
-  std::string key_file = {};   // PEM, without a password
-  // Clients need a certificate that one of these signed. Empty: with `client_cert_auth` one of the system's CAs, else
-  // nobody asks for a certificate.
-  std::string trusted_ca_file = {};
-  bool client_cert_auth = false;
-  TlsVersion min_version = TlsVersion::k1_2;
-  TlsVersion max_version = TlsVersion::k1_3;
-  std::chrono::milliseconds look_period{1000};  // at the files, while connections come
-};
-
-class Tls {
+// Thread-safe. Files are read by a thread of its own, so a slow file system does not stall connections.
+class Tls : public std::enable_shared_from_this<Tls> {
  public:
   // Errors name the file.
   static Result<std::shared_ptr<Tls>> load(TlsOptions options);
+  ~Tls();
+  Tls(const Tls&) = delete;
+  Tls& operator=(const Tls&) = delete;
 
-  // The server's side of a connection over an accepted socket, which stays the caller's and must outlive it. Any
-  // thread. Null: out of memory.
-  std::unique_ptr<TlsSession> accept(int socket) EXCLUDES(mutex_);
-  // Logs, now and then, that a client got no further than the handshake. Any thread.
+  // The socket stays the caller's and must be open whenever the session is used. Null: out of memory.
+  std::unique_ptr<TlsSession> accept(int socket);
+  // The server's certificate must be valid for `host`, unless that is empty.
+  std::unique_ptr<TlsSession> connect(int socket, const std::string& host);
+
+  // Runs every `reload_period`. Each certificate with its key, the CAs and the CRLs are replaced independently; one
+  // that cannot be used is logged and tried again, and its previous version stays active.
+  void reload() EXCLUDES(reload_mutex_, mutex_);
+  bool reload_failing() const { return reload_failing_; }
+
+  std::shared_ptr<const Credentials> credentials() const EXCLUDES(mutex_);
+  uint64_t generation() const { return generation_; }  // incremented after the credentials change
+
+  // In Unix seconds, the earliest in each file; nothing if the file is not configured or has no such date.
+  struct Expiry {
+    std::optional<int64_t> cert = {};
+    std::optional<int64_t> client_cert = {};
+    std::optional<int64_t> ca = {};
+    std::optional<int64_t> crl = {};  // the next update
+  };
+  Expiry expiry() const;
+
+  // Logs a failed handshake with a client; rate limited.
   void refused(const std::string& client, const std::string& why) EXCLUDES(mutex_);
 
  private:
-  using Context = std::shared_ptr<SSL_CTX>;
+  // Files that are replaced together.
+  struct Source {
+    struct File {
+      std::string path;
+      std::string expected;      // for messages: "a certificate in PEM"
+      std::string content = {};  // of the active version
+    };
+    std::vector<File> files;
+    std::function<Status(const std::vector<File>&, TlsMaterial&, bool reloading)> parse;
+    std::string error = {};  // of the last attempt
+  };
+
   explicit Tls(TlsOptions options) : options_(std::move(options)) {}
-  Result<Context> read() const;
-  std::string stamp() const;        // differs when a file has changed
-  void refresh() REQUIRES(mutex_);  // if it is time to look
+  static std::vector<Source> sources_of(const TlsOptions& options);
+  Result<bool> reload(Source& source, std::shared_ptr<const Credentials>& credentials) const;
+  void watch() EXCLUDES(reload_mutex_, mutex_);
 
   const TlsOptions options_;
-  Mutex mutex_;
-  Context context_ GUARDED_BY(mutex_);
-  std::string stamp_ GUARDED_BY(mutex_);
-  std::chrono::steady_clock::time_point next_look_ GUARDED_BY(mutex_);
+  Mutex reload_mutex_;
+  std::vector<Source> sources_ GUARDED_BY(reload_mutex_);
+  std::atomic<bool> reload_failing_{false};
+  std::atomic<uint64_t> generation_{0};
+
+  mutable Mutex mutex_;
+  std::shared_ptr<const Credentials> credentials_ GUARDED_BY(mutex_);
   std::chrono::steady_clock::time_point next_log_ GUARDED_BY(mutex_);
+  bool stopping_ GUARDED_BY(mutex_) = false;
+  Condition stop_;
+  std::thread watcher_;
 };
 
 struct SelfSigned {

@@ -8,9 +8,12 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "base/log.h"
 
 namespace http {
 namespace {
+
+constexpr std::chrono::seconds kDistrustGracePeriod{3};  // for requests in flight
 
 void set_option(int socket, int level, int name, int value) {
   // A socket that refuses an option works without it.
@@ -107,9 +110,7 @@ bool Connection::begin_tls() {
 void Connection::read_tls() {
   size_t size = 0;
   const TlsSession::State state = tls_->read(io_.read_buffer(), kReadBytes, size);
-  if (handshake_deadline_ != IoThread::Clock::time_point::max() && tls_->established()) {
-    handshake_deadline_ = IoThread::Clock::time_point::max();
-  }
+  if (handshake_deadline_ != IoThread::Clock::time_point::max() && tls_->established()) on_tls_established();
   if (state == TlsSession::State::kFailed) {
     if (!tls_->established()) io_.shared().tls->refused(peer_->address, tls_->error());
     return abort();
@@ -119,8 +120,37 @@ void Connection::read_tls() {
     return on_eof();
   }
   if (size == 0) return;
+  // Does not wait for the next sweep: no request is read with a revoked certificate.
+  if (const auto& rejection = tls_->recheck(); rejection && rejection->revoked) return recheck_certificate(io_.now());
   io_.shared().bytes_received.fetch_add(size, std::memory_order_relaxed);
   on_input({io_.read_buffer(), size});
+}
+
+void Connection::adopt_tls(std::unique_ptr<TlsSession> established) {
+  speaks_ = Speaks::kTls;
+  tls_ = std::move(established);
+  on_tls_established();
+}
+
+void Connection::on_tls_established() {
+  handshake_deadline_ = IoThread::Clock::time_point::max();
+  if (const X509* const certificate = tls_->verified_certificate()) {
+    peer_ =
+        std::make_shared<const Peer>(Peer{.address = peer_->address, .certificate_name = common_name(*certificate)});
+  }
+}
+
+// A revoked certificate ends the connection at once. If its CA was removed, which is the last step of a CA rotation,
+// requests in flight may finish, and the client reconnects with its new certificate.
+void Connection::recheck_certificate(IoThread::Clock::time_point now) {
+  const auto& rejection = tls_->recheck();
+  if (!rejection) return;
+  const bool draining = distrust_deadline_ != IoThread::Clock::time_point::max();
+  if (!draining) log_warn("closing a client connection", {{"client", peer_->address}, {"reason", rejection->reason}});
+  if (rejection->revoked || now >= distrust_deadline_) return abort();
+  if (draining) return;
+  distrust_deadline_ = now + kDistrustGracePeriod;
+  begin_stop();
 }
 
 bool Connection::account(size_t kept) {
@@ -210,6 +240,8 @@ void Connection::wait_write() {
 // --- Ends
 
 void Connection::look(IoThread::Clock::time_point now) {
+  if (tls_ != nullptr) recheck_certificate(now);
+  if (closed()) return;
   if (now < handshake_deadline_) return sweep(now);
   io_.shared().tls->refused(peer_->address, "the handshake timed out");
   abort();

@@ -37,6 +37,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     speaks_ = speaks;
     serves_ = serves;
   }
+  void adopt_tls(std::unique_ptr<TlsSession> established);  // before start()
   virtual void start() = 0;
   virtual void receive(Letter& letter) = 0;
   virtual void run_calls() = 0;            // after IoThread::call_ready()
@@ -81,7 +82,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   IoThread& io_;
   const std::shared_ptr<Inbox> inbox_;
-  const std::shared_ptr<const Peer> peer_;
+  std::shared_ptr<const Peer> peer_;  // replaced when the TLS handshake ends
   const bool tcp_;
   Serves serves_ = Serves::kAll;
   Output out_;
@@ -94,6 +95,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void on_readable();
   bool begin_tls();
   void read_tls();
+  void on_tls_established();
+  void recheck_certificate(IoThread::Clock::time_point now);
   void write();
   void note_blocked(size_t written);
   void wait_write();
@@ -102,6 +105,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Speaks speaks_ = Speaks::kPlain;
   std::unique_ptr<TlsSession> tls_;  // from its first byte on
   IoThread::Clock::time_point handshake_deadline_ = IoThread::Clock::time_point::max();
+  // Set when the client's CA is no longer trusted.
+  IoThread::Clock::time_point distrust_deadline_ = IoThread::Clock::time_point::max();
   size_t slot_ = 0;
   bool unsettled_ = false;
   bool reading_ = false;    // waiting for the socket to be readable
