@@ -2,6 +2,8 @@
 
 #include <netdb.h>
 #include <netinet/in.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -35,7 +37,32 @@ bool has_ipv6_url(const std::vector<std::string>& urls, const std::string& port)
          });
 }
 
+bool is_stale_socket(const sockaddr_un& address) {
+  struct stat status {};
+  if (::lstat(address.sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) return false;
+  const int probe = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (probe < 0) return false;
+  const bool refused =
+      ::connect(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 && errno == ECONNREFUSED;
+  ::close(probe);
+  return refused;
+}
+
 }  // namespace
+
+Result<ListenSocket> listen_unix(const std::string& path, int backlog) {
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  if (path.empty() || path.size() >= sizeof(address.sun_path)) {
+    return fail(Code::kInvalidArgument,
+                "the path must have 1 to " + std::to_string(sizeof(address.sun_path) - 1) + " bytes");
+  }
+  path.copy(address.sun_path, path.size());
+  if (is_stale_socket(address)) ::unlink(path.c_str());
+  TRY_ASSIGN(ListenSocket opened, listen_at(reinterpret_cast<const sockaddr*>(&address), sizeof(address), backlog));
+  opened.address = path;
+  return opened;
+}
 
 Result<ListenSocket> listen_tcp(const std::string& host, const std::string& port, int backlog,
                                 const std::vector<std::string>& all_urls) {

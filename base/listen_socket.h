@@ -1,4 +1,4 @@
-// Opens the TCP listening sockets of the client, metrics and peer ports.
+// Opens the listening sockets of the client, metrics and peer ports.
 #pragma once
 
 #include <sys/socket.h>
@@ -21,6 +21,9 @@ struct ListenSocket {
 // Errors contain only the cause: kInvalidArgument (the host does not resolve) or kUnavailable.
 Result<ListenSocket> listen_tcp(const std::string& host, const std::string& port, int backlog,
                                 const std::vector<std::string>& all_urls);
+
+// Replaces a socket file that a crashed process left behind. The caller removes the file. `address` is the path.
+Result<ListenSocket> listen_unix(const std::string& path, int backlog);
 
 // "127.0.0.1:80" or "[::1]:80".
 std::string address_text(const sockaddr_storage& address);

@@ -1,5 +1,7 @@
 #include "base/url.h"
 
+#include <sys/un.h>
+
 #include <charconv>
 
 namespace {
@@ -61,6 +63,9 @@ Result<Url> parse_url(std::string_view text) {
   if (url.is_socket()) {
     // "unix:///run/c.sock" names an absolute file, "unix://c.sock" one in the working directory.
     if (rest.empty()) return refuse(text, "URL names no socket file");
+    if (rest.size() >= sizeof(sockaddr_un::sun_path))
+      return refuse(text, "URL names a socket file of more than 107 bytes");
+    if (rest.find('\0') != std::string_view::npos) return refuse(text, "URL contains a NUL byte");
     url.path = rest;
     return url;
   }

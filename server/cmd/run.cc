@@ -17,6 +17,7 @@
 #include "cmd/call_metrics.h"
 #include "cmd/data_guard.h"
 #include "cmd/service_manager.h"
+#include "cmd/tls_setup.h"
 #include "config/initial_cluster.h"
 #include "http/server.h"
 #include "member/member.h"
@@ -50,30 +51,6 @@ http::ServerOptions server_options(const config::Options& from, size_t connectio
   // Some of the largest requests at a time, whatever their size.
   to.limits.requests_bytes_max = std::max(to.limits.requests_bytes_max, 4 * to.limits.body_bytes_max());
   to.hooks = std::move(hooks);
-  return to;
-}
-
-// For https and unixs; with --auto-tls the certificate is made here.
-Result<http::TlsOptions> client_tls(const config::Options& from) {
-  http::TlsOptions to;
-  to.cert_file = from.cert_file;
-  to.key_file = from.key_file;
-  to.trusted_ca_file = from.trusted_ca_file;
-  to.client_cert_auth = from.client_cert_auth;
-  to.min_version = static_cast<http::TlsVersion>(from.tls_min_version);
-  to.max_version = static_cast<http::TlsVersion>(from.tls_max_version);
-  if (!from.cert_file.empty() || !from.auto_tls) return to;
-  std::vector<std::string> hosts;
-  for (const auto* urls : {&from.listen_client_urls, &from.listen_client_http_urls, &from.advertise_client_urls}) {
-    for (const config::Url& url : *urls) {
-      if (url.is_socket() || std::find(hosts.begin(), hosts.end(), url.host) != hosts.end()) continue;
-      hosts.push_back(url.host);
-    }
-  }
-  TRY_ASSIGN(auto made, http::self_signed(from.data_dir + "/fixtures/client", hosts,
-                                          static_cast<int>(from.self_signed_cert_years)));
-  to.cert_file = std::move(made.cert_file);
-  to.key_file = std::move(made.key_file);
   return to;
 }
 
@@ -256,6 +233,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   }
   auto peer_port = peer::Listener::bind(texts(options.listen_peer_urls));
   if (!peer_port) return failed(with_advice(peer_port.error(), "--listen-peer-urls"));
+  const auto peer_tls = load_peer_tls(options);
+  if (!peer_tls) return failed(peer_tls.error());
   http::Server peers(peer_routes, server_options(options, others_max, {}));
   http::Router metrics_routes;
   http::Server metrics_server(metrics_routes, std::move(metrics_port));
@@ -264,22 +243,30 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   }
 
   metrics::Registry metrics;
+  add_tls_metrics(metrics, "client", clients.tls() != nullptr ? clients.tls() : metrics_server.tls());
+  add_tls_metrics(metrics, "peer", *peer_tls);
   MemberEnd end;
   auto member = member::Member::open(
       real_world(), member_options(options), metrics,
       {.on_failure = [&end](const Error& error) { end.fail(error); },
        .network =
            [&](uint64_t cluster_id, uint64_t member_id, uint64_t folder_id) {
-             return peer::make_network({.cluster_id = cluster_id,
-                                        .member_id = member_id,
-                                        .folder_id = folder_id,
-                                        .own_urls = texts(options.initial_advertise_peer_urls),
-                                        .listener = std::move(*peer_port),
-                                        .election_timeout = options.election_timeout,
-                                        .take_http = [&peers](int socket) { peers.adopt(socket); }},
-                                       metrics);
+             return peer::make_network(
+                 {.cluster_id = cluster_id,
+                  .member_id = member_id,
+                  .folder_id = folder_id,
+                  .own_urls = texts(options.initial_advertise_peer_urls),
+                  .listener = std::move(*peer_port),
+                  .election_timeout = options.election_timeout,
+                  .take_http = [&peers](int socket, auto session) { peers.adopt(socket, std::move(session)); },
+                  .tls = *peer_tls,
+                  .check_peer_address = !options.peer_skip_client_san_verification},
+                 metrics);
            },
-       .ask_cluster = [](const auto& urls, Network::Question question) { return peer::ask_cluster(urls, question); }});
+       .ask_cluster =
+           [&peer_tls](const auto& urls, Network::Question question) {
+             return peer::ask_cluster(urls, question, peer::kAskTimeout, *peer_tls);
+           }});
   if (!member) return failed(member.error());
   readers.serve(**member);
   serving = member->get();

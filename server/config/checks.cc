@@ -45,6 +45,16 @@ Status check_tls(Draft& draft) {
   if (options.tls_min_version > options.tls_max_version) {
     return refuse("--tls-min-version is above --tls-max-version");
   }
+  if (options.tls_min_version == TlsVersion::k1_3 && !options.cipher_suites.empty()) {
+    return refuse(
+        "cipher suites cannot be configured when only TLS1.3 is enabled (--cipher-suites, --tls-min-version)");
+  }
+  if ((!options.client_crl_file.empty() || !options.client_cert_allowed_hostnames.empty()) &&
+      !options.client_cert_auth && options.trusted_ca_file.empty()) {
+    draft.warnings.push_back(
+        "--client-crl-file and --client-cert-allowed-hostname have no effect without --trusted-ca-file or "
+        "--client-cert-auth");
+  }
   const bool has_files = !options.cert_file.empty();
   if (has_files && options.auto_tls) draft.warnings.push_back("--auto-tls has no effect: --cert-file is given");
   std::vector<Url> urls = options.listen_client_urls;
@@ -74,11 +84,44 @@ Status check_advertised(std::string_view flag, const std::vector<Url>& urls) {
   return {};
 }
 
-Status check_peer(std::string_view flag, const std::vector<Url>& urls) {
-  for (const Url& url : urls) {
-    if (url.is_secure()) {
-      return refuse(std::string(flag) + ": \"" + url.text +
-                    "\" is not supported yet: peer TLS is not implemented; use http");
+Status check_peer_tls(Draft& draft) {
+  const Options& options = draft.options;
+  if (options.peer_cert_file.empty() != options.peer_key_file.empty()) {
+    return refuse("KeyFile and CertFile must both be present[key: " + options.peer_key_file +
+                  ", cert: " + options.peer_cert_file + "] (--peer-key-file, --peer-cert-file)");
+  }
+  if (options.peer_client_cert_file.empty() != options.peer_client_key_file.empty()) {
+    return refuse(
+        "ClientKeyFile and ClientCertFile must both be present or both absent (--peer-client-key-file, "
+        "--peer-client-cert-file)");
+  }
+  if (!options.peer_cert_allowed_cns.empty() && !options.peer_cert_allowed_hostnames.empty()) {
+    return refuse(
+        "AllowedCNs and AllowedHostnames are mutually exclusive (--peer-cert-allowed-cn, "
+        "--peer-cert-allowed-hostname)");
+  }
+  const bool has_files = !options.peer_cert_file.empty();
+  const bool verifies = options.peer_client_cert_auth || !options.peer_trusted_ca_file.empty();
+  const bool restricts = !options.peer_crl_file.empty() || !options.peer_cert_allowed_cns.empty() ||
+                         !options.peer_cert_allowed_hostnames.empty();
+  if (options.peer_auto_tls && has_files)
+    draft.warnings.push_back("--peer-auto-tls has no effect: --peer-cert-file is given");
+  if (options.peer_auto_tls && !has_files && (verifies || restricts || !options.peer_client_cert_file.empty())) {
+    draft.warnings.push_back("the other peer TLS flags have no effect with --peer-auto-tls: peers are not verified");
+  } else if (restricts && !verifies) {
+    draft.warnings.push_back(
+        "--peer-crl-file, --peer-cert-allowed-cn and --peer-cert-allowed-hostname do not restrict incoming connections "
+        "without --peer-trusted-ca-file or --peer-client-cert-auth");
+  }
+  for (const Url& url : options.listen_peer_urls) {
+    if (url.is_secure() && !has_files && !options.peer_auto_tls) {
+      return refuse(
+          "cannot listen on TLS for " + url.text +
+          ": KeyFile and CertFile are not presented (--peer-key-file, --peer-cert-file); set them or --peer-auto-tls");
+    }
+    if (!url.is_secure() && (has_files || verifies || options.peer_auto_tls)) {
+      draft.warnings.push_back(url.text +
+                               " is not encrypted and accepts any peer: the peer TLS flags do not apply to it");
     }
   }
   return {};
@@ -109,7 +152,6 @@ void warn_of_mistakes(Draft& draft) {
 Status read_initial_cluster(std::string_view text, std::vector<InitialMember>& members) {
   TRY_ASSIGN(auto read, parse_initial_cluster(text));
   for (const InitialMember& member : read) {
-    TRY(check_peer("--initial-cluster", member.peer_urls));
     TRY(check_advertised("--initial-cluster", member.peer_urls));
   }
   if (!read.empty()) members = std::move(read);
@@ -118,7 +160,6 @@ Status read_initial_cluster(std::string_view text, std::vector<InitialMember>& m
 
 Status make_cluster(Draft& draft) {
   Options& options = draft.options;
-  TRY(check_peer("--initial-advertise-peer-urls", options.initial_advertise_peer_urls));
   options.initial_cluster = {{options.name, options.initial_advertise_peer_urls}};
   options.initial_cluster_legal = read_initial_cluster(draft.initial_cluster, options.initial_cluster);
   warn_of_mistakes(draft);
@@ -177,7 +218,7 @@ Status check(Draft& draft) {
   TRY(check_listen("--listen-client-http-urls", options.listen_client_http_urls));
   TRY(check_listen("--listen-metrics-urls", options.listen_metrics_urls));
   TRY(check_tls(draft));
-  TRY(check_peer("--listen-peer-urls", options.listen_peer_urls));
+  TRY(check_peer_tls(draft));
   TRY(check_listen("--listen-peer-urls", options.listen_peer_urls));
   TRY(check_advertised("--advertise-client-urls", options.advertise_client_urls));
   TRY(check_advertised("--initial-advertise-peer-urls", options.initial_advertise_peer_urls));

@@ -69,12 +69,11 @@ TEST(InitialCluster, CountsAtTheFirstStartOnly) {
   EXPECT_EQ(config::join(later.initial_cluster), "m=http://a:1");
 }
 
-TEST(InitialCluster, MembersTalkPlainHttp) {
-  EXPECT_THAT(refused_at_first({"--initial-cluster=default=http://localhost:2380,b=https://b:1"}),
-              HasSubstr("--initial-cluster: \"https://b:1\" is not supported yet"));
-  EXPECT_THAT(refusal({"--initial-advertise-peer-urls=https://b:1"}),
-              HasSubstr("--initial-advertise-peer-urls: \"https://b:1\" is not supported yet"));
-  EXPECT_THAT(refusal({"--listen-peer-urls=https://127.0.0.1:1"}), HasSubstr("peer TLS is not implemented"));
+TEST(InitialCluster, TakesEveryScheme) {
+  const Options made = accepted({"--initial-advertise-peer-urls=https://a:1",
+                                 "--initial-cluster=default=https://a:1,b=unix://localhost:2380,c=unixs:///c"});
+  EXPECT_TRUE(made.initial_cluster_legal);
+  EXPECT_EQ(config::join(made.initial_cluster), "b=unix://localhost:2380,c=unixs:///c,default=https://a:1");
 }
 
 TEST(InitialCluster, WarnsOfCommonMistakes) {

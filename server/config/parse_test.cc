@@ -285,6 +285,36 @@ TEST(Parse, TlsOfClients) {
   EXPECT_THAT(plain->warnings, testing::ElementsAre(HasSubstr("http://localhost:2379 is not encrypted")));
 }
 
+TEST(Parse, PeerTls) {
+  const std::string listen = "--listen-peer-urls=https://127.0.0.1:1";
+  const Options all =
+      options({listen, "--peer-cert-file=a", "--peer-key-file=b", "--peer-client-cert-file=c",
+               "--peer-client-key-file=d", "--peer-trusted-ca-file=e", "--peer-crl-file=f", "--peer-client-cert-auth",
+               "--peer-cert-allowed-cn=x, y", "--experimental-peer-skip-client-san-verification"});
+  EXPECT_EQ(all.peer_cert_file + all.peer_key_file + all.peer_client_cert_file + all.peer_client_key_file +
+                all.peer_trusted_ca_file + all.peer_crl_file,
+            "abcdef");
+  EXPECT_THAT(all.peer_cert_allowed_cns, ElementsAre("x", "y"));
+  EXPECT_TRUE(all.peer_client_cert_auth);
+  EXPECT_TRUE(all.peer_skip_client_san_verification);
+  EXPECT_TRUE(options({listen, "--peer-auto-tls"}).peer_auto_tls);
+
+  EXPECT_THAT(refusal({listen}), HasSubstr("KeyFile and CertFile are not presented"));
+  EXPECT_THAT(refusal({"--peer-cert-file=a"}), HasSubstr("--peer-key-file"));
+  EXPECT_THAT(refusal({"--peer-client-key-file=a"}), HasSubstr("--peer-client-cert-file"));
+  EXPECT_THAT(refusal({"--peer-cert-allowed-cn=a", "--peer-cert-allowed-hostname=b"}), HasSubstr("mutually exclusive"));
+  EXPECT_THAT(refusal({"--cipher-suites=a", "--tls-min-version=TLS1.3"}), HasSubstr("only TLS1.3 is enabled"));
+}
+
+TEST(Parse, TlsFlagsThatProtectNothingWarn) {
+  const auto warnings = [](std::vector<std::string> arguments) { return parse(std::move(arguments)).value().warnings; };
+  EXPECT_THAT(warnings({"--peer-auto-tls"}), ElementsAre(HasSubstr("http://localhost:2380 is not encrypted")));
+  EXPECT_THAT(warnings({"--client-crl-file=a"}), ElementsAre(HasSubstr("have no effect without --trusted-ca-file")));
+  EXPECT_THAT(warnings({"--peer-cert-allowed-cn=a"}), ElementsAre(HasSubstr("do not restrict incoming connections")));
+  EXPECT_THAT(warnings({"--listen-peer-urls=https://127.0.0.1:1", "--peer-auto-tls", "--peer-client-cert-auth"}),
+              ElementsAre(HasSubstr("peers are not verified")));
+}
+
 TEST(Parse, AuthenticationAndAuditFlags) {
   const Options defaults = options({"--auth-token-ttl=0"});
   EXPECT_EQ(defaults.auth_token, "simple");

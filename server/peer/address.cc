@@ -7,28 +7,23 @@
 namespace peer {
 
 Result<Address> parse_url(std::string_view url) {
-  const auto refuse = [&](Code code, const char* why) {
-    return fail(code, "peer URL \"" + std::string(url) + "\": " + why);
-  };
   const auto parsed = ::parse_url(url.ends_with('/') ? url.substr(0, url.size() - 1) : url);
   if (!parsed) return fail(Code::kInvalidArgument, "invalid peer URL: " + parsed.error().message);
-  if (parsed->is_secure()) {
-    return refuse(Code::kUnimplemented, "TLS between members is not supported yet; use http://host:port");
+  return Address{.host = parsed->host,
+                 .port = parsed->is_socket() ? "" : std::to_string(parsed->port),
+                 .path = parsed->path,
+                 .secure = parsed->is_secure()};
+}
+
+std::string address_bytes(const sockaddr* address) {
+  if (address->sa_family == AF_INET) {
+    const in_addr& v4 = reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
+    return {reinterpret_cast<const char*>(&v4), sizeof(v4)};
   }
-  if (parsed->is_socket())
-    return refuse(Code::kUnimplemented, "members reach each other over TCP; use http://host:port");
-  return Address{.host = parsed->host, .port = std::to_string(parsed->port)};
-}
-
-std::string to_text(const Tcp::endpoint& endpoint) {
-  const std::string host = endpoint.address().to_string();
-  return (endpoint.address().is_v6() ? "[" + host + "]" : host) + ":" + std::to_string(endpoint.port());
-}
-
-std::string remote_text(const Tcp::socket& socket) {
-  boost::system::error_code error;
-  const Tcp::endpoint endpoint = socket.remote_endpoint(error);
-  return error ? "unknown" : to_text(endpoint);
+  if (address->sa_family != AF_INET6) return {};
+  const in6_addr& v6 = reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
+  const std::string bytes(reinterpret_cast<const char*>(&v6), sizeof(v6));
+  return IN6_IS_ADDR_V4MAPPED(&v6) ? bytes.substr(sizeof(v6) - sizeof(in_addr)) : bytes;
 }
 
 std::string id_text(uint64_t id) {

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/thread.h"
+#include "peer/address_check.h"
 #include "peer/hello.h"
 #include "peer/limits.h"
 #include "peer/meters.h"
@@ -71,6 +72,7 @@ struct Core {
   Roster roster;
   std::atomic<uint16_t> format_required{kFormatOldest};  // any thread
   Resolver resolver{io};
+  AddressCheck address_check{resolver};
   LogLimit log_limit;
   std::minstd_rand jitter;  // so that members do not dial in step; nothing else hangs on it
   Network::Receiver* receiver = nullptr;

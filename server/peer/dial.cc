@@ -1,30 +1,13 @@
 #include "peer/dial.h"
 
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-
+#include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/read.hpp>
-#include <boost/asio/write.hpp>
 
 #include "peer/limits.h"
 
 namespace peer {
 
 namespace asio = boost::asio;
-
-void set_options(Tcp::socket& socket, std::chrono::milliseconds timeout) {
-  // A socket that refuses an option works without it.
-  const auto set = [&](int level, int name, int value) {
-    (void)::setsockopt(socket.native_handle(), level, name, &value, sizeof(value));
-  };
-  set(IPPROTO_TCP, TCP_NODELAY, 1);
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 5);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 2);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(timeout.count()));
-}
 
 std::shared_ptr<Dial> Dial::start(asio::io_context& io, Resolver& resolver, DialOptions options, Done done) {
   auto dial = std::make_shared<Dial>(io, resolver, std::move(options), std::move(done));
@@ -40,7 +23,7 @@ auto Dial::step(const char* what, Next next) {
   return [self = shared_from_this(), attempt = attempt_, what, next](const ErrorCode& error, size_t = 0) {
     if (!self->done_ || self->attempt_ != attempt) return;
     if (error) {
-      self->connect_next({Code::kUnavailable, std::string(what) + ": " + error.message()});
+      self->connect_next({Code::kUnavailable, std::string(what) + ": " + self->stream_->describe(error)});
     } else {
       next(*self);
     }
@@ -51,6 +34,18 @@ void Dial::begin() {
   if (!done_) return;
   auto address = parse_url(options_.url);
   if (!address) return finish(fail(std::move(address.error())));
+  address_ = *address;
+  if (address_.secure && options_.tls == nullptr) {
+    return finish(fail(Code::kFailedPrecondition,
+                       "the URL requires TLS; start this member with --peer-trusted-ca-file, --peer-cert-file and "
+                       "--peer-key-file, or with --peer-auto-tls"));
+  }
+  if (!address_.path.empty()) {
+    endpoints_.emplace_back(asio::local::stream_protocol::endpoint(address_.path));
+    return connect_next({});
+  }
+  // An empty name would turn off the check of the certificate.
+  if (address_.host.empty()) return finish(fail(Code::kInvalidArgument, "the URL has no host"));
   ErrorCode error;
   const auto numeric = asio::ip::make_address(address->host, error);
   if (!error) {
@@ -65,41 +60,49 @@ void Dial::begin() {
 
 void Dial::resolved(const Result<Resolver::Endpoints>& endpoints) {
   if (!endpoints) return finish(fail(endpoints.error()));
-  endpoints_ = *endpoints;
+  endpoints_.assign(endpoints->begin(), endpoints->end());
   connect_next({Code::kUnavailable, "the host name has no address"});
 }
 
 void Dial::connect_next(Error last) {
   ++attempt_;
-  socket_.reset();
+  close_stream();
   if (next_ == endpoints_.size()) return finish(fail(std::move(last)));
   arm(options_.timeout, "timed out waiting for a response");
-  socket_.emplace(io_);
-  socket_->async_connect(endpoints_[next_++], step("cannot connect", [](Dial& self) { self.connected(); }));
+  stream_ = std::make_shared<Stream>(Stream::Protocol::socket(io_));
+  stream_->socket().async_connect(endpoints_[next_++], step("cannot connect", [](Dial& self) { self.connected(); }));
 }
 
 void Dial::connected() {
-  set_options(*socket_, options_.timeout);
+  stream_->set_options(options_.timeout);
+  if (!address_.secure) return say_hello();
+  stream_->handshake(options_.tls->connect(stream_->socket().native_handle(), address_.host),
+                     step("TLS handshake failed", [](Dial& self) { self.say_hello(); }));
+}
+
+void Dial::say_hello() {
   out_ = encode(options_.hello);
-  // A hello fits into any socket's buffer: the answer may as well be waited for at once.
-  asio::async_write(*socket_, asio::buffer(out_),
-                    [self = shared_from_this()](const ErrorCode&, size_t) { /* the reading end hears of it */ });
   preamble_.resize(kPreambleBytes);
-  asio::async_read(*socket_, asio::buffer(preamble_), step("no response", [](Dial& self) { self.read_body(); }));
+  // A write error is left to the read, which also finds a TLS alert that explains it.
+  stream_->write_all(asio::buffer(out_), [self = shared_from_this(), attempt = attempt_](const ErrorCode&, size_t) {
+    if (!self->done_ || self->attempt_ != attempt) return;
+    self->stream_->read_exactly(asio::buffer(self->preamble_),
+                                self->step("no response", [](Dial& self) { self.read_body(); }));
+  });
 }
 
 void Dial::read_body() {
   const auto preamble = parse_preamble(as_bytes(preamble_), Side::kAnswer);
   if (!preamble) return connect_next(preamble.error());
   body_.resize(preamble->body_bytes);
-  asio::async_read(*socket_, asio::buffer(body_), step("incomplete response", [](Dial& self) { self.answered(); }));
+  stream_->read_exactly(asio::buffer(body_), step("incomplete response", [](Dial& self) { self.answered(); }));
 }
 
 void Dial::answered() {
   auto answer = parse_answer(as_bytes(preamble_), as_bytes(body_));
   if (!answer) return connect_next(std::move(answer.error()));
-  const std::string remote = remote_text(*socket_);
-  finish(Dialed{.socket = std::move(*socket_), .answer = std::move(*answer), .remote = remote});
+  const std::string remote = stream_->remote_text();
+  finish(Dialed{.stream = std::move(stream_), .answer = std::move(*answer), .remote = remote});
 }
 
 void Dial::arm(std::chrono::milliseconds timeout, const char* what) {
@@ -110,9 +113,14 @@ void Dial::arm(std::chrono::milliseconds timeout, const char* what) {
   });
 }
 
+void Dial::close_stream() {
+  if (stream_) stream_->close();
+  stream_.reset();
+}
+
 void Dial::finish(Result<Dialed> result) {
   timer_.cancel();
-  socket_.reset();
+  close_stream();
   const Done done = std::exchange(done_, nullptr);
   done(std::move(result));
 }
@@ -120,7 +128,7 @@ void Dial::finish(Result<Dialed> result) {
 void Dial::cancel() {
   done_ = nullptr;
   timer_.cancel();
-  socket_.reset();
+  close_stream();
 }
 
 }  // namespace peer

@@ -1,15 +1,16 @@
-// One attempt to reach a peer at one URL: resolve, connect to each address in turn, say hello, read the answer.
+// One attempt to reach a peer at one URL: resolve, connect to each address in turn, start TLS, say hello, read the
+// answer.
 #pragma once
 
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "peer/address.h"
 #include "peer/hello.h"
 #include "peer/resolver.h"
+#include "peer/stream.h"
 
 namespace peer {
 
@@ -17,10 +18,11 @@ struct DialOptions {
   std::string url;
   Hello hello;
   std::chrono::milliseconds timeout;  // for each address, from connecting to the whole answer
+  std::shared_ptr<http::Tls> tls = nullptr;
 };
 
 struct Dialed {
-  Tcp::socket socket;
+  std::shared_ptr<Stream> stream;
   Answer answer;
   std::string remote;  // address, for the log
 };
@@ -28,7 +30,7 @@ struct Dialed {
 // Lives on the thread that runs `io`.
 class Dial : public std::enable_shared_from_this<Dial> {
  public:
-  // An answer of any verdict is a success here. kUnimplemented: the other side is too new, or the URL is TLS.
+  // An answer of any verdict is a success here. kUnimplemented: the other side is too new.
   using Done = std::function<void(Result<Dialed>)>;
 
   // `done` comes later, once, unless cancelled. `resolver` outlives the attempt.
@@ -43,12 +45,14 @@ class Dial : public std::enable_shared_from_this<Dial> {
   void resolved(const Result<Resolver::Endpoints>& endpoints);
   void connect_next(Error last);
   void connected();
+  void say_hello();
   void read_body();
   void answered();
   // Runs `next` if `attempt` is still the one at work and there was no error; an error leads to the next address.
   template <class Next>
   auto step(const char* what, Next next);
   void arm(std::chrono::milliseconds timeout, const char* what);
+  void close_stream();
   void finish(Result<Dialed> result);
 
   boost::asio::io_context& io_;
@@ -56,16 +60,14 @@ class Dial : public std::enable_shared_from_this<Dial> {
   const DialOptions options_;
   Done done_;  // empty: over
   boost::asio::steady_timer timer_;
-  Resolver::Endpoints endpoints_;
+  Address address_;
+  std::vector<Stream::Protocol::endpoint> endpoints_;
   size_t next_ = 0;
   uint64_t attempt_ = 0;  // names the address at work: what completes late for another is not heard
-  std::optional<Tcp::socket> socket_;
+  std::shared_ptr<Stream> stream_;
   Bytes out_;
   Bytes preamble_;
   Bytes body_;
 };
-
-// No delay, keepalive, and the kernel gives up on unacknowledged data after `timeout`.
-void set_options(Tcp::socket& socket, std::chrono::milliseconds timeout);
 
 }  // namespace peer

@@ -11,8 +11,8 @@
 
 namespace peer {
 
-void Door::open(const std::vector<int>& sockets) {
-  for (const int socket : sockets) {
+void Door::open(const std::vector<Listener::Socket>& sockets) {
+  for (const Listener::Socket& socket : sockets) {
     acceptors_.push_back(std::make_unique<Acceptor>(core_.io, socket));
     wait(*acceptors_.back());
   }
@@ -28,20 +28,21 @@ void Door::wait(Acceptor& acceptor) {
 
 void Door::accept(Acceptor& acceptor) {
   for (size_t i = 0; i < kUnknownConnectionsMax; ++i) {
+    if (!acceptor.socket.is_open()) return;
     sockaddr_storage address{};
     socklen_t size = sizeof(address);
     const int number = ::accept4(acceptor.socket.native_handle(), reinterpret_cast<sockaddr*>(&address), &size,
                                  SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (number >= 0) {
-      Tcp::socket socket(core_.io);
+      Stream::Protocol::socket socket(core_.io);
       boost::system::error_code error;
-      if (socket.assign(address.ss_family == AF_INET6 ? Tcp::v6() : Tcp::v4(), number, error)) {
+      if (socket.assign(Stream::Protocol(address.ss_family, 0), number, error)) {
         ::close(number);
         continue;
       }
       if (unknown_.size() >= kUnknownConnectionsMax) std::shared_ptr<Inbound>(unknown_.front())->close();
       unknown_.push_back(std::make_shared<Inbound>(core_, *this, std::move(socket)));
-      unknown_.back()->start();
+      unknown_.back()->start(acceptor.bound);
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       log_warn("cannot accept a peer connection; retrying", {{"error", std::strerror(errno)}});
       acceptor.pause.expires_after(kAcceptPause);
@@ -59,7 +60,9 @@ void Door::accept(Acceptor& acceptor) {
 void Door::let_in(Inbound& inbound) {
   auto self = inbound.shared_from_this();
   unknown_.erase(std::remove(unknown_.begin(), unknown_.end(), self), unknown_.end());
-  const auto before = std::exchange(known_[{inbound.peer(), inbound.lane()}], std::move(self));
+  const std::pair key{inbound.peer(), inbound.lane()};
+  auto before = std::exchange(known_[key], std::move(self));
+  if (before && before->secure()) before.swap(superseded_[key]);
   if (before) before->close();
   core_.on_life(inbound.peer());
 }
@@ -67,8 +70,10 @@ void Door::let_in(Inbound& inbound) {
 void Door::forget(Inbound& inbound) {
   const auto self = inbound.shared_from_this();
   unknown_.erase(std::remove(unknown_.begin(), unknown_.end(), self), unknown_.end());
-  const auto found = known_.find({inbound.peer(), inbound.lane()});
-  if (found != known_.end() && found->second == self) known_.erase(found);
+  for (auto* connections : {&known_, &superseded_}) {
+    const auto found = connections->find({inbound.peer(), inbound.lane()});
+    if (found != connections->end() && found->second == self) connections->erase(found);
+  }
 }
 
 bool Door::has(uint64_t peer) const {
@@ -79,6 +84,7 @@ bool Door::has(uint64_t peer) const {
 std::vector<std::shared_ptr<Inbound>> Door::all() const {
   std::vector<std::shared_ptr<Inbound>> all(unknown_.begin(), unknown_.end());
   for (const auto& [key, inbound] : known_) all.push_back(inbound);
+  for (const auto& [key, inbound] : superseded_) all.push_back(inbound);
   return all;
 }
 
@@ -88,9 +94,7 @@ void Door::tick(TimePoint now) {
 
 void Door::expel() {
   for (const auto& inbound : all()) {
-    const auto found = known_.find({inbound->peer(), inbound->lane()});
-    const bool known = found != known_.end() && found->second == inbound;
-    if (!known) continue;
+    if (!inbound->admitted()) continue;
     const bool is_peer = core_.roster.of(inbound->peer(), inbound->folder()) == Roster::Standing::kPeer;
     if (!is_peer || inbound->format() < core_.format_required) inbound->close();
   }
@@ -99,6 +103,7 @@ void Door::expel() {
 void Door::close() {
   for (const auto& acceptor : acceptors_) {
     boost::system::error_code ignored;
+    if (!acceptor->bound.unix_path.empty()) ::unlink(acceptor->bound.unix_path.c_str());
     acceptor->socket.close(ignored);
     acceptor->pause.cancel();
   }

@@ -18,20 +18,23 @@ class Door {
  public:
   explicit Door(Core& core) : core_(core) {}
 
-  void open(const std::vector<int>& sockets);  // owns them from here on
+  void open(const std::vector<Listener::Socket>& sockets);  // owns them from here on
   void tick(TimePoint now);
   void expel();  // those who are no peers any more, or whose format is too old
   void close();
 
   // By a connection: its hello was accepted. An older one of the same peer and lane is closed: the sender has given it
-  // up, or it would not have made this one.
+  // up, or it would not have made this one. An older TLS connection is read to its end instead, because the sender
+  // may be renewing it.
   void let_in(Inbound& inbound);
   void forget(Inbound& inbound);
   bool has(uint64_t peer) const;  // some connection of it
 
  private:
   struct Acceptor {
-    Acceptor(boost::asio::io_context& io, int number) : socket(io, number), pause(io) {}
+    Acceptor(boost::asio::io_context& io, const Listener::Socket& bound)
+        : bound(bound), socket(io, bound.descriptor), pause(io) {}
+    const Listener::Socket bound;
     boost::asio::posix::stream_descriptor socket;
     boost::asio::steady_timer pause;
   };
@@ -44,6 +47,7 @@ class Door {
   std::vector<std::unique_ptr<Acceptor>> acceptors_;
   std::deque<std::shared_ptr<Inbound>> unknown_;  // oldest first
   std::map<std::pair<uint64_t, Network::Lane>, std::shared_ptr<Inbound>> known_;
+  std::map<std::pair<uint64_t, Network::Lane>, std::shared_ptr<Inbound>> superseded_;
 };
 
 }  // namespace peer

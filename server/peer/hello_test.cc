@@ -150,8 +150,10 @@ TEST(PeerUrl, NamesHostAndPort) {
     ASSERT_FALSE(refused) << bad;
     EXPECT_EQ(refused.error().code, Code::kInvalidArgument) << bad;
   }
-  EXPECT_EQ(parse_url("https://a:1").error().code, Code::kUnimplemented);
-  EXPECT_EQ(parse_url("unix:///a").error().code, Code::kUnimplemented);
+  EXPECT_EQ(parse_url("https://a:1"), (Address{.host = "a", .port = "1", .secure = true}));
+  EXPECT_EQ(parse_url("unix://localhost:2380"), (Address{.host = "", .port = "", .path = "localhost:2380"}));
+  EXPECT_EQ(parse_url("unixs:///a"), (Address{.host = "", .port = "", .path = "/a", .secure = true}));
+  EXPECT_FALSE(parse_url("unix://" + std::string(108, 'a')));
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ TEST(Hostile, HttpIsAnsweredInOneLine) {
 
 TEST(Hostile, HttpIsGivenAwayUnread) {
   std::atomic<int> given = -1;
-  Node a(1, [&](Options& options) { options.take_http = [&](int socket) { given = socket; }; });
+  Node a(1, [&](Options& options) { options.take_http = [&](int socket, auto) { given = socket; }; });
   Stranger tool(a.url());
   tool.say("GET /version");
   ASSERT_TRUE(eventually([&] { return given >= 0; }));

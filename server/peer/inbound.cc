@@ -1,21 +1,21 @@
 #include "peer/inbound.h"
 
-#include <sys/socket.h>
-
-#include <boost/asio/read.hpp>
-#include <boost/asio/write.hpp>
+#include <boost/asio/post.hpp>
 
 #include "base/check.h"
 #include "base/log.h"
-#include "peer/dial.h"
 #include "peer/door.h"
 
 namespace peer {
 
 namespace asio = boost::asio;
 
-Inbound::Inbound(Core& core, Door& door, Tcp::socket socket)
-    : core_(core), door_(door), socket_(std::move(socket)), remote_(remote_text(socket_)), since_(SteadyClock::now()) {}
+Inbound::Inbound(Core& core, Door& door, Stream::Protocol::socket socket)
+    : core_(core),
+      door_(door),
+      stream_(std::make_shared<Stream>(std::move(socket))),
+      remote_(stream_->remote_text()),
+      since_(SteadyClock::now()) {}
 
 template <class Next>
 auto Inbound::step(Next next) {
@@ -25,8 +25,10 @@ auto Inbound::step(Next next) {
   };
 }
 
-void Inbound::start() {
-  set_options(socket_, kSilenceMax);
+void Inbound::start(const Listener::Socket& listener) {
+  accepts_plain_ = listener.plain;
+  accepts_tls_ = listener.tls;
+  stream_->set_options(kSilenceMax);
   peek();
 }
 
@@ -34,53 +36,89 @@ void Inbound::start() {
 
 // Nothing is read yet, so that a tool's connection can be given away whole.
 void Inbound::peek() {
-  socket_.async_wait(Tcp::socket::wait_read, step([](Inbound& self, const ErrorCode& error, size_t) {
-                       if (error) return self.close();
-                       uint8_t first = 0;
-                       const auto got = ::recv(self.socket_.native_handle(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
-                       if (got == 1) return self.sort_out(first);
-                       if (got < 0 && (errno == EAGAIN || errno == EINTR)) return self.peek();
-                       self.close();  // a probe of the port that only connects
+  stream_->peek(first_byte_, step([](Inbound& self, const ErrorCode& error, size_t) {
+                  if (error) return self.close();  // a probe of the port that only connects
+                  if (!self.close_if_rejected()) self.sort_out();
+                }));
+}
+
+void Inbound::sort_out() {
+  constexpr char kTlsHandshake = 0x16;
+  const bool hello = static_cast<uint8_t>(first_byte_) == kMagicFirst;
+  const bool letter = first_byte_ >= 'A' && first_byte_ <= 'Z';
+  if (first_byte_ == kTlsHandshake && !secure()) {
+    if (accepts_tls_) return start_tls();
+    return drop("the remote side uses TLS, but this address is not listed with https or unixs in --listen-peer-urls");
+  }
+  if (!hello && !letter) return drop("the remote side uses an unknown protocol");
+  if (!secure() && !accepts_plain_) {
+    if (letter) return answer_tool("400 Bad Request", "Client sent an HTTP request to an HTTPS server.\n");
+    return drop("the remote side does not use TLS; correct this member's peer URL with `member update`");
+  }
+  if (hello) return read_hello();
+  if (!core_.options.take_http) {
+    return answer_tool("404 Not Found",
+                       "404: this port is for the cluster's members; clients use --advertise-client-urls\n");
+  }
+  auto [socket, tls] = stream_->release();
+  close();
+  if (socket >= 0) core_.options.take_http(socket, std::move(tls));
+}
+
+void Inbound::start_tls() {
+  stream_->handshake(core_.options.tls->accept(stream_->socket().native_handle()),
+                     step([](Inbound& self, const ErrorCode& error, size_t) {
+                       if (error) return self.drop("TLS handshake failed: " + self.stream_->describe(error));
+                       self.check_address();
                      }));
 }
 
-void Inbound::sort_out(uint8_t first_byte) {
-  if (first_byte == kMagicFirst) return read_hello();
-  const bool letter = first_byte >= 'A' && first_byte <= 'Z';
-  if (letter && core_.options.take_http) {
-    ErrorCode error;
-    const int socket = socket_.release(error);
-    close();
-    if (!error) core_.options.take_http(socket);
-    return;
-  }
-  if (letter) return answer_tool();
-  drop(first_byte == 0x16 ? "the remote side uses TLS, which is not supported between members"
-                          : "the remote side uses an unknown protocol");
+void Inbound::check_address() {
+  const X509* const certificate = stream_->tls()->verified_certificate();
+  if (certificate == nullptr || !core_.options.check_peer_address || remote_ == "unix") return peek();
+  const std::string address = stream_->remote_address();
+  if (address.empty()) return close();
+  core_.address_check.check(http::alternative_names(*certificate), address,
+                            [weak = weak_from_this()](const Status& matched) {
+                              const auto self = weak.lock();
+                              if (self == nullptr || self->phase_ == Phase::kClosed) return;
+                              if (!matched) return self->drop(matched.error().message);
+                              self->peek();
+                            });
 }
 
-void Inbound::answer_tool() {
-  constexpr std::string_view kText =
-      "404: this port is for the cluster's members; clients use --advertise-client-urls\n";
-  Bytes words =
-      "HTTP/1.1 404 Not Found\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\nContent-Length: ";
-  words.append(std::to_string(kText.size())).append("\r\n\r\n").append(kText);
+bool Inbound::close_if_rejected() {
+  if (!secure()) return false;
+  const auto& rejection = stream_->tls()->recheck();
+  if (!rejection) return false;
+  if (admitted()) {
+    broken(rejection->reason);
+  } else {
+    drop(rejection->reason);
+  }
+  return true;
+}
+
+void Inbound::answer_tool(std::string_view status, std::string_view text) {
+  Bytes words = "HTTP/1.1 ";
+  words.append(status).append("\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\nContent-Length: ");
+  words.append(std::to_string(text.size())).append("\r\n\r\n").append(text);
   say(std::move(words), /*and_close=*/true);
 }
 
 void Inbound::read_hello() {
   preamble_.resize(kPreambleBytes);
-  asio::async_read(socket_, asio::buffer(preamble_), step([](Inbound& self, const ErrorCode& error, size_t) {
-                     if (error) return self.drop("incomplete handshake");
-                     const auto preamble = parse_preamble(as_bytes(self.preamble_), Side::kHello);
-                     if (!preamble) return self.drop(preamble.error().message);
-                     self.body_.resize(preamble->body_bytes);
-                     asio::async_read(self.socket_, asio::buffer(self.body_),
-                                      self.step([](Inbound& self, const ErrorCode& error, size_t) {
-                                        if (error) return self.drop("incomplete handshake");
-                                        self.judge();
-                                      }));
-                   }));
+  stream_->read_exactly(asio::buffer(preamble_), step([](Inbound& self, const ErrorCode& error, size_t) {
+                          if (error) return self.drop("incomplete handshake");
+                          const auto preamble = parse_preamble(as_bytes(self.preamble_), Side::kHello);
+                          if (!preamble) return self.drop(preamble.error().message);
+                          self.body_.resize(preamble->body_bytes);
+                          self.stream_->read_exactly(asio::buffer(self.body_),
+                                                     self.step([](Inbound& self, const ErrorCode& error, size_t) {
+                                                       if (error) return self.drop("incomplete handshake");
+                                                       if (!self.close_if_rejected()) self.judge();
+                                                     }));
+                        }));
 }
 
 Answer Inbound::own_answer() const {
@@ -179,35 +217,35 @@ void Inbound::say(Bytes words, bool and_close) {
     since_ = SteadyClock::now();
     in_.resize(kHelloBodyBytesMax);
   }
-  asio::async_write(socket_, asio::buffer(out_), step([and_close](Inbound& self, const ErrorCode& error, size_t) {
-                      if (error) return self.close();
-                      if (!and_close) return self.read_frames();
-                      ErrorCode ignored;
-                      self.socket_.shutdown(Tcp::socket::shutdown_send, ignored);
-                      self.read_until_closed();
-                    }));
+  stream_->write_all(asio::buffer(out_), step([and_close](Inbound& self, const ErrorCode& error, size_t) {
+                       if (error) return self.close();
+                       if (!and_close) return self.read_frames();
+                       self.stream_->shutdown_send();
+                       self.read_until_closed();
+                     }));
 }
 
 // Closing with unread bytes at hand would reset the connection, and the words would be lost.
 void Inbound::read_until_closed() {
-  socket_.async_read_some(asio::buffer(in_), step([](Inbound& self, const ErrorCode& error, size_t bytes) {
-                            self.thrown_away_ += bytes;
-                            if (error || self.thrown_away_ > kProbeBytesMax) return self.close();
-                            self.read_until_closed();
-                          }));
+  stream_->read_some(asio::buffer(in_), step([](Inbound& self, const ErrorCode& error, size_t bytes) {
+                       self.thrown_away_ += bytes;
+                       if (error || self.thrown_away_ > kProbeBytesMax) return self.close();
+                       self.read_until_closed();
+                     }));
 }
 
 // --- Frames
 
 void Inbound::read_frames() {
-  socket_.async_read_some(asio::buffer(in_), step([](Inbound& self, const ErrorCode& error, size_t bytes) {
-                            if (error == asio::error::eof && !self.parser_->inside()) return self.close();
-                            if (error) return self.broken(error.message());
-                            self.since_ = SteadyClock::now();
-                            const auto fed = self.parser_->feed(as_bytes({self.in_.data(), bytes}), self);
-                            if (!fed) return self.broken(fed.error().message);
-                            self.read_frames();
-                          }));
+  stream_->read_some(asio::buffer(in_), step([](Inbound& self, const ErrorCode& error, size_t bytes) {
+                       if (error == asio::error::eof && !self.parser_->inside()) return self.close();
+                       if (error) return self.broken(self.stream_->describe(error));
+                       if (self.close_if_rejected()) return;
+                       self.since_ = SteadyClock::now();
+                       const auto fed = self.parser_->feed(as_bytes({self.in_.data(), bytes}), self);
+                       if (!fed) return self.broken(fed.error().message);
+                       self.read_frames();
+                     }));
 }
 
 void Inbound::on_data(Bytes frame) {
@@ -228,11 +266,11 @@ void Inbound::write_pong() {
   append_header(out_, FrameType::kPong, lane(), as_bytes(body));
   out_ += body;
   writing_pong_ = true;
-  asio::async_write(socket_, asio::buffer(out_), step([](Inbound& self, const ErrorCode& error, size_t) {
-                      if (error) return;  // the reading end hears of it
-                      self.writing_pong_ = false;
-                      if (self.pong_) self.write_pong();
-                    }));
+  stream_->write_all(asio::buffer(out_), step([](Inbound& self, const ErrorCode& error, size_t) {
+                       if (error) return;  // the reading end hears of it
+                       self.writing_pong_ = false;
+                       if (self.pong_) self.write_pong();
+                     }));
 }
 
 // --- The end
@@ -243,7 +281,7 @@ void Inbound::tick(TimePoint now) {
                                 : phase_ == Phase::kGoodbye
                                     ? kGoodbyeTimeout
                                     : std::max(kSilenceMax, 10 * core_.options.election_timeout);
-  if (phase_ == Phase::kClosed || now - since_ < patience) return;
+  if (phase_ == Phase::kClosed || close_if_rejected() || now - since_ < patience) return;
   if (phase_ == Phase::kHello) return drop("timed out waiting for the handshake");
   if (phase_ == Phase::kAsked) return say_cluster({});
   if (phase_ == Phase::kFrames) return broken("idle timeout: no data or ping received");
@@ -251,7 +289,8 @@ void Inbound::tick(TimePoint now) {
 }
 
 void Inbound::drop(const std::string& why) {
-  if (core_.log_limit.due("stranger " + why, SteadyClock::now())) {
+  // The key leaves out quoted names, which the remote side chooses.
+  if (core_.log_limit.due("stranger " + why.substr(0, why.find('"')), SteadyClock::now())) {
     log_warn("dropped a connection to the peer port", {{"from", remote_}, {"reason", why}});
   }
   close();
@@ -267,8 +306,7 @@ void Inbound::broken(const std::string& why) {
 void Inbound::close() {
   if (phase_ == Phase::kClosed) return;
   phase_ = Phase::kClosed;
-  ErrorCode ignored;
-  socket_.close(ignored);
+  stream_->close();
   door_.forget(*this);
 }
 

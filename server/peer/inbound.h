@@ -9,6 +9,7 @@
 #include "peer/core.h"
 #include "peer/frame.h"
 #include "peer/hello.h"
+#include "peer/stream.h"
 
 namespace peer {
 
@@ -16,11 +17,13 @@ class Door;
 
 class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParser::Sink {
  public:
-  Inbound(Core& core, Door& door, Tcp::socket socket);
-  void start();
+  Inbound(Core& core, Door& door, Stream::Protocol::socket socket);
+  void start(const Listener::Socket& listener);
   void tick(TimePoint now);
   void close();
 
+  bool secure() const { return stream_->tls() != nullptr; }
+  bool admitted() const { return phase_ == Phase::kFrames; }
   // Of one that was let in.
   uint64_t peer() const { return hello_.sender; }
   Network::Lane lane() const { return hello_.lane; }
@@ -40,8 +43,11 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   template <class Next>
   auto step(Next next);
   void peek();
-  void sort_out(uint8_t first_byte);
-  void answer_tool();
+  void sort_out();
+  void start_tls();
+  void check_address();
+  bool close_if_rejected();  // by CAs or CRLs that were reloaded
+  void answer_tool(std::string_view status, std::string_view text);
   void read_hello();
   Answer own_answer() const;
   void judge();
@@ -60,8 +66,11 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
 
   Core& core_;
   Door& door_;
-  Tcp::socket socket_;
+  const std::shared_ptr<Stream> stream_;
   const std::string remote_;
+  bool accepts_plain_ = false;
+  bool accepts_tls_ = false;
+  char first_byte_ = 0;
   Phase phase_ = Phase::kHello;
   TimePoint since_;  // of the phase; of the last bytes in kFrames
   Bytes preamble_;

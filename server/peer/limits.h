@@ -24,6 +24,7 @@ inline constexpr size_t kUrlsMax = 16;                // of one peer
 inline constexpr size_t kIntroducedMax = 16;          // members of the cluster that only they themselves have told of
 inline constexpr size_t kEndpointsMax = 8;            // addresses of one name that are tried
 inline constexpr size_t kLogKeysMax = 256;            // messages whose last time is remembered
+inline constexpr size_t kAddressMatchesMax = 256;     // cached results of matching a certificate against an address
 inline constexpr int kListenBacklog = 256;
 
 inline constexpr Milliseconds kBackOffMin{10};
@@ -31,6 +32,7 @@ inline constexpr Milliseconds kBackOffMax{1'000};
 inline constexpr Milliseconds kBackOffForgotten{1'000};  // a connection that lived so long starts the back-off anew
 inline constexpr Milliseconds kGoodbyeTimeout{1'000};    // for it to read why it is refused
 inline constexpr Milliseconds kResolveTimeout{5'000};
+inline constexpr Milliseconds kAddressMatchLifetime{60'000};
 // Shorter ones do not make peers be given up sooner: busy machines stand still for that long.
 inline constexpr Milliseconds kElectionTimeoutMin{200};
 inline constexpr Milliseconds kSilenceMax{60'000};    // an incoming connection without even a ping is closed

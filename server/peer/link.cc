@@ -16,6 +16,7 @@ Link::Link(Core& core, uint64_t peer, Network::Lane lane)
 Link::~Link() {
   if (dial_) dial_->cancel();
   if (wire_) wire_->close();
+  if (retired_) retired_->close();
 }
 
 // --- The queue
@@ -59,9 +60,12 @@ bool Link::take(std::vector<Bytes>& frames) {
 
 void Link::written(const std::vector<Bytes>& frames, size_t bytes) {
   meters_.sent_bytes.add(static_cast<double>(bytes));
-  MutexLock lock(mutex_);
-  for (const Bytes& frame : frames) bytes_ -= frame.size();
-  frames_ -= frames.size();
+  {
+    MutexLock lock(mutex_);
+    for (const Bytes& frame : frames) bytes_ -= frame.size();
+    frames_ -= frames.size();
+  }
+  if (replacement_) switch_to_replacement();
 }
 
 // --- The connection
@@ -97,9 +101,8 @@ void Link::choose_urls() {
   urls_ = std::move(usable);
   next_url_ = 0;
   failures_ = 0;
+  cancel_dial();
   if (state_ == State::kUp) return;  // good enough; the new ones serve when it breaks
-  if (dial_) dial_->cancel();
-  dial_.reset();
   timer_.cancel();
   state_ = State::kIdle;
   if (!urls_.empty()) dial();
@@ -115,6 +118,12 @@ void Link::dial() {
   CHECK(state_ == State::kIdle || state_ == State::kWaiting);
   CHECK(!urls_.empty());
   state_ = State::kDialing;
+  start_dial([self = shared_from_this()](Result<Dialed> result) {
+    if (self->state_ == State::kDialing) self->dialed(std::move(result));
+  });
+}
+
+void Link::start_dial(Dial::Done done) {
   const Hello hello{.lane = lane_,
                     .cluster = core_.options.cluster_id,
                     .sender = core_.options.member_id,
@@ -122,17 +131,21 @@ void Link::dial() {
                     .urls = core_.options.own_urls,
                     .folder_id = core_.options.folder_id,
                     .format_oldest = core_.format_required};
-  dial_ = Dial::start(core_.io, core_.resolver, {.url = url(), .hello = hello, .timeout = core_.timing.dial},
-                      [self = shared_from_this()](Result<Dialed> result) {
-                        if (self->state_ == State::kDialing) self->dialed(std::move(result));
-                      });
+  dial_ = Dial::start(core_.io, core_.resolver,
+                      {.url = url(), .hello = hello, .timeout = core_.timing.dial, .tls = core_.options.tls},
+                      std::move(done));
 }
 
 void Link::dialed(Result<Dialed> result) {
   dial_.reset();
+  if (!is_accepted(result)) return retry();
+  connected(std::move(*result));
+}
+
+bool Link::is_accepted(Result<Dialed>& result) {
   if (!result) {
     failed(result.error());
-    return retry();
+    return false;
   }
   Answer& answer = result->answer;
   const bool accepted = answer.verdict == Verdict::kAccepted;
@@ -141,22 +154,27 @@ void Link::dialed(Result<Dialed> result) {
   if (answer.verdict != Verdict::kUnknownSender) unknown_since_ = {};
   if (answer.verdict != Verdict::kAccepted) {
     refused(answer);
-    return retry();
+    return false;
   }
   if (answer.format < core_.format_required) {  // raised during the handshake
     failed({Code::kUnimplemented, format_too_old(answer.format, core_.format_required)});
-    return retry();
+    return false;
   }
-  format_ = answer.format;
+  return true;
+}
+
+void Link::start_wire(Dialed dialed) {
+  format_ = dialed.answer.format;
   core_.roster.note_format(peer_, format_);
-  connected(std::move(*result));
+  up_since_ = SteadyClock::now();
+  wire_ = std::make_shared<Wire>(core_.timing, std::move(dialed.stream), lane_, static_cast<Wire::Owner&>(*this));
+  wire_->start();
 }
 
 void Link::connected(Dialed dialed) {
   state_ = State::kUp;
-  up_since_ = SteadyClock::now();
-  wire_ = std::make_shared<Wire>(core_.timing, std::move(dialed.socket), lane_, static_cast<Wire::Owner&>(*this));
-  wire_->start();
+  const std::string remote = dialed.remote;
+  start_wire(std::move(dialed));
   {
     MutexLock lock(mutex_);
     CHECK(queue_.empty());
@@ -164,7 +182,7 @@ void Link::connected(Dialed dialed) {
   }
   if (lane_ != Network::Lane::kControl) return;
   meters_.active.set(1);
-  log_info("peer became active", {{"peer", id_text(peer_)}, {"address", dialed.remote}});
+  log_info("peer became active", {{"peer", id_text(peer_)}, {"address", remote}, {"tls", wire_->tls() != nullptr}});
 }
 
 void Link::on_broken(const std::string& why, bool silent) {
@@ -179,6 +197,7 @@ void Link::on_broken(const std::string& why, bool silent) {
     bytes_ = 0;
   }
   wire_.reset();
+  cancel_dial();
   if (lost > 0) meters_.sent_failures.add(static_cast<double>(lost));
   if (SteadyClock::now() - up_since_ >= kBackOffForgotten) failures_ = 0;
   const bool control = lane_ == Network::Lane::kControl;
@@ -218,6 +237,7 @@ void Link::on_round_trip(SteadyClock::duration took) {
 
 void Link::tick(TimePoint now) {
   if (wire_) std::shared_ptr<Wire>(wire_)->tick(now);
+  renew_if_outdated(now);
 }
 void Link::forgive(TimePoint now) {
   if (wire_) wire_->forgive(now);
@@ -236,8 +256,9 @@ void Link::check_format() {
 void Link::close() {
   if (wire_) wire_->close(/*flush=*/true);
   wire_.reset();
-  if (dial_) dial_->cancel();
-  dial_.reset();
+  if (retired_) retired_->close();
+  retired_.reset();
+  cancel_dial();
   timer_.cancel();
   if (state_ == State::kUp && lane_ == Network::Lane::kControl) meters_.active.set(0);
   state_ = State::kClosed;

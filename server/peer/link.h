@@ -5,6 +5,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,10 +41,18 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
 
   void choose_urls();
   void dial();
+  void start_dial(Dial::Done done);
+  void cancel_dial();
+  bool is_accepted(Result<Dialed>& result);  // logs why not
   void dialed(Result<Dialed> result);
   void failed(const Error& error);
   void refused(const Answer& answer);
   void connected(Dialed dialed);
+  void start_wire(Dialed dialed);
+  void renew_if_outdated(TimePoint now);
+  void renewed(Result<Dialed> result);
+  void close_if_rejected();
+  void switch_to_replacement();
   void retry();
   bool log_due(const std::string& what);
   const std::string& url() const { return urls_[next_url_ % urls_.size()]; }
@@ -67,8 +76,11 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   TimePoint up_since_;
   TimePoint unknown_since_;  // refused as an unknown sender since; 0: not
   boost::asio::steady_timer timer_;
-  std::shared_ptr<Dial> dial_;
+  std::shared_ptr<Dial> dial_;  // in kUp: a renewal
   std::shared_ptr<Wire> wire_;
+  std::optional<Dialed> replacement_;  // waits for the end of the batch that `wire_` is writing
+  std::shared_ptr<Wire> retired_;      // replaced; its last frames may be in flight
+  TimePoint renew_after_;
 
   Mutex mutex_;
   bool up_ GUARDED_BY(mutex_) = false;

@@ -28,7 +28,10 @@ PeerMeters& Meters::of(uint64_t peer) {
               .active = registry_.level(name("active_peers"), "The current number of active peer connections.", both),
               .round_trip =
                   registry_.histogram(name("peer_round_trip_time_seconds"), "Round-Trip-Time histogram between peers",
-                                      metrics::exponential_buckets(0.0001, 2, 16), to)})
+                                      metrics::exponential_buckets(0.0001, 2, 16), to),
+              .tls_renewals =
+                  registry_.counter("conclave_peer_tls_renewals_total",
+                                    "Connections to a peer that were replaced after TLS files were reloaded.", to)})
       .first->second;
 }
 

@@ -17,6 +17,7 @@ struct PeerMeters {
   metrics::Counter& disconnected;
   metrics::Gauge& active;
   metrics::Histogram& round_trip;
+  metrics::Counter& tls_renewals;
 };
 
 class Meters {

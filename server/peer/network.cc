@@ -45,6 +45,11 @@ class TcpNetwork final : public Network {
     if (!listener_) {
       TRY_ASSIGN(listener_, Listener::bind(core_.options.listen_urls));
     }
+    for (const std::string& url : listener_->urls()) {
+      if (const auto address = parse_url(url); address && address->secure && core_.options.tls == nullptr) {
+        return fail(Code::kInvalidArgument, "cannot listen on " + url + ": no TLS certificate is configured");
+      }
+    }
     core_.receiver = &receiver;
     door_.open(listener_->release());
     last_tick_ = SteadyClock::now();
@@ -228,14 +233,14 @@ std::unique_ptr<Network> make_network(Options options, metrics::Registry& metric
 }
 
 Result<Bytes> ask_cluster(const std::vector<std::string>& urls, Network::Question question,
-                          std::chrono::milliseconds timeout) {
+                          std::chrono::milliseconds timeout, const std::shared_ptr<http::Tls>& tls) {
   const auto kind = question == Network::Question::kMembers ? Hello::Kind::kAsk : Hello::Kind::kAskLocalView;
   Error last{Code::kUnavailable, "no peer URL to query"};
   for (const std::string& url : urls) {
     asio::io_context io;
     Resolver resolver(io);
     Result<Bytes> found = fail(Code::kUnavailable, "not queried");
-    const auto dial = Dial::start(io, resolver, {.url = url, .hello = {.kind = kind}, .timeout = timeout},
+    const auto dial = Dial::start(io, resolver, {.url = url, .hello = {.kind = kind}, .timeout = timeout, .tls = tls},
                                   [&](Result<Dialed> dialed) {
                                     if (!dialed) {
                                       found = fail(dialed.error());

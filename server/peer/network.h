@@ -1,6 +1,6 @@
-// base/network.h over TCP. The sender dials: one connection for each peer, lane and direction; the other side only
-// reads, but for its answer to the hello and for pongs. One thread carries all of it. docs/format-peer.md has the
-// bytes.
+// base/network.h over TCP or Unix sockets, optionally with TLS. The sender dials: one connection for each peer, lane
+// and direction; the other side only reads, but for its answer to the hello and for pongs. One thread carries all of
+// it. docs/format-peer.md has the bytes.
 #pragma once
 
 #include <array>
@@ -14,6 +14,7 @@
 #include "base/network.h"
 #include "base/result.h"
 #include "metrics/registry.h"
+#include "tls/tls_session.h"
 
 namespace peer {
 
@@ -21,7 +22,15 @@ namespace peer {
 // is the most common mistake, and the data folder is not touched by it.
 class Listener {
  public:
-  // "http://host:port"; port 0 takes a free one. kUnavailable: taken; kInvalidArgument or kUnimplemented: the URL.
+  struct Socket {
+    int descriptor = -1;
+    bool plain = false;  // what it accepts
+    bool tls = false;
+    std::string unix_path = {};  // removed by the socket's owner
+  };
+
+  // Port 0 takes a free one. The plain and the TLS URL of one address share a socket. kUnavailable: taken;
+  // kInvalidArgument: the URL.
   static Result<std::unique_ptr<Listener>> bind(const std::vector<std::string>& urls);
   ~Listener();
   Listener(const Listener&) = delete;
@@ -30,11 +39,11 @@ class Listener {
   // As bound, with real ports, in the order given.
   const std::vector<std::string>& urls() const { return urls_; }
   // The caller owns them from here on.
-  std::vector<int> release() { return std::exchange(sockets_, {}); }
+  std::vector<Socket> release() { return std::exchange(sockets_, {}); }
 
  private:
   Listener() = default;
-  std::vector<int> sockets_;
+  std::vector<Socket> sockets_;
   std::vector<std::string> urls_;
 };
 
@@ -61,17 +70,23 @@ struct Options {
       LaneLimits{.queue_frames_max = 64},                                  // snapshot
   };
   // Gets accepted sockets (nonblocking, close-on-exec) on which no member speaks but a tool its HTTP; nothing was read
-  // from them. Called on the network's thread. None: such a tool is answered 404 with one line.
-  std::function<void(int socket)> take_http = nullptr;
+  // from them but the handshake of `tls`, if that is not null. Called on the network's thread. None: such a tool is
+  // answered 404 with one line.
+  std::function<void(int socket, std::unique_ptr<http::TlsSession> tls)> take_http = nullptr;
+  std::shared_ptr<http::Tls> tls = nullptr;  // required for https:// and unixs:// URLs, own and of peers
+  bool check_peer_address = true;            // against the verified certificate of an incoming connection
 };
 
 // `metrics` outlives the network.
 std::unique_ptr<Network> make_network(Options options, metrics::Registry& metrics);
 
+inline constexpr std::chrono::seconds kAskTimeout{5};
+
 // Blocking, for one who has no identity yet: asks a member at one of `urls` who the cluster is (its
 // describe_cluster()); about `timeout` for each URL. kUnavailable: none of them can tell.
 Result<Bytes> ask_cluster(const std::vector<std::string>& urls,
                           Network::Question question = Network::Question::kMembers,
-                          std::chrono::milliseconds timeout = std::chrono::seconds(5));
+                          std::chrono::milliseconds timeout = kAskTimeout,
+                          const std::shared_ptr<http::Tls>& tls = nullptr);
 
 }  // namespace peer

@@ -167,10 +167,11 @@ TEST(Network, SaysWhichAddressIsTaken) {
   EXPECT_EQ(status.error().code, Code::kUnavailable);
   EXPECT_THAT(status.error().message, HasSubstr(a.url()));
   EXPECT_THAT(status.error().message, HasSubstr("in use"));
-  const auto tls = Listener::bind({"https://127.0.0.1:0"});
+  const auto tls =
+      make_network({.cluster_id = kCluster, .member_id = 2, .listen_urls = {"https://127.0.0.1:0"}}, registry)
+          ->start(recorder);
   ASSERT_FALSE(tls);
-  EXPECT_EQ(tls.error().code, Code::kUnimplemented);
-  EXPECT_THAT(tls.error().message, HasSubstr("TLS"));
+  EXPECT_THAT(tls.error().message, HasSubstr("no TLS certificate is configured"));
 }
 
 TEST(Network, AsksForTheCluster) {

@@ -45,7 +45,11 @@ Resolver::~Resolver() {
 }
 
 void Resolver::resolve(const Address& address, Done done) {
-  const std::string key = address.host + " " + address.port;
+  run(
+      address.host + " " + address.port, [address] { return look_up(address); }, std::move(done));
+}
+
+void Resolver::run(const std::string& key, std::function<Result<Endpoints>()> lookup, Done done) {
   if (const auto found = waiting_.find(key); found != waiting_.end()) {
     found->second.push_back(std::move(done));
     return;
@@ -63,9 +67,9 @@ void Resolver::resolve(const Address& address, Done done) {
     return;
   }
   try {
-    std::thread([address, answer] {
+    std::thread([lookup = std::move(lookup), answer] {
       begin_thread("peer-resolve");
-      answer(look_up(address));
+      answer(lookup());
     }).detach();
   } catch (const std::system_error& error) {
     answer(fail(Code::kResourceExhausted, std::string("no thread to resolve a name: ") + error.what()));

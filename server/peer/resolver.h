@@ -29,6 +29,8 @@ class Resolver {
   // `done` comes later, on the thread of `io`; never after the destructor. Those who ask for a name that is being
   // resolved share the answer. kResourceExhausted: kResolvesMax names are.
   void resolve(const Address& address, Done done);
+  // The same for any blocking lookup. Concurrent calls with the same `key` share the result.
+  void run(const std::string& key, std::function<Result<Endpoints>()> lookup, Done done);
 
  private:
   struct Link {  // what a thread still holds when the resolver is gone

@@ -157,7 +157,7 @@ Proxy::Proxy(const std::string& target) : target_(target) {
   auto listener = Listener::bind({"http://127.0.0.1:0"});
   CHECK(listener.has_value());
   url_ = (*listener)->urls()[0];
-  socket_ = (*listener)->release()[0];
+  socket_ = (*listener)->release()[0].descriptor;
   thread_ = std::thread([this] { run(); });
 }
 

@@ -7,7 +7,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "peer/dial.h"
 
 namespace peer {
 
@@ -22,8 +21,8 @@ uint64_t token_of(TimePoint now) { return static_cast<uint64_t>(now.time_since_e
 
 }  // namespace
 
-Wire::Wire(const Timing& timing, Tcp::socket socket, Network::Lane lane, Owner& owner)
-    : socket_(std::move(socket)),
+Wire::Wire(const Timing& timing, std::shared_ptr<Stream> stream, Network::Lane lane, Owner& owner)
+    : stream_(std::move(stream)),
       lane_(lane),
       ping_period_(is_control(lane) ? timing.control_ping : timing.bulk_ping),
       dead_after_(is_control(lane) ? timing.control_dead : timing.bulk_dead),
@@ -31,9 +30,7 @@ Wire::Wire(const Timing& timing, Tcp::socket socket, Network::Lane lane, Owner& 
       parser_(lane, 0),
       last_ping_(SteadyClock::now()),
       last_sign_(last_ping_) {
-  set_options(socket_, dead_after_);
-  ErrorCode ignored;
-  socket_.non_blocking(true, ignored);  // for the last write of close()
+  stream_->set_options(dead_after_);
 }
 
 void Wire::start() { read(); }
@@ -78,12 +75,12 @@ bool Wire::fill() {
 
 void Wire::write_some() {
   const asio::const_buffer* all = buffers_.data();
-  socket_.async_write_some(Range{all + next_buffer_, all + buffers_.size()},
-                           [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
-                             if (self->owner_ == nullptr) return;
-                             if (error) return self->broken(error.message());
-                             self->advance(bytes);
-                           });
+  stream_->write_some({all + next_buffer_, all + buffers_.size()},
+                      [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
+                        if (self->owner_ == nullptr) return;
+                        if (error) return self->broken(self->stream_->describe(error));
+                        self->advance(bytes);
+                      });
 }
 
 void Wire::advance(size_t bytes) {
@@ -103,9 +100,10 @@ void Wire::advance(size_t bytes) {
 // --- Signs of life
 
 void Wire::read() {
-  socket_.async_read_some(asio::buffer(in_), [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
+  stream_->read_some(asio::buffer(in_), [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
     if (self->owner_ == nullptr) return;
-    if (error) return self->broken(error == asio::error::eof ? "connection closed by the peer" : error.message());
+    if (error)
+      return self->broken(error == asio::error::eof ? "connection closed by the peer" : self->stream_->describe(error));
     if (auto fed = self->parser_.feed(as_bytes({self->in_.data(), bytes}), *self); !fed) {
       return self->broken(fed.error().message);
     }
@@ -126,7 +124,7 @@ void Wire::on_pong(uint64_t token) {
 // watches; but a connection that bulk data flows through is no dead one, however late the pong behind the data.
 bool Wire::progressed() {
   int unacknowledged = 0;
-  if (::ioctl(socket_.native_handle(), SIOCOUTQ, &unacknowledged) != 0) return false;
+  if (::ioctl(stream_->socket().native_handle(), SIOCOUTQ, &unacknowledged) != 0) return false;
   const uint64_t acknowledged = written_ - std::min<uint64_t>(written_, static_cast<uint64_t>(unacknowledged));
   const bool more = acknowledged > acknowledged_;
   acknowledged_ = std::max(acknowledged_, acknowledged);
@@ -155,15 +153,18 @@ void Wire::broken(const std::string& why, bool silent) {
 }
 
 void Wire::close(bool flush) {
-  if (owner_ == nullptr) return;
   // Only between batches: half a frame is under way otherwise, and the other side throws the rest away anyhow.
-  if (flush && !writing_ && fill()) {
-    ErrorCode ignored;
-    (void)socket_.write_some(buffers_, ignored);
+  if (owner_ != nullptr && flush && !writing_ && fill()) {
+    stream_->try_write({buffers_.data(), buffers_.data() + buffers_.size()});
   }
   owner_ = nullptr;
-  ErrorCode ignored;
-  socket_.close(ignored);
+  stream_->close();
+}
+
+void Wire::retire() {
+  CHECK(!writing_);
+  owner_ = nullptr;
+  stream_->shutdown_send();
 }
 
 }  // namespace peer

@@ -9,6 +9,7 @@
 
 #include "peer/core.h"
 #include "peer/frame.h"
+#include "peer/stream.h"
 
 namespace peer {
 
@@ -26,7 +27,7 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
     virtual void on_broken(const std::string& why, bool silent) = 0;
   };
 
-  Wire(const Timing& timing, Tcp::socket socket, Network::Lane lane, Owner& owner);
+  Wire(const Timing& timing, std::shared_ptr<Stream> stream, Network::Lane lane, Owner& owner);
   void start();
   void write();
   void tick(TimePoint now);
@@ -34,15 +35,12 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
   void forgive(TimePoint now) { last_sign_ = now; }
   // The owner hears nothing any more. A last attempt to pass on what is at hand when `flush`.
   void close(bool flush = false);
+  // Between batches only. Like close(), but the socket stays open until close(), so that written frames still arrive.
+  void retire();
+  bool writing() const { return writing_; }
+  http::TlsSession* tls() const { return stream_->tls(); }
 
  private:
-  struct Range {  // what asio takes for a sequence of buffers
-    const boost::asio::const_buffer* first;
-    const boost::asio::const_buffer* last;
-    const boost::asio::const_buffer* begin() const { return first; }
-    const boost::asio::const_buffer* end() const { return last; }
-  };
-
   void read();
   bool fill();  // the next batch into `buffers_`
   void write_some();
@@ -53,7 +51,7 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
   void on_ping(uint64_t) override {}
   void on_pong(uint64_t token) override;
 
-  Tcp::socket socket_;
+  const std::shared_ptr<Stream> stream_;
   const Network::Lane lane_;
   const Milliseconds ping_period_;
   const Milliseconds dead_after_;

@@ -42,11 +42,7 @@ Result<std::vector<std::string>> peer_urls(const Urls& given) {
   for (const std::string& text : given) {
     const auto url = config::parse_url(text);
     if (!url) return ::fail(Code::kInvalidArgument, kErrorBadUrls);
-    if (url->scheme != config::Url::Scheme::kHttp) {
-      return ::fail(Code::kInvalidArgument,
-                    std::string(kErrorBadUrls) + ": peer URLs must use http in this version (" + url->text + ")");
-    }
-    if (url->host.empty()) return ::fail(Code::kInvalidArgument, kErrorBadUrls);
+    if (!url->is_socket() && url->host.empty()) return ::fail(Code::kInvalidArgument, kErrorBadUrls);
     urls.push_back(url->text);
   }
   std::sort(urls.begin(), urls.end());

@@ -64,13 +64,13 @@ TEST_F(Cluster, AddRefusesUrlsThatNobodyCanReach) {
     return refusal("/v3/cluster/member/add", add_request(urls));
   };
   const Error bad{Code::kInvalidArgument, "etcdserver: given member URLs are invalid"};
-  for (const char* url : {"nonsense", "", "http://a", "http://a:1/", "ftp://a:1", "http://:1"}) {
+  for (const char* url :
+       {"nonsense", "", "http://a", "http://a:1/", "ftp://a:1", "http://:1", "https://:1", "unix://"}) {
     EXPECT_EQ(refused({url}), bad) << url;
     EXPECT_EQ(refused({"http://good:1", url}), bad) << url;
   }
   EXPECT_EQ(refused({}), bad);
   EXPECT_EQ(refused(std::vector<std::string>(65, "http://a:1")), bad);
-  EXPECT_THAT(refused({"https://a:1"}).message, HasSubstr("peer URLs must use http"));
   EXPECT_TRUE(member.changes.empty());
 }
 

@@ -1,0 +1,17 @@
+// Turns the TLS flags into the TLS settings of the client and peer ports, and exports their metrics.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "config/options.h"
+#include "metrics/registry.h"
+#include "tls/tls_context.h"
+
+// Generates the certificate of --auto-tls.
+Result<http::TlsOptions> client_tls(const config::Options& options);
+// Generates the certificate of --peer-auto-tls. Null if the flags mention neither peer TLS files nor a TLS peer URL.
+Result<std::shared_ptr<http::Tls>> load_peer_tls(const config::Options& options);
+
+// `port` is the value of the label: "client" or "peer". Does nothing if `tls` is null.
+void add_tls_metrics(metrics::Registry& registry, const std::string& port, const std::shared_ptr<http::Tls>& tls);

@@ -1,0 +1,48 @@
+// Replaces a TLS connection after the certificates, CAs or CRLs were reloaded, without losing a frame: the old
+// connection carries the traffic until the new one is accepted. The previous certificate and its CA can then be revoked
+// or removed without interrupting the cluster.
+#include "peer/link.h"
+
+namespace peer {
+
+void Link::renew_if_outdated(TimePoint now) {
+  if (retired_ && now - up_since_ > core_.timing.bulk_dead) std::exchange(retired_, nullptr)->close();
+  if (state_ != State::kUp || dial_ || replacement_) return;
+  if (const http::TlsSession* tls = wire_->tls(); tls == nullptr || !tls->outdated()) return;
+  if (now < renew_after_ || urls_.empty()) return close_if_rejected();
+  start_dial([self = shared_from_this()](Result<Dialed> result) { self->renewed(std::move(result)); });
+}
+
+void Link::renewed(Result<Dialed> result) {
+  dial_.reset();
+  if (!is_accepted(result)) {
+    ++next_url_;
+    renew_after_ = SteadyClock::now() + kBackOffMax;
+    return close_if_rejected();
+  }
+  replacement_ = std::move(*result);
+  if (!wire_->writing()) switch_to_replacement();
+}
+
+void Link::close_if_rejected() {
+  if (const auto rejection = wire_->tls()->recheck()) break_off(rejection->reason);
+}
+
+// Only between two batches.
+void Link::switch_to_replacement() {
+  if (retired_) retired_->close();
+  retired_ = std::move(wire_);
+  retired_->retire();
+  start_wire(std::move(*replacement_));
+  replacement_.reset();
+  wire_->write();
+  meters_.tls_renewals.add();
+}
+
+void Link::cancel_dial() {
+  if (dial_) dial_->cancel();
+  dial_.reset();
+  replacement_.reset();
+}
+
+}  // namespace peer
