@@ -5,36 +5,13 @@ tls_test.py PROGRAM
 """
 import json, os, shutil, subprocess, sys, tempfile, time
 
+from pki import Ca
 from ports import reserve_port
 from server import Server, b64
-
-OPENSSL = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj"]
 
 
 def run(*command, stdin=b"", env=None):
     return subprocess.run(command, input=stdin, capture_output=True, timeout=30, env={**os.environ, **(env or {})})
-
-
-class Ca:
-    """A CA in a folder, and what it signs."""
-
-    def __init__(self, folder, name):
-        self.folder, self.cert, self.key = folder, f"{folder}/{name}.pem", f"{folder}/{name}.key"
-        self.call(*OPENSSL, f"/CN={name}", "-keyout", self.key, "-out", self.cert)
-
-    @staticmethod
-    def call(*command):
-        done = run(*command)
-        assert done.returncode == 0, done.stderr.decode()
-
-    def sign(self, name):
-        """Certificate and key of `name`; both are there at once, over what was there."""
-        cert, key = f"{self.folder}/{name}.pem", f"{self.folder}/{name}.key"
-        self.call(*OPENSSL, f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1", "-CA", self.cert, "-CAkey", self.key,
-                  "-keyout", key + ".new", "-out", cert + ".new")
-        os.rename(key + ".new", key)
-        os.rename(cert + ".new", cert)
-        return cert, key
 
 
 class SecureServer(Server):
