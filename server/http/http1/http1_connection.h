@@ -96,6 +96,8 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void refuse_crowded();
   void fail_connection(int status);
   HeadOptions head_options() const;
+  bool from_unlisted_origin() const;
+  std::string_view allow_origin() const;  // for the response to the current request; empty if there is none
   CallInfo call_info();
   bool pending(uint64_t call) const { return phase_ == Phase::kCall && call == call_; }
   void begin_call();

@@ -5,6 +5,7 @@
 #include "http/http1/http1_connection.h"
 #include "http/io/stream.h"
 #include "http/json/json_write.h"
+#include "http/wire/access.h"
 #include "http/wire/grpc_wire.h"
 #include "http/wire/path.h"
 
@@ -99,7 +100,14 @@ void Http1Connection::on_head() {
   body_reader_ = parser_->is_chunked() ? BodyReader::of_chunks() : BodyReader::of_length(length.value_or(0));
   set_deadline(io_.limits().body_progress_period);
   if (head_.expects_other) return fail_connection(417);
+  if (!secure() && !host_allowed(io_.shared().options.host_whitelist, head_.host)) {
+    return refuse_text(421, host_refusal(head_.host), kNoSniff);
+  }
   if (head_.method == "OPTIONS") return refuse_text(200, {});
+  // A browser sends a POST of plain text without a preflight request, so omitting the CORS headers is not enough.
+  if (from_unlisted_origin() && allow_origin().empty()) {
+    return refuse_text(403, "request refused: its origin is not listed in --cors\n", kNoSniff);
+  }
 
   // Most paths need no decoding and no cleaning.
   std::string_view path = head_.target;
@@ -121,12 +129,11 @@ void Http1Connection::on_head() {
     clean = percent_encode_path(clean);
     const std::string location = "Location: " + clean + (query_.empty() ? "" : "?" + query_) + "\r\n";
     const bool get = head_.method == "GET" || head_only();
-    HeadOptions options;
+    HeadOptions options = head_options();
     options.status = 307;
     options.more = location;
     if (get) options.content_type = "text/html; charset=utf-8";
     options.keep_alive = decide_keep_alive(/*discards_body=*/true);
-    options.http_1_1 = http_1_1_;
     std::string answer;
     const std::string page = get ? "<a href=\"" + html_escape(clean) + "\">Temporary Redirect</a>.\n\n" : "";
     io_.responses().text(answer, page, options, head_only());
@@ -247,7 +254,19 @@ HeadOptions Http1Connection::head_options() const {
   HeadOptions options;
   options.http_1_1 = http_1_1_;
   options.keep_alive = keep_alive_;
+  options.allow_origin = allow_origin();
   return options;
+}
+
+bool Http1Connection::from_unlisted_origin() const {
+  return !head_.origin.empty() && !is_same_origin(head_.origin, head_.host) &&
+         !origin_listed(io_.shared().options.cors_origins, head_.origin);
+}
+
+std::string_view Http1Connection::allow_origin() const {
+  const auto& origins = io_.shared().options.cors_origins;
+  if (allows_all(origins)) return "*";
+  return origin_listed(origins, head_.origin) ? std::string_view(head_.origin) : std::string_view();
 }
 
 void Http1Connection::refuse(std::string_view answer) {
@@ -297,7 +316,12 @@ void Http1Connection::fail_connection(int status) {
 
 // --- Calls
 
-CallInfo Http1Connection::call_info() { return {std::move(head_.token), peer_, io_.index(), call_deadline_}; }
+CallInfo Http1Connection::call_info() {
+  std::shared_ptr<const Peer> peer = peer_;
+  // A browser presents its user's certificate for any page, so only listed origins may act under that name.
+  if (from_unlisted_origin()) peer = std::make_shared<const Peer>(Peer{.address = peer_->address});
+  return {std::move(head_.token), std::move(peer), io_.index(), call_deadline_};
+}
 
 void Http1Connection::run_calls() {
   if (phase_ != Phase::kCall || endpoint_ == nullptr) return;
@@ -336,7 +360,7 @@ void Http1Connection::respond_json(std::string& body) {
   count(kCallSent);
   count(kCallHandled);
   std::string& out = out_.tail();
-  if (http_1_1_ && keep_alive_) {
+  if (http_1_1_ && keep_alive_ && allow_origin() == "*") {
     io_.responses().call_head(out, body.size());
   } else {
     HeadOptions options = head_options();

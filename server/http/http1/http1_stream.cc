@@ -147,13 +147,12 @@ void Http1Connection::pump(uint64_t) {
 
 void Http1Connection::stream_head(int status, std::string_view type, std::string_view more) {
   stream_headed_ = true;
-  HeadOptions options;
+  HeadOptions options = head_options();
   options.status = status;
   options.content_type = type;
   // Without this, nginx holds messages back until its buffer is full.
   const std::string headers = std::string(more) + "X-Accel-Buffering: no\r\n";
   options.more = headers;
-  options.http_1_1 = http_1_1_;
   options.chunked = http_1_1_;
   if (!http_1_1_) keep_alive_ = false;  // the end of the answer is the end of the connection
   options.keep_alive = keep_alive_;

@@ -27,6 +27,8 @@ bool is_length(std::string_view text) {
 void RequestHead::clear() {
   method.clear();
   target.clear();
+  host.clear();
+  origin.clear();
   token.clear();
   grpc_timeout.clear();
   has_grpc_timeout = has_host = expects_continue = expects_other = foreign_encoding = grpc_token = needs_leader = false;
@@ -68,6 +70,10 @@ void RequestParser::on_field_impl(field name, string_view text, string_view valu
   switch (name) {
     case field::host:
       head_.has_host = true;
+      head_.host = std_view(value);
+      return;
+    case field::origin:
+      head_.origin = std_view(value);
       return;
     case field::content_length:
       if (!is_length(std_view(value))) error = beast::http::error::bad_content_length;

@@ -15,6 +15,8 @@ namespace http {
 struct RequestHead {
   std::string method;
   std::string target;
+  std::string host;
+  std::string origin;
   std::string token;         // Grpc-Metadata-Token, else Authorization; without "Bearer "
   std::string grpc_timeout;  // Grpc-Timeout
   bool has_grpc_timeout = false;

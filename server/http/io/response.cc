@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view kCors =
     "Access-Control-Allow-Headers: accept, content-type, authorization\r\n"
     "Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
-    "Access-Control-Allow-Origin: *\r\n";
+    "Access-Control-Allow-Origin: ";
 constexpr std::string_view kCallType =
     "Content-Type: application/json\r\n"
     "Grpc-Metadata-Content-Type: application/grpc\r\n";
@@ -96,6 +96,8 @@ std::string_view reason_phrase(int status) {
       return "Request Entity Too Large";
     case 417:
       return "Expectation Failed";
+    case 421:
+      return "Misdirected Request";
     case 429:
       return "Too Many Requests";
     case 431:
@@ -121,7 +123,7 @@ void Responses::refresh() {
   second_ = now;
   date_ = date_line(now);
   call_head_ = "HTTP/1.1 200 OK\r\n";
-  call_head_.append(kCors).append(kCallType).append(date_).append("Content-Length: ");
+  call_head_.append(kCors).append("*\r\n").append(kCallType).append(date_).append("Content-Length: ");
 }
 
 void Responses::call_head(std::string& out, size_t length) {
@@ -135,7 +137,9 @@ void Responses::head(std::string& out, const HeadOptions& options) {
   refresh();
   out.append(options.http_1_1 ? "HTTP/1.1 " : "HTTP/1.0 ");
   append_number(out, static_cast<size_t>(options.status));
-  out.append(" ").append(reason_phrase(options.status)).append("\r\n").append(kCors);
+  out.append(" ").append(reason_phrase(options.status)).append("\r\n");
+  if (!options.allow_origin.empty()) out.append(kCors).append(options.allow_origin).append("\r\n");
+  if (options.allow_origin != "*") out.append("Vary: Origin\r\n");
   if (!options.content_type.empty()) out.append("Content-Type: ").append(options.content_type).append("\r\n");
   out.append(options.more).append(date_);
   if (options.length) {

@@ -1,4 +1,4 @@
-// The heads of HTTP/1.x answers, as etcd sends them: CORS headers on every one, a date, no server name.
+// The heads of HTTP/1.x answers, as etcd sends them: CORS headers, a date, no server name.
 #pragma once
 
 #include <ctime>
@@ -23,13 +23,14 @@ struct HeadOptions {
   bool chunked = false;
   bool http_1_1 = true;
   bool keep_alive = true;
+  std::string_view allow_origin = "*";  // empty: no CORS headers
 };
 
 // One per io thread: it remembers the current second's date and the head of a good answer.
 class Responses {
  public:
   void head(std::string& out, const HeadOptions& options);
-  // The head of a call's response message: the one that must be fast.
+  // The head of a call's response message: the one that must be fast. It allows every origin.
   void call_head(std::string& out, size_t length);
 
   // Whole answers.

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <string>
+#include <vector>
 
 #include "http/router/handler.h"
 #include "http/wire/limits.h"
@@ -24,6 +26,9 @@ struct ServerOptions {
   // `leaderless_max` without one.
   std::function<bool()> has_leader = {};
   std::chrono::milliseconds leaderless_max{1000};
+  // Both apply to HTTP/1.x only; empty or "*" allows all.
+  std::vector<std::string> cors_origins = {};    // origins of the web pages that may send requests
+  std::vector<std::string> host_whitelist = {};  // host names accepted on connections without TLS
 };
 
 }  // namespace http
