@@ -1,0 +1,63 @@
+#include "auth/sessions.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <vector>
+
+namespace auth {
+
+bool Session::use(Time now) {
+  const Time expires = expiry();
+  if (now >= expires) return false;
+  // Rounded, so that a busy token's cache line is not written on every request.
+  if (now + idle_ttl_ > expires + std::chrono::milliseconds(10)) {
+    expiry_.store(now + idle_ttl_, std::memory_order_relaxed);
+  }
+  return true;
+}
+
+// etcd's shape: letters, a dot and digits. The letters carry 141 random bits.
+std::string Sessions::new_token(Random& random) {
+  std::string token(30, 'a');
+  for (char& letter : token) letter = static_cast<char>('a' + random.next() % 26);
+  return token + ".1";
+}
+
+Bytes Sessions::digest_of(std::string_view token) {
+  Bytes digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(),
+         reinterpret_cast<unsigned char*>(digest.data()));
+  return digest;
+}
+
+void Sessions::add(const Bytes& digest, Identity identity, Session::Time now, Session::Time age) {
+  if (age >= ttl_) return;
+  MutexLock lock(mutex_);
+  if (sessions_.size() >= sweep_at_) sweep(now);
+  const Session::Time expiry = now + ttl_ - std::max(age, Session::Time::zero());
+  sessions_[digest] = std::make_shared<Session>(std::move(identity), expiry, ttl_);
+}
+
+std::shared_ptr<Session> Sessions::find(std::string_view token) const {
+  const Bytes digest = digest_of(token);
+  MutexLock lock(mutex_);
+  const auto found = sessions_.find(digest);
+  return found == sessions_.end() ? nullptr : found->second;
+}
+
+void Sessions::sweep(Session::Time now) {
+  Session::Time cutoff = now;
+  if (sessions_.size() >= capacity_) {
+    std::vector<Session::Time> expiries;
+    expiries.reserve(sessions_.size());
+    for (const auto& [digest, session] : sessions_) expiries.push_back(session->expiry());
+    const auto tenth = expiries.begin() + std::ssize(expiries) / 10;
+    std::nth_element(expiries.begin(), tenth, expiries.end());
+    cutoff = std::max(now, *tenth);
+  }
+  std::erase_if(sessions_, [cutoff](const auto& entry) { return entry.second->expiry() <= cutoff; });
+  sweep_at_ = std::min(capacity_, 2 * sessions_.size() + 64);
+}
+
+}  // namespace auth
