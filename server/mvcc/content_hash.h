@@ -16,4 +16,7 @@ uint64_t hash_bytes(std::string_view bytes, uint64_t seed);
 uint64_t content_hash_of(std::string_view key, std::string_view value, int64_t create_revision, int64_t mod_revision,
                          int64_t version, int64_t lease);
 
+// The share of the stored users and roles in store::Meta::content_hash. 0 without any, as in format 1.
+inline uint64_t auth_hash_of(std::string_view stored) { return stored.empty() ? 0 : hash_bytes(stored, 0); }
+
 }  // namespace mvcc

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "mvcc/content_hash.h"
 #include "mvcc/parts.h"
 
 namespace mvcc {
@@ -11,7 +12,7 @@ class StoredMvcc final : public Mvcc {
  public:
   StoredMvcc(store::Store& store, const Options& options)
       : parts_(store, options.cache_bytes),
-        writer_(parts_, store.meta().content_hash),
+        writer_(parts_, store.meta().content_hash - auth_hash_of(store.meta().auth.view())),
         compactor_(parts_, options, store.meta().compaction_finished) {}
 
   Status load(const std::function<void(std::string_view key, int64_t lease)>& on_key) {

@@ -83,6 +83,9 @@ void encode(const Manifest& manifest, Bytes& out) {
   append_integer(out, static_cast<uint32_t>(manifest.alarms.size()));
   out += manifest.membership;
   out += manifest.alarms;
+  if (manifest.auth.empty()) return;
+  append_integer(out, static_cast<uint32_t>(manifest.auth.size()));
+  out += manifest.auth;
 }
 
 void encode(const Row& row, Bytes& out) {
@@ -154,7 +157,7 @@ bool chunk_matches(BytesView header_and_payload) {
   return crc32c(header_and_payload.subspan(kChunkHeaderBytes), crc) == load_integer<uint32_t>(header_and_payload, 12);
 }
 
-Result<Manifest> decode_manifest(BytesView payload, bool newer) {
+Result<Manifest> decode_manifest(BytesView payload, uint32_t format) {
   Cursor cursor(payload);
   if (!cursor.has(kManifestBytes)) return fail(Code::kDataLoss, "its manifest is too short");
   Manifest manifest;
@@ -170,7 +173,15 @@ Result<Manifest> decode_manifest(BytesView payload, bool newer) {
   const auto membership = cursor.bytes(membership_bytes);
   const auto alarms = membership ? cursor.bytes(alarms_bytes) : std::nullopt;
   const bool fits = membership && alarms && membership_bytes <= kBlobBytesMax && alarms_bytes <= kBlobBytesMax;
-  if (!fits || (!newer && !cursor.empty())) return fail(Code::kDataLoss, "its manifest has a wrong length");
+  std::optional<std::string_view> auth = "";
+  if (format >= kAuthFormat && !cursor.empty()) {
+    auth = cursor.has(sizeof(uint32_t)) ? cursor.bytes(cursor.integer<uint32_t>()) : std::nullopt;
+    if (auth && auth->empty()) auth.reset();  // never written
+  }
+  if (!fits || !auth || (format <= kFormat && !cursor.empty())) {
+    return fail(Code::kDataLoss, "its manifest has a wrong length");
+  }
+  manifest.auth = *auth;
   manifest.membership = *membership;
   manifest.alarms = *alarms;
   return manifest;

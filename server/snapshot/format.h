@@ -15,8 +15,8 @@
 
 namespace snapshot {
 
-inline constexpr uint32_t kFormat = 1;
-inline constexpr uint32_t kOldestReader = 1;
+inline constexpr uint32_t kFormat = 2;      // the newest that this build reads
+inline constexpr uint32_t kAuthFormat = 2;  // the manifest ends with users and roles; written only if there are any
 
 inline constexpr size_t kHeaderBytes = 32;
 inline constexpr size_t kChunkHeaderBytes = 16;
@@ -39,6 +39,7 @@ struct Manifest {
   uint64_t content_hash = 0;
   Bytes membership = {};  // serialized by `apply`
   Bytes alarms = {};      // serialized by `apply`
+  Bytes auth = {};        // serialized by `apply`
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
 
@@ -70,8 +71,8 @@ struct Counts {
 enum class ChunkType : uint32_t { kManifest = 1, kLeases = 2, kRows = 3 };
 
 struct Header {
-  uint32_t format = kFormat;
-  uint32_t oldest_reader = kOldestReader;
+  uint32_t format = 1;
+  uint32_t oldest_reader = 1;
 };
 struct ChunkHeader {
   ChunkType type = ChunkType::kManifest;
@@ -99,8 +100,8 @@ Result<Header> decode_header(BytesView bytes);    // kFailedPrecondition: asks f
 Result<Trailer> decode_trailer(BytesView bytes);  // exactly kTrailerBytes
 ChunkHeader decode_chunk_header(BytesView bytes);
 bool chunk_matches(BytesView header_and_payload);
-// `newer`: the file's format is newer than this reader; what follows the fields that are known is skipped.
-Result<Manifest> decode_manifest(BytesView payload, bool newer);
+// If the file's `format` is newer than this reader, unknown trailing fields are skipped.
+Result<Manifest> decode_manifest(BytesView payload, uint32_t format);
 Status decode_leases(BytesView payload, std::vector<Lease>& out);
 Status decode_rows(BytesView payload, std::vector<Row>& out);
 

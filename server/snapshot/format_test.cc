@@ -72,7 +72,7 @@ TEST(Snapshot, ANewerFormatIsReadIfItSaysSoAndRefusedElse) {
   const auto refused = Reader::open(disk, kPath);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kFailedPrecondition);
-  EXPECT_THAT(refused.error().message, HasSubstr("requires a release that reads format 2"));
+  EXPECT_THAT(refused.error().message, HasSubstr("requires a release that reads format 3"));
 }
 
 TEST(Snapshot, TakesNoMoreMemoryThanAChunk) {

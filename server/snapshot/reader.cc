@@ -18,7 +18,7 @@ Result<std::unique_ptr<Reader>> Reader::open(Disk& disk, const std::string& path
   ChunkHeader header;
   TRY_ASSIGN(const BytesView payload, reader->load_chunk(&header));
   if (header.type != ChunkType::kManifest) return reader->damaged("it does not begin with its manifest");
-  auto manifest = decode_manifest(payload, reader->header_.format > kFormat);
+  auto manifest = decode_manifest(payload, reader->header_.format);
   if (!manifest) return reader->damaged(manifest.error().message);
   reader->manifest_ = std::move(*manifest);
   return reader;

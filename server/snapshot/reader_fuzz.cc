@@ -36,9 +36,9 @@ void decode_payloads(BytesView input) {
     for (const Lease& lease : leases) encode(lease, again);
     CHECK(again == as_text(input));
   }
-  for (const bool newer : {false, true}) {
-    const auto manifest = decode_manifest(input, newer);
-    if (!manifest || newer) continue;
+  for (uint32_t format = 1; format <= kFormat + 1; ++format) {
+    const auto manifest = decode_manifest(input, format);
+    if (!manifest || format > kFormat) continue;
     Bytes again;
     encode(*manifest, again);
     CHECK(again == as_text(input));

@@ -12,7 +12,7 @@ Result<std::unique_ptr<Writer>> Writer::create(Disk& disk, const std::string& pa
   TRY(file->truncate(0));
   std::unique_ptr<Writer> writer(new Writer(std::move(file)));
   Bytes header;
-  encode(Header{}, header);
+  encode(manifest.auth.empty() ? Header{} : Header{.format = kAuthFormat, .oldest_reader = kAuthFormat}, header);
   TRY(writer->write(as_bytes(header)));
   encode(manifest, writer->chunk_);
   TRY(writer->flush());

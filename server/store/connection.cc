@@ -187,6 +187,13 @@ Status Connection::load_blobs(Meta* meta) {
   CHECK(found);
   meta->membership = blobs.bytes(0);
   meta->alarms = blobs.bytes(1);
+  TRY_ASSIGN(auto table, prepare("SELECT 1 FROM sqlite_schema WHERE name='auth'"));
+  TRY_ASSIGN(const bool has_auth, table.step());
+  if (!has_auth) return {};
+  TRY_ASSIGN(auto auth, prepare("SELECT state FROM auth WHERE id=1"));
+  TRY_ASSIGN(const bool has_state, auth.step());
+  if (!has_state) return fail(Code::kDataLoss, path_ + ": has no auth row" + kAdviceDamage);
+  meta->auth = SharedBytes(Bytes(auth.bytes(0)));
   return {};
 }
 

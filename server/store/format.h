@@ -20,9 +20,10 @@ inline constexpr size_t kChecksumOffset = kPageBytes - kReservedBytes;
 inline constexpr uint32_t kApplicationId = 0x436f6e63;  // "Conc"
 // In the database header's user_version: the oldest format whose programs can read the files in the upper half, the
 // format in the lower.
-inline constexpr uint32_t kFormat = 1;
-inline constexpr uint32_t kOldestReader = 1;
-inline constexpr uint32_t kUserVersion = kOldestReader << 16 | kFormat;
+inline constexpr uint32_t kFormat = 2;                 // the newest that this build reads
+inline constexpr uint32_t kUserVersion = 1 << 16 | 1;  // of a new store
+// With the `auth` table. A release that ignored it would serve the data without authentication.
+inline constexpr uint32_t kAuthUserVersion = 2 << 16 | 2;
 
 // Of SQLite's database header (https://sqlite.org/fileformat2.html, 1.3).
 inline constexpr size_t kUserVersionOffset = 60;

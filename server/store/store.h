@@ -48,6 +48,20 @@ struct LeaseRow {
   friend bool operator==(const LeaseRow&, const LeaseRow&) = default;
 };
 
+// Immutable bytes that are cheap to copy and, between copies, to compare.
+class SharedBytes {
+ public:
+  SharedBytes() = default;
+  explicit SharedBytes(Bytes bytes) : bytes_(std::make_shared<const Bytes>(std::move(bytes))) {}
+  std::string_view view() const { return bytes_ ? std::string_view(*bytes_) : std::string_view(); }
+  friend bool operator==(const SharedBytes& a, const SharedBytes& b) {
+    return a.bytes_ == b.bytes_ || a.view() == b.view();
+  }
+
+ private:
+  std::shared_ptr<const Bytes> bytes_;
+};
+
 // Everything that is one value for the whole store, saved in the same transaction as the rows it speaks of.
 struct Meta {
   uint64_t applied_index = 0;
@@ -58,6 +72,7 @@ struct Meta {
   uint64_t content_hash = 0;         // incremental hash of the logical content
   Bytes membership;                  // serialized by `apply`
   Bytes alarms;                      // serialized by `apply`
+  SharedBytes auth = {};             // users and roles; storing the first ones raises the store to format 2
   friend bool operator==(const Meta&, const Meta&) = default;
 };
 
@@ -93,12 +108,12 @@ struct Stats {
 class ReadTxn {
  public:
   virtual ~ReadTxn() = default;          // gives its connection back
-  virtual const Meta& meta() const = 0;  // of this view (without membership and alarms: those are empty here)
+  virtual const Meta& meta() const = 0;  // of this view (without membership, alarms and auth: those are empty here)
   // nullopt: no such row. kDataLoss: a page does not match its checksum.
   virtual Result<std::optional<Row>> row(RowId id) = 0;
   // Rows with from <= id < to in order, until the visitor returns false. `heads_only` leaves the values out.
   virtual Status scan(RowId from, RowId to, bool heads_only, const std::function<bool(const RowView&)>& visit) = 0;
-  // What else makes up the state of this commit, for snapshots: meta with membership and alarms, and the lease table.
+  // What else makes up the state of this commit, for snapshots: all of meta, and the lease table.
   virtual Result<Meta> whole_meta() = 0;
   virtual Result<std::vector<LeaseRow>> leases() = 0;
 };

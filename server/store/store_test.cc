@@ -285,7 +285,7 @@ TEST_F(StoreTest, ANewerFormatIsRefusedUntouched) {
     disk_.put(kDatabase, as_bytes(file));
   };
   disk_.put(kWal, {});
-  set_version(2);
+  set_version(kFormat + 1);
   const auto refused = open_store(disk_);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kFailedPrecondition);
@@ -294,6 +294,38 @@ TEST_F(StoreTest, ANewerFormatIsRefusedUntouched) {
   EXPECT_EQ(*disk_.content(kWal), "");
   set_version(1);
   EXPECT_TRUE(open_store(disk_)) << "format 9 says that readers of format 1 can cope";
+}
+
+TEST_F(StoreTest, TheFirstAuthStateMigratesToFormat2WithinAnyTransaction) {
+  for (int variant = 0; variant < 8; ++variant) {
+    SCOPED_TRACE(variant);
+    MemoryDisk disk;
+    test::make_folder(disk);
+    auto store = *open_store(disk);
+    const Bytes large(20'000, 'v');
+    Meta meta;
+    meta.auth = SharedBytes(Bytes(10'000, 'a'));
+    if ((variant & 1) != 0) {  // leaves free pages that were never written
+      auto txn = *store->begin();
+      ASSERT_TRUE(txn->put_row({.id = 1, .key = "k", .value = large}) && txn->delete_row(1) && txn->commit());
+    }
+    for (const bool commits : {false, true}) {
+      EXPECT_EQ((*store->read())->whole_meta(), Meta());
+      auto txn = *store->begin();
+      ASSERT_TRUE((variant & 2) == 0 || txn->put_row({.id = 2, .key = "k", .value = large}));
+      ASSERT_TRUE((variant & 4) == 0 || txn->delete_row(2));
+      ASSERT_TRUE(txn->set_meta(meta));
+      ASSERT_TRUE(!commits || txn->commit());
+    }
+    EXPECT_EQ((*store->read())->whole_meta(), meta);
+    store.reset();
+    store = *open_store(disk);
+    EXPECT_EQ(store->meta(), meta);
+    EXPECT_EQ((*store->read())->row(2).value().value_or(Row()).value, (variant & 6) == 2 ? large : "");
+    ASSERT_TRUE(store->begin_checkpoint() && store->run_checkpoint());
+    store->end_checkpoint();
+    EXPECT_EQ(disk.content(kDatabase)->substr(kUserVersionOffset, 4), Bytes("\0\2\0\2", 4));
+  }
 }
 
 TEST_F(StoreTest, AnotherSqliteDatabaseIsRefused) {

@@ -1,6 +1,7 @@
 #include "store/write_txn.h"
 
 #include "base/check.h"
+#include "store/format.h"
 
 namespace store {
 
@@ -77,8 +78,26 @@ Status SqliteStore::SqliteWriteTxn::set_meta(const Meta& meta) {
     TRY(run(store_.statements_.set_meta_blobs.bind(1, std::string_view(meta.membership))
                 .bind(2, std::string_view(meta.alarms))));
   }
+  if (meta.auth != meta_.auth) {
+    state_ = put_auth(meta.auth.view());
+    TRY(state_);
+  }
   meta_ = meta;
   return {};
+}
+
+// The migration to format 2 is part of the transaction, so a crash leaves either format whole.
+Status SqliteStore::SqliteWriteTxn::put_auth(std::string_view state) {
+  Connection& writer = *store_.writer_;
+  if (meta_.auth.view().empty()) {
+    // The table's root displaces another page, whose old position SQLite then reads. If this transaction allocated it,
+    // it must be in the -wal first: the VFS takes a page that was never written for corruption.
+    TRY(writer.status_of(sqlite3_db_cacheflush(writer.handle())));
+    TRY(writer.run("CREATE TABLE auth(id INTEGER PRIMARY KEY CHECK(id=1), state BLOB NOT NULL) STRICT"));
+    TRY(writer.run("PRAGMA user_version=" + std::to_string(kAuthUserVersion)));
+  }
+  TRY_ASSIGN(auto insert, writer.prepare("INSERT OR REPLACE INTO auth VALUES(1, ?1)"));
+  return insert.bind(1, state).run();
 }
 
 Status SqliteStore::SqliteWriteTxn::commit() {

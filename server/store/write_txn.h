@@ -18,6 +18,7 @@ class SqliteStore::SqliteWriteTxn final : public WriteTxn {
 
  private:
   Status run(Statement& statement);
+  Status put_auth(std::string_view state);
   void rollback();
   SqliteStore& store_;
   Meta meta_;

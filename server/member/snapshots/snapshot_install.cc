@@ -153,7 +153,7 @@ Result<bool> SnapshotInstall::load_chunk() {
 // The rows are all there and the file was whole. Meta goes last: without it the store is an empty one.
 Status SnapshotInstall::finish() {
   const snapshot::Manifest& from = manifest();
-  if (hash_->sum() != from.content_hash) {
+  if (hash_->sum() + mvcc::auth_hash_of(from.auth) != from.content_hash) {
     return ::fail(
         Code::kDataLoss,
         file_ + ": rows do not match the content hash in the manifest. The source member has a corrupt store or a bug");
@@ -168,7 +168,8 @@ Status SnapshotInstall::finish() {
                        .compaction_finished = from.compaction_finished,
                        .content_hash = from.content_hash,
                        .membership = from.membership,
-                       .alarms = from.alarms}));
+                       .alarms = from.alarms,
+                       .auth = store::SharedBytes(from.auth)}));
     TRY(txn->commit());
   }
   TRY(checkpoint());

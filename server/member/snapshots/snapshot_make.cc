@@ -30,7 +30,8 @@ snapshot::Manifest manifest_of(const store::Meta& meta, uint64_t cluster_id) {
           .compaction_finished = meta.compaction_finished,
           .content_hash = meta.content_hash,
           .membership = meta.membership,
-          .alarms = meta.alarms};
+          .alarms = meta.alarms,
+          .auth = Bytes(meta.auth.view())};
 }
 
 }  // namespace
