@@ -146,6 +146,35 @@ void HubImpl::cancel(StreamImpl& stream, int64_t watch_id) {
   run(effects);
 }
 
+void HubImpl::refuse(StreamImpl& stream, const std::string& reason) {
+  const int64_t published = mvcc_.published().revision;
+  Effects effects;
+  {
+    MutexLock lock(mutex_);
+    auto answer = builder_.answer(std::max(revision_, published), kNoWatchId, [&](auto* message) {
+      message->set_created(true);
+      message->set_canceled(true);
+      message->set_cancel_reason(reason);
+    });
+    stream.push_answer(std::move(answer), effects);
+  }
+  run(effects);
+}
+
+void HubImpl::cancel_where(StreamImpl& stream, const Stream::Objection& objection) {
+  Effects effects;
+  {
+    MutexLock lock(mutex_);
+    for (auto& [id, watcher] : stream.notes.watchers) {
+      if (watcher.group == nullptr) continue;
+      const KeyRange& range = watcher.group->range;
+      const auto reason = objection(range.key, range.kind == KeyRange::Kind::kFromKey ? Bytes(1, '\0') : range.end);
+      if (reason) end(watcher, *reason, effects);
+    }
+  }
+  run(effects);
+}
+
 void HubImpl::close(StreamImpl& stream) {
   StreamImpl::Notes& notes = stream.notes;
   bool more = true;

@@ -64,8 +64,13 @@ class Stream {
   virtual ~Stream() = default;
   // Answers come through take(), in the stream's order, as etcd's: created, or created + canceled with a reason.
   virtual void create(const etcdserverpb::WatchCreateRequest& request) = 0;
-  virtual void cancel(int64_t watch_id) = 0;  // an unknown id is ignored, as etcd does
-  virtual void progress() = 0;                // answered once every watcher of the stream has joined the tip
+  virtual void cancel(int64_t watch_id) = 0;           // an unknown id is ignored, as etcd does
+  virtual void progress() = 0;                         // answered once every watcher of the stream has joined the tip
+  virtual void refuse(const std::string& reason) = 0;  // responds to a create request with created + canceled
+  // Cancels each watch for which `objection` returns a reason; events that are already queued are still delivered.
+  // Unlike the other calls, this one may run concurrently with them. `objection` runs under the hub's mutex.
+  using Objection = std::function<std::optional<std::string>(const Bytes& key, const Bytes& range_end)>;
+  virtual void cancel_where(const Objection& objection) = 0;
   // The next response, nullptr: nothing now (the stream's `wake` will be called). Values before an event's revision
   // (prev_kv) are read here.
   virtual ResponsePtr take() = 0;

@@ -55,6 +55,8 @@ class HubImpl final : public Hub {
   void create(StreamImpl& stream, const etcdserverpb::WatchCreateRequest& request) EXCLUDES(mutex_);
   void cancel(StreamImpl& stream, int64_t watch_id) EXCLUDES(mutex_);
   void progress(StreamImpl& stream) EXCLUDES(mutex_);
+  void refuse(StreamImpl& stream, const std::string& reason) EXCLUDES(mutex_);
+  void cancel_where(StreamImpl& stream, const Stream::Objection& objection) EXCLUDES(mutex_);
   void close(StreamImpl& stream) EXCLUDES(mutex_);
   void unblock(StreamImpl& stream) EXCLUDES(mutex_);  // it was read: those with room again may go on
   const Options& options() const { return options_; }

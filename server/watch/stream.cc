@@ -23,6 +23,10 @@ void StreamImpl::cancel(int64_t watch_id) { hub_.cancel(*this, watch_id); }
 
 void StreamImpl::progress() { hub_.progress(*this); }
 
+void StreamImpl::refuse(const std::string& reason) { hub_.refuse(*this, reason); }
+
+void StreamImpl::cancel_where(const Objection& objection) { hub_.cancel_where(*this, objection); }
+
 ResponsePtr StreamImpl::take() {
   if (next_part_ < parts_.size()) {
     auto part = std::move(parts_[next_part_++]);

@@ -32,6 +32,8 @@ class StreamImpl final : public Stream, public std::enable_shared_from_this<Stre
   void create(const etcdserverpb::WatchCreateRequest& request) override;
   void cancel(int64_t watch_id) override;
   void progress() override;
+  void refuse(const std::string& reason) override;
+  void cancel_where(const Objection& objection) override;
   ResponsePtr take() override;
   bool crowded() const override;
   void close() override;
