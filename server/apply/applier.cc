@@ -7,6 +7,7 @@
 #include "apply/alarms.h"
 #include "base/check.h"
 #include "base/thread.h"
+#include "mvcc/content_hash.h"
 
 namespace apply {
 namespace {
@@ -24,7 +25,9 @@ struct Applier::State {
   explicit State(Parts with)
       : parts(with),
         alarms(trusted(Alarms::parse(parts.store.meta().alarms))),
-        members(trusted(Members::parse(parts.store.meta().membership))) {}
+        members(trusted(Members::parse(parts.store.meta().membership))),
+        auth(trusted(auth::State::parse(parts.store.meta().auth.view()))),
+        auth_hash(mvcc::auth_hash_of(parts.store.meta().auth.view())) {}
 
   Result<Applied> run(Batch& batch, std::span<const LogEntry> entries);
   Status commit(Batch& batch);
@@ -36,6 +39,9 @@ struct Applier::State {
   mutable Mutex mutex;
   Alarms alarms GUARDED_BY(mutex);  // of the last commit; written by the apply thread only
   Members members GUARDED_BY(mutex);
+  auth::Authority auth;
+  uint64_t auth_hash;  // of the last commit
+  std::function<void(const Login&)> on_login = [](const Login&) {};
 
   // Physical compactions that are applied and wait for their rows to be gone; as many as clients wait for.
   struct Waiting {
@@ -115,6 +121,7 @@ Result<Applied> Applier::apply(std::span<const LogEntry> entries) {
     batch.alarms = state.alarms;
     batch.members = state.members;
   }
+  batch.auth = state.auth.state();
   auto applied = state.run(batch, entries);
   Status committed;
   if (applied) committed = state.commit(batch);
@@ -156,7 +163,10 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
 
 Status Applier::State::commit(Batch& batch) {
   batch.meta.revision = batch.writer.revision();
-  batch.meta.content_hash = parts.mvcc.content_hash();
+  const bool auth_changed = batch.auth != auth.state();
+  if (auth_changed) batch.meta.auth = store::SharedBytes(batch.auth->stored().SerializeAsString());
+  batch.meta.content_hash =
+      parts.mvcc.content_hash() + (auth_changed ? mvcc::auth_hash_of(batch.meta.auth.view()) : auth_hash);
   batch.meta.alarms = batch.alarms.serialize();
   batch.meta.membership = batch.members.serialize();
   TRY(batch.txn.set_meta(batch.meta));
@@ -171,6 +181,11 @@ void Applier::State::publish(Batch& batch) {
     alarms = std::move(batch.alarms);
     members = std::move(batch.members);
   }
+  if (batch.auth != auth.state()) {
+    auth_hash = mvcc::auth_hash_of(batch.meta.auth.view());
+    auth.publish(batch.auth);
+  }
+  for (const Login& login : batch.logins) on_login(login);
   waiting.splice(waiting.end(), waiting_staged);
   parts.mvcc.publish({.revision = batch.meta.revision,
                       .compacted = batch.meta.compacted,
@@ -192,12 +207,18 @@ void Applier::replace_store(store::Store& store, lease::Table& leases, const std
     state.alarms = trusted(Alarms::parse(meta.alarms));
     state.members = trusted(Members::parse(meta.membership));
   }
+  state.auth_hash = mvcc::auth_hash_of(meta.auth.view());
+  state.auth.publish(trusted(auth::State::parse(meta.auth.view())));
   switch_mvcc();
   parts.hub.publish({}, meta.revision);  // watchers read the skipped revisions from history
   parts.hub.compacted(meta.compacted);
 }
 
 store::Store& Applier::store() const { return state_->parts.store; }
+
+void Applier::on_login(std::function<void(const Login&)> notify) { state_->on_login = std::move(notify); }
+
+auth::Authority& Applier::auth() const { return state_->auth; }
 
 Result<Applier::Slice> Applier::step() {
   State& state = *state_;
@@ -236,7 +257,7 @@ Result<bool> Applier::State::compact() {
   auto slice = [&]() -> Result<bool> {
     TRY_ASSIGN(const bool done, parts.mvcc.compact_step(*txn, kCompactRowsPerSlice));
     if (done) meta.compaction_finished = meta.compacted;
-    meta.content_hash = parts.mvcc.content_hash();
+    meta.content_hash = parts.mvcc.content_hash() + auth_hash;
     TRY(txn->set_meta(meta));
     TRY(txn->commit());
     return !done;

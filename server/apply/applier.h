@@ -15,6 +15,7 @@
 #include "apply/execute.h"
 #include "apply/members.h"
 #include "apply/reply.h"
+#include "auth/authority.h"
 #include "base/entry.h"
 #include "base/result.h"
 #include "lease/table.h"
@@ -91,6 +92,10 @@ class Applier {
   // they are. When this returns, no deletion is under way either (it waits for a slice that is). Whoever lets go wakes
   // the apply thread for the slices that are due. Any thread.
   void hold_compaction(bool held);
+
+  // Set before the first entry is applied. Called for each login before its batch is published.
+  void on_login(std::function<void(const Login&)> notify);
+  auth::Authority& auth() const;  // any thread
 
   // Any thread (copies).
   std::vector<Member> members() const;

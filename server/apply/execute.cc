@@ -4,9 +4,12 @@
 
 #include <algorithm>
 
+#include "apply/authorize.h"
 #include "apply/entry_version.h"
 #include "apply/shape.h"
 #include "apply/txn.h"
+#include "auth/change.h"
+#include "auth/errors.h"
 
 namespace apply {
 namespace {
@@ -122,7 +125,26 @@ Result<Reply> alarm(Batch& batch, const etcdserverpb::AlarmRequest& request) {
   return answer(batch, std::make_unique<etcdserverpb::AlarmResponse>(std::move(*response)));
 }
 
+Reply change_auth(Batch& batch, const conclavepb::AuthChange& change) {
+  auto next = auth::apply_change(batch.auth, change);
+  if (!next) return refuse(next.error());
+  batch.auth = std::move(*next);
+  return Reply{};
+}
+
+Reply log_in(Batch& batch, const Entry& entry) {
+  if (!batch.auth->enabled()) return refuse(auth::kNotEnabled.code, auth::kNotEnabled.message);
+  batch.logins.push_back({entry.login().token_digest(), {entry.user(), entry.auth_revision()}, entry.wall_ms()});
+  return Reply{};
+}
+
+Status check_caller(const Batch& batch, const Entry& entry) {
+  if (!batch.auth->enabled() || entry.internal()) return {};
+  return authorize(*batch.auth, {entry.user(), entry.auth_revision()}, auth::demand_of(entry), batch.leases);
+}
+
 Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& entry, bool answer_wanted) {
+  if (Status permitted = check_caller(batch, entry); !permitted) return refuse(permitted.error());
   if (Status allowed = check_alarms(batch, entry); !allowed) {
     const bool expiry = entry.has_lease_revoke() && entry.lease_revoke().term() == log.term;
     if (expiry) batch.revocations_refused.push_back(entry.lease_revoke().id());
@@ -151,7 +173,9 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
       batch.attributes = true;
       return Reply{};
     case Entry::kAuthChange:
+      return change_auth(batch, entry.auth_change());
     case Entry::kLogin:
+      return log_in(batch, entry);
     case Entry::COMMAND_NOT_SET:
       break;
   }
@@ -164,7 +188,9 @@ Result<Executed> execute_membership(Batch& batch, const LogEntry& log) {
   Executed executed;
   executed.request_id = change.request_id();
   executed.proposer = change.proposer();
-  if (Status done = batch.members.change(change); !done) executed.reply = refuse(done.error());
+  Status done = authorize(*batch.auth, {change.user(), change.auth_revision()}, auth::Demand{}, batch.leases);
+  if (done) done = batch.members.change(change);
+  if (!done) executed.reply = refuse(done.error());
   return executed;
 }
 

@@ -8,6 +8,8 @@
 #include "apply/alarms.h"
 #include "apply/members.h"
 #include "apply/reply.h"
+#include "auth/identity.h"
+#include "auth/state.h"
 #include "base/entry.h"
 #include "base/result.h"
 #include "lease/table.h"
@@ -24,6 +26,13 @@ struct LeaseChange {
   int64_t remaining = 0;  // of kCheckpointed
 };
 
+// A simple token that was issued.
+struct Login {
+  Bytes token_digest;
+  auth::Identity identity;
+  int64_t wall_ms = 0;
+};
+
 // What a batch has staged so far, and where it stages. All of it is committed or given up together.
 struct Batch {
   store::WriteTxn& txn;
@@ -36,6 +45,8 @@ struct Batch {
   std::vector<LeaseChange> lease_changes;
   std::vector<int64_t> revocations_refused;
   bool attributes = false;  // a member has told of itself
+  auth::StatePtr auth = {};
+  std::vector<Login> logins = {};
 };
 
 struct Executed {

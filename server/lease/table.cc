@@ -119,6 +119,15 @@ std::vector<Bytes> Table::keys(int64_t id) const {
   return {position->second.keys.begin(), position->second.keys.end()};
 }
 
+std::optional<Bytes> Table::first_key(int64_t id, std::string_view from) const {
+  MutexLock lock(mutex_);
+  const auto position = leases_.find(id);
+  if (position == leases_.end()) return std::nullopt;
+  const auto key = position->second.keys.lower_bound(from);
+  if (key == position->second.keys.end()) return std::nullopt;
+  return *key;
+}
+
 size_t Table::key_count(int64_t id) const {
   MutexLock lock(mutex_);
   auto position = leases_.find(id);

@@ -47,8 +47,9 @@ class Table {
 
   // Any thread.
   std::optional<Info> find(int64_t id) const;
-  std::vector<Bytes> keys(int64_t id) const;  // sorted
-  size_t key_count(int64_t id) const;         // 0 also when there is no such lease
+  std::vector<Bytes> keys(int64_t id) const;                                // sorted
+  std::optional<Bytes> first_key(int64_t id, std::string_view from) const;  // the smallest key >= `from`
+  size_t key_count(int64_t id) const;                                       // 0 also when there is no such lease
   bool holds(int64_t id, std::string_view key) const;
   std::vector<Info> list() const;  // by id
   size_t size() const;

@@ -30,6 +30,7 @@ void MemberOf::compact_automatically(Time now) {
   const auto revision = compactor_.tick(now, active_.published().revision);
   if (!revision) return;
   conclavepb::Entry command;
+  command.set_internal(true);
   command.mutable_compaction()->set_revision(*revision);
   propose(std::move(command), [revision = *revision](Result<apply::Message> done) {
     if (done) {
@@ -52,6 +53,7 @@ void MemberOf::announce() {
   }
   announcing_ = true;
   conclavepb::Entry command;
+  command.set_internal(true);
   auto& attributes = *command.mutable_member_attributes();
   attributes.set_id(member_id());
   attributes.set_name(options_.name);

@@ -194,6 +194,7 @@ Status MemberOf::checkpoint_now(wal::WalBatch batch) {
 
 void MemberOf::build_stages() {
   if (around_.network) network_ = around_.network(cluster_id(), member_id(), folder_.id);
+  connect_auth();
   wal_.emplace(
       std::move(folder_.wal), world_.clock, failure_, wal_sync_,
       [this](raft::BatchNumber batch) { loop_->persisted(batch); },

@@ -14,6 +14,7 @@
 
 #include "api/entry.pb.h"
 #include "apply/applier.h"
+#include "auth/sessions.h"
 #include "base/world.h"
 #include "member/consensus/loop.h"
 #include "member/data/founding.h"
@@ -83,6 +84,8 @@ class Member {
   virtual void damaged(const Error& error) = 0;
 
   virtual watch::Hub& watches() = 0;
+  virtual auth::Authority& auth() = 0;
+  virtual const auth::Sessions& sessions() const = 0;
 
   struct State {
     uint64_t cluster_id = 0;

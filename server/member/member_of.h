@@ -1,6 +1,7 @@
 // The one Member there is: the stages of one data folder, wired together. Private to this folder.
 //   member.cc            opens, wires, starts and stops
 //   member_requests.cc   what clients ask for
+//   member_auth.cc       tokens, and the first auth change
 //   member_network.cc    what other members send
 //   housekeeping.cc      what a member does by itself from time to time
 //   space.cc             the quota and a full disk
@@ -60,6 +61,8 @@ class MemberOf final : public Member, private Network::Receiver {
   void defragment(std::function<void(Status)> done) override { apply_->give_back(std::move(done)); }
   void damaged(const Error& error) override { failure_.report(error); }
   watch::Hub& watches() override { return *hub_; }
+  auth::Authority& auth() override { return applier_->auth(); }
+  const auth::Sessions& sessions() const override { return sessions_; }
   State state() const override;
   uint64_t term() const override { return loop_->term(); }
   bool is_learner() const override { return loop_->is_learner(); }
@@ -81,6 +84,12 @@ class MemberOf final : public Member, private Network::Receiver {
   void build_snapshot_stages();
   void build_loop();
   void submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes = 0);
+  void propose_entry(conclavepb::Entry command, Done done, Wanted wanted);
+
+  // member_auth.cc
+  void connect_auth();
+  Status check_peers_support_auth() const;
+  void propose_first_auth_change(conclavepb::Entry command, Done done, Wanted wanted);
 
   // member_network.cc
   void on_frame(uint64_t from, Network::Lane lane, Bytes frame) override;
@@ -121,6 +130,8 @@ class MemberOf final : public Member, private Network::Receiver {
   std::unique_ptr<watch::Hub> hub_;
   std::unique_ptr<apply::Applier> applier_;
   std::unique_ptr<Network> network_;
+  auth::Sessions sessions_{options_.auth_token_ttl};
+  std::optional<auth::Authority::Subscription> auth_subscription_;
   std::optional<WalStage> wal_;
   std::optional<ApplyStage> apply_;
   std::optional<CheckpointStage> checkpoint_;

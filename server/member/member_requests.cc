@@ -27,6 +27,13 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserve
 }
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
+  if (command.has_auth_change() && !auth().state()->in_use()) {
+    return propose_first_auth_change(std::move(command), std::move(done), std::move(wanted));
+  }
+  propose_entry(std::move(command), std::move(done), std::move(wanted));
+}
+
+void MemberOf::propose_entry(conclavepb::Entry command, Done done, Wanted wanted) {
   const auto reserved_bytes = reserve_quota(command);
   if (!reserved_bytes) {
     auto refuse = [done = std::move(done)] { done(::fail(Code::kResourceExhausted, kErrorNoSpace)); };
@@ -34,7 +41,7 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
     return has_space_alarm() ? refuse() : raise_space_alarm(std::move(refuse));
   }
   const uint64_t id = next_request_.fetch_add(1, std::memory_order_relaxed);
-  command.set_version(apply::kEntryVersion);
+  command.set_version(apply::version_of(command));
   command.set_request_id(id);
   command.set_proposer(member_id());
   command.set_wall_ms(std::chrono::duration_cast<std::chrono::milliseconds>(world_.clock.wall()).count());

@@ -66,6 +66,7 @@ bool MemberOf::has_space_alarm() const {
 
 void MemberOf::raise_space_alarm(std::function<void()> done) {
   conclavepb::Entry command;
+  command.set_internal(true);
   command.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   command.mutable_alarm()->set_memberid(member_id());
   command.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);

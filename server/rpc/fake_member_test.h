@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "mvcc/member_test.h"
+#include "rpc/auth.h"
 #include "rpc/context.h"
 
 namespace rpc {
@@ -30,6 +31,8 @@ class FakeMember final : public member::Member {
   std::vector<std::pair<int64_t, member::KeptAlive>> kept_alive;  // those that renew_at_once() could not answer
   std::vector<Error> damages;
   Bytes saved;  // a snapshot
+  auth::Authority authority{*auth::State::parse("")};
+  auth::Sessions tokens{std::chrono::minutes(5)};
 
   FakeMember() {
     now.member_id = 1;
@@ -80,6 +83,8 @@ class FakeMember final : public member::Member {
   void defragment(std::function<void(Status)> done) override { done({}); }
   void damaged(const Error& error) override { damages.push_back(error); }
   watch::Hub& watches() override { std::abort(); }
+  auth::Authority& auth() override { return authority; }
+  const auth::Sessions& sessions() const override { return tokens; }
   State state() const override { return now; }
   uint64_t term() const override { return 7; }
   bool is_learner() const override { return now.is_learner; }
@@ -132,7 +137,7 @@ class Services : public testing::Test {
     add_health(router, context);
     add_election(router, context);
     add_lock(router, context);
-    add_auth(router, context);
+    add_auth(router, {context, authenticator, workers, real_world().random});
   }
 
   template <class Request>
@@ -164,6 +169,8 @@ class Services : public testing::Test {
   Readers readers{1};
   MemberHeader header{member};
   Context context{member, header, readers, counters, {}};
+  Authenticator authenticator{member, real_world(), {}};
+  PasswordWorkers workers{0};
   http::Router router;
 };
 

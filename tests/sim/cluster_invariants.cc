@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "mvcc/content_hash.h"
 #include "mvcc/mvcc.h"
 
 namespace sim {
@@ -101,6 +102,7 @@ std::optional<uint64_t> Invariants::content_of(size_t node) {
     one.lease = kv.lease();
     sum += mvcc::content_hash_of(one);
   }
+  sum += mvcc::auth_hash_of(cluster_.member(node).auth().state()->stored().SerializeAsString());
   return sum;
 }
 

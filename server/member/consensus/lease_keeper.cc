@@ -16,7 +16,8 @@ constexpr Time kRevokeAgain = std::chrono::seconds(3);
 
 conclavepb::Entry& add_command(std::vector<conclavepb::Entry>& commands) {
   conclavepb::Entry& command = commands.emplace_back();
-  command.set_version(apply::kEntryVersion);
+  command.set_version(apply::kFirstEntryVersion);
+  command.set_internal(true);
   return command;
 }
 

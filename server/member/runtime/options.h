@@ -42,6 +42,7 @@ struct Options {
   uint64_t cache_bytes = 64ULL << 20;  // all caches together
   AutoCompaction auto_compaction;
   std::chrono::milliseconds watch_progress_interval{600'000};
+  std::chrono::seconds auth_token_ttl{300};  // of simple tokens, since their last use
 
   // Not flags: the simulator makes them small, so that every rare path is a common one.
   uint64_t log_segment_bytes = 16ULL << 20;
