@@ -2,14 +2,11 @@
 
 #include <string>
 
+#include "base/code_name.h"
+
 namespace {
 
-constexpr const char* kCodes[] = {
-    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
-    "DataLoss", "Unauthenticated"};
-static_assert(std::size(kCodes) == http::kCallCodes);
+static_assert(std::size(kCodeNames) == http::kCallCodes);
 
 std::vector<metrics::Label> labels_of(const http::Router::Endpoint& method) {
   const std::string& name = method.unary != nullptr ? method.unary->name : method.stream->name;
@@ -36,7 +33,7 @@ void add_call_metrics(metrics::Registry& registry, const http::Router& router, c
     add("grpc_server_msg_sent_total", "Total number of gRPC stream messages sent by the server.", http::kCallSent,
         labels);
     for (size_t code = 0; code < http::kCallCodes; ++code) {
-      std::vector<metrics::Label> with_code = {{"grpc_code", kCodes[code]}};
+      std::vector<metrics::Label> with_code = {{"grpc_code", kCodeNames[code]}};
       with_code.insert(with_code.end(), labels.begin(), labels.end());
       add("grpc_server_handled_total",
           "Total number of RPCs completed on the server, regardless of success or failure.", http::kCallHandled + code,

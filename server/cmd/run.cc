@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/thread.h"
 #include "base/world.h"
+#include "cmd/access_control.h"
 #include "cmd/call_metrics.h"
 #include "cmd/data_guard.h"
 #include "cmd/service_manager.h"
@@ -147,7 +148,7 @@ void hand_over(member::Member& member) {
 }
 
 // Until a signal asks to stop, or the member has to.
-void serve(member::Member& member, rpc::Context& context, http::Server& clients,
+void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
            const std::vector<http::Server*>& other_ports, MemberEnd& end) {
   const sigset_t signals = stop_signals();
   Clock& clock = real_world().clock;
@@ -186,6 +187,7 @@ void serve(member::Member& member, rpc::Context& context, http::Server& clients,
   if (!is_over()) {
     if (!serving) clients.start();
     log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
+    access.warn_about_open_listeners(*member.auth().state());
     notify_service_manager("READY=1");
     FreedMemory freed;
     while (!is_over()) {
@@ -200,6 +202,7 @@ void serve(member::Member& member, rpc::Context& context, http::Server& clients,
   clients.stop(kStopPatience, [&member] { member.refuse(); });
   for (http::Server* port : other_ports) port->stop(std::chrono::milliseconds(0));
   context.large->stop();
+  access.stop();
   member.stop();
 }
 
@@ -217,6 +220,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   const member::Member* serving = nullptr;  // until it is open, nobody is served
   client_port.has_leader = [&serving] { return serving->state().raft.leader != raft::kNobody; };
   client_port.leaderless_max = options.election_timeout;
+  client_port.cors_origins = options.cors;
+  client_port.host_whitelist = options.host_whitelist;
   const size_t others_max = descriptors.requests_of_peer_port_max / 2;
   http::ServerOptions metrics_port = server_options(options, others_max, {});
   metrics_port.io_threads = 1;
@@ -245,6 +250,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   metrics::Registry metrics;
   add_tls_metrics(metrics, "client", clients.tls() != nullptr ? clients.tls() : metrics_server.tls());
   add_tls_metrics(metrics, "peer", *peer_tls);
+  AccessControl access(options, real_world());
+  if (const Status loaded = access.load_token_keys(); !loaded) return failed(loaded.error());
   MemberEnd end;
   auto member = member::Member::open(
       real_world(), member_options(options), metrics,
@@ -279,6 +286,9 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Context context{**member, header, readers, counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns};
   client_routes.admit(rpc::admission(**member));
+  if (const Status installed = access.install(client_routes, context, metrics); !installed) {
+    return failed(installed.error());
+  }
   rpc::add_kv(client_routes, context);
   rpc::add_range_stream(client_routes, context);
   rpc::add_watch(client_routes, (*member)->watches(), header);
@@ -287,7 +297,6 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_maintenance(client_routes, context);
   rpc::add_election(client_routes, context);
   rpc::add_lock(client_routes, context);
-  rpc::add_auth(client_routes, context);
   rpc::add_grpc_health(client_routes);
   rpc::add_reflection(client_routes);
   rpc::add_health(client_routes, context);
@@ -300,7 +309,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   metrics_routes.plain(*client_routes.find_path("/metrics")->plain);
   std::vector<http::Server*> other_ports = {&peers};  // the member's network hands it what is no member
   if (!options.listen_metrics_urls.empty()) other_ports.push_back(&metrics_server);
-  serve(**member, context, clients, other_ports, end);
+  serve(**member, context, access, clients, other_ports, end);
   return end.error() ? 1 : 0;
 }
 
@@ -325,6 +334,7 @@ member::Options member_options(const config::Options& from) {
   to.snapshot_count = from.snapshot_count;
   to.quota_bytes = from.quota_backend_bytes < 0 ? std::numeric_limits<int64_t>::max() : from.quota_backend_bytes;
   to.cache_bytes = from.cache_bytes;
+  to.auth_token_ttl = from.auth_token_ttl;
   to.auto_compaction = {static_cast<member::AutoCompaction::Mode>(from.auto_compaction.mode),
                         from.auto_compaction.period, from.auto_compaction.revisions};
   to.watch_progress_interval =

@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-conclave_library(rpc SOURCES ${sources} DEPS member http watch apply config)
+conclave_library(rpc SOURCES ${sources} DEPS member http watch apply auth jwt config)
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc)
 conclave_test(rpc_test PER_FILE rpc_ SOURCES ${tests} DEPS rpc LABELS threads)
 if(CONCLAVE_TESTS)

@@ -68,9 +68,10 @@ uint64_t new_member_id(Context& context, const std::vector<std::string>& urls) {
 // Answers with the members once the change is applied; `finish` adds what else belongs into the response.
 template <class Response>
 void change(
-    Context& context, MembershipChange change, http::Reply reply,
+    Context& context, MembershipChange change, http::UnaryCall& call,
     std::function<void(Response&)> finish = [](Response&) {}) {
-  auto shared = std::make_shared<http::Reply>(std::move(reply));
+  set_caller(change, call.info);
+  auto shared = std::make_shared<http::Reply>(std::move(call.reply));
   auto answer = [&context, shared, finish = std::move(finish)](Result<apply::Message> done) {
     if (!done) return shared->send(::fail(std::move(done.error())));
     auto response = std::make_unique<Response>();
@@ -105,17 +106,16 @@ void member_add(Context& context, http::UnaryCall call) {
   to.set_id(added.id);
   for (const std::string& url : added.peer_urls) to.add_peer_urls(url);
   to.set_is_learner(added.is_learner);
-  change<MemberAddResponse>(context, std::move(to), std::move(call.reply),
-                            [added = std::move(added)](MemberAddResponse& response) {
-                              *response.mutable_member() = apply::to_message(added);
-                            });
+  change<MemberAddResponse>(context, std::move(to), call, [added = std::move(added)](MemberAddResponse& response) {
+    *response.mutable_member() = apply::to_message(added);
+  });
 }
 
 void member_remove(Context& context, http::UnaryCall call) {
   MembershipChange to;
   to.set_kind(MembershipChange::REMOVE);
   to.set_id(call.take<MemberRemoveRequest>()->id());
-  change<MemberRemoveResponse>(context, std::move(to), std::move(call.reply));
+  change<MemberRemoveResponse>(context, std::move(to), call);
 }
 
 // etcd takes any text for a URL here. A member whose URLs nobody can reach is lost to the cluster, so this one looks.
@@ -133,14 +133,14 @@ void member_update(Context& context, http::UnaryCall call) {
   to.set_kind(MembershipChange::UPDATE);
   to.set_id(request->id());
   for (const std::string& url : *urls) to.add_peer_urls(url);
-  change<MemberUpdateResponse>(context, std::move(to), std::move(call.reply));
+  change<MemberUpdateResponse>(context, std::move(to), call);
 }
 
 void member_promote(Context& context, http::UnaryCall call) {
   MembershipChange to;
   to.set_kind(MembershipChange::PROMOTE);
   to.set_id(call.take<MemberPromoteRequest>()->id());
-  change<MemberPromoteResponse>(context, std::move(to), std::move(call.reply));
+  change<MemberPromoteResponse>(context, std::move(to), call);
 }
 
 template <class Request>

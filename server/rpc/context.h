@@ -96,7 +96,6 @@ void add_cluster(http::Router& router, Context& context);
 void add_maintenance(http::Router& router, Context& context);
 void add_election(http::Router& router, Context& context);
 void add_lock(http::Router& router, Context& context);
-void add_auth(http::Router& router, Context& context);
 void add_grpc_health(http::Router& router);
 void add_reflection(http::Router& router);
 void add_health(http::Router& router, Context& context);
@@ -125,11 +124,19 @@ inline member::Wanted wanted_by(const http::Reply& reply) {
   return [&reply] { return reply.surely_wanted(); };
 }
 
+// The state machine authorizes an Entry or a MembershipChange for this caller.
+template <class Command, class Caller>
+void set_caller(Command& command, const Caller& caller) {
+  if (!caller.user.empty()) command.set_user(caller.user);
+  command.set_auth_revision(caller.auth_revision);
+}
+
 // Proposes what the call asks for and answers the call with what apply made of it.
 template <class Response>
-void propose(Context& context, conclavepb::Entry command, http::Reply reply) {
+void propose(Context& context, conclavepb::Entry command, http::UnaryCall& call) {
+  set_caller(command, call.info);
   // std::function wants to be copied, a Reply does not.
-  auto shared = std::make_shared<http::Reply>(std::move(reply));
+  auto shared = std::make_shared<http::Reply>(std::move(call.reply));
   auto answer = [&context, shared](Result<apply::Message> done) {
     if (!done) return shared->send(::fail(std::move(done.error())));
     auto* response = static_cast<Response*>(done->get());
@@ -153,6 +160,7 @@ inline void refuse_read(Context& context, http::Reply reply, const Error& error)
 template <class Read>
 void with_reader(Context& context, size_t io_thread, bool serializable, http::Reply reply, Read read) {
   if (serializable || context.member.linearizable_now()) {
+    if (io_thread == http::kNoIoThread) return read(*context.member.reader(), std::move(reply));
     read(context.readers.of(io_thread), std::move(reply));
     return;
   }

@@ -42,14 +42,18 @@ void campaign(Context& context, http::UnaryCall call) {
                               leader.set_rev(place.created);
                               leader.set_lease(place.lease);
                               reply.send_now(response);
-                            }},
+                            },
+                        .user = call.info.user,
+                        .auth_revision = call.info.auth_revision},
                        std::move(call.reply));
 }
 
 // Does `operation` if `leader` still leads.
 template <class Response>
-void as_leader(Context& context, const LeaderKey& leader, RequestOp operation, bool must, http::Reply reply) {
-  auto shared = std::make_shared<http::Reply>(std::move(reply));
+void as_leader(Context& context, const LeaderKey& leader, RequestOp operation, bool must, http::UnaryCall& call) {
+  conclavepb::Entry command = if_created_at(leader.rev(), leader.key(), std::move(operation));
+  set_caller(command, call.info);
+  auto shared = std::make_shared<http::Reply>(std::move(call.reply));
   const auto answer = [&context, shared, must](const Result<apply::Message>& done) {
     if (!done) return shared->send(unknown(done.error()));
     const auto& txn = static_cast<const etcdserverpb::TxnResponse&>(**done);
@@ -59,7 +63,7 @@ void as_leader(Context& context, const LeaderKey& leader, RequestOp operation, b
     context.header.fill(response->mutable_header());
     shared->send(std::unique_ptr<const http::Message>(std::move(response)));
   };
-  context.member.propose(if_created_at(leader.rev(), leader.key(), std::move(operation)), answer, wanted_by(*shared));
+  context.member.propose(std::move(command), answer, wanted_by(*shared));
 }
 
 void proclaim(Context& context, http::UnaryCall call) {
@@ -76,7 +80,7 @@ void proclaim(Context& context, http::UnaryCall call) {
   if (request->ByteSizeLong() > context.limits.request_bytes_max) {
     return call.reply.fail(Code::kUnknown, kErrorTooLarge);
   }
-  as_leader<ProclaimResponse>(context, leader, std::move(operation), true, std::move(call.reply));
+  as_leader<ProclaimResponse>(context, leader, std::move(operation), true, call);
 }
 
 void resign(Context& context, http::UnaryCall call) {
@@ -85,7 +89,7 @@ void resign(Context& context, http::UnaryCall call) {
   if (request->leader().key().empty()) return call.reply.fail(Code::kUnknown, apply::kErrorEmptyKey);
   RequestOp operation;
   operation.mutable_request_delete_range()->set_key(request->leader().key());
-  as_leader<ResignResponse>(context, request->leader(), std::move(operation), false, std::move(call.reply));
+  as_leader<ResignResponse>(context, request->leader(), std::move(operation), false, call);
 }
 
 // The leader owns the oldest key below "<name>/".

@@ -145,7 +145,7 @@ void hash_kv(Context& context, http::UnaryCall call) {
   answer(context, std::make_unique<HashRead<HashKVResponse>>(context, revision, finish), std::move(call.reply));
 }
 
-// What etcd documents as for tests only: everything, as it is now. Here: the key-values and the leases.
+// What etcd documents as for tests only: everything, as it is now. Here: key-values, leases, users and roles.
 void hash(Context& context, http::UnaryCall call) {
   call.take<HashRequest>();
   const auto finish = [](Context& from, const KvHash& hash, HashResponse& response) {
@@ -155,6 +155,9 @@ void hash(Context& context, http::UnaryCall call) {
     for (const lease::Info& lease : leases) {
       const int64_t numbers[] = {lease.id, lease.ttl};
       all = mvcc::hash_bytes({reinterpret_cast<const char*>(numbers), sizeof numbers}, all);
+    }
+    if (const auth::StatePtr state = from.member.auth().state(); state->in_use()) {
+      all = mvcc::hash_bytes(state->stored().SerializeAsString(), all);
     }
     response.set_hash(static_cast<uint32_t>(all ^ all >> 32));
   };

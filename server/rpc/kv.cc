@@ -120,7 +120,10 @@ void read_large(Context& context, bool serializable, std::shared_ptr<const Reque
 // responses made on its io thread. Reads that waited for a read index have all started by then, so they use the budget.
 class SmallReadSender {
  public:
-  SmallReadSender(Context& context, ConnectionId connection) : context_(context), connection_(std::move(connection)) {}
+  SmallReadSender(Context& context, const http::CallInfo& info)
+      : context_(context),
+        connection_(info.peer),
+        io_thread_(info.io_thread == http::kNoIoThread ? std::thread::id() : std::this_thread::get_id()) {}
 
   template <class Read, class Request>
   void send(const std::shared_ptr<const Request>& request, const http::Message& response, http::Reply reply) const {
@@ -136,7 +139,7 @@ class SmallReadSender {
 
   Context& context_;
   ConnectionId connection_;
-  std::thread::id io_thread_ = std::this_thread::get_id();
+  std::thread::id io_thread_;
 };
 
 void range(Context& context, http::UnaryCall call) {
@@ -148,7 +151,7 @@ void range(Context& context, http::UnaryCall call) {
   if (context.large != nullptr && !SizeEstimate(context).is_small(*shared)) {
     return read_large<LargeRange>(context, serializable, std::move(shared), std::move(call.reply), call.info.peer);
   }
-  SmallReadSender sender(context, std::move(call.info.peer));
+  SmallReadSender sender(context, call.info);
   with_reader(context, call.info.io_thread, serializable, std::move(call.reply),
               [&context, shared, sender = std::move(sender)](mvcc::Reader& reader, http::Reply reply) {
                 RangeResponse response;
@@ -168,7 +171,7 @@ void put(Context& context, http::UnaryCall call) {
   context.counters.puts.add();
   conclavepb::Entry command;
   command.set_allocated_put(request.release());
-  propose<PutResponse>(context, std::move(command), std::move(call.reply));
+  propose<PutResponse>(context, std::move(command), call);
 }
 
 void delete_range(Context& context, http::UnaryCall call) {
@@ -178,7 +181,7 @@ void delete_range(Context& context, http::UnaryCall call) {
   context.counters.deletes.add();
   conclavepb::Entry command;
   command.set_allocated_delete_range(request.release());
-  propose<DeleteRangeResponse>(context, std::move(command), std::move(call.reply));
+  propose<DeleteRangeResponse>(context, std::move(command), call);
 }
 
 void read_txn(Context& context, const http::CallInfo& info, std::shared_ptr<const TxnRequest> request,
@@ -187,7 +190,7 @@ void read_txn(Context& context, const http::CallInfo& info, std::shared_ptr<cons
     const bool serializable = apply::is_serializable(*request);  // before the request is moved
     return read_large<LargeTxn>(context, serializable, std::move(request), std::move(reply), info.peer);
   }
-  SmallReadSender sender(context, info.peer);
+  SmallReadSender sender(context, info);
   with_reader(context, info.io_thread, apply::is_serializable(*request), std::move(reply),
               [&context, request, sender = std::move(sender)](mvcc::Reader& reader, http::Reply answer) {
                 TxnResponse response;
@@ -211,13 +214,13 @@ void txn(Context& context, http::UnaryCall call) {
   if (auto fits = check_size(context, *request); !fits) return call.reply.send(::fail(fits.error()));
   conclavepb::Entry command;
   command.set_allocated_txn(request.release());
-  propose<TxnResponse>(context, std::move(command), std::move(call.reply));
+  propose<TxnResponse>(context, std::move(command), call);
 }
 
 void compact(Context& context, http::UnaryCall call) {
   conclavepb::Entry command;
   command.set_allocated_compaction(call.take<CompactionRequest>().release());
-  propose<CompactionResponse>(context, std::move(command), std::move(call.reply));
+  propose<CompactionResponse>(context, std::move(command), call);
 }
 
 }  // namespace

@@ -30,14 +30,14 @@ void grant(Context& context, http::UnaryCall call) {
   auto& lease = *command.mutable_lease_grant();
   lease.set_id(request->id() != 0 ? request->id() : context.member.new_lease_id());
   lease.set_ttl(std::max(request->ttl(), context.member.options().lease_ttl_min_seconds()));
-  propose<LeaseGrantResponse>(context, std::move(command), std::move(call.reply));
+  propose<LeaseGrantResponse>(context, std::move(command), call);
 }
 
 void revoke(Context& context, http::UnaryCall call) {
   context.counters.leases_revoked.add();
   conclavepb::Entry command;
   command.mutable_lease_revoke()->set_id(call.take<LeaseRevokeRequest>()->id());
-  propose<LeaseRevokeResponse>(context, std::move(command), std::move(call.reply));
+  propose<LeaseRevokeResponse>(context, std::move(command), call);
 }
 
 void time_to_live(Context& context, http::UnaryCall call) {

@@ -25,7 +25,9 @@ void lock(Context& context, http::UnaryCall call) {
                               response.mutable_header()->set_revision(revision);
                               response.set_key(place.key);
                               reply.send_now(response);
-                            }},
+                            },
+                        .user = call.info.user,
+                        .auth_revision = call.info.auth_revision},
                        std::move(call.reply));
 }
 
@@ -35,6 +37,7 @@ void unlock(Context& context, http::UnaryCall call) {
   if (auto sound = apply::check_delete_range(command.delete_range()); !sound) {
     return call.reply.send(unknown(sound.error()));
   }
+  set_caller(command, call.info);
   auto reply = std::make_shared<http::Reply>(std::move(call.reply));
   const auto answer = [&context, reply](const Result<apply::Message>& done) {
     if (!done) return reply->send(unknown(done.error()));

@@ -63,7 +63,7 @@ void status(Context& context, http::UnaryCall call) {
 void alarm(Context& context, http::UnaryCall call) {
   conclavepb::Entry command;
   command.set_allocated_alarm(call.take<AlarmRequest>().release());
-  propose<AlarmResponse>(context, std::move(command), std::move(call.reply));
+  propose<AlarmResponse>(context, std::move(command), call);
 }
 
 // Only the leader is asked, as in etcd. The answer has no header.

@@ -126,7 +126,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       call->place.own_lease = true;
       self->take_place(call, lease);
     };
-    member_.propose(std::move(grant), granted, wanted_by(call->reply));
+    propose_for(*call, std::move(grant), granted);
   }
 
  private:
@@ -148,6 +148,11 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
 
   // --- Any thread
 
+  void propose_for(const Call& call, Entry command, member::Done done) {
+    set_caller(command, call.candidate);
+    member_.propose(std::move(command), std::move(done), wanted_by(call.reply));
+  }
+
   void take_place(const CallPtr& call, int64_t lease) {
     Place& place = call->place;
     place.lease = lease;
@@ -161,7 +166,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       if (!done) return self->refuse(call, done.error());
       self->placed(call, static_cast<const TxnResponse&>(**done));
     };
-    member_.propose(std::move(command), placed, wanted_by(call->reply));
+    propose_for(*call, std::move(command), placed);
   }
 
   void placed(const CallPtr& call, const TxnResponse& response) {
@@ -188,7 +193,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       if (!response.succeeded()) return self->refuse(call, {Code::kUnknown, call->candidate.lost});
       self->go_on(call, entered);
     };
-    member_.propose(if_created_at(place.created, place.key, std::move(put)), set, wanted_by(call->reply));
+    propose_for(*call, if_created_at(place.created, place.key, std::move(put)), set);
   }
 
   void go_on(const CallPtr& call, const TxnResponse& entered) {
@@ -324,6 +329,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       erase.mutable_request_delete_range()->set_key(place.key);
       command = if_created_at(place.created, place.key, std::move(erase));
     }
+    command.set_internal(true);  // the caller's entry must go even if the caller has lost its permission
     member_.propose(std::move(command), [self = shared_from_this(), place](const Result<apply::Message>& done) {
       if (done) return;
       const Code code = done.error().code;

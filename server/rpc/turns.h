@@ -13,6 +13,7 @@
 #include <string>
 
 #include "api/rpc.pb.h"
+#include "auth/errors.h"
 #include "base/result.h"
 #include "http/router/handler.h"
 #include "member/member.h"
@@ -52,6 +53,8 @@ class Turns {
     bool set_value = false;  // also of one that this lease has there already
     const char* lost = "";   // what the call hears if its key is gone when its turn comes
     Won won;
+    std::string user = {};  // the caller, as in http::CallInfo
+    uint64_t auth_revision = 0;
   };
   // Errors have the code Unknown, as etcd's: there the services are clients of their own server.
   void enter(Candidate candidate, http::Reply reply);
@@ -68,6 +71,9 @@ std::string end_of_prefix(const std::string& prefix);  // of one that ends with 
 // `command` only if the key was created at that revision: what a leader does to its own key.
 conclavepb::Entry if_created_at(int64_t revision, const std::string& key, etcdserverpb::RequestOp command);
 
-inline tl::unexpected<Error> unknown(const Error& error) { return ::fail(Code::kUnknown, error.message); }
+// Access errors keep their code, so that clients log in again.
+inline tl::unexpected<Error> unknown(const Error& error) {
+  return ::fail(auth::is_access_error(error) ? error.code : Code::kUnknown, error.message);
+}
 
 }  // namespace rpc

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "base/code_name.h"
+#include "rpc/guarded_stream.h"
+
 namespace rpc {
 namespace {
 
@@ -9,7 +12,7 @@ using etcdserverpb::WatchRequest;
 
 // Everything happens on the io thread of the connection; only the hub's wake comes from elsewhere, and goes straight to
 // the front end's queue.
-class WatchHandler final : public http::StreamHandler {
+class WatchHandler final : public http::StreamHandler, public WatchSet {
  public:
   WatchHandler(watch::Hub& hub, std::shared_ptr<http::ServerStream> stream)
       : stream_(stream), watches_(hub.open([stream = std::move(stream)] { stream->wake(); })) {}
@@ -32,6 +35,19 @@ class WatchHandler final : public http::StreamHandler {
       case WatchRequest::REQUEST_UNION_NOT_SET:
         return;  // as etcd: neither an answer nor an error
     }
+  }
+
+  // In the form of etcd's refusals, which Go's client compares to decide whether to log in again.
+  void refuse_watch(const Error& error) override {
+    watches_->refuse(std::string("rpc error: code = ") + code_name(error.code) + " desc = " + error.message);
+  }
+
+  void cancel_refused(const Check& check) override {
+    watches_->cancel_where([&check](const Bytes& key, const Bytes& range_end) -> std::optional<std::string> {
+      const Status permitted = check(key, range_end);
+      if (permitted) return std::nullopt;
+      return permitted.error().message;
+    });
   }
 
   // The stream goes on: over HTTP/1.1 the body of a watch ends with its first request.

@@ -148,6 +148,7 @@ using TextMap = std::unordered_map<std::string, Value, TextHash, std::equal_to<>
 
 struct Router::Tables {
   Admission admission;
+  Interceptor* interceptor = nullptr;
   std::deque<UnaryMethod> unary;
   std::deque<StreamMethod> stream;
   std::deque<PlainRoute> plain;
@@ -170,8 +171,11 @@ Router::~Router() = default;
 
 void Router::admit(Admission admission) { tables_->admission = std::move(admission); }
 
+void Router::intercept(Interceptor& interceptor) { tables_->interceptor = &interceptor; }
+
 void Router::unary(UnaryMethod method) {
   CHECK(method.request != nullptr, method.name);
+  if (tables_->interceptor) method.handler = tables_->interceptor->wrap(method.name, std::move(method.handler));
   if (tables_->admission) {
     method.handler = [admission = tables_->admission, name = method.name,
                       handler = std::move(method.handler)](UnaryCall call) {
@@ -189,6 +193,7 @@ void Router::unary(UnaryMethod method) {
 
 void Router::stream(StreamMethod method) {
   CHECK(method.request != nullptr, method.name);
+  if (tables_->interceptor) method.open = tables_->interceptor->wrap(method.name, std::move(method.open));
   if (tables_->admission) {
     method.open = [admission = tables_->admission, name = method.name,
                    open = std::move(method.open)](StreamStart start) -> Result<std::unique_ptr<StreamHandler>> {

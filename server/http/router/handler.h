@@ -29,9 +29,11 @@ using Answer = Result<std::unique_ptr<const Message>>;
 
 // The far end of a connection; shared by its calls.
 struct Peer {
-  std::string address;  // "127.0.0.1:51234", "[::1]:51234", or "unix"
+  std::string address;                // "127.0.0.1:51234", "[::1]:51234", or "unix"
   std::string certificate_name = {};  // common name of the verified client certificate; empty without one
 };
+
+inline constexpr size_t kNoIoThread = SIZE_MAX;  // an Interceptor has deferred the call to another thread
 
 struct CallInfo {
   std::string token;                 // from Grpc-Metadata-Token or Authorization, without "Bearer "; "": none given
@@ -40,6 +42,9 @@ struct CallInfo {
   // From Grpc-Timeout. The front end answers DeadlineExceeded by itself when it passes; a handler may use it to stop
   // early.
   std::optional<std::chrono::steady_clock::time_point> deadline;
+  // The authenticated caller (auth::Identity), set by an Interceptor for unary calls.
+  std::string user = {};
+  uint64_t auth_revision = 0;
 };
 
 enum class Codec : uint8_t { kJson, kGrpc };
@@ -73,6 +78,9 @@ class Reply {
   Reply(Reply&& other) noexcept : target_(std::move(other.target_)), call_(other.call_), deadline_(other.deadline_) {}
   Reply& operator=(Reply&& other) noexcept;
   ~Reply();
+
+  // For a ReplyTarget that forwards to this reply.
+  const Deadline& deadline() const { return deadline_; }
 
   // Hands the response over; it is encoded on the io thread.
   void send(Answer answer);
@@ -263,6 +271,14 @@ struct PlainRoute {
 // stream opens.
 using Admission = std::function<Status(const std::string& method, const Message* request)>;
 
+// Wraps the handlers of methods as they are registered.
+class Interceptor {
+ public:
+  virtual ~Interceptor() = default;
+  virtual UnaryHandler wrap(const std::string& method, UnaryHandler handler) = 0;
+  virtual StreamOpener wrap(const std::string& method, StreamOpener open) = 0;
+};
+
 // Filled before the server starts. Registering a path or name twice is a CHECK.
 class Router {
  public:
@@ -270,7 +286,8 @@ class Router {
   ~Router();
   Router(const Router&) = delete;
   Router& operator=(const Router&) = delete;
-  void admit(Admission admission);  // for methods that are registered after it; not for plain routes
+  void admit(Admission admission);           // for methods that are registered after it; not for plain routes
+  void intercept(Interceptor& interceptor);  // likewise; it runs after the admission and must outlive the calls
   void unary(UnaryMethod method);
   void stream(StreamMethod method);
   void plain(PlainRoute route);

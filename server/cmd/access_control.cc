@@ -1,0 +1,80 @@
+#include "cmd/access_control.h"
+
+#include <arpa/inet.h>
+#include <strings.h>
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "config/duration.h"
+
+namespace {
+
+Result<Bytes> read_key_file(Disk& disk, const std::string& path) {
+  constexpr size_t kKeyBytesMax = 1 << 20;
+  TRY_ASSIGN(const auto file, disk.open(path, OpenMode::kRead));
+  Bytes content(kKeyBytesMax + 1, '\0');
+  TRY_ASSIGN(const size_t size, file->read(0, std::as_writable_bytes(std::span(content))));
+  if (size > kKeyBytesMax) return fail(Code::kInvalidArgument, path + ": is too large to be a key");
+  return content.substr(0, size);
+}
+
+bool is_local(const Url& url) {
+  if (url.is_socket() || strcasecmp(url.host.c_str(), "localhost") == 0) return true;
+  if (in_addr v4{}; inet_pton(AF_INET, url.host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET;
+  in6_addr v6{};
+  return inet_pton(AF_INET6, url.host.c_str(), &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6);
+}
+
+}  // namespace
+
+Status AccessControl::load_token_keys() {
+  const std::string& value = options_.auth_token;
+  if (value.empty() || strcasecmp(value.c_str(), "simple") == 0) return {};
+  const auto read = [this](const std::string& path) { return read_key_file(world_.disk, path); };
+  TRY_ASSIGN(jwt_, auth::Jwt::create(value, read, config::parse_duration));
+  return {};
+}
+
+Status AccessControl::install(http::Router& router, rpc::Context& context, metrics::Registry& metrics) {
+  if (!options_.audit_log.empty()) {
+    auto file = RotatingFile::open(options_.audit_log, options_.audit_log_max_bytes, options_.audit_log_max_files);
+    if (!file) return fail(file.error().code, "--audit-log: " + file.error().message);
+    audit_.emplace(std::move(*file), world_.clock, metrics);
+  }
+  authenticator_.emplace(
+      context.member, world_,
+      rpc::Authenticator::Options{
+          .io_threads = options_.io_threads, .certificate_users = options_.client_cert_auth, .jwt = jwt_.get()});
+  gate_.emplace(context.member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics);
+  // Fewer than the I/O threads, so that a flood of logins cannot take every core.
+  workers_.emplace(std::max<size_t>(1, options_.io_threads / 2));
+  router.intercept(*gate_);
+  rpc::add_auth(router, {context, *authenticator_, *workers_, world_.random, options_.bcrypt_cost});
+  return {};
+}
+
+void AccessControl::stop() {
+  if (workers_) workers_->stop();
+}
+
+void AccessControl::warn_about_open_listeners(const auth::State& state) const {
+  const bool client_certificates = options_.client_cert_auth || !options_.trusted_ca_file.empty();
+  for (const auto* urls : {&options_.listen_client_urls, &options_.listen_client_http_urls}) {
+    for (const Url& url : *urls) {
+      if (is_local(url) || (url.is_secure() && (client_certificates || state.enabled()))) continue;
+      log_warn(state.enabled() ? "client listener has no TLS: passwords and tokens cross the network in plain text"
+                               : "client listener has no authentication: any host that reaches it can read and change "
+                                 "all data; enable authentication or --client-cert-auth",
+               {{"url", url.text}});
+    }
+  }
+  const bool peer_certificates = options_.peer_client_cert_auth || !options_.peer_trusted_ca_file.empty();
+  for (const Url& url : options_.listen_peer_urls) {
+    if (is_local(url) || (url.is_secure() && peer_certificates)) continue;
+    log_warn(
+        "peer listener has no authentication: any host that reaches it can act as a member; use https with "
+        "--peer-client-cert-auth",
+        {{"url", url.text}});
+  }
+}

@@ -1,0 +1,32 @@
+// Assembles authentication, authorization and auditing for the client port.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "config/options.h"
+#include "rpc/auth.h"
+#include "rpc/gate.h"
+
+// Must be destroyed after the member, which may still hold replies that are audited when they are dropped.
+class AccessControl {
+ public:
+  AccessControl(const config::Options& options, World& world) : options_(options), world_(world) {}
+
+  Status load_token_keys();  // validates --auth-token; call it before the data directory is touched
+  // Guards all methods that are registered with `router` from now on, and adds the Auth service.
+  Status install(http::Router& router, rpc::Context& context, metrics::Registry& metrics);
+  void stop();  // before the member stops
+
+  // Logs a warning for each listener that other hosts can use without credentials.
+  void warn_about_open_listeners(const auth::State& state) const;
+
+ private:
+  const config::Options& options_;
+  World& world_;
+  std::unique_ptr<auth::Jwt> jwt_;
+  std::optional<rpc::AuditLog> audit_;
+  std::optional<rpc::Authenticator> authenticator_;
+  std::optional<rpc::Gate> gate_;
+  std::optional<rpc::PasswordWorkers> workers_;
+};
