@@ -5,6 +5,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import accounts
 from cluster import EVERYTHING
 from server import Server
 
@@ -47,9 +48,24 @@ class GoldenMember(Server):
         assert status == 200, f"{self.name}: {method}: {response}"
         return dict(response)
 
+    def log_in(self) -> None:
+        accounts.act_as("root", self)
+
+    def auth(self) -> Json:
+        """Users, roles and the hash that covers them. Also checks the stored password of the user "app"."""
+        accounts.log_in(self, "app")
+        status = self.call("auth/status")
+        return {"enabled": status["enabled"], "revision": status["authRevision"],
+                "hash": self.call("maintenance/hash")["hash"],
+                "users": {name: self.call("auth/user/get", name=name)["roles"]
+                          for name in self.call("auth/user/list")["users"]},
+                "roles": {name: self.call("auth/role/get", role=name)["perm"]
+                          for name in self.call("auth/role/list")["roles"]}}
+
     def events(self, first: int, last: int) -> list[str]:
         connection = self.connect(20)
-        connection.request("POST", "/v3/watch", json.dumps({"create_request": {**EVERYTHING, "start_revision": first}}))
+        connection.request("POST", "/v3/watch", json.dumps({"create_request": {**EVERYTHING, "start_revision": first}}),
+                           self.headers)
         stream = connection.getresponse()
         events: list[Json] = []
         while not events or int(events[-1]["kv"]["mod_revision"]) < last:

@@ -8,17 +8,20 @@ import tempfile
 from contextlib import contextmanager
 from pathlib import Path
 
+import accounts
 from golden_member import GoldenMember
 from server import b64
 
 
 @contextmanager
-def running(members):
+def running(members, with_auth):
     try:
         for member in members:
             member.start(wait=False)
         for member in members:
             member.wait_ready()
+            if with_auth:
+                member.log_in()
         yield
     finally:
         for member in members:
@@ -36,15 +39,20 @@ def check(program, golden, kind, root):
     members = [GoldenMember(program, root, number) for number in range(len(expected["membership"]["members"]))]
     if kind == "snapshot":
         subprocess.run([program, "snapshot", "restore", root / "snapshot", *members[0].identity_flags()], check=True)
-    with running(members):
+    with running(members, "auth" in expected):
         for member in members:
             assert_equal(member.content(), expected["content"])
+            if "auth" in expected:
+                assert_equal(member.auth(), expected["auth"])
             if kind != "snapshot":  # a restore creates a new cluster
                 assert_equal(member.membership(), expected["membership"])
         members[0].call("kv/put", key=b64("upgraded"), value=b64("yes"), lease=3)
         written = members[0].content()
         assert_equal(written["events"][:-1], expected["content"]["events"])
-    with running(members):
+        if "auth" not in expected:  # migrates the store to format 2
+            accounts.add_user(members[0], "app")
+            accounts.enable_auth(members[0])
+    with running(members, True):
         for member in members:
             assert_equal(member.content(), written)
 

@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
+import accounts
 from cluster import eventually
 from golden_member import GoldenMember, peer_url
 from server import b64
@@ -20,6 +21,8 @@ def put(member: GoldenMember, key: str | bytes, value: str | bytes, lease: int =
 
 
 def write_and_compact(member: GoldenMember) -> None:
+    accounts.add_user(member, "app", read=accounts.span("config/workers"), readwrite=accounts.prefix("services/"))
+    accounts.enable_auth(member)
     for lease in (1, 2, 3):
         member.call("lease/grant", ID=lease, TTL=100_000 * lease)
     put(member, "config/workers", "4")
@@ -40,11 +43,15 @@ def write_history(member: GoldenMember) -> None:
     member.call("kv/txn", success=[{"request_delete_range": {"key": b64("config/workers")}},
                                    {"request_put": {"key": b64("services/orders/b"), "value": b64("b:8080"), "lease": 1}}])
     member.call("lease/revoke", ID=2)
+    member.call("auth/user/add", name="certificate-only", options={"no_password": True})
+    member.call("auth/user/grant", user="certificate-only", role="app")
+    member.log_in()
     put(member, "config/workers", "16")
 
 
 def save_expected(member: GoldenMember, path: Path) -> None:
-    path.write_text(json.dumps({"content": member.content(), "membership": member.membership()}, indent=1) + "\n")
+    expected = {"content": member.content(), "membership": member.membership(), "auth": member.auth()}
+    path.write_text(json.dumps(expected, indent=1) + "\n")
 
 
 def archive(path: Path, sources: list[Path]) -> None:
@@ -58,7 +65,8 @@ def record_single(program: str, root: Path, output: Path) -> None:
         write_and_compact(member)
         write_history(member)
         save_expected(member, output / "single.json")
-        subprocess.run(["etcdctl", f"--endpoints=127.0.0.1:{member.port}", "snapshot", "save", root / "snapshot"], check=True)
+        subprocess.run(["etcdctl", f"--endpoints=127.0.0.1:{member.port}", f"--user=root:{accounts.password('root')}",
+                        "snapshot", "save", root / "snapshot"], check=True)
     archive(output / "single.tar.xz", [member.data])
     archive(output / "snapshot.tar.xz", [root / "snapshot"])
 
