@@ -49,7 +49,7 @@ typedef struct conclave_client_options {
 
 // Checks the options and returns at once; members that do not answer are no error here. CONCLAVE_INVALID_ARGUMENT: no
 // endpoint, or a malformed one. `options` NULL: all from the environment, CONCLAVE_ENDPOINTS (http://127.0.0.1:2379 if
-// unset), CONCLAVE_KEY_PREFIX, CONCLAVE_CA_FILE, CONCLAVE_CERT_FILE, CONCLAVE_KEY_FILE, CONCLAVE_USER,
+// unset), CONCLAVE_KEY_PREFIX, CONCLAVE_CA_FILE, CONCLAVE_SDK_CERT_FILE, CONCLAVE_SDK_KEY_FILE, CONCLAVE_USER,
 // CONCLAVE_PASSWORD_FILE and CONCLAVE_FOLLOW_MEMBERS.
 CONCLAVE_API conclave_code conclave_client_open(const conclave_client_options* options, conclave_client** client,
                                                 conclave_error* error);

@@ -15,6 +15,8 @@
 
 #include "client/endpoints.h"
 #include "conclave/shutdown.h"
+#include "support/test_log.h"
+#include "support/test_wait.h"
 
 namespace conclave {
 namespace {
@@ -69,6 +71,32 @@ TEST(ClientOptions, ComeFromTheEnvironment) {
   ::unsetenv("CONCLAVE_ENDPOINTS");
   ::unsetenv("CONCLAVE_KEY_PREFIX");
   EXPECT_EQ(ClientOptions::from_environment().or_throw().endpoints, std::vector<std::string>{"http://127.0.0.1:2379"});
+}
+
+TEST(ClientOptions, PreferTheSdksOwnVariablesAndWarnOfConflicts) {
+  ::setenv("ETCD_CERT_FILE", "server.pem", 1);
+  ::setenv("CONCLAVE_CERT_FILE", "old.pem", 1);
+  ::setenv("CONCLAVE_KEY_FILE", "old.key", 1);
+  ::setenv("CONCLAVE_SDK_KEY_FILE", "new.key", 1);
+  auto conflicting = ClientOptions::from_environment().or_throw();
+  for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE"}) ::unsetenv(name);
+  ::setenv("CONCLAVE_SDK_CERT_FILE", "new.pem", 1);
+  const auto separate = ClientOptions::from_environment().or_throw();
+  for (const char* name : {"ETCD_CERT_FILE", "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE"}) ::unsetenv(name);
+
+  EXPECT_EQ(separate.tls, (TlsOptions{.cert_file = "new.pem", .key_file = "new.key"}));
+  EXPECT_TRUE(separate.environment_warnings.empty());
+  EXPECT_EQ(conflicting.tls, (TlsOptions{.cert_file = "old.pem", .key_file = "new.key"}));
+  EXPECT_EQ(conflicting.environment_warnings,
+            (std::vector<std::string>{
+                "CONCLAVE_CERT_FILE also overrides ETCD_CERT_FILE of a server in this environment; set "
+                "CONCLAVE_SDK_CERT_FILE instead",
+                "CONCLAVE_SDK_KEY_FILE and CONCLAVE_KEY_FILE differ; the client uses CONCLAVE_SDK_KEY_FILE"}));
+  const testing::LogCounter logged("CONCLAVE_SDK_");
+  conflicting.tls = {};
+  conflicting.log = logged.sink();
+  const Client client = Client::open(conflicting).or_throw();
+  EXPECT_TRUE(testing::eventually([&] { return logged.count() == 2; }));
 }
 
 TEST(ClientOptions, EnvironmentMayContainWhiteSpace) {

@@ -35,7 +35,9 @@ Credentials credentials_of(const ClientOptions& options, const std::shared_ptr<S
 }  // namespace
 
 std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets) {
+  std::vector<std::string> warnings = std::move(options.environment_warnings);
   auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
+  for (std::string& warning : warnings) core->log(LogLevel::kWarning, std::move(warning));
   core->endpoints_.set_listener([raw = core.get()] {
     raw->connection_.changed();
     if (raw->follower_) raw->follower_->endpoints_changed();
