@@ -26,6 +26,8 @@ void set_up(context& context, const TlsTexts& texts) {
     context.add_certificate_authority(buffer(texts.ca));
     if (sk_X509_OBJECT_num(X509_STORE_get0_objects(SSL_CTX_get_cert_store(raw))) == 0)
       throw std::runtime_error("there is no certificate in the CA file");
+    // Every certificate in the file is a trust anchor, also an intermediate CA without its root.
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(raw), X509_V_FLAG_PARTIAL_CHAIN);
   }
   if (texts.certificate.empty()) return;
   // A key with a password would be asked for on the terminal.
