@@ -32,7 +32,7 @@ file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
 set(coordination ${process})
 list(FILTER coordination INCLUDE REGEX "/(session|lock|watch)/[^/]+$")
 set(client ${process})
-list(FILTER client INCLUDE REGEX "/client/[^/]+$")
+list(FILTER client INCLUDE REGEX "/(client|admin)/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
@@ -46,7 +46,8 @@ find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail 
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog
   SOURCES ${client} tests/faults/reset_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
-target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
+target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
+  CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/sdk/authentication.md")
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc)
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "conclave/async.h"
+#include "conclave/auth.h"
 #include "conclave/barrier.h"
 #include "conclave/call.h"
 #include "conclave/call_report.h"

@@ -36,10 +36,17 @@ void History::listen(std::weak_ptr<ResetListener> listener, std::uint64_t epoch)
   });
 }
 
-void History::readable(const std::string& key) {
-  if (key.empty()) return;
+void History::readable(const std::string& key, bool confirmed) {
   std::scoped_lock lock(mutex_);
-  key_ = key;
+  if (key_confirmed_ && !confirmed) return;
+  key_ = key.empty() ? std::string(1, '\0') : key;
+  key_confirmed_ = confirmed;
+}
+
+std::string History::probe_body(bool serializable) const {
+  std::scoped_lock lock(mutex_);
+  // Encoding fails only for an empty key.
+  return encode_range({.key = key_, .serializable = serializable, .count_only = true}, core_.keys())->dump();
 }
 
 void History::heard(Revision revision, const Known& when_sent, bool newest) {
@@ -71,11 +78,9 @@ void History::ask_soon() {
 void History::ask() {
   std::unique_lock lock(mutex_);
   asked_at_ = BootClock::now();
-  auto body = encode_range({.key = key_, .count_only = true}, core_.keys());
   lock.unlock();
-  if (!body) return;  // not with a key
   core_.start({.path = path::kRange,
-               .body = body->dump(),
+               .body = probe_body(false),
                .effect = Effect::kNone,
                .deadline = after(core_.call_timeout()),
                .attempt_max = core_.call_timeout() / 2,

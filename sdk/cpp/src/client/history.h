@@ -52,8 +52,10 @@ class History {
   bool asking() const;  // whether a member lags is being found out
   // `epoch` is the one that what the listener knows comes from; if it is over already, it is told at once.
   void listen(std::weak_ptr<ResetListener> listener, std::uint64_t epoch);
-  // A key that this client may read, for the question whether a member only lags.
-  void readable(const std::string& key);
+  // Offers a key for the client's own small reads, so that they need no further permission. A key that the server has
+  // `confirmed` as readable is not replaced by one that it has not.
+  void readable(const std::string& key, bool confirmed);
+  std::string probe_body(bool serializable) const;  // a count-only range request for that key
   // What the header of an answer said. `newest`: it is as new as the cluster, not only as the member that gave it.
   void heard(Revision revision, const Known& when_sent, bool newest);
 
@@ -69,6 +71,7 @@ class History {
   std::uint64_t generation_ = 0;  // of the cluster, as Endpoints counts
   Reset last_;
   std::string key_ = std::string(1, '\0');
+  bool key_confirmed_ = false;
   bool asking_ = false;
   TimePoint asked_at_{};
   std::vector<std::weak_ptr<ResetListener>> listeners_;

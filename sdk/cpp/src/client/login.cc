@@ -13,7 +13,6 @@ namespace {
 // A call that is refused for its token is repeated with a new one. A watch would end for good, and be told no more than
 // that it has no permission: so its token is tried first, by a small read, unless it is as new as this.
 constexpr std::chrono::seconds kSureFor{1};
-constexpr const char* kSmallRead = R"({"key":"AA==","serializable":true,"keys_only":true})";
 constexpr const char* kNoAuthentication = "etcdserver: authentication is not enabled";
 constexpr int kHttpBadRequest = 400;
 
@@ -46,7 +45,10 @@ void Login::get(const std::string& path, bool lasting, Then then) {
   }
   if (const auto core = known_ ? core_.lock() : nullptr) {
     lock.unlock();
-    core->start({.path = path::kRange, .body = kSmallRead, .deadline = after(core->call_timeout()), .budgeted = false},
+    core->start({.path = path::kRange,
+                 .body = core->history().probe_body(true),
+                 .deadline = after(core->call_timeout()),
+                 .budgeted = false},
                 [self = shared_from_this(), then = std::move(then)](const Result<Reply>& reply) {
                   // Any answer of the server's will do: it came with a token that is good now.
                   const bool answered = reply || reply.error().outcome == Outcome::kNeverWorks;

@@ -38,6 +38,7 @@ Result<TlsTexts> read_tls(const TlsOptions& files) {
 Result<std::string> read_password(const std::string& path) {
   std::string text;
   if (auto done = read("password_file", path, text); !done) return fail(std::move(done.error()));
+  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);  // a byte order mark
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
   return text;
 }

@@ -36,6 +36,7 @@ Target target_of(const std::string& text, const Credentials& credentials) {
 bool is_write(std::string_view call) {
   constexpr std::string_view kWrites[] = {path::kPut,     path::kDelete,     path::kTxn,
                                           path::kCompact, path::kLeaseGrant, path::kLeaseRevoke};
+  if (call.starts_with("/v3/auth/")) return call != path::kAuthenticate;
   return std::find(std::begin(kWrites), std::end(kWrites), call) != std::end(kWrites);
 }
 

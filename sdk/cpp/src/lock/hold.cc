@@ -104,6 +104,7 @@ Status Hold::created(const TxnResult& result) {
   }
   if (revision_ == 0) return fail(Code::kInternal, "the server's response has no key");
   existed_at(result.revision);
+  session_->core().history().readable(name_.key, true);
   return {};
 }
 

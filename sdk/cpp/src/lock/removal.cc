@@ -40,6 +40,9 @@ class Removal : public std::enable_shared_from_this<Removal> {
 
  private:
   void done(const Result<Reply>& reply) {
+    if (!twice_ && !reply && reply.error().outcome == Outcome::kNeverWorks)
+      session_->core().log(LogLevel::kWarning, name_ + ": cannot release; it stays taken until the session ends: " +
+                                                   to_string(reply.error()));
     if (!twice_ || !reply) return;
     twice_ = false;
     session_->core().loop().at(after(kSecondPass), [self = shared_from_this()] { self->start(); });

@@ -56,7 +56,11 @@ SessionState SessionCore::state() const {
 
 std::string SessionCore::why() const {
   std::scoped_lock lock(mutex_);
-  return why_.empty() ? kSilent : why_;
+  return why_.empty() ? explained(kSilent) : why_;
+}
+
+std::string SessionCore::explained(const std::string& why) const {
+  return why == kSilent && !refusal_.empty() ? why + ": " + refusal_ : why;
 }
 
 Error SessionCore::loss() {
@@ -133,6 +137,9 @@ void SessionCore::on_answer(Result<Reply> reply) {
   const auto now = BootClock::now();
   if (!reply) {
     const bool gone = reply.error().code == Code::kNotFound;
+    const bool refused = usual_outcome(reply.error().code) == Outcome::kNeverWorks;
+    if (refused && std::exchange(refusal_, reply.error().message) != reply.error().message)
+      core_->log(LogLevel::kWarning, "session " + lease_name(lease_) + ": keepalive refused: " + refusal_);
     if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);
     lock.unlock();
     return lose("server error: " + reply.error().message, false);
@@ -145,6 +152,7 @@ void SessionCore::on_answer(Result<Reply> reply) {
     if (ttl <= 0) return lose("the server reports that the lease is gone", false);
     return lose(kSilent, true);
   }
+  refusal_.clear();
   acknowledged_ = std::max(acknowledged_, reply->sent_at);
   deadline_ = std::max(deadline_, reply->sent_at + std::chrono::seconds(ttl) - kToldEarly);
   if (state_ == SessionState::kSuspect) {
@@ -173,21 +181,22 @@ void SessionCore::tell(SessionState state, const std::string& why) {
 
 void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
   std::shared_ptr<Call> call;
+  std::string reason;
   {
     std::scoped_lock lock(mutex_);
     if (state_ == SessionState::kLost) return;
     state_ = SessionState::kLost;
-    why_ = why;
+    why_ = reason = explained(why);
     revoke = revoke && !orphaned_;
     call = std::move(call_);
     core_->loop().cancel(check_timer_);
     core_->loop().cancel(keep_timer_);
-    tell(state_, why);
+    tell(state_, reason);
   }
   core_->firing().fire(lost_);
   if (level != LogLevel::kInfo) core_->metrics().session_lost();
   if (call) call->cancel(Code::kCancelled, "the session is lost");
-  core_->log(level, "session " + lease_name(lease_) + " ended: " + why);
+  core_->log(level, "session " + lease_name(lease_) + " ended: " + reason);
   if (revoke) revoke_in_background();
 }
 

@@ -63,6 +63,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   void arm();                                             // mutex_ held
   void keep_alive_at(TimePoint when);                     // mutex_ held
   void tell(SessionState state, const std::string& why);  // mutex_ held
+  std::string explained(const std::string& why) const;    // mutex_ held
   void revoke_in_background();
 
   const std::shared_ptr<Core> core_;
@@ -77,6 +78,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   mutable std::mutex mutex_;
   SessionState state_ = SessionState::kLive;
   std::string why_;
+  std::string refusal_;     // why the server refuses keepalives, until one is acknowledged
   TimePoint acknowledged_;  // sending time of the last keepalive that was
   TimePoint deadline_;      // held() ends and lost() fires here, a little before the lease can expire
   bool orphaned_ = false;

@@ -68,8 +68,14 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
     call_ = nullptr;
     if (ended_) return;
     if (!reply) {
-      hooks_.on_trouble(reply.error());
-      return list_later(backoff_.next());
+      report(reply.error());
+      list_refused_ = list_refused_ || reply.error().outcome == Outcome::kNeverWorks;
+      return list_later((reply.error().code == Code::kPermissionDenied ? denied_backoff_ : backoff_).next());
+    }
+    if (std::exchange(list_refused_, false)) {
+      core_->log(LogLevel::kInfo, prefix_ + ": the keys can be read again");
+      refusal_.clear();
+      denied_backoff_.reset();
     }
     if (core_->history().epoch() != epoch) return list_later({});  // it may be of the history that is over
     backoff_.reset();
@@ -91,6 +97,12 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
   follow();
 }
 
+void ListWatch::report(const Error& error) {
+  if (error.outcome == Outcome::kNeverWorks && std::exchange(refusal_, error.message) != error.message)
+    core_->log(LogLevel::kWarning, prefix_ + ": cannot follow the keys, retrying: " + to_string(error));
+  hooks_.on_trouble(error);
+}
+
 void ListWatch::follow() {
   bool again = false;
   {
@@ -99,7 +111,7 @@ void ListWatch::follow() {
       const auto batch = watch_->try_next();
       if (!batch) {
         if (const auto why = watch_->ended()) {
-          hooks_.on_trouble(*why);
+          report(*why);
           watch_ = nullptr;
           listing_ = true;
           list_later(kWatchAgain);

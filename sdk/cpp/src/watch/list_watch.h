@@ -3,6 +3,7 @@
 // and ConfigReloader stand on.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -38,6 +39,7 @@ class ListWatch : public std::enable_shared_from_this<ListWatch> {
   void listed(Result<Reply> reply, std::uint64_t epoch);
   void list_later(std::chrono::milliseconds delay);
   void follow();
+  void report(const Error& error);  // mutex_ held
 
   const std::shared_ptr<Core> core_;
   const std::string prefix_;
@@ -51,6 +53,9 @@ class ListWatch : public std::enable_shared_from_this<ListWatch> {
   std::shared_ptr<WatchCore> watch_;
   std::shared_ptr<Call> call_;
   Backoff backoff_;
+  Backoff denied_backoff_{std::chrono::seconds(10)};  // longer, because the server audits each refusal
+  std::string refusal_;                               // the one logged last
+  bool list_refused_ = false;
 };
 
 }  // namespace conclave::inline v1::internal

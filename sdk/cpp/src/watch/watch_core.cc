@@ -49,7 +49,7 @@ WatchCore::WatchCore(std::shared_ptr<Core> core, WatchOptions options, std::uint
 WatchCore::~WatchCore() { watch_hub(*core_).forget(this); }
 
 void WatchCore::start() {
-  core_->history().readable(options_.key);
+  core_->history().readable(options_.key, false);
   core_->history().listen(weak_from_this(), epoch_);
   change([this](After& after) {
     after.wish = true;
@@ -99,6 +99,7 @@ std::string WatchCore::create_request(std::uint64_t stream) {
 }
 
 void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
+  core_->history().readable(options_.key, true);
   change([&](After& after) {
     if (end_ || stream != asked_) return;
     stream_ = std::exchange(asked_, 0);

@@ -94,7 +94,7 @@ void WatchHub::lose(After& after, std::uint64_t id, const Failure& failure) {
   report(*carrier, failure);
   const TimePoint now = BootClock::now();
   if (carrier->asked == 0 && carrier->opened_at + core_.tuning().watch_gather < now) works();
-  core_.endpoints().bad(carrier->endpoint, "a watch stream failed");
+  if (failure.member_at_fault) core_.endpoints().bad(carrier->endpoint, "a watch stream failed");
   failed_ |= std::uint64_t{1} << carrier->endpoint;
   // Streams that end together are one failure.
   if (!core_.endpoints().any_untried(failed_) && now >= not_before_) not_before_ = now + backoff_.next();

@@ -63,6 +63,7 @@ class WatchHub {
   struct Failure {
     std::string_view cause = {};  // a literal that continues "watch stream to <endpoint> "
     std::string detail = {};
+    bool member_at_fault = true;
   };
   struct Carrier {
     std::uint64_t id = 0;
@@ -152,6 +153,8 @@ class WatchHub {
   void on_progress(Carrier& carrier, const Json& result);
   bool on_error(Carrier& carrier, int status, std::string_view body);
   static bool unusable(Carrier& carrier, Failure failure);  // records the failure; returns false
+  bool needs_login(const Error& error) const;
+  bool reopen_with_valid_token(Carrier& carrier, const Error& why);  // returns false
   void end_all(const Carrier& carrier, const Error& why);
 
   Core& core_;

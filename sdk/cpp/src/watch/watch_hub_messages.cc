@@ -17,6 +17,19 @@ bool permanent(Code code) {
   return usual_outcome(code) == Outcome::kNeverWorks || code == Code::kNotFound || code == Code::kFailedPrecondition;
 }
 
+// A refusal reads "rpc error: code = PermissionDenied desc = etcdserver: permission denied", or has only the last part.
+Error cancel_error(const Json& result) {
+  constexpr std::string_view kDescription = " desc = ";
+  Error error{
+      .code = Code::kInvalidArgument, .outcome = Outcome::kNeverWorks, .message = result["cancel_reason"].text()};
+  if (const auto at = error.message.find(kDescription);
+      error.message.starts_with("rpc error: ") && at != std::string::npos)
+    error.message.erase(0, at + kDescription.size());
+  if (error.message == "etcdserver: permission denied") error.code = Code::kPermissionDenied;
+  if (error.message == "etcdserver: invalid auth token") error.code = Code::kUnauthenticated;
+  return error;
+}
+
 }  // namespace
 
 void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
@@ -56,6 +69,7 @@ bool WatchHub::on_error(Carrier& carrier, int status, std::string_view body) {
   const auto parsed = Json::parse(body);
   const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
   Error error = from_member ? *from_member : proxy_error(status, body);
+  if (needs_login(error)) return reopen_with_valid_token(carrier, error);
   if (!permanent(error.code)) {
     if (!from_member) return unusable(carrier, {.cause = "got an invalid response", .detail = error.message});
     return unusable(carrier, {.cause = "failed", .detail = printable_excerpt(error.message)});
@@ -70,6 +84,13 @@ bool WatchHub::on_error(Carrier& carrier, int status, std::string_view body) {
 bool WatchHub::unusable(Carrier& carrier, Failure failure) {
   carrier.failure = std::move(failure);
   return false;
+}
+
+bool WatchHub::needs_login(const Error& error) const { return core_.login() != nullptr && Login::concerns(error); }
+
+bool WatchHub::reopen_with_valid_token(Carrier& carrier, const Error& why) {
+  if (Login* const login = core_.login()) login->stream_broke();
+  return unusable(carrier, {.cause = "is being authorized again", .detail = why.message, .member_at_fault = false});
 }
 
 void WatchHub::end_all(const Carrier& carrier, const Error& why) {
@@ -101,6 +122,8 @@ bool WatchHub::on_created(Carrier& carrier, const Json& result) {
   if (!core_.endpoints().belongs(carrier.endpoint, header_cluster(result)))
     return unusable(carrier, {.cause = "reached a member of another cluster"});
   core_.endpoints().good(carrier.endpoint);
+  if (const Error refusal = cancel_error(result); needs_login(refusal))
+    return reopen_with_valid_token(carrier, refusal);
   const Revision revision = header_revision(result);
   core_.history().heard(revision, carrier.known, false);
   const auto watch = carrier.creates[carrier.answered++].lock();
@@ -136,11 +159,14 @@ bool WatchHub::on_cancelled(Carrier& carrier, const Json& result) {
     watch->on_compacted(carrier.id, compacted);
     return true;
   }
-  if (!result["created"].boolean()) return unusable(carrier, {.cause = "was cancelled by the member"});
-  watch->refuse(carrier.id, {.code = Code::kInvalidArgument,
-                             .outcome = Outcome::kNeverWorks,
-                             .message = result["cancel_reason"].text(),
-                             .endpoint = core_.endpoints().url(carrier.endpoint)});
+  Error error = cancel_error(result);
+  if (!result["created"].boolean()) {
+    // A new login may restore access, for example after authentication was enabled. If not, the new stream refuses.
+    if (error.code == Code::kPermissionDenied || Login::concerns(error)) return reopen_with_valid_token(carrier, error);
+    return unusable(carrier, {.cause = "was cancelled by the member", .detail = printable_excerpt(error.message)});
+  }
+  error.endpoint = core_.endpoints().url(carrier.endpoint);
+  watch->refuse(carrier.id, error);
   return true;
 }
 
