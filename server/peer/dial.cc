@@ -1,5 +1,6 @@
 #include "peer/dial.h"
 
+#include <algorithm>
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/post.hpp>
 
@@ -76,6 +77,7 @@ void Dial::connect_next(Error last) {
 void Dial::connected() {
   stream_->set_options(options_.timeout);
   if (!address_.secure) return say_hello();
+  arm(std::max(options_.timeout, kTlsDialTimeoutMin), "timed out waiting for the TLS handshake or a response");
   stream_->handshake(options_.tls->connect(stream_->socket().native_handle(), address_.host),
                      step("TLS handshake failed", [](Dial& self) { self.say_hello(); }));
 }

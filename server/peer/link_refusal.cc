@@ -11,7 +11,9 @@ bool Link::log_due(const std::string& what) {
 
 void Link::failed(const Error& error) {
   if (!log_due("dial")) return;
-  log_warn("cannot reach a peer; retrying", {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
+  log_warn(
+      state_ == State::kUp ? "cannot renew the TLS connection to a peer; retrying" : "cannot reach a peer; retrying",
+      {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
 }
 
 void Link::refused(const Answer& answer) {

@@ -41,7 +41,7 @@ Status parse_identity(TlsIdentity& identity, const File& cert, const File& key, 
   const std::string problem =
       cert.path + (expired ? ": the certificate has expired" : ": the certificate is not valid yet");
   if (reloading) return fail(Code::kInvalidArgument, problem);
-  log_warn("the TLS certificate will be rejected by the remote side", {{"error", problem}});
+  log_warn("the TLS certificate is outside its validity period; replace it", {{"error", problem}});
   return {};
 }
 

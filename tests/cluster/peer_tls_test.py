@@ -16,9 +16,10 @@ import sys
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+from certificates import Authority
 from cluster import Cluster, eventually
-from pki import Ca, replace
 from ports import reserve_port
 from server import b64
 
@@ -42,14 +43,20 @@ def set_peer_urls(cluster, url_of):
         member.initial = ",".join(f"{other.name}={url_of(other)}" for other in cluster)
 
 
-def peer_flags(ca, name, trusted):
-    cert, key = ca.sign(name)
-    return ["--peer-cert-file", cert, "--peer-key-file", key, "--peer-trusted-ca-file", trusted]
+def peer_flags(identity, trusted):
+    return ["--peer-cert-file", identity.cert, "--peer-key-file", identity.key, "--peer-trusted-ca-file", trusted]
+
+
+def replace(path, *sources):
+    """Replaces a file atomically with the concatenation of `sources`."""
+    Path(path + ".new").write_bytes(b"".join(Path(source).read_bytes() for source in sources))
+    os.rename(path + ".new", path)
 
 
 def client_context(trusted, identity=None):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.load_verify_locations(cadata=trusted)
+    for authority in trusted:
+        context.load_verify_locations(authority.cert)
     if identity:
         context.load_cert_chain(*identity)
     return context
@@ -78,7 +85,7 @@ def metrics(member, name):
 
 
 def change_members(member, call, body):
-    """Repeats the call while the cluster is not yet considered healthy."""
+    """Repeats the call during an election or an earlier change."""
     def attempt():
         code, response = member.post(f"/v3/cluster/member/{call}", body, timeout=WAIT)
         assert code == HTTP_OK, response
@@ -128,10 +135,10 @@ class Writers:
 
 
 @contextlib.contextmanager
-def reloading(cluster, writers, file_of):
+def reloading(cluster, writers, path_of):
     """The body replaces files. Waits until both ports use them and all peer connections are renewed."""
     def reloads(member):
-        return member.log().count(f'"msg":"reloaded a TLS file","file":"{file_of(member)}"')
+        return member.log().count(f'"msg":"reloaded a TLS file","file":"{path_of(member)}"')
 
     def renewals(member):
         return metrics(member, "conclave_peer_tls_renewals_total")
@@ -147,23 +154,24 @@ def reloading(cluster, writers, file_of):
 
 
 def rotation_fails_no_request(program, folder):
-    old, new = Ca(folder, "old"), Ca(folder, "new")
-    trusted, crl = f"{folder}/trusted.pem", f"{folder}/crl.pem"
-    replace(trusted, old.pem)
-    replace(crl, old.crl())
+    old, new = (Authority(tempfile.mkdtemp(dir=folder)) for _ in range(2))
+    trusted, crl = f"{folder}/trusted.pem", f"{folder}/crl"
+    replace(trusted, old.cert)
+    replace(crl, old.revoke(old.issue("unused")))
     # An election would fail requests, so a stall of the machine must not cause one.
     cluster = Cluster(program, flags=["--election-timeout", "2000", "--peer-crl-file", crl, "--client-crl-file", crl])
     set_peer_urls(cluster, secure_url)
-    for member in cluster:
+    identities = {member: old.issue(member.name) for member in cluster}
+    for member, identity in identities.items():
         member.secure_port = reserve_port()
-        member.flags += [*peer_flags(old, member.name, trusted), "--trusted-ca-file", trusted,
-                         "--cert-file", f"{folder}/{member.name}.pem", "--key-file", f"{folder}/{member.name}.key",
+        member.flags += [*peer_flags(identity, trusted), "--trusted-ca-file", trusted,
+                         "--cert-file", identity.cert, "--key-file", identity.key,
                          "--listen-client-urls", f"http://127.0.0.1:{member.port},https://127.0.0.1:{member.secure_port}"]
-        old.revoke(f"{folder}/{member.name}.pem")
-    revoked_identity = old.sign("revoked")
-    old.revoke(revoked_identity[0])
-    revoked = client_context(old.pem + new.pem, revoked_identity)
-    old_client = client_context(old.pem + new.pem, old.sign("old-client"))
+        old.revoke(identity)
+    revoked_identity = old.issue("revoked")
+    next_crl = old.revoke(revoked_identity)  # also lists the members' first certificates
+    revoked = client_context([old, new], revoked_identity)
+    old_client = client_context([old, new], old.issue("client"))
 
     def served(context):
         return [get(member.secure_port, "/version", context) is not None for member in cluster]
@@ -174,21 +182,22 @@ def rotation_fails_no_request(program, folder):
         try:
             writers.wait_reconnected()
             with reloading(cluster, writers, lambda _: trusted):
-                replace(trusted, old.pem + new.pem)
-            with reloading(cluster, writers, lambda member: f"{folder}/{member.name}.pem"):
-                for member in cluster:
-                    new.sign(member.name)
-            writers.context = client_context(new.pem, new.sign("new-client"))
+                replace(trusted, old.cert, new.cert)
+            with reloading(cluster, writers, lambda member: identities[member].cert):
+                for member, identity in identities.items():
+                    for path, renewed in zip(identity, new.issue(member.name), strict=True):
+                        replace(path, renewed)
+            writers.context = client_context([new], new.issue("client"))
             assert all(served(revoked))
             with reloading(cluster, writers, lambda _: crl):
-                replace(crl, old.crl() + new.crl())
+                replace(crl, next_crl)
             assert not any(served(revoked))
             assert all(served(old_client))
             with reloading(cluster, writers, lambda _: trusted):
-                replace(trusted, new.pem)
+                replace(trusted, new.cert)
             assert not any(served(old_client))
 
-            replace(trusted, "not a certificate")
+            replace(trusted)  # an empty file
             for member in cluster:
                 eventually(lambda m=member: sum(metrics(m, "conclave_tls_reload_failing").values()) > 1, WAIT, "a failed reload")
                 assert f"the old ones stay in use\",\"error\":\"{trusted}: " in member.log()
@@ -207,7 +216,7 @@ def rotation_fails_no_request(program, folder):
 
 
 def plain_cluster_switches_and_grows(program, folder):
-    ca = Ca(folder, "ca")
+    ca = Authority(folder)
 
     def restart(member):
         assert member.kill(signal.SIGTERM) == 0
@@ -215,9 +224,9 @@ def plain_cluster_switches_and_grows(program, folder):
         wait_connected(cluster)
         member.put(member.name, str(member.lives), timeout=WAIT)
 
-    with Cluster(program, flags=["--snapshot-count", "1"]) as cluster:
+    with Cluster(program, flags=["--snapshot-count", "1", "--strict-reconfig-check=false"]) as cluster:
         for member in cluster:
-            member.flags += [*peer_flags(ca, member.name, ca.cert), "--listen-peer-urls", f"{member.peer_url},{secure_url(member)}"]
+            member.flags += [*peer_flags(ca.member, ca.cert), "--listen-peer-urls", f"{member.peer_url},{secure_url(member)}"]
             restart(member)
         for member in cluster:
             change_members(member, "update", {"ID": member.member_id, "peerURLs": [secure_url(member)]})
@@ -226,17 +235,17 @@ def plain_cluster_switches_and_grows(program, folder):
             restart(member)
 
         first = next(iter(cluster))
-        operator = client_context(ca.pem, ca.sign("operator"))
+        operator = client_context([ca], ca.member)
         assert "etcdserver" in json.loads(get(first.peer_port, "/version", operator))
         urls = [url for one in json.loads(get(first.peer_port, "/members", operator)) for url in one["peerURLs"]]
         assert sorted(urls) == sorted(map(secure_url, cluster))
-        assert get(first.peer_port, "/members", client_context(ca.pem)) is None
+        assert get(first.peer_port, "/members", client_context([ca])) is None
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", first.peer_port, timeout=WAIT)) as plain:
             plain.request("GET", "/members")
             assert plain.getresponse().read() == b"Client sent an HTTP request to an HTTPS server.\n"
 
         newcomer = cluster.make("", "existing")
-        newcomer.flags += peer_flags(ca, newcomer.name, ca.cert)
+        newcomer.flags += peer_flags(ca.member, ca.cert)
         set_peer_urls(cluster, secure_url)
         change_members(first, "add", {"peerURLs": [secure_url(newcomer)]})
         newcomer.start()
@@ -250,8 +259,7 @@ def restored_cluster_uses_auto_tls_and_unix_sockets(program, folder):
         source.leader().put("key", "value")
         with contextlib.closing(source.leader().connect(WAIT)) as connection, open(backup, "wb") as file:
             connection.request("POST", "/v3/maintenance/snapshot", "{}")
-            for line in connection.getresponse():
-                file.write(base64.b64decode(json.loads(line)["result"].get("blob", "")))
+            file.writelines(base64.b64decode(json.loads(line)["result"].get("blob", "")) for line in connection.getresponse())
 
     cluster = Cluster(program, flags=["--peer-auto-tls"])
     members = list(cluster)
@@ -272,11 +280,11 @@ def restored_cluster_uses_auto_tls_and_unix_sockets(program, folder):
 
 def main():
     program = os.path.abspath(sys.argv[1])
-    for test in (rotation_fails_no_request, plain_cluster_switches_and_grows, restored_cluster_uses_auto_tls_and_unix_sockets):
-        with tempfile.TemporaryDirectory(prefix="conclave-peer-tls-") as folder:
-            os.chdir(folder)  # for relative socket paths
-            test(program, folder)
-        print(f"{test.__name__}: ok", flush=True)
+    tests = (rotation_fails_no_request, plain_cluster_switches_and_grows, restored_cluster_uses_auto_tls_and_unix_sockets)
+    with tempfile.TemporaryDirectory(prefix="conclave-peer-tls-") as folder, ThreadPoolExecutor(len(tests)) as pool:
+        os.chdir(folder)  # for relative socket paths
+        for result in [pool.submit(test, program, tempfile.mkdtemp(dir=folder)) for test in tests]:
+            result.result()
 
 
 if __name__ == "__main__":

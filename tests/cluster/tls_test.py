@@ -5,7 +5,7 @@ tls_test.py PROGRAM
 """
 import json, os, shutil, subprocess, sys, tempfile, time
 
-from pki import Ca
+from certificates import Authority
 from ports import reserve_port
 from server import Server, b64
 
@@ -30,8 +30,8 @@ def etcdctl(server, *arguments, files=()):
 
 
 def with_certificates(program, folder):
-    ca = Ca(folder, "ca")
-    (cert, key), (client, client_key) = ca.sign("server"), ca.sign("client")
+    ca = Authority(folder)
+    (cert, key), (client, client_key) = ca.issue("server"), ca.issue("client")
     with SecureServer(program, ["--cert-file", cert, "--key-file", key, "--trusted-ca-file", ca.cert, "--client-cert-auth"]) as server:
         known = ["--cacert", ca.cert, "--cert", client, "--key", client_key]
         done = etcdctl(server, "put", "k", "v", files=known)
@@ -49,14 +49,15 @@ def with_certificates(program, folder):
             assert (b"Verify return code: 0" in text.stdout and b"Cipher is (NONE)" not in text.stdout) == spoken, (version, text)
 
         # A new certificate of another CA: used without a restart, and calls in flight go on.
-        other = Ca(folder, "other")
+        other = Authority(tempfile.mkdtemp(dir=folder))
         watch = subprocess.Popen(["etcdctl", "--endpoints", server.url, *known, "watch", "k"], stdout=subprocess.PIPE,
                                  env={**os.environ, "ETCDCTL_API": "3"})
         try:
             while server.post("/v3/kv/put", {"key": b64("k"), "value": b64("w")})[0] == 200 and b"etcd_debugging_mvcc_watcher_total 1" not in run(
                     "curl", "-s", f"http://127.0.0.1:{server.port}/metrics").stdout:
                 time.sleep(0.05)
-            other.sign("server")
+            for renewed, path in zip(other.issue("server"), (cert, key)):
+                os.rename(renewed, path)
             new, end = ["--cacert", other.cert, *known[2:]], time.monotonic() + 10
             while etcdctl(server, "get", "k", files=new).returncode != 0:
                 assert time.monotonic() < end, "the new certificate is not used"
