@@ -43,6 +43,13 @@ Connection::Connection(IoThread& io, Socket socket, std::shared_ptr<const Peer> 
 
 Connection::~Connection() { CHECK(closed()); }
 
+void Connection::expect(Speaks speaks, Serves serves) {
+  speaks_ = speaks;
+  serves_ = serves;
+  // Not io_.now(), which is stale when the thread has been idle.
+  if (speaks == Speaks::kTls) handshake_deadline_ = IoThread::Clock::now() + io_.limits().handshake_timeout;
+}
+
 // --- Reading
 
 void Connection::unsettle() {
@@ -92,7 +99,7 @@ bool Connection::begin_tls() {
   if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return false;
   if (size > 0 && first == kHandshake) {
     tls_ = io_.shared().tls->accept(native_socket());
-    handshake_deadline_ = io_.now() + io_.limits().handshake_timeout;
+    if (speaks_ == Speaks::kBoth) handshake_deadline_ = io_.now() + io_.limits().handshake_timeout;
     if (tls_ != nullptr) return true;
   } else if (size > 0 && speaks_ == Speaks::kBoth) {
     speaks_ = Speaks::kPlain;

@@ -33,10 +33,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Connection& operator=(const Connection&) = delete;
 
   // Called by the io thread.
-  void expect(Speaks speaks, Serves serves) {  // before start()
-    speaks_ = speaks;
-    serves_ = serves;
-  }
+  void expect(Speaks speaks, Serves serves);                // before start()
   void adopt_tls(std::unique_ptr<TlsSession> established);  // before start()
   virtual void start() = 0;
   virtual void receive(Letter& letter) = 0;

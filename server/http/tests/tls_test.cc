@@ -241,6 +241,7 @@ TEST_F(TlsTest, HandshakesThatDoNotEnd) {
   Client silent("http" + url_.substr(5));
   silent.send("\x16\x03\x01");
   EXPECT_TRUE(silent.closed());
+  EXPECT_TRUE(Client("http" + url_.substr(5)).closed()) << "a client that sends nothing";
   Client nonsense("http" + url_.substr(5));
   nonsense.send("\x16" + std::string(100, 'x'));
   EXPECT_TRUE(nonsense.closed());
