@@ -1,8 +1,7 @@
 # Compares the server's responses with those recorded from etcd. The topics are listed so that a missing file fails.
-# The auth topic is not among them: the server does not implement authentication.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/run.py --server $<TARGET_FILE:conclave>)
-set(topics cluster compaction election kv-delete kv-put kv-range lease lock maintenance txn txn-nested watch)
+set(topics auth cluster compaction election kv-delete kv-put kv-range lease lock maintenance txn txn-nested watch)
 
 add_test(NAME conformance COMMAND ${run} ${topics} health-version-metrics http-errors)
 add_test(NAME conformance_grpc COMMAND ${run} --grpc ${topics})

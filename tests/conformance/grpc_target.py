@@ -95,9 +95,10 @@ class Methods:
                 for method in service.method:
                     found = Method("%s.%s" % (proto.package, service.name), method, pool)
                     self.by_name["%s/%s" % (service.name.lower(), method.name.lower())] = found
+                    self.by_name[found.name.lower()] = found
 
     def find(self, request):
-        """Of "POST /v3/kv/put"."""
+        """Of "POST /v3/kv/put", or of "POST /etcdserverpb.KV/Put"."""
         verb, path = request.split(" ", 1)
         path = path.removeprefix("/v3/")
         name = METHODS.get(path, path).lower()
