@@ -32,19 +32,26 @@ function(client_test name fixtures)
 endfunction()
 set(settings ${Python3_EXECUTABLE} ${here}/settings.py $<TARGET_FILE:conclave>)
 
+# client_scenario(NAME FIXTURES [ENVIRONMENT...] COMMAND ...) runs a scenario without and with TLS and authentication.
+function(client_scenario name fixtures)
+  cmake_parse_arguments(ARG "" "" "ENVIRONMENT;COMMAND" ${ARGN})
+  client_test(${name} ${fixtures} ENVIRONMENT ${ARG_ENVIRONMENT} COMMAND ${settings} ${ARG_COMMAND})
+  client_test(${name}_secure ${fixtures} ENVIRONMENT ${ARG_ENVIRONMENT} COMMAND ${settings} --secure ${ARG_COMMAND})
+endfunction()
+
 # Python: etcd3 and etcd3gw (which ../etcd3gw installs)
 client_install(python sh ${here}/../etcd3gw/install.sh ${Python3_EXECUTABLE} ${there}/python ${here}/python/requirements.txt)
 client_test(etcd3_python client_python ENVIRONMENT PYTHONPATH=${there}/python PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION=python
   COMMAND ${settings} ${Python3_EXECUTABLE} ${here}/python/etcd3_scenario.py)
-client_test(etcd3gw etcd3gw ENVIRONMENT PYTHONPATH=${there}/../etcd3gw/client
-  COMMAND ${settings} ${Python3_EXECUTABLE} ${here}/python/etcd3gw_scenario.py)
+client_scenario(etcd3gw etcd3gw ENVIRONMENT PYTHONPATH=${there}/../etcd3gw/client
+  COMMAND ${Python3_EXECUTABLE} ${here}/python/etcd3gw_scenario.py)
 
 # Node: etcd3
 if(NODE AND NPM)
   client_install(node sh ${here}/node/install.sh ${NPM} ${there}/node)
-  client_test(etcd3_node client_node ENVIRONMENT NODE_PATH=${there}/node/node_modules COMMAND ${settings} ${NODE} ${here}/node/scenario.js)
+  client_scenario(etcd3_node client_node ENVIRONMENT NODE_PATH=${there}/node/node_modules COMMAND ${NODE} ${here}/node/scenario.js)
 else()
-  conclave_skip_tests("Node.js and npm are not installed" client_etcd3_node)
+  conclave_skip_tests("Node.js and npm are not installed" client_etcd3_node client_etcd3_node_secure)
 endif()
 
 # Go: the client, and with it etcdctl and benchmark of the same release
@@ -53,7 +60,7 @@ if(GO)
   client_install(go ${CMAKE_COMMAND} -E chdir ${here}/go ${go_build} -o ${there}/go/
                  . go.etcd.io/etcd/etcdctl/v3 go.etcd.io/etcd/v3/tools/benchmark)
   set_tests_properties(client_go_install PROPERTIES RESOURCE_LOCK go_build ${CONCLAVE_CPU_BOUND})  # shares packages with recipes/
-  client_test(go client_go COMMAND ${settings} ${there}/go/clients scenario)
+  client_scenario(go client_go COMMAND ${there}/go/clients scenario)
   client_test(benchmark client_go COMMAND ${settings} sh ${here}/benchmark.sh ${there}/go/benchmark)
   list(APPEND etcdctls ${there}/go/etcdctl)
 
@@ -64,7 +71,7 @@ if(GO)
   set(exclusion ${Python3_EXECUTABLE} ${here}/exclusion_test.py)
   client_test(exclusion client_go COMMAND ${exclusion} $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${there}/go/etcdctl)
 else()
-  conclave_skip_tests("Go is not installed" client_go client_benchmark client_exclusion client_etcdctl_go)
+  conclave_skip_tests("Go is not installed" client_go client_go_secure client_benchmark client_exclusion client_etcdctl_go)
 endif()
 
 set(number 0)
@@ -76,6 +83,8 @@ foreach(program ${etcdctls})
   endif()
   client_test(etcdctl_${number} ${fixture} ENVIRONMENT ETCDCTL=${program}
     COMMAND ${Python3_EXECUTABLE} ${here}/etcdctl_test.py -v)
+  client_test(etcdctl_${number}_secure ${fixture} ENVIRONMENT ETCDCTL=${program}
+    COMMAND ${settings} --secure ${Python3_EXECUTABLE} ${here}/etcdctl_scenario.py)
 endforeach()
 
 if(CONCLAVE_ETCD)

@@ -6,6 +6,8 @@
 package main
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"strconv"
@@ -16,8 +18,25 @@ import (
 	"go.uber.org/zap"
 )
 
+// tlsConfig returns nil unless the members use TLS.
+func tlsConfig() *tls.Config {
+	if os.Getenv("TLS_CA") == "" {
+		return nil
+	}
+	authority, err := os.ReadFile(os.Getenv("TLS_CA"))
+	must(err)
+	identity, err := tls.LoadX509KeyPair(os.Getenv("TLS_CERT"), os.Getenv("TLS_KEY"))
+	must(err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(authority)
+	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{identity}}
+}
+
 func connect(endpoints []string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{
+		TLS:                  tlsConfig(),
+		Username:             os.Getenv("AUTH_USER"),
+		Password:             os.Getenv("AUTH_PASSWORD"),
 		Endpoints:            endpoints,
 		DialTimeout:          5 * time.Second,
 		DialKeepAliveTime:    3 * time.Second,

@@ -95,6 +95,10 @@ func scenario(endpoints []string) {
 	expect(leader(observed) == "second", "an observer missed the change of leaders")
 	services.check(ctx)
 	transfers(client)
+	if tlsConfig() != nil {
+		_, err = client.Get(ctx, "private")
+		expect(errors.Is(err, rpctypes.ErrPermissionDenied), "reading a key without permission: %v", err)
+	}
 	must(session.Close())
 	must(other.Close())
 }

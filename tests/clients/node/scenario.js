@@ -3,10 +3,11 @@
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
+const { readFileSync } = require('node:fs');
 const readline = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { ExponentialBackoff } = require('cockatiel');
-const { Etcd3, EtcdLockFailedError } = require('etcd3');
+const { Etcd3, EtcdLockFailedError, EtcdPermissionDeniedError } = require('etcd3');
 
 const PATIENCE = 20_000;
 
@@ -57,8 +58,14 @@ async function keys(client) {
 }
 
 async function main() {
+  const { ENDPOINTS, TLS_CA, TLS_CERT, TLS_KEY, AUTH_USER, AUTH_PASSWORD } = process.env;
   const client = new Etcd3({
-    hosts: process.env.ENDPOINTS.split(',').map((host) => `http://${host}`),
+    // Node does not accept an IP address as a TLS server name.
+    hosts: ENDPOINTS.split(',').map((host) => (TLS_CA ? `https://localhost:${host.split(':')[1]}` : `http://${host}`)),
+    credentials: TLS_CA && {
+      rootCertificate: readFileSync(TLS_CA), certChain: readFileSync(TLS_CERT), privateKey: readFileSync(TLS_KEY),
+    },
+    auth: AUTH_USER && { username: AUTH_USER, password: AUTH_PASSWORD },
     dialTimeout: 3000,
     faultHandling: { watchBackoff: new ExponentialBackoff({ initialDelay: 50, maxDelay: 500 }) }, // default: up to 30 s
   });
@@ -110,6 +117,7 @@ async function main() {
   assert.equal(lost, null);
   await again(() => lease.revoke());
   assert.equal(await client.get('js/leased'), null);
+  if (TLS_CA) await assert.rejects(client.get('private').string(), EtcdPermissionDeniedError);
   await second.resign();
   await observer.cancel();
   await watcher.cancel();

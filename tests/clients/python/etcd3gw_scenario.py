@@ -5,6 +5,7 @@ import os
 import queue
 import threading
 import time
+import unittest
 
 import etcd3gw
 
@@ -22,9 +23,21 @@ def again(call, *arguments):
             time.sleep(0.05)
 
 
-def main():
+def connect():
     host, port = os.environ["ENDPOINTS"].split(",")[-1].split(":")
-    client = etcd3gw.client(host=host, port=int(port), timeout=5)
+    if "TLS_CA" not in os.environ:
+        return etcd3gw.client(host=host, port=int(port), timeout=5)
+    client = etcd3gw.client(host=host, port=int(port), timeout=5, protocol="https", ca_cert=os.environ["TLS_CA"],
+                            cert_cert=os.environ["TLS_CERT"], cert_key=os.environ["TLS_KEY"])
+    client.session.trust_env = False  # REQUESTS_CA_BUNDLE would override ca_cert
+    if "AUTH_USER" in os.environ:  # etcd3gw has no login call
+        login = {"name": os.environ["AUTH_USER"], "password": os.environ["AUTH_PASSWORD"]}
+        client.session.headers["Authorization"] = client.post(client.get_url("/auth/authenticate"), json=login)["token"]
+    return client
+
+
+def main():
+    client = connect()
     assert len(client.members()) == os.environ["ENDPOINTS"].count(",") + 1
     events, cancel = client.watch_prefix("gw/watched/")
     seen = queue.Queue()
@@ -47,6 +60,10 @@ def main():
     assert 0 < again(lease.ttl) <= 30
     again(lease.revoke)
     assert client.get("gw/leased") == []
+    if "TLS_CA" in os.environ:
+        with unittest.TestCase().assertRaises(etcd3gw.exceptions.Etcd3Exception) as refused:
+            client.get("private")
+        assert "permission denied" in refused.exception.detail_text
 
 
 if __name__ == "__main__":
