@@ -6,19 +6,20 @@
 
 One member goes to NEW, back to OLD, and in the end to NEW, stopped in order and by SIGKILL in turns. Three members go
 to NEW one at a time, and back one at a time; each time one of them misses more than the log keeps, so that it gets a
-snapshot from the other build.
+snapshot from the other build. If OLD lacks authentication, three members are also upgraded and then enable it.
 
 Shows: nothing acknowledged is lost, revisions never go back, leases stay, all members are equal in the end, and the
 history of all clients is what a single correct store could have answered (tests/history).
 """
-import filecmp, os, random, signal, sys, time
+import contextlib, filecmp, http.client, os, random, signal, sys, time
 
+from accounts import FAST_HASHES, act_as, add_user, call, enable_auth, prefix
 from cluster import Cluster, eventually, spread
 from cluster_kill_test import read_back
 from history import History, checker_of
 from leases import grant
 from load import Load
-from server import b64
+from server import Server, b64
 
 FLAGS = ["--snapshot-count", "200"]
 LARGE = "x" * 400_000
@@ -58,11 +59,15 @@ class Upgrade:
             raise
         return self
 
-    def __exit__(self, kind, *_):
-        try:
+    def finish_load(self, kind=None):
+        if not self.load.stop.is_set():
             self.load.__exit__(kind)
             if kind is None:
                 self.verdict = self.history.check()
+
+    def __exit__(self, kind, *_):
+        try:
+            self.finish_load(kind)
         except BaseException as error:
             kind = type(error)
             raise
@@ -184,6 +189,76 @@ def three_members(old, new, rounds, choose, checker):
     print(f"three members: {upgrade.summary()}: ok", flush=True)
 
 
+def has_auth(program):
+    with Server(program) as server:
+        return server.post("/v3/auth/role/add", {"name": "probe"})[0] == 200
+
+
+def refuse_auth_changes(member):
+    for path, body in (("user/add", {"name": "early", "password": "early"}), ("role/add", {"name": "early"})):
+        def settled():
+            answer = member.post(f"/v3/auth/{path}", body, timeout=20)[1]
+            return answer if answer.get("code") != 14 else None  # 14: no leader right now
+        answer = eventually(settled, 30, f"{member.name} responds to {path}")
+        assert answer.get("code") == 9 and "upgrade" in answer["message"], f"{member.name}: {path}: {answer}"
+
+
+def refuse_old_build(member, old):
+    """The old build exits without ever serving a key."""
+    flags, member.program, member.flags = member.flags, old, FLAGS
+    size = len(member.log()) if member.lives else 0
+    member.start(wait=False)
+    end = time.monotonic() + 30
+    while member.alive():
+        assert time.monotonic() < end, f"the old build keeps running:\n{member.log()[size:][-1500:]}"
+        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+            answer = member.post("/v3/kv/range", {"key": b64("leased"), "serializable": True}, timeout=1)[1]
+            assert "kvs" not in answer, "the old build serves keys without authentication"
+        time.sleep(0.02)
+    assert member.process.returncode > 0 and "format 2" in member.log()[size:], member.fate()
+    member.flags = flags
+
+
+def upgrade_and_enable_auth(old, new, choose, checker):
+    with Upgrade(old, 3, choose, checker) as upgrade:
+        cluster, upgraded = upgrade.cluster, []
+        for member in [cluster.leader(), *cluster.followers()]:
+            for other in upgraded:
+                refuse_auth_changes(other)
+            member.flags += FAST_HASHES
+            upgrade.change(member, new, signal.SIGTERM)
+            upgraded.append(member)
+        eventually(lambda: call(member, "auth/role/add", name="first"), 20, "auth changes after the upgrade")
+        add_user(member, "app", read=prefix("leased"))
+        upgrade.load.wait_for_writes(20, 20)
+        upgrade.finish_load()
+
+        enable_auth(*cluster)
+        for member in cluster:
+            member.headers.clear()
+            assert member.post("/v3/kv/range", {"key": b64("leased")})[1].get("code") == 3
+            act_as("app", member)
+            assert member.read("leased")["kvs"][0]["lease"] == upgrade.lease
+        act_as("root", *cluster)
+
+        member, other = cluster.followers()
+        upgrade.stop(member, signal.SIGTERM)
+        refuse_old_build(member, old)
+        member.program = new
+        member.start()
+        act_as("root", member)
+        cluster.same_everywhere()
+
+        joining = cluster.make("", "existing")
+        eventually(lambda: call(other, "cluster/member/add", peerURLs=[joining.peer_url], isLearner=True), 20, "an add")
+        joining.initial = cluster.initial()
+        refuse_old_build(joining, old)
+        cluster.forget(joining)
+        other.put("still", "writable")
+        cluster.same_everywhere()
+    print(f"upgrade, then authentication: {upgrade.summary()}: ok", flush=True)
+
+
 def main():
     if not 3 <= len(sys.argv) <= 5:
         sys.exit(__doc__)
@@ -203,6 +278,8 @@ def main():
     choose, checker = random.Random(seed), checker_of(new)
     one_member(old, new, rounds, choose, checker)
     three_members(old, new, rounds, choose, checker)
+    if not has_auth(old):
+        upgrade_and_enable_auth(old, new, choose, checker)
 
 
 if __name__ == "__main__":
