@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """The image and docker-compose.yml, as a user runs them: one member by one command, stopped in time; a cluster of three
 whose leader's container is killed, one of whose processes dies, one of whose containers comes back at another address,
-whose volumes survive `down`, and whose members start in any order. Needs a Docker engine on this machine.
+whose volumes survive `down`, and whose members start in any order; and docker-compose.secure.yml.
+Needs a Docker engine on this machine.
 
     compose_test.py [--image NAME]     an image that is there already; without it the image is built first
 """
-import argparse, datetime, http.client, json, os, shutil, subprocess, time, uuid
+import argparse, datetime, http.client, json, os, shutil, ssl, subprocess, tempfile, time, uuid
 
 from ports import reserve_port
 from server import b64, unb64
@@ -24,11 +25,13 @@ def run(*command, check=True, timeout=600, env=None):
     return done.stdout.strip()
 
 
-def call(port, path, body=None, timeout=8):
+def call(port, path, body=None, timeout=8, tls=None, headers=None):
     """(status, answer), or (0, why) when nobody answers. GET without a body."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
+    connection = (http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls) if tls
+                  else http.client.HTTPConnection("127.0.0.1", port, timeout=timeout))
     try:
-        connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body))
+        connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body),
+                           headers or {})
         response = connection.getresponse()
         return response.status, json.loads(response.read() or b"{}")
     except (OSError, ValueError, http.client.HTTPException) as error:
@@ -115,9 +118,10 @@ def one_member_by_one_command(image):
 
 
 class Compose:
-    def __init__(self, image):
+    def __init__(self, image, file="docker-compose.yml"):
         self.command = ["docker-compose"] if shutil.which("docker-compose") else ["docker", "compose"]
         self.project = "conclavetest" + uuid.uuid4().hex[:8]
+        self.command += ["--file", file, "--project-name", self.project]
         self.ports = {name: reserve_port() for name in NAMES}
         self.environment = dict(os.environ, CONCLAVE_IMAGE=image)
         for number, name in enumerate(NAMES, 1):
@@ -132,7 +136,7 @@ class Compose:
         self("down", "--volumes", "--timeout", "5", check=False)
 
     def __call__(self, *arguments, check=True):
-        return run(*self.command, "--project-name", self.project, *arguments, check=check, env=self.environment)
+        return run(*self.command, *arguments, check=check, env=self.environment)
 
     def container(self, name):
         return self("ps", "--quiet", name)
@@ -276,6 +280,54 @@ def three_members(image):
         first_start_in_another_order(cluster)
 
 
+def credentials(cluster, user, directory):
+    """Extracts a new certificate for the user and returns a TLS context with it."""
+    archive = subprocess.run([*cluster.command, "run", "--rm", "-T", "setup", "credentials", user], check=True,
+                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, env=cluster.environment, cwd=ROOT).stdout
+    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
+    tls = ssl.create_default_context(cafile=f"{directory}/ca.crt")
+    tls.load_cert_chain(f"{directory}/{user}.crt", f"{directory}/{user}.key")
+    return tls
+
+
+def secure_up(cluster):
+    cluster("up", "--detach", "--no-build")
+    assert run("docker", "wait", cluster.container("enable-auth")) == "0"
+    containers = [cluster.container(name) for name in NAMES]
+    until(lambda: all(inspect(container, ".State.Health.Status") == "healthy" for container in containers))
+
+
+def secure_cluster(image):
+    key = {"key": b64("a")}
+    with Compose(image, "docker-compose.secure.yml") as cluster, tempfile.TemporaryDirectory() as directory:
+        secure_up(cluster)
+        root, app = credentials(cluster, "root", directory), credentials(cluster, "app", directory)
+        no_certificate = ssl.create_default_context(cafile=f"{directory}/ca.crt")
+        with open(f"{directory}/root.password") as file:
+            login = {"name": "root", "password": file.read().strip()}
+        assert login["password"] not in cluster("logs")
+
+        for port in cluster.ports.values():
+            assert call(port, "/v3/kv/put", key, tls=root)[0] == 200
+            assert call(port, "/v3/kv/put", key, tls=app)[0] == 403
+            assert call(port, "/v3/kv/put", key, tls=no_certificate)[0] == 0
+            assert call(port, "/v3/kv/put", key)[0] != 200
+            token = call(port, "/v3/auth/authenticate", login, tls=app)[1]["token"]
+            assert call(port, "/v3/kv/range", key, tls=app, headers={"Authorization": token})[0] == 200
+        members = call(port, "/v3/cluster/member/list", {}, tls=root)[1]["members"]
+        assert sorted(member["peerURLs"] for member in members) == [[f"https://{name}:2380"] for name in NAMES]
+        readable = run("docker", "exec", cluster.container(NAMES[0]), "find", "/etc/conclave", "-name", "*.key",
+                       "-readable", check=False)
+        assert sorted(map(os.path.basename, readable.split())) == ["peer.key", "server.key"], readable
+
+        cluster("down")
+        secure_up(cluster)
+        assert call(port, "/v3/kv/range", key, tls=root)[1]["kvs"][0]["version"] == "3"
+        assert call(port, "/v3/auth/authenticate", login, tls=app)[0] == 200
+        assert call(port, "/v3/kv/put", key, tls=app)[0] == 403
+    print("secure cluster: mutual TLS and authentication after one `up`; credentials and data survive `down`")
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--image")
@@ -289,6 +341,7 @@ def main():
     print(f"image: {size / 1e6:.0f} MB")
     one_member_by_one_command(image)
     three_members(image)
+    secure_cluster(image)
 
 
 if __name__ == "__main__":

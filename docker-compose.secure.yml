@@ -1,0 +1,86 @@
+# A three-member cluster with mutual TLS on all ports and authentication enabled:
+#   docker-compose -f docker-compose.secure.yml up -d --build
+#   docker-compose -f docker-compose.secure.yml run --rm -T setup credentials root | tar -x -C DIRECTORY
+# The first start generates the CAs, the certificates and root's password in the volume `secrets`.
+# `down` keeps the data and the secrets; `down --volumes` deletes both. Ports and variables are those of docker-compose.yml.
+x-member: &member
+  image: ${CONCLAVE_IMAGE:-conclave}
+  restart: unless-stopped
+  depends_on:
+    setup: {condition: service_completed_successfully}
+  healthcheck:
+    test: [CMD, conclave-healthcheck, "2381"]
+
+x-environment: &environment
+  ETCD_INITIAL_CLUSTER: conclave1=https://conclave1:2380,conclave2=https://conclave2:2380,conclave3=https://conclave3:2380
+  ETCD_INITIAL_CLUSTER_TOKEN: ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
+  ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
+  ETCD_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
+  ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
+  ETCD_LISTEN_METRICS_URLS: http://127.0.0.1:2381  # for the health check
+  ETCD_CERT_FILE: /etc/conclave/member/server.crt
+  ETCD_KEY_FILE: /etc/conclave/member/server.key
+  ETCD_TRUSTED_CA_FILE: /etc/conclave/member/ca.crt
+  ETCD_CLIENT_CERT_AUTH: "true"
+  ETCD_PEER_CERT_FILE: /etc/conclave/member/peer.crt
+  ETCD_PEER_KEY_FILE: /etc/conclave/member/peer.key
+  ETCD_PEER_TRUSTED_CA_FILE: /etc/conclave/member/peer-ca.crt
+  ETCD_PEER_CLIENT_CERT_AUTH: "true"
+
+# These run once per `up`. They run as root, so that the members cannot read the CA keys or root's credentials.
+x-job: &job
+  image: ${CONCLAVE_IMAGE:-conclave}
+  user: root
+  entrypoint: [conclave-secure-setup]
+  healthcheck: {disable: true}
+  volumes: ["secrets:/etc/conclave"]
+
+services:
+  setup:
+    <<: *job
+    build: .  # Only this service builds: concurrent builds of the same image conflict.
+    command: [certificates]
+
+  enable-auth:
+    <<: *job
+    command: [enable-auth]
+    depends_on: [conclave1, conclave2, conclave3]
+
+  conclave1:
+    <<: *member
+    hostname: conclave1
+    environment:
+      <<: *environment
+      ETCD_NAME: conclave1
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://conclave1:2380
+      ETCD_ADVERTISE_CLIENT_URLS: https://conclave1:2379
+    volumes: ["secure-data1:/var/lib/conclave", "secrets:/etc/conclave:ro"]
+    ports: ["127.0.0.1:${CONCLAVE_PORT_1:-2379}:2379"]
+
+  conclave2:
+    <<: *member
+    hostname: conclave2
+    environment:
+      <<: *environment
+      ETCD_NAME: conclave2
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://conclave2:2380
+      ETCD_ADVERTISE_CLIENT_URLS: https://conclave2:2379
+    volumes: ["secure-data2:/var/lib/conclave", "secrets:/etc/conclave:ro"]
+    ports: ["127.0.0.1:${CONCLAVE_PORT_2:-2381}:2379"]
+
+  conclave3:
+    <<: *member
+    hostname: conclave3
+    environment:
+      <<: *environment
+      ETCD_NAME: conclave3
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://conclave3:2380
+      ETCD_ADVERTISE_CLIENT_URLS: https://conclave3:2379
+    volumes: ["secure-data3:/var/lib/conclave", "secrets:/etc/conclave:ro"]
+    ports: ["127.0.0.1:${CONCLAVE_PORT_3:-2383}:2379"]
+
+volumes:
+  secrets:
+  secure-data1:
+  secure-data2:
+  secure-data3:
