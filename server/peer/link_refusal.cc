@@ -66,7 +66,7 @@ void Link::refused(const Answer& answer) {
       return;
     case Verdict::kTooNew:
       if (!log_due("version")) return;
-      return log_error("a peer's version is too old for this member; upgrade the peer, or roll back this member",
+      return log_error("a peer's version is too old for this member; upgrade the peer",
                        {{"peer", peer}, {"url", url()}, {"its_words", answer.text.substr(0, kRefusalTextBytesMax)}});
     case Verdict::kNotUnderstood:
       if (!log_due("words")) return;
