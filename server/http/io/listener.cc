@@ -1,11 +1,9 @@
 #include "http/io/listener.h"
 
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstring>
 
 #include "base/url.h"
 #include "http/wire/limits.h"
@@ -13,26 +11,12 @@
 namespace http {
 namespace {
 
-Status failed(const std::string& url, const std::string& what) {
-  return fail(Code::kUnavailable, "cannot listen on " + url + ": " + what);
-}
-Status invalid(const std::string& url, const std::string& what) {
-  return fail(Code::kInvalidArgument, "cannot listen on " + url + ": " + what);
-}
-
 std::string_view scheme_of(std::string_view url) { return url.substr(0, std::min(url.find("://"), url.size())); }
 
 // The https:// of an http:// URL, the unixs:// of a unix:// one.
 std::string secure(const std::string& url) {
   const size_t colon = url.find("://");
   return colon == std::string::npos ? url : url.substr(0, colon) + "s" + url.substr(colon);
-}
-
-Status bind_and_listen(int socket, const sockaddr* address, socklen_t size, const std::string& url) {
-  if (::bind(socket, address, size) != 0 || ::listen(socket, kListenBacklog) != 0) {
-    return failed(url, std::strerror(errno));
-  }
-  return {};
 }
 
 Result<Bound> bind_host(const std::string& url, const Url& at, const std::vector<std::string>& all_urls) {
@@ -44,36 +28,14 @@ Result<Bound> bind_host(const std::string& url, const Url& at, const std::vector
   return bound;
 }
 
-// A socket file that nobody listens on any more is in the way: a server that was killed leaves it behind.
-bool abandoned(const sockaddr_un& address) {
-  const int probe = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (probe < 0) return false;
-  const bool refused =
-      ::connect(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 && errno == ECONNREFUSED;
-  ::close(probe);
-  return refused;
-}
-
-Result<Bound> bind_unix(const std::string& url, std::string_view path) {
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  if (path.empty() || path.size() >= sizeof(address.sun_path)) {
-    return fail(
-        invalid(url, "the path must have 1 to " + std::to_string(sizeof(address.sun_path) - 1) + " bytes").error());
-  }
-  std::memcpy(address.sun_path, path.data(), path.size());
+Result<Bound> bind_unix(const std::string& url, const std::string& path) {
+  const auto opened = listen_unix(path, kListenBacklog);
+  if (!opened) return fail(opened.error().code, "cannot listen on " + url + ": " + opened.error().message);
   Bound bound;
+  bound.socket = opened->socket;
   bound.tcp = false;
   bound.url = url;
-  bound.unix_path = std::string(path);
-  bound.socket = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (bound.socket < 0) return fail(failed(url, std::strerror(errno)).error());
-  if (abandoned(address)) ::unlink(bound.unix_path.c_str());
-  if (Status status = bind_and_listen(bound.socket, reinterpret_cast<sockaddr*>(&address), sizeof(address), url);
-      !status) {
-    ::close(bound.socket);
-    return fail(status.error());
-  }
+  bound.unix_path = path;
   return bound;
 }
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "base/url.h"
 #include "http/io/listener.h"
@@ -462,6 +463,11 @@ TEST_F(ServerTest, RefusesUrlsItCannotServe) {
     return status ? "" : status.error().message;
   };
   EXPECT_EQ(refused("https://127.0.0.1:0"), "https needs a certificate and its key");
+  const std::string file = testing::TempDir() + "not_a_socket_" + std::to_string(getpid());
+  std::ofstream(file) << "data";
+  EXPECT_EQ(refused("unix://" + file), "cannot listen on unix://" + file + ": Address already in use");
+  EXPECT_TRUE(std::filesystem::is_regular_file(file));
+  std::filesystem::remove(file);
   EXPECT_EQ(refused("ftp://x:1"), R"(cannot listen: URL scheme must be http, https, unix, or unixs: "ftp://x:1")");
   EXPECT_EQ(refused("127.0.0.1:0"), R"(cannot listen: URL scheme must be http, https, unix, or unixs: "127.0.0.1:0")");
   EXPECT_EQ(refused("http://127.0.0.1"),
