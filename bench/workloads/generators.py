@@ -59,7 +59,7 @@ def h2load(member: Member, method: str, message: bytes, total: int = 0, seconds:
         rate, responses = run(
             ["h2load", "-t1", f"-n{total}" if total else f"-D{seconds}", f"-c{connections}", f"-m{streams}",
              "-d", body.name, "-H", "content-type: application/grpc", "-H", "te: trailers", *header_options(member),
-             f"{member.url}/etcdserverpb.{method}"],
+             "--npn-list=h2", f"{member.url}/etcdserverpb.{method}"],  # like gRPC clients, do not offer HTTP/1.1
             r"([\d.]+) req/s.*\nrequests: .* (\d+) succeeded", r"\b[1-9]\d* (failed|errored)|\b0 succeeded")
     if (successes := member.successes(name) - before) < responses:
         raise RuntimeError(f"only {successes} of {responses:.0f} {name} calls succeeded")
