@@ -136,9 +136,12 @@ void Gate::admit(const Method& method, http::UnaryCall call, bool may_defer) {
   }
   call.info.user = verdict.caller.user;
   call.info.auth_revision = verdict.caller.revision;
-  const http::Reply::Deadline deadline = call.reply.deadline();
-  call.reply = {std::make_shared<GuardedReply>(*this, method.name, std::move(plan), std::move(verdict), call), 0,
-                deadline};
+  // A login can still be refused by its handler. A plain write is spared the indirection.
+  if (plan.recheck || audit_ != nullptr || plan.demand.level == auth::Demand::Level::kAnyone) {
+    const http::Reply::Deadline deadline = call.reply.deadline();
+    const auto guarded = std::make_shared<GuardedReply>(*this, method.name, std::move(plan), std::move(verdict), call);
+    call.reply = {guarded, 0, deadline};
+  }
   method.handler(std::move(call));
 }
 
