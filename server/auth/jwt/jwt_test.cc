@@ -49,7 +49,7 @@ void add_key_files(std::map<std::string, Bytes>& files, const std::string& name,
 }
 
 const std::map<std::string, Bytes>& key_files() {
-  static const auto kFiles = [] {
+  static const auto generated = [] {
     std::map<std::string, Bytes> files{{"secret", "a shared secret"}, {"empty", ""}};
     add_key_files(files, "rsa", EVP_RSA_gen(2048));
     add_key_files(files, "p256", EVP_EC_gen("P-256"));
@@ -62,7 +62,7 @@ const std::map<std::string, Bytes>& key_files() {
     }
     return files;
   }();
-  return kFiles;
+  return generated;
 }
 
 Result<std::unique_ptr<Jwt>> create(const std::string& options) {
