@@ -51,9 +51,20 @@ struct RotatingFile::Sink {
       // spdlog is about to truncate a file that it could not rename. Keep the lines instead.
       if (*size != 0) throw spdlog::spdlog_ex("cannot rename it for rotation; check the permissions of its directory");
     };
-    handlers.after_open = [](const std::string&, std::FILE* stream) { ::fcntl(fileno(stream), F_SETFD, FD_CLOEXEC); };
+    handlers.after_open = [this](const std::string&, std::FILE* stream) {
+      ::fcntl(fileno(stream), F_SETFD, FD_CLOEXEC);
+      ::fstat(fileno(stream), &identity);
+    };
     return handlers;
   }
+
+  bool is_at(const std::string& path) const {
+    struct stat found = {};
+    return ::stat(path.c_str(), &found) == 0 && found.st_dev == identity.st_dev && found.st_ino == identity.st_ino;
+  }
+
+  struct stat identity = {};  // of the open file
+  bool flushed = true;
 
   bool opened = false;  // further opens are rotations
   spdlog::sinks::rotating_file_sink_st file;
@@ -82,7 +93,9 @@ Result<std::unique_ptr<RotatingFile>> RotatingFile::open(const std::string& path
 }
 
 Status RotatingFile::write(std::string_view line) {
+  if (sink_ && sink_->flushed && !sink_->is_at(path_)) sink_.reset();
   if (!sink_) TRY(reopen());
+  sink_->flushed = false;
   try {
     sink_->file.log(spdlog::details::log_msg({}, spdlog::level::info, {line.data(), line.size()}));
   } catch (const std::exception& error) {
@@ -92,8 +105,10 @@ Status RotatingFile::write(std::string_view line) {
 }
 
 Status RotatingFile::flush() {
+  if (!sink_) return {};
   try {
-    if (sink_) sink_->file.flush();
+    sink_->file.flush();
+    sink_->flushed = true;
   } catch (const std::exception& error) {
     return close_after(error);
   }

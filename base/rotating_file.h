@@ -20,7 +20,8 @@ class RotatingFile {
   RotatingFile& operator=(const RotatingFile&) = delete;
 
   // Buffers `line` and a newline. If write() or flush() fails, lines since the last successful flush() may be lost or
-  // cut short. The next write() reopens the file and starts on a new line.
+  // cut short. The next write() reopens the file and starts on a new line. So does the first write() after a
+  // flush() if another program has renamed or deleted the file.
   Status write(std::string_view line);
   // Passes buffered lines to the operating system, without fsync.
   Status flush();

@@ -34,6 +34,18 @@ class RotatingFileTest : public testing::Test {
   std::string directory_;
 };
 
+TEST_F(RotatingFileTest, StartsANewFileAfterAnExternalRotation) {
+  const auto file = RotatingFile::open(path("a.log"), 100, 2).value();
+  ASSERT_TRUE(file->write("one") && file->flush());
+  std::filesystem::rename(path("a.log"), path("moved"));
+  ASSERT_TRUE(file->write("two") && file->flush());
+  EXPECT_EQ(content("moved"), "one\n");
+  EXPECT_EQ(content("a.log"), "two\n");
+  std::filesystem::remove(path("a.log"));
+  ASSERT_TRUE(file->write("three") && file->flush());
+  EXPECT_EQ(content("a.log"), "three\n");
+}
+
 TEST_F(RotatingFileTest, KeepsTheNewestLinesInPrivateFiles) {
   const auto file = RotatingFile::open(path("a.log"), 8, 2).value();
   for (const char* line : {"one", "two", "{}%", "iv", "a long line", "six"}) ASSERT_TRUE(file->write(line));
