@@ -30,7 +30,9 @@ bool is_local(const Url& url) {
 
 Status AccessControl::load_token_keys() {
   const std::string& value = options_.auth_token;
-  if (value.empty() || strcasecmp(value.c_str(), "simple") == 0) return {};
+  std::string type = value;
+  std::erase(type, ' ');
+  if (type.empty() || strcasecmp(type.c_str(), "simple") == 0) return {};
   const auto read = [this](const std::string& path) { return read_key_file(world_.disk, path); };
   TRY_ASSIGN(jwt_, auth::Jwt::create(value, read, config::parse_duration));
   return {};

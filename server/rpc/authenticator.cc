@@ -60,7 +60,8 @@ std::optional<auth::Identity> Authenticator::use_token(const http::CallInfo& inf
 }
 
 Authenticator::SessionPtr Authenticator::verify(const std::string& token, auth::Session::Time now) const {
-  if (options_.jwt == nullptr) return member_.sessions().find(token);
+  // A member with JWT also accepts the simple tokens of members that have not been switched yet.
+  if (SessionPtr simple = member_.sessions().find(token); simple || options_.jwt == nullptr) return simple;
   const auto verified = options_.jwt->verify(token, unix_now());
   // Revision 0 stands for a certificate, and would outlive a password change.
   if (!verified || verified->claims.revision == 0) return nullptr;

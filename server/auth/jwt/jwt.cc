@@ -2,6 +2,7 @@
 
 #include <jwt.h>
 #include <openssl/err.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <charconv>
@@ -33,8 +34,8 @@ std::string without_spaces(std::string_view text) {
 
 Result<JwtOptions> parse_options(std::string_view text) {
   size_t end = std::min(text.find(','), text.size());
-  if (const std::string type = without_spaces(text.substr(0, end)); type != "jwt") {
-    return bad_option("token type \"" + type + "\" is not jwt");
+  if (const std::string type = without_spaces(text.substr(0, end)); strcasecmp(type.c_str(), "jwt") != 0) {
+    return bad_option("cannot use token type \"" + type + "\"; use simple, without options, or jwt");
   }
   JwtOptions options;
   while (end < text.size()) {
@@ -59,7 +60,7 @@ Result<std::optional<JwtKeyFile>> read_key(const std::string& option, const std:
                                            const Jwt::ReadFile& read_file) {
   if (path.empty()) return std::optional<JwtKeyFile>();
   auto content = read_file(path);
-  if (!content) return bad_option("cannot read " + option + " " + path + ": " + content.error().message);
+  if (!content) return bad_option("cannot read " + option + ": " + content.error().message);
   return std::optional(JwtKeyFile{.path = path, .content = std::move(*content)});
 }
 

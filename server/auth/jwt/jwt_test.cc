@@ -192,7 +192,7 @@ TEST(Jwt, RejectsMissingAndMistypedClaims) {
 
 TEST(Jwt, RefusesBadOptionsByName) {
   const std::map<std::string, std::string> cases = {
-      {"simple", "\"simple\" is not jwt"},
+      {"simple", "cannot use token type \"simple\""},
       {"jwt,priv-key=rsa", "sign-method is missing"},
       {"jwt,sign-method=PS256,priv-key=rsa", "\"PS256\" is not supported; use one of RS256"},
       {"jwt,sign-method=EdDSA,priv-key=rsa", "is not supported"},
@@ -203,7 +203,7 @@ TEST(Jwt, RefusesBadOptionsByName) {
       {"jwt,ttl=90s,ttl=90s", "ttl is given twice"},
       {"jwt,ttl=soon", "ttl \"soon\""},
       {"jwt,ttl=0", "ttl \"0\""},
-      {"jwt,sign-method=RS256,priv-key=gone", "cannot read priv-key gone: no such file"},
+      {"jwt,sign-method=RS256,priv-key=gone", "cannot read priv-key: no such file"},
       {"jwt,sign-method=RS256,priv-key=rsa.pub", "priv-key rsa.pub is not an unencrypted private key"},
       {"jwt,sign-method=RS256,priv-key=rsa.encrypted", "is not an unencrypted private key"},
       {"jwt,sign-method=RS256,pub-key=secret", "pub-key secret is not a public key"},
