@@ -55,6 +55,14 @@ Status check_tls(Draft& draft) {
         "--client-crl-file and --client-cert-allowed-hostname have no effect without --trusted-ca-file or "
         "--client-cert-auth");
   }
+  if (options.client_cert_auth && options.trusted_ca_file.empty()) {
+    draft.warnings.push_back(
+        "--client-cert-auth accepts certificates from all of the system's CAs; set --trusted-ca-file");
+  }
+  for (const std::string& origin : options.cors) {
+    if (origin.find("://") != std::string::npos) continue;
+    draft.warnings.push_back("--cors " + origin + " has no scheme, so it matches no web page; write https://" + origin);
+  }
   const bool has_files = !options.cert_file.empty();
   if (has_files && options.auto_tls) draft.warnings.push_back("--auto-tls has no effect: --cert-file is given");
   std::vector<Url> urls = options.listen_client_urls;

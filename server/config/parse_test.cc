@@ -311,6 +311,8 @@ TEST(Parse, TlsFlagsThatProtectNothingWarn) {
   EXPECT_THAT(warnings({"--peer-auto-tls"}), ElementsAre(HasSubstr("http://localhost:2380 is not encrypted")));
   EXPECT_THAT(warnings({"--client-crl-file=a"}), ElementsAre(HasSubstr("have no effect without --trusted-ca-file")));
   EXPECT_THAT(warnings({"--peer-cert-allowed-cn=a"}), ElementsAre(HasSubstr("do not restrict incoming connections")));
+  EXPECT_THAT(warnings({"--cors=a.example,http://b.example"}), ElementsAre(HasSubstr("write https://a.example")));
+  EXPECT_THAT(warnings({"--client-cert-auth"}), testing::Contains(HasSubstr("all of the system's CAs")));
   EXPECT_THAT(warnings({"--listen-peer-urls=https://127.0.0.1:1", "--peer-auto-tls", "--peer-client-cert-auth"}),
               ElementsAre(HasSubstr("peers are not verified")));
 }
