@@ -330,7 +330,7 @@ TEST(Entries, NewerVersionsAndGarbageStopTheMember) {
   conclavepb::Entry entry = machine.command(put("a"));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(machine.run(entry),
-            "stops: entry 1 of the log has version 2, but this release supports 1 at most: run a newer release on this "
+            "stops: entry 1 of the log has version 3, but this release supports 2 at most: run a newer release on this "
             "data directory");
   LogEntry garbage{
       .index = 1, .term = 3, .type = EntryType::kCommand, .data = std::make_shared<const Bytes>("\xff\xff")};
@@ -351,7 +351,7 @@ TEST(Entries, WhatWouldStopTheMemberIsSeenBefore) {
   EXPECT_TRUE(check_command(entry.SerializeAsString()));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(check_command(entry.SerializeAsString()).error(),
-            (Error{Code::kFailedPrecondition, "etcdserver: entry of version 2, the leader knows 1 at most"}));
+            (Error{Code::kFailedPrecondition, "etcdserver: entry of version 3, the leader knows 2 at most"}));
   EXPECT_EQ(check_command("\xff\xff").error(),
             (Error{Code::kInvalidArgument, "etcdserver: entry that cannot be read"}));
   entry.set_version(kEntryVersion);
