@@ -31,7 +31,7 @@ class Server {
   // The bound URLs in the order given, port 0 replaced by the real one.
   std::vector<std::string> urls() const;
   void start();
-  // A connection that somebody else accepted (nonblocking, close-on-exec); no request bytes were read from it. `tls` is
+  // A connection accepted by the caller (nonblocking, close-on-exec); no request bytes were read from it. `tls` is
   // its established session, if it has one. Any thread, after start(); after stop() it is closed.
   void adopt(int socket, std::unique_ptr<TlsSession> tls = nullptr);
   std::shared_ptr<Tls> tls() const;  // after listen(); null if no URL uses TLS

@@ -267,7 +267,7 @@ void Inbound::write_pong() {
   out_ += body;
   writing_pong_ = true;
   stream_->write_all(asio::buffer(out_), step([](Inbound& self, const ErrorCode& error, size_t) {
-                       if (error) return;  // the reading end hears of it
+                       if (error) return;  // the pending read reports it
                        self.writing_pong_ = false;
                        if (self.pong_) self.write_pong();
                      }));
