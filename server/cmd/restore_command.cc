@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/world.h"
-#include "cmd/run.h"
+#include "cmd/component_options.h"
 #include "cmd/status_command.h"
 #include "config/initial_cluster.h"
 #include "config/parse.h"

@@ -16,6 +16,7 @@
 #include "base/world.h"
 #include "cmd/access_control.h"
 #include "cmd/call_metrics.h"
+#include "cmd/component_options.h"
 #include "cmd/data_guard.h"
 #include "cmd/service_manager.h"
 #include "cmd/tls_setup.h"
@@ -36,24 +37,6 @@ constexpr int kWakeMain = SIGUSR1;  // the member has something to tell; otherwi
 constexpr timespec kReadyPoll{.tv_sec = 0, .tv_nsec = 1'000'000};
 constexpr timespec kServingPoll{.tv_sec = 1, .tv_nsec = 0};
 constexpr auto kDataCheckInterval = std::chrono::milliseconds(500);  // at least
-
-std::vector<std::string> texts(const std::vector<config::Url>& urls) {
-  std::vector<std::string> out;
-  for (const config::Url& url : urls) out.push_back(url.text);
-  return out;
-}
-
-http::ServerOptions server_options(const config::Options& from, size_t connections_max, http::BatchHooks hooks) {
-  http::ServerOptions to;
-  to.io_threads = from.io_threads;
-  to.limits.connections_max = connections_max;
-  to.limits.request_bytes_max = from.max_request_bytes;
-  to.limits.http2_calls_max = from.max_concurrent_streams;
-  // Some of the largest requests at a time, whatever their size.
-  to.limits.requests_bytes_max = std::max(to.limits.requests_bytes_max, 4 * to.limits.body_bytes_max());
-  to.hooks = std::move(hooks);
-  return to;
-}
 
 std::string joined(const std::vector<std::string>& urls) {
   std::string out;
@@ -311,35 +294,6 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   if (!options.listen_metrics_urls.empty()) other_ports.push_back(&metrics_server);
   serve(**member, context, access, clients, other_ports, end);
   return end.error() ? 1 : 0;
-}
-
-member::Options member_options(const config::Options& from) {
-  member::Options to;
-  to.name = from.name;
-  to.data_dir = from.data_dir;
-  to.wal_dir = from.wal_dir;
-  to.peer_urls = texts(from.initial_advertise_peer_urls);
-  to.client_urls = texts(from.advertise_client_urls);
-  to.cluster_token = from.initial_cluster_token;
-  for (const config::InitialMember& member : from.initial_cluster) {
-    to.initial_cluster.push_back({member.name, texts(member.peer_urls)});
-  }
-  to.initial_cluster_legal = from.initial_cluster_legal;
-  to.join_existing = from.existing;
-  to.force_new_cluster = from.force_new_cluster;
-  to.strict_reconfig_check = from.strict_reconfig_check;
-  to.pre_vote = from.pre_vote;
-  to.heartbeat_interval = from.heartbeat_interval;
-  to.election_timeout = from.election_timeout;
-  to.snapshot_count = from.snapshot_count;
-  to.quota_bytes = from.quota_backend_bytes < 0 ? std::numeric_limits<int64_t>::max() : from.quota_backend_bytes;
-  to.cache_bytes = from.cache_bytes;
-  to.auth_token_ttl = from.auth_token_ttl;
-  to.auto_compaction = {static_cast<member::AutoCompaction::Mode>(from.auto_compaction.mode),
-                        from.auto_compaction.period, from.auto_compaction.revisions};
-  to.watch_progress_interval =
-      std::chrono::duration_cast<std::chrono::milliseconds>(from.watch_progress_notify_interval);
-  return to;
 }
 
 sigset_t stop_signals() {

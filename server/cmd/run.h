@@ -5,9 +5,6 @@
 
 #include "cmd/descriptors.h"
 #include "config/options.h"
-#include "member/runtime/options.h"
-
-member::Options member_options(const config::Options& from);
 
 sigset_t stop_signals();  // blocked in every thread; run() waits for them
 

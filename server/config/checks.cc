@@ -236,6 +236,9 @@ Status check(Draft& draft) {
     return refuse("--election-timeout[" + election + "ms] should be at least as 5 times as --heartbeat-interval[" +
                   heartbeat + "ms]");
   }
+  if (options.backup_dir.empty() && !draft.needs_backup_dir.empty()) {
+    return refuse(std::string(draft.needs_backup_dir) + " requires --backup-dir");
+  }
   TRY(make_cluster(draft));
   TRY_ASSIGN(options.auto_compaction,
              make_auto_compaction(draft.auto_compaction_mode, draft.auto_compaction_retention));

@@ -21,6 +21,7 @@ struct Draft {
   std::string auto_compaction_retention = "0";
   bool listen_client_urls_given = false;
   bool advertise_client_urls_given = false;
+  std::string_view needs_backup_dir;  // a given flag that requires --backup-dir
   std::vector<std::string> warnings;
 };
 

@@ -56,4 +56,7 @@ inline Store store_switch(bool Options::*member) {
 // TLS, authentication, audit and HTTP access flags, in the order of --help.
 std::vector<Flag> security_flags();
 
+// Connection, backup, corruption check and monitoring flags, in the order of --help.
+std::vector<Flag> operations_flags();
+
 }  // namespace config

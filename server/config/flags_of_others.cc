@@ -10,8 +10,6 @@ using Kind = Flag::Kind;
 
 constexpr std::string_view kElection =
     "a starting member waits one to two election timeouts for a leader; a single member does not wait";
-constexpr std::string_view kCompare =
-    "members do not compare their data automatically; every page is verified on read, and hashkv compares members";
 constexpr std::string_view kCatchUp =
     "log entries are retained for a lagging member while it catches up, within fixed limits";
 constexpr std::string_view kPeerTimes = "peer connections use built-in timeouts";
@@ -25,12 +23,8 @@ constexpr std::string_view kCompaction = "compaction always works in slices of a
 constexpr std::string_view kGone = "etcd's v2 API and proxy are not implemented";
 
 constexpr std::string_view kOwnClient = "the JSON gateway is built into the server and needs no client certificate";
-constexpr std::string_view kPings = "client pings are not rate limited; remove the flag";
-constexpr std::string_view kKeepalive = "TCP keepalive detects dead clients within 90 s; remove the flag";
 constexpr std::string_view kDiscovery = "cluster discovery is not implemented; use --initial-cluster";
 constexpr std::string_view kTracing = "tracing is not implemented; remove the flag";
-constexpr std::string_view kSlow = "slow requests are not logged; remove the flag";
-constexpr std::string_view kSockets = "ports cannot be shared between servers; remove the flag";
 
 Flag no_effect(std::string_view name, Kind kind, std::string_view why, std::string_view values = "") {
   return {.name = name,
@@ -59,10 +53,6 @@ Flag missing(std::string_view name, Kind kind, std::string_view advice, std::str
 std::vector<Flag> make_flags_of_others() {
   return {
       no_effect("initial-election-tick-advance", Kind::kSwitch, kElection),
-      no_effect("initial-corrupt-check", Kind::kSwitch, kCompare),
-      no_effect("corrupt-check-time", Kind::kDuration, kCompare),
-      no_effect("compact-hash-check-enabled", Kind::kSwitch, kCompare),
-      no_effect("compact-hash-check-time", Kind::kDuration, kCompare),
       no_effect("snapshot-catchup-entries", Kind::kNumber, kCatchUp),
       no_effect("raft-read-timeout", Kind::kDuration, kPeerTimes),
       no_effect("raft-write-timeout", Kind::kDuration, kPeerTimes),
@@ -92,13 +82,7 @@ std::vector<Flag> make_flags_of_others() {
 
       missing("config-file", Kind::kText, "give its settings as flags or ETCD_... variables", ""),
 
-      missing("grpc-keepalive-min-time", Kind::kDuration, kPings, "5s"),
-      missing("grpc-keepalive-interval", Kind::kDuration, kKeepalive, "2h"),
-      missing("grpc-keepalive-timeout", Kind::kDuration, kKeepalive, "20s"),
       missing("enable-grpc-gateway", Kind::kSwitch, "the JSON gateway cannot be disabled; remove the flag", "true"),
-
-      missing("socket-reuse-port", Kind::kSwitch, kSockets, "false"),
-      missing("socket-reuse-address", Kind::kSwitch, kSockets, "false"),
 
       missing("discovery", Kind::kText, kDiscovery, ""),
       missing("discovery-token", Kind::kText, kDiscovery, ""),
@@ -119,9 +103,6 @@ std::vector<Flag> make_flags_of_others() {
       missing("discovery-srv", Kind::kText, kDiscovery, ""),
       missing("discovery-srv-name", Kind::kText, kDiscovery, ""),
 
-      missing("metrics", Kind::kText, "the set of metrics is fixed; remove the flag", "basic"),
-      missing("warning-apply-duration", Kind::kDuration, kSlow, "100ms"),
-      missing("warning-unary-request-duration", Kind::kDuration, kSlow, "300ms"),
       missing("logger", Kind::kText, "use --log-format to select json or console", "zap"),
       missing("enable-log-rotation", Kind::kSwitch, "let logrotate or the journal rotate the log", "false"),
       missing("log-rotation-config-json", Kind::kText, "let logrotate or the journal rotate the log",
@@ -133,7 +114,6 @@ std::vector<Flag> make_flags_of_others() {
       missing("distributed-tracing-sampling-rate", Kind::kNumber, kTracing, "0"),
 
       missing("memory-mlock", Kind::kSwitch, "disable swap for the server's cgroup instead", "false"),
-      missing("max-learners", Kind::kNumber, "the limit is fixed at one learner; remove the flag", "1"),
       missing("set-member-localaddr", Kind::kSwitch,
               "the operating system selects the source address of peer connections; remove the flag", "false"),
   };

@@ -118,14 +118,15 @@ Result<bool> store_log_outputs(Draft& draft, std::string_view value) {
 
 struct Gate {
   std::string_view name;
-  std::string_view why;  // it has no effect
+  std::string_view why;                            // it has no effect
+  std::optional<bool> Options::*option = nullptr;  // set by the gates that have an effect
 };
 constexpr Gate kGates[] = {
-    {"AllAlpha", "none of the gates it controls applies to Conclave"},
-    {"AllBeta", "none of the gates it controls applies to Conclave"},
-    {"CompactHashCheck", "members do not compare their data automatically"},
+    {"AllAlpha", "set CompactHashCheck and InitialCorruptCheck by name; no other gate applies to Conclave"},
+    {"AllBeta", "set CompactHashCheck and InitialCorruptCheck by name; no other gate applies to Conclave"},
+    {"CompactHashCheck", "", &Options::compact_hash_check_enabled},
     {"FastLeaseKeepAlive", "keepalives always use the fast path"},
-    {"InitialCorruptCheck", "members do not compare their data automatically"},
+    {"InitialCorruptCheck", "", &Options::initial_corrupt_check},
     {"LeaseCheckpoint", "remaining lease TTLs always persist across restarts"},
     {"LeaseCheckpointPersist", "remaining lease TTLs always persist across restarts"},
     {"PriorityRequest", "requests are not prioritized"},
@@ -145,6 +146,10 @@ Result<bool> store_feature_gates(Draft& draft, std::string_view value) {
     const auto* gate =
         std::find_if(std::begin(kGates), std::end(kGates), [&](const Gate& g) { return g.name == name; });
     if (!on || gate == std::end(kGates)) return false;
+    if (gate->option != nullptr) {
+      draft.options.*gate->option = on;
+      continue;
+    }
     draft.warnings.push_back("--feature-gates " + std::string(pair) + " has no effect: " + std::string(gate->why));
   }
   return true;
@@ -200,6 +205,9 @@ std::vector<Flag> make_flags_supported() {
       works(kClustering, "pre-vote", Kind::kSwitch, "true",
             "Run the Raft pre-vote phase, so that a rejoining member does not disrupt the leader.", "true or false",
             store_switch(&Options::pre_vote)),
+      works(kClustering, "max-learners", Kind::kNumber, "1",
+            "Maximum number of learners in the cluster. Use the same value on all members.",
+            "a whole number from 0 to 2147483647", store_number(&Options::max_learners, 0, kInt32Max)),
       works(kClustering, "heartbeat-interval", Kind::kNumber, "100", "Milliseconds between heartbeats.",
             "whole milliseconds from 1 to 10000", store_milliseconds(&Options::heartbeat_interval, 10'000)),
       works(kClustering, "election-timeout", Kind::kNumber, "1000",
@@ -265,6 +273,8 @@ const std::vector<Flag>& supported_flags() {
     const std::vector<Flag> security = security_flags();
     const auto limits = std::find_if(all.begin(), all.end(), [](const Flag& flag) { return flag.group == kLimits; });
     all.insert(limits, security.begin(), security.end());
+    const std::vector<Flag> operations = operations_flags();
+    all.insert(std::ranges::find(all, kLogging, &Flag::group), operations.begin(), operations.end());
     return all;
   }();
   return flags;

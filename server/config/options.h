@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -82,6 +83,7 @@ struct Options {
   bool force_new_cluster = false;     // the members in the data folder are forgotten, all but this one
   bool strict_reconfig_check = true;  // changes of the members that could cost the quorum are refused
   bool pre_vote = true;
+  uint32_t max_learners = 1;
 
   std::chrono::milliseconds heartbeat_interval{100};
   std::chrono::milliseconds election_timeout{1000};
@@ -95,6 +97,25 @@ struct Options {
 
   uint64_t cache_bytes = uint64_t{64} * 1024 * 1024;  // all caches together
   uint32_t io_threads = 1;
+
+  std::chrono::nanoseconds grpc_keepalive_min_time{0};                       // 0: clients may ping at any rate
+  std::chrono::nanoseconds grpc_keepalive_interval = std::chrono::hours(2);  // 0 here or below: no pings to clients
+  std::chrono::nanoseconds grpc_keepalive_timeout = std::chrono::seconds(20);
+  bool socket_reuse_port = false;
+
+  std::string backup_dir;  // empty: no scheduled backups
+  std::chrono::nanoseconds backup_interval = std::chrono::hours(1);
+  uint32_t backup_keep = 24;
+
+  // Empty: not given, either as a flag or as a feature gate.
+  std::optional<bool> initial_corrupt_check;
+  std::optional<std::chrono::nanoseconds> corrupt_check_time;  // may be 0
+  std::optional<bool> compact_hash_check_enabled;
+  std::optional<std::chrono::nanoseconds> compact_hash_check_time;  // positive
+
+  bool extensive_metrics = false;
+  std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds(100);
+  std::chrono::nanoseconds warning_unary_request_duration = std::chrono::milliseconds(300);
 
   LogOptions log;
 };

@@ -376,8 +376,8 @@ TEST(Parse, MissingFeaturesAreRefusedByNameUnlessNothingIsAsked) {
 
 TEST(Parse, EqualValuesInOtherSpellingsAskForNothing) {
   EXPECT_TRUE(parse({"--client-cert-auth=F"}));
-  EXPECT_TRUE(parse({"--grpc-keepalive-interval=120m"}));
-  EXPECT_THAT(refusal({"--max-learners=2"}), HasSubstr("--max-learners"));
+  EXPECT_TRUE(parse({"--discovery-dial-timeout=2000ms"}));
+  EXPECT_THAT(refusal({"--discovery-dial-timeout=2001ms"}), HasSubstr("--discovery-dial-timeout"));
 }
 
 TEST(Parse, FeatureGatesAreKnownByName) {
