@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "conclave/result.h"
+#include "conclave/types.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -17,6 +18,7 @@ struct CallReport {
   int attempts = 0;
   std::optional<Error> error = std::nullopt;  // with its code and outcome; nothing: the call succeeded
   std::chrono::nanoseconds duration{0};       // all attempts and pauses; it ends when the report is made
+  ResponseHeader header = {};                 // all zero if the call failed
 };
 
 }  // namespace v1

@@ -24,6 +24,15 @@ constexpr std::int64_t number(Revision revision) noexcept { return static_cast<s
 constexpr std::int64_t number(LeaseId lease) noexcept { return static_cast<std::int64_t>(lease); }
 constexpr std::int64_t number(Token token) noexcept { return static_cast<std::int64_t>(token); }
 
+// Identifies the member that sent a response, and its state at that time.
+struct ResponseHeader {
+  std::uint64_t cluster_id = 0;
+  std::uint64_t member_id = 0;
+  Revision revision{};  // zero in responses that do not depend on the store
+  std::uint64_t raft_term = 0;
+  friend bool operator==(const ResponseHeader&, const ResponseHeader&) = default;
+};
+
 struct KeyValue {
   std::string key = {};  // any bytes
   std::string value = {};

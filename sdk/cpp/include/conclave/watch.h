@@ -47,6 +47,7 @@ struct WatchBatch {
   std::optional<Gap> gap = std::nullopt;  // comes before the events of this batch
   Revision revision{};                    // of all events of this batch; synthetic ones: at which they hold
   std::vector<Event> events = {};         // empty only when there is a gap
+  ResponseHeader header = {};             // of the message that carried the events; all zero with a gap
 };
 
 struct WatchOptions {

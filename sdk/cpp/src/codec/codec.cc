@@ -173,4 +173,11 @@ bool has_header(const Json& answer) { return header(answer).is_object(); }
 Revision header_revision(const Json& answer) { return Revision{header(answer)["revision"].integer()}; }
 std::uint64_t header_cluster(const Json& answer) { return header(answer)["cluster_id"].unsigned_integer(); }
 
+ResponseHeader decode_header(const Json& answer) {
+  return {.cluster_id = header_cluster(answer),
+          .member_id = header(answer)["member_id"].unsigned_integer(),
+          .revision = header_revision(answer),
+          .raft_term = header(answer)["raft_term"].unsigned_integer()};
+}
+
 }  // namespace conclave::inline v1::internal

@@ -55,6 +55,7 @@ std::optional<Error> decode_error(const Json& answer);
 bool has_header(const Json& answer);           // true of every successful response and stream message of a member
 Revision header_revision(const Json& answer);  // both also of a stream's message
 std::uint64_t header_cluster(const Json& answer);
+ResponseHeader decode_header(const Json& answer);
 
 Json int64(std::int64_t number);  // as the gateway writes it
 

@@ -116,11 +116,13 @@ void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
 void WatchCore::on_events(std::uint64_t stream, const Json& result) {
   change([&](After& after) {
     if (end_ || stream != stream_) return;
+    const ResponseHeader header = decode_header(result);
     WatchBatch batch;
     const auto flush = [&] {
       const std::int64_t revision = number(batch.revision);
       if (!batch.events.empty() && revision > queued_) {
         begin_at(revision + 1);
+        batch.header = header;
         if (options_.relist) known_.apply(batch);
         queue(after, std::move(batch));
       }
