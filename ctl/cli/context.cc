@@ -1,0 +1,67 @@
+#include "ctl/cli/context.h"
+
+#include <utility>
+
+#include "ctl/cli/global_options.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+thread_local conclave::ResponseHeader latest_header;
+
+void log_call(const conclave::CallReport& call) {
+  print_diagnostic("debug: " + std::string(call.method) + " on " + call.endpoint + ": " +
+                   (call.error ? to_string(*call.error) : "ok") + ", attempts: " + std::to_string(call.attempts) +
+                   ", took " + human_duration(call.duration));
+}
+
+conclave::Client open_client(conclave::ClientOptions options) {
+  auto client = conclave::Client::open(std::move(options));
+  if (!client) throw Failure(Exit::kBadArguments, client.error().message);
+  return std::move(*client);
+}
+
+}  // namespace
+
+Context::Context(const Arguments& arguments, Output output) : arguments_(arguments) {
+  const std::string& format = arguments.text("write-out");
+  if (output == Output::kFixed || format == "simple") return;
+  format_ = format == "json" ? Format::kJson : Format::kTable;
+  if (format_ == Format::kTable && output != Output::kJsonAndTable)
+    throw Failure(Exit::kBadFeature, "this command has no table output; use -w simple or -w json");
+}
+
+void Context::show(const Table& table) const { format_ == Format::kTable ? print_table(table) : print_rows(table); }
+
+const conclave::ClientOptions& Context::options() {
+  if (options_) return *options_;
+  conclave::ClientOptions options = read_client_options(arguments_);
+  for (const std::string& warning : std::exchange(options.environment_warnings, {})) warn(warning);
+  const bool debug = arguments_.flag("debug");
+  options.on_call = [debug](const conclave::CallReport& call) {
+    latest_header = call.header;
+    if (debug) log_call(call);
+  };
+  if (debug) options.log = [](const conclave::LogLine& line) { print_diagnostic("debug: " + line.text); };
+  return options_.emplace(std::move(options));
+}
+
+const conclave::Client& Context::client() { return client_ ? *client_ : client_.emplace(open_client(options())); }
+
+conclave::Client Context::connect(const std::string& endpoint) {
+  conclave::ClientOptions single = options();
+  single.endpoints = {endpoint};
+  single.follow_members = false;
+  return open_client(std::move(single));
+}
+
+conclave::ResponseHeader Context::header() { return latest_header; }
+
+std::stop_token Context::stop() {
+  options();  // the password prompt must not run under the signal handlers
+  return (shutdown_ ? *shutdown_ : shutdown_.emplace()).token();
+}
+
+}  // namespace ctl

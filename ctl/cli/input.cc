@@ -1,0 +1,97 @@
+#include "ctl/cli/input.h"
+
+#include <termios.h>
+#include <unistd.h>
+
+#include <array>
+#include <csignal>
+#include <memory>
+
+#include "ctl/output/failure.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+void check_input_size(const std::string& text) {
+  if (text.size() > kInputBytesMax)
+    throw Failure(Exit::kInvalidInput, "the input exceeds the limit of " + human_bytes(kInputBytesMax));
+}
+
+// Turns echo off for its lifetime, and restores it if a signal ends the program.
+class HiddenEcho {
+ public:
+  explicit HiddenEcho(int descriptor) {
+    terminal = descriptor;
+    if (tcgetattr(terminal, &original) != 0) throw io_failure("cannot read the terminal's settings");
+    struct sigaction action {};
+    action.sa_handler = restore_and_raise;
+    action.sa_flags = SA_RESETHAND;
+    for (std::size_t i = 0; i < kSignals.size(); ++i) sigaction(kSignals[i], &action, &previous_[i]);
+    termios hidden = original;
+    hidden.c_lflag = (hidden.c_lflag & ~tcflag_t{ECHO}) | ECHONL;
+    if (tcsetattr(terminal, TCSANOW, &hidden) != 0) throw io_failure("cannot turn off the terminal's echo");
+  }
+  ~HiddenEcho() {
+    tcsetattr(terminal, TCSANOW, &original);
+    for (std::size_t i = 0; i < kSignals.size(); ++i) sigaction(kSignals[i], &previous_[i], nullptr);
+  }
+  HiddenEcho(const HiddenEcho&) = delete;
+  HiddenEcho& operator=(const HiddenEcho&) = delete;
+
+ private:
+  static void restore_and_raise(int signal) {
+    tcsetattr(terminal, TCSANOW, &original);
+    std::raise(signal);
+  }
+
+  static constexpr std::array kSignals = {SIGINT, SIGTERM, SIGQUIT, SIGHUP};
+  static inline int terminal = -1;
+  static inline termios original{};
+  std::array<struct sigaction, kSignals.size()> previous_{};
+};
+
+struct CloseStream {
+  void operator()(std::FILE* file) const { std::fclose(file); }
+};
+
+}  // namespace
+
+std::string read_standard_input() {
+  std::string text;
+  std::array<char, 65536> buffer{};
+  while (std::feof(stdin) == 0) {
+    text.append(buffer.data(), std::fread(buffer.data(), 1, buffer.size(), stdin));
+    if (std::ferror(stdin) != 0) throw io_failure("cannot read standard input");
+    check_input_size(text);
+  }
+  return text;
+}
+
+std::optional<std::string> read_line(std::FILE* file) {
+  std::string line;
+  int next = 0;
+  while ((next = getc_unlocked(file)) != EOF && next != '\n') {
+    line += static_cast<char>(next);
+    check_input_size(line);
+  }
+  if (std::ferror(file) != 0) throw io_failure("cannot read the input");
+  if (next == EOF && line.empty()) return std::nullopt;
+  if (line.ends_with('\r')) line.pop_back();
+  return line;
+}
+
+std::string prompt_password(std::string_view prompt) {
+  const std::unique_ptr<std::FILE, CloseStream> terminal(std::fopen("/dev/tty", "r+e"));
+  if (!terminal)
+    throw Failure(Exit::kBadArguments,
+                  "cannot prompt for a password without a terminal; pass it in a file (see --help)");
+  const HiddenEcho hidden(fileno(terminal.get()));
+  const std::string text = escape(prompt);
+  if (write(fileno(terminal.get()), text.data(), text.size()) < 0) throw io_failure("cannot write to the terminal");
+  std::string password = read_line(terminal.get()).value_or("");
+  if (password.empty()) throw Failure(Exit::kBadArguments, "the password is empty");
+  return password;
+}
+
+}  // namespace ctl

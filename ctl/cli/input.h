@@ -1,0 +1,23 @@
+// Reads standard input and passwords. Errors throw Failure.
+#pragma once
+
+#include <cstddef>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ctl {
+
+// The limit for one line or value. It is well above any request size that a server accepts.
+inline constexpr std::size_t kInputBytesMax = std::size_t{256} << 20U;
+
+std::string read_standard_input();  // all of it, unchanged
+
+// The next line without its LF or CRLF, or nothing at the end of the input.
+std::optional<std::string> read_line(std::FILE* file = stdin);
+
+// Prompts on the controlling terminal with echo turned off, so standard input stays available for data.
+std::string prompt_password(std::string_view prompt);
+
+}  // namespace ctl

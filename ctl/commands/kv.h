@@ -1,0 +1,22 @@
+// The parts of put, get and del that txn and watch share.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "conclave/txn.h"
+#include "ctl/cli/context.h"
+#include "ctl/output/json.h"
+
+namespace ctl {
+
+std::vector<Command> kv_commands();
+
+// Converts the arguments of put, get or del to an operation of a transaction.
+conclave::Op kv_operation(const std::string& command, const Arguments& arguments);
+
+void print_key_value(const Context& context, const conclave::KeyValue& kv);
+void print_kv_result(const Context& context, const conclave::OpResult& result);
+Json kv_result_json(const conclave::OpResult& result, const conclave::ResponseHeader& header);
+
+}  // namespace ctl

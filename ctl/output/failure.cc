@@ -1,0 +1,49 @@
+#include "ctl/output/failure.h"
+
+#include <cerrno>
+#include <system_error>
+
+#include "ctl/output/text.h"
+
+namespace ctl {
+
+Failure io_failure(const std::string& action) {
+  const std::string cause = std::generic_category().message(errno);
+  return Failure(Exit::kIo, action + ": " + cause);
+}
+
+Exit exit_code(const conclave::Error& error) {
+  if (error.outcome == conclave::Outcome::kMayHaveHappened) return Exit::kMayHaveHappened;
+  switch (error.code) {
+    case conclave::Code::kUnavailable:
+    case conclave::Code::kDeadlineExceeded:
+      return Exit::kBadConnection;
+    case conclave::Code::kCancelled:
+      return Exit::kInterrupted;
+    default:
+      return Exit::kError;
+  }
+}
+
+std::string describe(const conclave::Error& error) {
+  const Exit code = exit_code(error);
+  std::string text = error.message;
+  if (!error.endpoint.empty() && (code == Exit::kBadConnection || code == Exit::kMayHaveHappened))
+    text = error.endpoint + ": " + text;
+  if (code == Exit::kMayHaveHappened) text += "; the change may have been applied, so check before repeating it";
+  return text;
+}
+
+Exit report(const std::exception& error) {
+  std::string message = error.what();
+  Exit code = Exit::kError;
+  if (const auto* failure = dynamic_cast<const Failure*>(&error)) code = failure->code();
+  if (const auto* sdk = dynamic_cast<const conclave::Exception*>(&error)) {
+    code = exit_code(sdk->error());
+    message = describe(sdk->error());
+  }
+  if (!message.empty()) print_diagnostic("Error: " + message);
+  return code;
+}
+
+}  // namespace ctl

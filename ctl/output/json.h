@@ -1,0 +1,23 @@
+// Output for -w json, in etcdctl's form: 64-bit integers as numbers, bytes as base64, empty fields left out.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+
+#include "conclave/types.h"
+
+namespace ctl {
+
+using Json = nlohmann::ordered_json;
+
+void print_json(const Json& value);  // one line; invalid UTF-8 becomes U+FFFD
+
+// Removes the object's fields that are null, false, zero, "" or [].
+Json without_empty(const Json& object);
+
+std::string to_base64(std::string_view bytes);
+Json header_json(const conclave::ResponseHeader& header);
+Json key_value_json(const conclave::KeyValue& kv);
+
+}  // namespace ctl

@@ -1,0 +1,138 @@
+#include "ctl/output/text.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <charconv>
+#include <cmath>
+#include <cstdio>
+#include <cwchar>
+
+#include "ctl/output/failure.h"
+
+namespace ctl {
+namespace {
+
+struct Character {
+  std::size_t bytes = 1;
+  int columns = -1;  // negative: not printable
+};
+
+Character first_character(std::string_view text) {
+  wchar_t code = 0;
+  std::mbstate_t state{};
+  const std::size_t bytes = std::mbrtowc(&code, text.data(), text.size(), &state);
+  if (bytes == 0 || bytes > text.size()) return {};
+  const bool reorders = (code >= 0x2028 && code <= 0x202E) || (code >= 0x2066 && code <= 0x2069);
+  return {.bytes = bytes, .columns = reorders ? -1 : wcwidth(code)};
+}
+
+std::string escape_byte(char byte) {
+  if (byte == '\n') return "\\n";
+  if (byte == '\r') return "\\r";
+  if (byte == '\t') return "\\t";
+  return "\\x" + pad_left(hex_id(static_cast<unsigned char>(byte)), 2, '0');
+}
+
+std::string fixed_point(double value, int decimals) {
+  std::array<char, 32> buffer{};
+  return {buffer.data(), std::to_chars(buffer.begin(), buffer.end(), value, std::chars_format::fixed, decimals).ptr};
+}
+
+}  // namespace
+
+void print(std::string_view text) {
+  if (!text.empty() && std::fwrite(text.data(), 1, text.size(), stdout) != text.size())
+    throw io_failure("cannot write to standard output");
+}
+
+void print_line(std::string_view line) {
+  print(line);
+  print("\n");
+}
+
+void flush_output() {
+  if (std::fflush(stdout) != 0) throw io_failure("cannot write to standard output");
+}
+
+void print_diagnostic(std::string_view line) {
+  std::fflush(stdout);  // keeps the order of the two streams
+  std::fputs((escape(line) + "\n").c_str(), stderr);
+}
+
+void warn(std::string_view message) { print_diagnostic("Warning: " + std::string(message)); }
+
+std::string escape(std::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const Character character = first_character(bytes);
+    for (const char byte : bytes.substr(0, character.bytes))
+      text += character.columns < 0 ? escape_byte(byte) : std::string(1, byte);
+    bytes.remove_prefix(character.bytes);
+  }
+  return text;
+}
+
+std::size_t display_width(std::string_view escaped) {
+  std::size_t width = 0;
+  while (!escaped.empty()) {
+    const Character character = first_character(escaped);
+    width += static_cast<std::size_t>(std::max(character.columns, 0));
+    escaped.remove_prefix(character.bytes);
+  }
+  return width;
+}
+
+std::string join(const std::vector<std::string>& items, std::string_view separator) {
+  std::string text;
+  for (const std::string& item : items) {
+    if (&item != &items.front()) text += separator;
+    text += item;
+  }
+  return text;
+}
+
+std::string pad_left(std::string_view text, std::size_t width, char fill) {
+  return std::string(width - std::min(width, display_width(text)), fill).append(text);
+}
+
+std::string pad_right(std::string_view text, std::size_t width) {
+  return std::string(text).append(width - std::min(width, display_width(text)), ' ');
+}
+
+std::string upper_case(std::string_view text) {
+  std::string result(text);
+  for (char& c : result) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return result;
+}
+
+std::string lower_case(std::string_view text) {
+  std::string result(text);
+  for (char& c : result) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return result;
+}
+
+std::string hex_id(std::uint64_t id) {
+  std::array<char, 16> buffer{};
+  return {buffer.data(), std::to_chars(buffer.begin(), buffer.end(), id, 16).ptr};
+}
+
+std::string human_bytes(std::uint64_t bytes) {
+  constexpr std::array kUnits = {" B", " kB", " MB", " GB", " TB", " PB", " EB"};
+  if (bytes < 10) return std::to_string(bytes) + kUnits[0];
+  std::size_t unit = 0;
+  double scale = 1;
+  for (; static_cast<double>(bytes) >= scale * 1000; ++unit) scale *= 1000;
+  const double rounded = std::floor(static_cast<double>(bytes) / scale * 10 + 0.5) / 10;
+  return fixed_point(rounded, rounded < 10 ? 1 : 0) + kUnits.at(unit);
+}
+
+std::string human_duration(std::chrono::nanoseconds duration) {
+  const double seconds = std::chrono::duration<double>(duration).count();
+  std::string text = fixed_point(seconds < 1 ? seconds * 1000 : seconds, 3);
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.ends_with('.')) text.pop_back();
+  return text + (seconds < 1 ? "ms" : "s");
+}
+
+}  // namespace ctl

@@ -1,0 +1,24 @@
+# conclavectl as a process, against real members. Each NAME_test.py runs as the test ctl_NAME.
+if(NOT CONCLAVE_TESTS)
+  return()
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_program(GO go PATHS /usr/local/go/bin)
+
+set(environment PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster
+  TEST_SERVER=$<TARGET_FILE:conclave> TEST_CTL=$<TARGET_FILE:conclavectl>
+  TEST_ETCDCTL=${CMAKE_BINARY_DIR}/tests/clients/go/etcdctl)
+file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
+foreach(script ${scripts})
+  cmake_path(GET script STEM name)
+  string(REGEX REPLACE "(.*)_test" "ctl_\\1" name ${name})
+  if(name STREQUAL ctl_etcdctl AND NOT GO)
+    conclave_skip_tests("Go is not installed" ${name})
+    continue()
+  endif()
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${script} -v)
+  set_tests_properties(${name} PROPERTIES LABELS process TIMEOUT 300 ENVIRONMENT "${environment}")
+  if(name STREQUAL ctl_etcdctl)
+    set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED client_go)
+  endif()
+endforeach()
