@@ -1,0 +1,42 @@
+#include "ctl/output/atomic_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <utility>
+
+#include "ctl/output/failure.h"
+
+namespace ctl {
+
+AtomicFile::AtomicFile(std::string path) : path_(std::move(path)), temporary_(path_ + ".part-XXXXXX") {
+  struct stat existing {};
+  if (path_.empty() || (::lstat(path_.c_str(), &existing) == 0 && !S_ISREG(existing.st_mode)))
+    throw Failure(Exit::kIo, "cannot write \"" + path_ + "\": it is not a regular file");
+  const int descriptor = ::mkostemp(temporary_.data(), O_CLOEXEC);
+  if (descriptor >= 0) file_ = ::fdopen(descriptor, "w");
+  if (file_ == nullptr) throw io_failure("cannot create " + path_);
+}
+
+AtomicFile::~AtomicFile() {
+  std::fclose(file_);
+  if (!temporary_.empty()) ::unlink(temporary_.c_str());
+}
+
+void AtomicFile::write(std::string_view bytes) {
+  if (std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) throw io_failure("cannot write " + path_);
+}
+
+void AtomicFile::commit() {
+  if (std::fflush(file_) != 0 || ::fsync(::fileno(file_)) != 0 || std::rename(temporary_.c_str(), path_.c_str()) != 0)
+    throw io_failure("cannot write " + path_);
+  temporary_.clear();
+  const std::filesystem::path parent = std::filesystem::absolute(path_).parent_path();
+  const int directory = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0 || ::fsync(directory) != 0) throw io_failure("cannot sync the directory of " + path_);
+  ::close(directory);
+}
+
+}  // namespace ctl

@@ -1,0 +1,27 @@
+// An output file that appears under its name only when it is complete. Errors throw Failure.
+#pragma once
+
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+namespace ctl {
+
+class AtomicFile {
+ public:
+  // Creates a temporary file with mode 0600 beside `path`. An existing `path` must be a regular file.
+  explicit AtomicFile(std::string path);
+  ~AtomicFile();  // removes the temporary file unless it was committed
+  AtomicFile(const AtomicFile&) = delete;
+  AtomicFile& operator=(const AtomicFile&) = delete;
+
+  void write(std::string_view bytes);
+  void commit();  // syncs the file, renames it and syncs the directory
+
+ private:
+  const std::string path_;
+  std::string temporary_;
+  std::FILE* file_ = nullptr;
+};
+
+}  // namespace ctl
