@@ -1,6 +1,6 @@
 find_package(absl REQUIRED)
 conclave_library(mvcc
-  SOURCES compaction.cc content_hash.cc key_index.cc mvcc.cc range.cc reader.cc value_cache.cc writer.cc
+  SOURCES compaction.cc content_hash.cc key_index.cc kv_hash.cc mvcc.cc range.cc range_read.cc reader.cc value_cache.cc writer.cc
   DEPS base api store
   LIBS absl::btree)
 conclave_test(mvcc_test

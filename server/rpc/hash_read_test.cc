@@ -1,9 +1,12 @@
 #include "rpc/hash_read.h"
 
+#include "mvcc/kv_hash.h"
 #include "rpc/fake_member_test.h"
 
 namespace rpc {
 namespace {
+
+using mvcc::KvHash;
 
 struct Hashed {
   uint32_t hash = 0;

@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "mvcc/range_read.h"
 #include "rpc/context.h"
-#include "rpc/range_read.h"
 
 namespace rpc {
 
@@ -48,7 +48,7 @@ class RangePages {
   static constexpr int64_t kSmallStoreBytes = 64LL << 20;
 
   Context& context_;
-  RangeRead read_;
+  mvcc::RangeRead read_;
   int keys_max_ = 0;
   bool is_store_small_ = false;
 };

@@ -1,4 +1,4 @@
-#include "rpc/range_read.h"
+#include "mvcc/range_read.h"
 
 #include <gtest/gtest.h>
 
@@ -8,6 +8,8 @@
 
 namespace rpc {
 namespace {
+
+using mvcc::RangeRead;
 
 using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
