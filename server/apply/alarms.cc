@@ -1,5 +1,7 @@
 #include "apply/alarms.h"
 
+#include <google/protobuf/unknown_field_set.h>
+
 #include <algorithm>
 
 namespace apply {
@@ -9,21 +11,45 @@ using etcdserverpb::AlarmRequest;
 using etcdserverpb::AlarmResponse;
 using etcdserverpb::AlarmType;
 
+namespace {
+
+constexpr int kAutomaticField = 15;  // of a stored AlarmMember; not in etcd's message, so clients never see it
+
+bool is_stored_as_automatic(const AlarmMember& alarm) {
+  const auto& extra = AlarmMember::GetReflection()->GetUnknownFields(alarm);
+  for (int i = 0; i < extra.field_count(); ++i) {
+    if (extra.field(i).number() == kAutomaticField) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+bool contains(const std::vector<AlarmMember>& alarms, uint64_t member, AlarmType kind) {
+  return std::ranges::any_of(alarms, [&](const auto& one) { return one.memberid() == member && one.alarm() == kind; });
+}
+
 Result<Alarms> Alarms::parse(const Bytes& stored) {
   AlarmResponse list;
   if (!list.ParseFromString(stored)) return fail(Code::kDataLoss, "cannot decode the stored alarms");
   Alarms alarms;
-  for (const AlarmMember& alarm : list.alarms()) alarms.set_.emplace(alarm.memberid(), alarm.alarm());
+  for (const AlarmMember& alarm : list.alarms()) {
+    alarms.set_[{alarm.memberid(), alarm.alarm()}] = is_stored_as_automatic(alarm);
+  }
   return alarms;
 }
 
 Bytes Alarms::serialize() const {
   AlarmResponse list;
-  for (const AlarmMember& alarm : this->list()) *list.add_alarms() = alarm;
+  for (const AlarmMember& alarm : this->list()) {
+    AlarmMember& stored = *list.add_alarms() = alarm;
+    if (!set_.at({alarm.memberid(), alarm.alarm()})) continue;
+    AlarmMember::GetReflection()->MutableUnknownFields(&stored)->AddVarint(kAutomaticField, 1);
+  }
   return list.SerializeAsString();
 }
 
-Result<AlarmResponse> Alarms::apply(const AlarmRequest& request) {
+Result<AlarmResponse> Alarms::apply(const AlarmRequest& request, bool by_server) {
   AlarmResponse response;
   const std::pair<uint64_t, int> alarm(request.memberid(), request.alarm());
   auto answer = [&] {
@@ -40,7 +66,7 @@ Result<AlarmResponse> Alarms::apply(const AlarmRequest& request) {
       if (request.alarm() == etcdserverpb::NONE) break;
       if (!set_.contains(alarm) && set_.size() >= kAlarmsMax)
         return fail(Code::kResourceExhausted, kErrorTooManyAlarms);
-      set_.insert(alarm);
+      set_.try_emplace(alarm, true).first->second &= by_server;
       answer();
       break;
     case AlarmRequest::DEACTIVATE:
@@ -54,7 +80,8 @@ Result<AlarmResponse> Alarms::apply(const AlarmRequest& request) {
 
 std::vector<AlarmMember> Alarms::list() const {
   std::vector<AlarmMember> all;
-  for (const auto& [member, kind] : set_) {
+  for (const auto& [key, automatic] : set_) {
+    const auto& [member, kind] = key;
     AlarmMember& alarm = all.emplace_back();
     alarm.set_memberid(member);
     alarm.set_alarm(static_cast<AlarmType>(kind));
@@ -62,8 +89,14 @@ std::vector<AlarmMember> Alarms::list() const {
   return all;
 }
 
+std::vector<AlarmMember> Alarms::automatic() const {
+  std::vector<AlarmMember> all = list();
+  std::erase_if(all, [this](const AlarmMember& alarm) { return !set_.at({alarm.memberid(), alarm.alarm()}); });
+  return all;
+}
+
 bool Alarms::has(int kind) const {
-  return std::any_of(set_.begin(), set_.end(), [kind](const auto& alarm) { return alarm.second == kind; });
+  return std::any_of(set_.begin(), set_.end(), [kind](const auto& alarm) { return alarm.first.second == kind; });
 }
 
 }  // namespace apply

@@ -21,6 +21,21 @@ std::string run(Alarms& alarms, AlarmRequest::AlarmAction action, uint64_t membe
   return text;
 }
 
+TEST(Alarms, StoreTheirOriginInAFieldThatOlderReleasesSkip) {
+  Alarms alarms;
+  AlarmRequest request;
+  request.set_action(AlarmRequest::ACTIVATE);
+  request.set_memberid(9);
+  request.set_alarm(etcdserverpb::NOSPACE);
+  ASSERT_TRUE(alarms.apply(request, true));
+  EXPECT_EQ(alarms.serialize(), "\x12\x06\x08\x09\x10\x01\x78\x01");
+  EXPECT_EQ(Alarms::parse(alarms.serialize()).value().automatic().size(), 1U);
+  ASSERT_TRUE(alarms.apply(request, false));
+  ASSERT_TRUE(alarms.apply(request, true));
+  EXPECT_EQ(alarms.serialize(), "\x12\x04\x08\x09\x10\x01") << "an operator's alarm stays an operator's";
+  EXPECT_TRUE(Alarms::parse(alarms.serialize()).value().automatic().empty());
+}
+
 TEST(Alarms, AnswerAsEtcds) {
   using etcdserverpb::CORRUPT;
   using etcdserverpb::NONE;

@@ -27,8 +27,16 @@ struct Applier::State {
         alarms(trusted(Alarms::parse(parts.store.meta().alarms))),
         members(trusted(Members::parse(parts.store.meta().membership))),
         auth(trusted(auth::State::parse(parts.store.meta().auth.view()))),
-        auth_hash(mvcc::auth_hash_of(parts.store.meta().auth.view())) {}
+        auth_hash(mvcc::auth_hash_of(parts.store.meta().auth.view())) {
+    record_hash(parts.store.meta());
+  }
 
+  void record_hash(const store::Meta& meta) EXCLUDES(mutex) {
+    MutexLock lock(mutex);
+    hashes = hashes_staged;
+    hashes.record(meta.applied_index, meta.content_hash, meta.revision, meta.compacted);
+  }
+  uint64_t staged_content_hash(const Batch& batch) const;
   Result<Applied> run(Batch& batch, std::span<const LogEntry> entries);
   Status commit(Batch& batch);
   void publish(Batch& batch);
@@ -39,6 +47,8 @@ struct Applier::State {
   mutable Mutex mutex;
   Alarms alarms GUARDED_BY(mutex);  // of the last commit; written by the apply thread only
   Members members GUARDED_BY(mutex);
+  StateHashes hashes GUARDED_BY(mutex);
+  StateHashes hashes_staged;  // of the batch that is being applied
   auth::Authority auth;
   uint64_t auth_hash;  // of the last commit
   std::function<void(const Login&)> on_login = [](const Login&) {};
@@ -95,6 +105,7 @@ Status Applier::set_members(Members all, store::Meta meta) {
   TRY_ASSIGN(auto txn, state.parts.store.begin());
   TRY(txn->set_meta(meta));
   TRY(txn->commit());
+  state.record_hash(meta);
   MutexLock lock(state.mutex);
   state.members = std::move(all);
   return {};
@@ -120,6 +131,7 @@ Result<Applied> Applier::apply(std::span<const LogEntry> entries) {
     MutexLock lock(state.mutex);
     batch.alarms = state.alarms;
     batch.members = state.members;
+    state.hashes_staged = state.hashes;
   }
   batch.auth = state.auth.state();
   auto applied = state.run(batch, entries);
@@ -144,6 +156,9 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
     TRY_ASSIGN(Executed executed, execute(batch, entry, parts.member_id));
     batch.meta.applied_index = entry.index;
     batch.meta.applied_term = entry.term;
+    if (entry.index % StateHashes::kSmallestStride == 0) {
+      hashes_staged.record(entry.index, staged_content_hash(batch), batch.writer.revision(), batch.meta.compacted);
+    }
     Outcome outcome{.index = entry.index,
                     .term = entry.term,
                     .request_id = executed.request_id,
@@ -161,6 +176,12 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
   return applied;
 }
 
+// What commit() would store if the batch ended here.
+uint64_t Applier::State::staged_content_hash(const Batch& batch) const {
+  if (batch.auth == auth.state()) return parts.mvcc.content_hash() + auth_hash;
+  return parts.mvcc.content_hash() + mvcc::auth_hash_of(batch.auth->stored().SerializeAsString());
+}
+
 Status Applier::State::commit(Batch& batch) {
   batch.meta.revision = batch.writer.revision();
   const bool auth_changed = batch.auth != auth.state();
@@ -176,6 +197,7 @@ Status Applier::State::commit(Batch& batch) {
 void Applier::State::publish(Batch& batch) {
   const int64_t compacted_before = parts.mvcc.published().compacted;
   parts.leases.commit();
+  record_hash(batch.meta);
   {
     MutexLock lock(mutex);
     alarms = std::move(batch.alarms);
@@ -202,6 +224,8 @@ void Applier::replace_store(store::Store& store, lease::Table& leases, const std
   CHECK(meta.applied_index > parts.store.meta().applied_index, meta.applied_index);
   std::construct_at(&parts, Parts{store, parts.mvcc, parts.leases, parts.hub, parts.member_id});  // rebinds the store
   parts.leases.take(leases);
+  state.hashes_staged = {};
+  state.record_hash(meta);
   {
     MutexLock lock(state.mutex);
     state.alarms = trusted(Alarms::parse(meta.alarms));
@@ -289,6 +313,16 @@ std::vector<Member> Applier::members() const {
 std::vector<etcdserverpb::AlarmMember> Applier::alarms() const {
   MutexLock lock(state_->mutex);
   return state_->alarms.list();
+}
+
+std::vector<etcdserverpb::AlarmMember> Applier::automatic_alarms() const {
+  MutexLock lock(state_->mutex);
+  return state_->alarms.automatic();
+}
+
+StateHashes Applier::state_hashes() const {
+  MutexLock lock(state_->mutex);
+  return state_->hashes;
 }
 
 }  // namespace apply

@@ -15,6 +15,7 @@
 #include "apply/execute.h"
 #include "apply/members.h"
 #include "apply/reply.h"
+#include "apply/state_hashes.h"
 #include "auth/authority.h"
 #include "base/entry.h"
 #include "base/result.h"
@@ -101,6 +102,8 @@ class Applier {
   std::vector<Member> members() const;
   std::vector<uint64_t> removed_members() const;          // by id
   std::vector<etcdserverpb::AlarmMember> alarms() const;  // sorted by member, then kind
+  std::vector<etcdserverpb::AlarmMember> automatic_alarms() const;
+  StateHashes state_hashes() const;
 
  private:
   struct State;

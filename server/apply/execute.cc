@@ -119,8 +119,8 @@ Result<Reply> checkpoint(Batch& batch, const conclavepb::LeaseCheckpoint& reques
   return Reply{};
 }
 
-Result<Reply> alarm(Batch& batch, const etcdserverpb::AlarmRequest& request) {
-  auto response = batch.alarms.apply(request);
+Result<Reply> alarm(Batch& batch, const Entry& entry) {
+  auto response = batch.alarms.apply(entry.alarm(), entry.internal());
   if (!response) return refuse(response.error());
   return answer(batch, std::make_unique<etcdserverpb::AlarmResponse>(std::move(*response)));
 }
@@ -167,7 +167,7 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
     case Entry::kLeaseCheckpoint:
       return checkpoint(batch, entry.lease_checkpoint(), log.term);
     case Entry::kAlarm:
-      return alarm(batch, entry.alarm());
+      return alarm(batch, entry);
     case Entry::kMemberAttributes:
       if (Status set = batch.members.set_attributes(entry.member_attributes()); !set) return refuse(set.error());
       batch.attributes = true;

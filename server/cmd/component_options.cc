@@ -45,6 +45,14 @@ member::Options member_options(const config::Options& from) {
   to.auth_token_ttl = from.auth_token_ttl;
   to.auto_compaction = {static_cast<member::AutoCompaction::Mode>(from.auto_compaction.mode),
                         from.auto_compaction.period, from.auto_compaction.revisions};
+  if (from.initial_corrupt_check) {
+    using AtStart = member::RowChecks::AtStart;
+    to.row_checks.at_start = *from.initial_corrupt_check ? AtStart::kBeforeServing : AtStart::kOff;
+  }
+  to.row_checks.interval = from.corrupt_check_time.value_or(std::chrono::seconds(0));
+  if (from.compact_hash_check_enabled.value_or(false)) {
+    to.row_checks.compaction_interval = from.compact_hash_check_time.value_or(std::chrono::minutes(1));
+  }
   to.watch_progress_interval =
       std::chrono::duration_cast<std::chrono::milliseconds>(from.watch_progress_notify_interval);
   return to;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <future>
 #include <optional>
@@ -18,6 +19,7 @@
 #include "cmd/call_metrics.h"
 #include "cmd/component_options.h"
 #include "cmd/data_guard.h"
+#include "cmd/scheduled_backups.h"
 #include "cmd/service_manager.h"
 #include "cmd/tls_setup.h"
 #include "config/initial_cluster.h"
@@ -25,6 +27,7 @@
 #include "member/member.h"
 #include "peer/network.h"
 #include "rpc/context.h"
+#include "rpc/quarantine.h"
 #include "rpc/watch.h"
 
 namespace {
@@ -132,7 +135,7 @@ void hand_over(member::Member& member) {
 
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
-           const std::vector<http::Server*>& other_ports, MemberEnd& end) {
+           const std::vector<http::Server*>& other_ports, ScheduledBackups& backups, MemberEnd& end) {
   const sigset_t signals = stop_signals();
   Clock& clock = real_world().clock;
   const auto begin = clock.monotonic();
@@ -151,6 +154,7 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   member.start();
   context.large->start();
   context.turns->start();
+  backups.start();
   int signal = -1;
   bool serving = false;
   const auto wait = [&](const timespec& timeout) {
@@ -159,7 +163,12 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
     check_data();
   };
   const auto is_over = [&] { return signal == SIGTERM || signal == SIGINT || end.error(); };
-  while (!is_over() && !member.state().ready) {
+  // A diverged member never becomes ready, but stays up so that it can be diagnosed.
+  const auto is_started = [&] {
+    const member::Member::State state = member.state();
+    return state.ready || state.integrity.diverged;
+  };
+  while (!is_over() && !is_started()) {
     wait(kReadyPoll);
     if (!serving && clock.monotonic() > begin + kReadyPatience) {
       log_warn("accepting client connections before the member is ready; check /readyz");
@@ -169,7 +178,7 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   }
   if (!is_over()) {
     if (!serving) clients.start();
-    log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
+    if (member.serving()) log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
     access.warn_about_open_listeners(*member.auth().state());
     notify_service_manager("READY=1");
     FreedMemory freed;
@@ -180,6 +189,7 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   }
   log_end(signal, end);
   notify_service_manager("STOPPING=1");
+  backups.request_stop();
   if (!end.error()) hand_over(member);
   context.turns->stop();
   clients.stop(kStopPatience, [&member] { member.refuse(); });
@@ -236,6 +246,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   AccessControl access(options, real_world());
   if (const Status loaded = access.load_token_keys(); !loaded) return failed(loaded.error());
   MemberEnd end;
+  rpc::Quarantine quarantine;
   auto member = member::Member::open(
       real_world(), member_options(options), metrics,
       {.on_failure = [&end](const Error& error) { end.fail(error); },
@@ -256,8 +267,14 @@ int run(const config::Options& options, const Descriptors& descriptors) {
        .ask_cluster =
            [&peer_tls](const auto& urls, Network::Question question) {
              return peer::ask_cluster(urls, question, peer::kAskTimeout, *peer_tls);
-           }});
+           },
+       .on_diverged = [&quarantine] { quarantine.end_streams(); }});
   if (!member) return failed(member.error());
+  ScheduledBackups backups;
+  if (const Status opened = backups.open(options, real_world(), **member, metrics); !opened) {
+    return failed(opened.error());
+  }
+  quarantine.guard(**member);
   readers.serve(**member);
   serving = member->get();
 
@@ -269,6 +286,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Context context{**member, header, readers, counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns};
   client_routes.admit(rpc::admission(**member));
+  client_routes.intercept(quarantine);
   if (const Status installed = access.install(client_routes, context, metrics); !installed) {
     return failed(installed.error());
   }
@@ -292,8 +310,10 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   metrics_routes.plain(*client_routes.find_path("/metrics")->plain);
   std::vector<http::Server*> other_ports = {&peers};  // the member's network hands it what is no member
   if (!options.listen_metrics_urls.empty()) other_ports.push_back(&metrics_server);
-  serve(**member, context, access, clients, other_ports, end);
-  return end.error() ? 1 : 0;
+  serve(**member, context, access, clients, other_ports, backups, end);
+  const int status = end.error() ? 1 : 0;
+  if (!backups.stopped()) std::_Exit(status);
+  return status;
 }
 
 sigset_t stop_signals() {

@@ -5,7 +5,9 @@ conclave_library(member
           housekeeping.cc consensus/lease_keeper.cc data/local_view.cc consensus/loop.cc consensus/loop_requests.cc member.cc member_auth.cc member_network.cc member_requests.cc
           consensus/parked.cc consensus/reconfig.cc snapshots/restore.cc snapshots/saved_snapshot.cc snapshots/snapshot_chunk.cc snapshots/snapshot_fetch.cc data/snapshot_files.cc
           snapshots/snapshot_install.cc snapshots/snapshot_make.cc snapshots/snapshot_receive.cc snapshot_switch.cc space.cc runtime/stage_thread.cc
-          runtime/waiters.cc consensus/wal_stage.cc stages/watch_stage.cc
+          runtime/waiters.cc consensus/wal_stage.cc stages/watch_stage.cc member_alarms.cc
+          integrity/hash_check.cc integrity/hash_ledger.cc integrity/row_scans.cc
+          backup/backup_directory.cc backup/backup_file.cc backup/backups.cc
   DEPS base api raft wal snapshot store mvcc lease watch apply metrics
   LIBS OpenSSL::Crypto absl::flat_hash_map)
 file(GLOB tests CONFIGURE_DEPENDS */*_test.cc)

@@ -16,13 +16,15 @@ Time MemberOf::housekeeping(Time now) {
     failure_.report(sound.error());
     return kWhenWoken;
   }
+  watch_diverged_members();
   if (failure_.out_of_space()) return now + kHousekeepingEvery;  // proposals would be rejected
   const RaftStatus raft = loop_->status();
   const bool in_term = active_.published().applied_term == raft.term;
   if (raft.leader == raft::kNobody || !in_term) return now + (announced_.load() ? kHousekeepingEvery : kSoon);
   announce();
-  watch_space();
-  if (raft.role == raft::Role::kLeader) compact_automatically(now);
+  watch_space(now);
+  clear_alarms_of_removed_members();
+  if (raft.role == raft::Role::kLeader && !hash_check_->is_diverged()) compact_automatically(now);
   return now + (announced_.load() ? kHousekeepingEvery : kSoon);
 }
 

@@ -239,6 +239,22 @@ void MemberOf::build_stages() {
       .check_membership = [this](const apply::Members& membership) { return check_membership(membership); },
       .installed = around_.on_snapshot_installed,
   });
+  build_hash_check();
+}
+
+void MemberOf::build_hash_check() {
+  hash_check_.emplace(HashCheck::Parts{
+      .clock = world_.clock,
+      .failure = failure_,
+      .options = options_,
+      .member_id = member_id(),
+      .network = network_.get(),
+      .applier = *applier_,
+      .data = active_,
+      .loop = *loop_,
+      .set_alarm = std::bind_front(&MemberOf::set_alarm, this),
+      .on_diverged = around_.on_diverged,
+  });
 }
 
 void MemberOf::build_snapshot_stages() {
@@ -273,28 +289,31 @@ void MemberOf::build_snapshot_stages() {
 
 void MemberOf::build_loop() {
   raft::Restored restored = restored_of(folder_, applier_->members());
-  loop_.emplace(options_, raft_config(options_, member_id()), std::move(restored),
-                Loop::Parts{
-                    .clock = world_.clock,
-                    .random = world_.random,
-                    .failure = failure_,
-                    .waiters = waiters_,
-                    .leases = leases_,
-                    .network = network_.get(),
-                    .persist = [this](WalStage::Job job) { wal_->push(std::move(job)); },
-                    .commit = [this](std::vector<LogEntry> committed) { apply_->push(std::move(committed)); },
-                    .members = [this] { return applier_->members(); },
-                    .members_changed = [this] { tell_network(); },
-                    .snapshot_needed = [this](uint64_t to, uint64_t index_min) { make_snapshot(to, index_min); },
-                    .snapshot_offered =
-                        [this](const raft::SnapshotOffer& offer) {
-                          receiver_->offer(offer.from, {.term = offer.point.term, .index = offer.point.index});
-                        },
-                });
+  loop_.emplace(
+      options_, raft_config(options_, member_id()), std::move(restored),
+      Loop::Parts{
+          .clock = world_.clock,
+          .random = world_.random,
+          .failure = failure_,
+          .waiters = waiters_,
+          .leases = leases_,
+          .network = network_.get(),
+          .persist = [this](WalStage::Job job) { wal_->push(std::move(job)); },
+          .commit = [this](std::vector<LogEntry> committed) { apply_->push(std::move(committed)); },
+          .members = [this] { return applier_->members(); },
+          .members_changed = [this] { tell_network(); },
+          .snapshot_needed = [this](uint64_t to, uint64_t index_min) { make_snapshot(to, index_min); },
+          .snapshot_offered =
+              [this](const raft::SnapshotOffer& offer) {
+                receiver_->offer(offer.from, {.term = offer.point.term, .index = offer.point.index});
+              },
+          .hashes_reported = [this](uint64_t from, auto report) { hash_check_->receive(from, std::move(report)); },
+      });
 }
 
 std::vector<Stage*> MemberOf::stages() {
-  return {&*loop_, &*wal_, &*apply_, &*checkpoint_, &*watch_, &*reads_, &*snapshots_, &*receiver_, &*switch_};
+  return {&*loop_,  &*wal_,       &*apply_,    &*checkpoint_, &*watch_,
+          &*reads_, &*snapshots_, &*receiver_, &*switch_,     &*hash_check_};
 }
 
 void MemberOf::start() {
@@ -320,6 +339,7 @@ Result<std::unique_ptr<Member>> Member::open(World& world, const Options& option
                                              Surroundings around) {
   auto member = std::make_unique<MemberOf>(world, options, metrics, std::move(around));
   TRY(member->open());
+  member->add_alarm_metrics(metrics);
   return std::unique_ptr<Member>(std::move(member));
 }
 

@@ -13,12 +13,14 @@
 #include <vector>
 
 #include "api/entry.pb.h"
+#include "apply/alarms.h"
 #include "apply/applier.h"
 #include "auth/sessions.h"
 #include "base/world.h"
 #include "member/consensus/loop.h"
 #include "member/data/founding.h"
 #include "member/data/generation.h"
+#include "member/integrity/integrity.h"
 #include "member/runtime/options.h"
 #include "member/runtime/stage.h"
 #include "metrics/registry.h"
@@ -36,6 +38,8 @@ struct Surroundings {
   AskCluster ask_cluster = {};  // for a member that joins
   // Called on the apply stage after a snapshot from the leader has replaced the store.
   std::function<void()> on_snapshot_installed = [] {};
+  // Called on any thread once serving() fails because the member has diverged.
+  std::function<void()> on_diverged = [] {};
 };
 
 class Member {
@@ -98,14 +102,17 @@ class Member {
     bool ready = false;  // has a leader and serves clients
     bool is_learner = false;
     bool out_of_space = false;  // a disk is full: writes are rejected until there is space
+    Integrity integrity;
   };
   virtual State state() const = 0;
+  // kUnavailable while clients must not see this member's data: it has diverged, or awaits its initial check. Cheap.
+  virtual Status serving() const { return {}; }
   virtual uint64_t term() const = 0;
   virtual bool is_learner() const = 0;  // cheap: asked before each call of a client
   virtual uint64_t cluster_id() const = 0;
   virtual uint64_t member_id() const = 0;
   virtual std::vector<apply::Member> members() const = 0;
-  virtual std::vector<etcdserverpb::AlarmMember> alarms() const = 0;
+  virtual std::vector<etcdserverpb::AlarmMember> alarms() const = 0;  // see apply::public_kind()
   virtual const Options& options() const = 0;
 
   // The whole state, at least as new as the call, as a file (docs/format-snapshot.md), and its pieces. Both `done` are

@@ -27,8 +27,9 @@ void MemberOf::on_frame(uint64_t from, Network::Lane lane, Bytes frame) {
     case Network::Lane::kForward:
       return loop_->receive_forwarded(from, std::move(frame));
     case Network::Lane::kSnapshot:
-      if (is_piece_request(as_bytes(frame))) return snapshots_->serve(from, std::move(frame));
-      return receiver_->take(from, std::move(frame));
+      if (!is_piece_request(as_bytes(frame))) return receiver_->take(from, std::move(frame));
+      if (!hash_check_->is_diverged()) snapshots_->serve(from, std::move(frame));
+      return;
   }
 }
 
@@ -69,6 +70,7 @@ void MemberOf::tell_network() {
 }
 
 void MemberOf::make_snapshot(uint64_t to, uint64_t index_min) {
+  if (hash_check_->is_diverged()) return loop_->snapshot_made(to, std::nullopt);
   snapshots_->ask(index_min, [this, to](Result<SnapshotInfo> made) {
     if (!made) {
       log_warn("cannot create a snapshot for a lagging member", {{"to", to}, {"error", made.error().message}});

@@ -4,6 +4,7 @@
 //   member_auth.cc       tokens, and the first auth change
 //   member_network.cc    what other members send
 //   housekeeping.cc      what a member does by itself from time to time
+//   member_alarms.cc     raising, clearing and presenting alarms
 //   space.cc             the quota and a full disk
 #pragma once
 
@@ -16,6 +17,7 @@
 #include "member/consensus/wal_stage.h"
 #include "member/data/data_folder.h"
 #include "member/data/founding.h"
+#include "member/integrity/hash_check.h"
 #include "member/member.h"
 #include "member/runtime/active_store.h"
 #include "member/runtime/stage_thread.h"
@@ -26,6 +28,7 @@
 #include "member/stages/checkpoint_stage.h"
 #include "member/stages/compactor.h"
 #include "member/stages/read_stage.h"
+#include "member/stages/space_recovery.h"
 #include "member/stages/watch_stage.h"
 
 namespace member {
@@ -36,6 +39,7 @@ class MemberOf final : public Member, private Network::Receiver {
   ~MemberOf() override;
 
   Status open();
+  void add_alarm_metrics(metrics::Registry& metrics);
 
   Status connect() override;
   void start() override;
@@ -64,6 +68,7 @@ class MemberOf final : public Member, private Network::Receiver {
   auth::Authority& auth() override { return applier_->auth(); }
   const auth::Sessions& sessions() const override { return sessions_; }
   State state() const override;
+  Status serving() const override { return hash_check_->serving(); }
   uint64_t term() const override { return loop_->term(); }
   bool is_learner() const override { return loop_->is_learner(); }
   uint64_t cluster_id() const override { return folder_.contents.identity.cluster_id; }
@@ -83,6 +88,7 @@ class MemberOf final : public Member, private Network::Receiver {
   void build_stages();
   void build_snapshot_stages();
   void build_loop();
+  void build_hash_check();
   void submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes = 0);
   void propose_entry(conclavepb::Entry command, Done done, Wanted wanted);
 
@@ -105,10 +111,16 @@ class MemberOf final : public Member, private Network::Receiver {
   void announce();
   void compact_automatically(Time now);
 
+  // member_alarms.cc
+  void set_alarm(bool active, uint64_t member, etcdserverpb::AlarmType kind, Done done);
+  void propose_client_alarm(conclavepb::Entry command, Done done, Wanted wanted);
+  void watch_diverged_members();
+  void clear_alarms_of_removed_members();
+
   // space.cc
   // Returns the bytes added to reserved_bytes_, or nothing if the command would exceed the quota.
   std::optional<int64_t> reserve_quota(const conclavepb::Entry& command);
-  void watch_space();
+  void watch_space(Time now);
   bool has_space_alarm() const;
   void raise_space_alarm(std::function<void()> done);  // `done` when it is raised, or cannot be
   bool over_quota(int64_t added_bytes) const;
@@ -141,7 +153,9 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<SnapshotReceiver> receiver_;
   std::optional<Loop> loop_;
   std::optional<SnapshotSwitch> switch_;
+  std::optional<HashCheck> hash_check_;
   Compactor compactor_;
+  SpaceRecovery space_recovery_{options_.quota_bytes};
   std::deque<StageThread> threads_;
   std::atomic<uint64_t> next_request_{1};
   uint64_t lease_prefix_ = 0;  // drawn at each start, 15 bits: other members count from somewhere else
@@ -150,7 +164,8 @@ class MemberOf final : public Member, private Network::Receiver {
   // Housekeeping, on the watch stage.
   std::atomic<bool> announced_{false};
   std::atomic<bool> announcing_{false};
-  std::atomic<bool> raising_alarm_{false};
+  std::atomic<bool> changing_alarm_{false};
+  std::vector<uint64_t> diverged_members_;
   bool stopped_ = false;
 };
 

@@ -27,6 +27,7 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserve
 }
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
+  if (command.has_alarm()) return propose_client_alarm(std::move(command), std::move(done), std::move(wanted));
   if (command.has_auth_change() && !auth().state()->in_use()) {
     return propose_first_auth_change(std::move(command), std::move(done), std::move(wanted));
   }
@@ -64,6 +65,7 @@ void MemberOf::transfer_leadership(uint64_t to, std::function<void(Status)> done
 }
 
 void MemberOf::linearize(std::function<void(Status)> done) {
+  if (hash_check_->is_diverged()) return done(serving());
   if (loop_->is_whole_quorum()) return done({});
   auto later = [this, done](Status status) { reads_->push([done, status] { done(status); }); };
   if (!loop_->read_index(std::move(later))) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
@@ -91,11 +93,13 @@ int64_t MemberOf::new_lease_id() {
 }
 
 void MemberOf::save(std::function<void(Result<SnapshotInfo>)> done) {
+  if (hash_check_->is_diverged()) return done(::fail(Code::kUnavailable, kErrorDiverged));
   snapshots_->ask(active_.published().applied_index, std::move(done));
 }
 
 void MemberOf::read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,
                           std::function<void(Result<Bytes>)> done) {
+  if (hash_check_->is_diverged()) return done(::fail(Code::kUnavailable, kErrorDiverged));
   snapshots_->read({.snapshot = snapshot, .offset = offset, .bytes = bytes},
                    [done = std::move(done)](Result<PieceAnswer> piece) {
                      if (!piece) return done(::fail(std::move(piece.error())));
@@ -115,8 +119,9 @@ Member::State MemberOf::state() const {
   state.proposals_waiting = waiters_.size();
   state.out_of_space = failure_.out_of_space();
   state.is_learner = state.raft.is_learner;
+  state.integrity = hash_check_->integrity();
   state.ready = !failure_.failed() && announced_.load() && state.raft.leader != raft::kNobody &&
-                state.published.applied_term == state.raft.term;
+                state.published.applied_term == state.raft.term && serving();
   return state;
 }
 

@@ -41,7 +41,9 @@ std::optional<int64_t> MemberOf::reserve_quota(const conclavepb::Entry& command)
   if (growth == 0) return 0;
   // Of many competing conditional transactions only one writes. Reserving for each could raise a false alarm.
   const int64_t reserved = command.txn().compare().empty() ? growth : 0;
-  if (!over_quota(reserved_bytes_.fetch_add(reserved) + growth)) return reserved;
+  const int64_t needed = reserved_bytes_.fetch_add(reserved) + growth;
+  if (!over_quota(needed)) return reserved;
+  space_recovery_.refused(needed, world_.clock.monotonic());
   reserved_bytes_.fetch_sub(reserved);
   return std::nullopt;
 }
@@ -51,29 +53,33 @@ bool MemberOf::over_quota(int64_t added_bytes) const {
   return active_.store()->stats().size_in_use_bytes + added_bytes > options_.quota_bytes;
 }
 
-void MemberOf::watch_space() {
-  if (!over_quota(0) || raising_alarm_.load() || has_space_alarm()) return;
-  raising_alarm_ = true;
-  raise_space_alarm([this] { raising_alarm_ = false; });
+void MemberOf::watch_space(Time now) {
+  const int64_t used = active_.store()->stats().size_in_use_bytes;
+  const bool recovered = space_recovery_.recovered(used, now);
+  if (changing_alarm_.load()) return;
+  if (over_quota(0) && !has_space_alarm()) {
+    changing_alarm_ = true;
+    raise_space_alarm([this] { changing_alarm_ = false; });
+  } else if (recovered && apply::contains(applier_->automatic_alarms(), member_id(), etcdserverpb::NOSPACE)) {
+    changing_alarm_ = true;
+    set_alarm(false, member_id(), etcdserverpb::NOSPACE, [this, used](const Result<apply::Message>& cleared) {
+      if (cleared) {
+        log_info("cleared this member's NOSPACE alarm: there is space again",
+                 {{"size_in_use_bytes", used}, {"quota_bytes", options_.quota_bytes}});
+      }
+      changing_alarm_ = false;
+    });
+  }
 }
 
-bool MemberOf::has_space_alarm() const {
-  for (const auto& alarm : applier_->alarms()) {
-    if (alarm.memberid() == member_id() && alarm.alarm() == etcdserverpb::NOSPACE) return true;
-  }
-  return false;
-}
+bool MemberOf::has_space_alarm() const { return apply::contains(alarms(), member_id(), etcdserverpb::NOSPACE); }
 
 void MemberOf::raise_space_alarm(std::function<void()> done) {
-  conclavepb::Entry command;
-  command.set_internal(true);
-  command.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  command.mutable_alarm()->set_memberid(member_id());
-  command.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
-  propose(std::move(command), [this, done = std::move(done)](const Result<apply::Message>& raised) {
+  set_alarm(true, member_id(), etcdserverpb::NOSPACE, [this, done = std::move(done)](const auto& raised) {
     if (raised) {
       log_warn(
-          "--quota-backend-bytes is exhausted: writes are rejected. Compact, then disarm the NOSPACE alarm",
+          "--quota-backend-bytes is exhausted: writes are rejected until space is freed. Delete keys and compact, or "
+          "raise the quota",
           {{"size_in_use_bytes", active_.store()->stats().size_in_use_bytes}, {"quota_bytes", options_.quota_bytes}});
     }
     done();

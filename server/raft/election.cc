@@ -13,6 +13,7 @@ void Node::reset_election_timer() {
 }
 
 void Node::election_timed_out() {
+  ++timeouts_without_leader_;
   reset_election_timer();
   if (!may_campaign()) {
     if (role_ == Role::kFollower) set_leader(kNobody);  // it is gone all the same
@@ -28,6 +29,7 @@ void Node::election_timed_out() {
 // for would only depose somebody who can.
 bool Node::may_campaign() const {
   if (role_ == Role::kLeader || !membership_.is_voter(config_.id)) return false;
+  if (is_barred(config_.id) && !is_alone() && timeouts_without_leader_ < kBarredTimeouts) return false;
   if (term_ >= kTermMax) return false;  // nobody would listen to a later one
   if (durable_term_ != term_ || is_disk_stuck()) return false;
   for (uint64_t index = applied_ + 1; index <= commit_; ++index) {
@@ -150,6 +152,7 @@ void Node::set_leader(uint64_t leader) {
     drop_reads(forwarded_.drop_all());
     acknowledged_ = 0;
   }
+  if (leader != kNobody) timeouts_without_leader_ = 0;
   leader_ = leader;
   leader_heard_ = now_;
 }

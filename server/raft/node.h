@@ -38,6 +38,7 @@
 // Thread: the loop's. Nothing here blocks or takes longer than the entries it is given.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -88,6 +89,13 @@ class Node {
   // leader transferee" (not a voter, or there is no other that is active).
   Status transfer_leadership(uint64_t to);
   uint64_t transfer_target() const { return transfer_to_; }  // kNobody: none is under way
+
+  // Replaces the members that are not to lead because their state machine is suspect. They still replicate and vote.
+  // Leadership is never transferred to them, and a barred leader transfers it. A barred member campaigns only if it is
+  // the sole voter, or after kBarredTimeouts without a leader: its log may be the only one that can win an election.
+  void bar_from_leading(std::vector<uint64_t> members) { barred_ = std::move(members); }
+  bool is_barred(uint64_t id) const { return std::ranges::find(barred_, id) != barred_.end(); }
+  static constexpr uint32_t kBarredTimeouts = 5;
 
   // Leader: a snapshot of the state after `index` can be fetched from here by `to`, of which snapshots_needed told.
   // kFailedPrecondition: it needs none (any more), or this member does not lead. kOutOfRange: what follows this
@@ -257,6 +265,9 @@ class Node {
   uint64_t transfer_to_ = kNobody;  // leader
   uint64_t transfer_began_ = 0;
   uint64_t last_successor_ = kNobody;  // to whom a stuck disk made it hand over last; the next try is another one
+
+  std::vector<uint64_t> barred_;
+  uint64_t timeouts_without_leader_ = 0;
 
   ReadQueue reads_;           // leader
   ForwardedReads forwarded_;  // the others

@@ -8,7 +8,7 @@ Status Node::transfer_leadership(uint64_t to) {
   if (to == config_.id) return {};
   if (to == kNobody) {
     to = best_successor(0);
-  } else if (!membership_.is_voter(to)) {
+  } else if (!membership_.is_voter(to) || is_barred(to)) {
     to = kNobody;
   }
   if (to == kNobody) return fail(Code::kFailedPrecondition, "etcdserver: bad leader transferee");
@@ -34,7 +34,7 @@ uint64_t Node::best_successor(uint64_t match_min) const {
   uint64_t best = kNobody;
   const auto rank = [&](uint64_t id) { return std::pair(id != last_successor_, progress_.at(id).match); };
   for (const uint64_t voter : membership_.voters) {
-    if (voter == config_.id) continue;
+    if (voter == config_.id || is_barred(voter)) continue;
     const Progress& progress = progress_.at(voter);
     if (!is_recently_active(progress) || progress.match < match_min) continue;
     if (progress.state == Progress::State::kSnapshot) continue;
@@ -52,7 +52,7 @@ bool Node::is_disk_stuck() const {
 // A leader goes on committing what the others have on disk, but it cannot apply or answer without its own.
 void Node::watch_transfer_and_disk() {
   if (transfer_to_ != kNobody && now_ - transfer_began_ >= config_.election_ticks) transfer_to_ = kNobody;
-  if (transfer_to_ != kNobody || !is_disk_stuck()) return;
+  if (transfer_to_ != kNobody || (!is_disk_stuck() && !is_barred(config_.id))) return;
   const uint64_t to = best_successor(commit_);
   if (to == kNobody) return;
   last_successor_ = to;

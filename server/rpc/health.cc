@@ -31,6 +31,7 @@ void serializable_read(Context& context, Verdict verdict) { verdict(read_failure
 
 // Through the leader, whatever this member believes of it: one that was cut off is not answered.
 void linearizable_read(Context& context, Verdict verdict) {
+  if (const Status serving = context.member.serving(); !serving) return verdict(serving.error().message);
   const auto state = context.member.state();
   if (state.raft.leader == raft::kNobody) return verdict(member::kErrorNoLeader);
   if (state.out_of_space) return verdict("the disk is full: writes are rejected");
@@ -41,6 +42,7 @@ void linearizable_read(Context& context, Verdict verdict) {
 }
 
 void data_corruption(Context& context, Verdict verdict) {
+  if (context.member.state().integrity.diverged) return verdict("alarm activated: CORRUPT");
   for (const auto& alarm : context.member.alarms()) {
     if (alarm.alarm() == etcdserverpb::CORRUPT) return verdict("alarm activated: CORRUPT");
   }
@@ -139,7 +141,8 @@ void answer_health(http::PlainReply& reply, const std::string& reason) {
 void health(Context& context, const http::PlainRequest& request, http::PlainReply reply) {
   const auto excluded = http::query_values(request.query, "exclude");
   for (const auto& alarm : context.member.alarms()) {
-    const std::string name = etcdserverpb::AlarmType_Name(alarm.alarm());
+    if (alarm.alarm() == apply::kDivergedAlarm && alarm.memberid() != context.member.member_id()) continue;
+    const std::string name = etcdserverpb::AlarmType_Name(apply::public_kind(alarm.alarm()));
     if (std::find(excluded.begin(), excluded.end(), name) == excluded.end()) {
       return answer_health(reply, "ALARM " + name);
     }

@@ -35,7 +35,8 @@ constexpr const char* kErrorNoDowngrade = "etcdserver: no inflight downgrade job
 
 // As Go prints the message, which is what clients of etcd see.
 std::string text_of(const etcdserverpb::AlarmMember& alarm) {
-  return "memberID:" + std::to_string(alarm.memberid()) + " alarm:" + etcdserverpb::AlarmType_Name(alarm.alarm()) + " ";
+  return "memberID:" + std::to_string(alarm.memberid()) +
+         " alarm:" + etcdserverpb::AlarmType_Name(apply::public_kind(alarm.alarm())) + " ";
 }
 
 void status(Context& context, http::UnaryCall call) {

@@ -302,9 +302,15 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       if (next == watching_.end()) next = watching_.begin();
       const auto at = next++;
       last_looked_ = at->first;
-      if (at->second->reply.wanted()) continue;
+      const Status serving = member_.serving();
+      if (serving && at->second->reply.wanted()) continue;
       stream_->cancel(at->first);
-      leave(forget(at)->place);
+      const CallPtr call = forget(at);
+      if (serving) {
+        leave(call->place);
+      } else {
+        call->reply.send(::fail(serving.error()));  // the key stays, as in stop()
+      }
     }
   }
 

@@ -148,7 +148,7 @@ using TextMap = std::unordered_map<std::string, Value, TextHash, std::equal_to<>
 
 struct Router::Tables {
   Admission admission;
-  Interceptor* interceptor = nullptr;
+  std::deque<Interceptor*> interceptors;  // innermost first: the one added first runs first
   std::deque<UnaryMethod> unary;
   std::deque<StreamMethod> stream;
   std::deque<PlainRoute> plain;
@@ -171,11 +171,11 @@ Router::~Router() = default;
 
 void Router::admit(Admission admission) { tables_->admission = std::move(admission); }
 
-void Router::intercept(Interceptor& interceptor) { tables_->interceptor = &interceptor; }
+void Router::intercept(Interceptor& interceptor) { tables_->interceptors.push_front(&interceptor); }
 
 void Router::unary(UnaryMethod method) {
   CHECK(method.request != nullptr, method.name);
-  if (tables_->interceptor) method.handler = tables_->interceptor->wrap(method.name, std::move(method.handler));
+  for (Interceptor* one : tables_->interceptors) method.handler = one->wrap(method.name, std::move(method.handler));
   if (tables_->admission) {
     method.handler = [admission = tables_->admission, name = method.name,
                       handler = std::move(method.handler)](UnaryCall call) {
@@ -193,7 +193,7 @@ void Router::unary(UnaryMethod method) {
 
 void Router::stream(StreamMethod method) {
   CHECK(method.request != nullptr, method.name);
-  if (tables_->interceptor) method.open = tables_->interceptor->wrap(method.name, std::move(method.open));
+  for (Interceptor* one : tables_->interceptors) method.open = one->wrap(method.name, std::move(method.open));
   if (tables_->admission) {
     method.open = [admission = tables_->admission, name = method.name,
                    open = std::move(method.open)](StreamStart start) -> Result<std::unique_ptr<StreamHandler>> {

@@ -110,6 +110,9 @@ Result<Forward::Asked> Forward::take(uint64_t from, const Bytes& frame) {
       case PeerCall::kLeaseAnswer:
         take_answer(call.lease_answer());
         break;
+      case PeerCall::kHashReport:
+        asked.hash_report = std::move(*call.mutable_hash_report());
+        break;
       case PeerCall::CALL_NOT_SET:
         break;  // of a newer member: it waits until its time is over
     }

@@ -50,6 +50,7 @@ class Forward {
       conclavepb::LeaseCall call;
     };
     std::vector<Lease> leases;
+    std::optional<conclavepb::HashReport> hash_report;
   };
   // Answers in it are taken here. kInvalidArgument: not a frame of ours; it is dropped.
   Result<Asked> take(uint64_t from, const Bytes& frame);

@@ -71,6 +71,10 @@ void Loop::refused_as_removed(uint64_t peer) {
   });
 }
 
+void Loop::bar_from_leading(std::vector<uint64_t> members) {
+  call([this, members = std::move(members)](Time) { node_.bar_from_leading(members); });
+}
+
 void Loop::snapshot_made(uint64_t to, std::optional<raft::SnapshotPoint> point) {
   call([this, to, point](Time) {
     const Status offered = point ? node_.offer_snapshot(to, point->index, point->term) : Status();
@@ -329,7 +333,7 @@ void Loop::publish() {
 
 Time Loop::next_time() const {
   if (!forwarded_later_.empty()) return kNow;
-  const Time leases = parts_.failure.out_of_space() ? kWhenWoken : leases_.next();  // propose_due()
+  const Time leases = leases_paused() ? kWhenWoken : leases_.next();  // propose_due()
   return std::min({next_tick_, std::max(leases, kNow + Time(1))});
 }
 

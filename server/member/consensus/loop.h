@@ -64,6 +64,7 @@ class Loop final : public Stage {
     // A snapshot of at least this index is wanted for this member; answer with snapshot_made().
     std::function<void(uint64_t to, uint64_t index_min)> snapshot_needed;
     std::function<void(const raft::SnapshotOffer&)> snapshot_offered;
+    std::function<void(uint64_t from, conclavepb::HashReport)> hashes_reported = [](auto, const auto&) {};
   };
 
   Loop(const Options& options, raft::Config config, raft::Restored restored, Parts parts);
@@ -96,6 +97,8 @@ class Loop final : public Stage {
   void unreachable(uint64_t peer);
   // Stops this member once no quorum is possible without the peers that refuse it.
   void refused_as_removed(uint64_t peer);
+  // Members with diverged data: they do not lead, and this one neither renews nor expires leases if it is among them.
+  void bar_from_leading(std::vector<uint64_t> members);
   // No answer: it cannot be made.
   void snapshot_made(uint64_t to, std::optional<raft::SnapshotPoint> point);
   void fetch_failed();
@@ -157,6 +160,7 @@ class Loop final : public Stage {
   void leave_if_removed(Time now);
   void publish();
   Time next_time() const;
+  bool leases_paused() const { return parts_.failure.out_of_space() || node_.is_barred(node_.id()); }
   bool leads() const { return node_.role() == raft::Role::kLeader; }
 
   const Options options_;

@@ -62,6 +62,7 @@ void Loop::take_forwarded(Time now) {
       log_warn("dropped a frame from a peer", {{"from", from.from}, {"error", asked.error().message}});
       continue;
     }
+    if (asked->hash_report) parts_.hashes_reported(from.from, std::move(*asked->hash_report));
     for (Command& command : asked->proposals) proposals_forwarded_.push_back(std::move(command));
     for (const auto& lease : asked->leases) {
       LeaseAsk ask{.id = lease.call.id(), .until = now + options_.request_timeout(), .forwarded = true};
@@ -143,6 +144,7 @@ std::function<void(Answer)> Loop::or_again(const LeaseAsk& ask, std::function<vo
 }
 
 void Loop::serve_lease(const LeaseAsk& ask, Time now) {
+  if (node_.is_barred(node_.id())) return ask.refuse({Code::kUnavailable, kErrorNoLeader});
   if (ask.kept_alive) return leases_.keep_alive(ask.id, now, ask.kept_alive);
   leases_.remaining(ask.id, now, ask.remaining);
 }
@@ -213,7 +215,7 @@ void Loop::propose_membership(const Command& command) {
 
 // Not while the disk is full: keepalives cannot be answered then, and whoever sent them must not lose a lease for it.
 void Loop::propose_due(Time now) {
-  if (parts_.failure.out_of_space()) return;
+  if (leases_paused()) return;
   const std::vector<conclavepb::Entry> commands = leases_.due(now);
   if (commands.empty()) return;
   std::vector<raft::Proposal> proposals;

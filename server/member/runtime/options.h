@@ -16,6 +16,13 @@ struct AutoCompaction {
   int64_t revisions = 0;              // kRevision: keep that many
 };
 
+// When all rows are hashed and compared. The incremental hash is always compared.
+struct RowChecks {
+  enum class AtStart : uint8_t { kOff, kBackground, kBeforeServing } at_start = AtStart::kBackground;
+  std::chrono::nanoseconds interval{};             // 0: not periodically
+  std::chrono::nanoseconds compaction_interval{};  // after a compaction, at most this often; 0: never
+};
+
 struct Options {
   std::string name = "default";
   std::string data_dir;
@@ -41,6 +48,7 @@ struct Options {
   int64_t quota_bytes = 2LL << 30;     // of the database, without its free pages
   uint64_t cache_bytes = 64ULL << 20;  // all caches together
   AutoCompaction auto_compaction;
+  RowChecks row_checks;
   std::chrono::milliseconds watch_progress_interval{600'000};
   std::chrono::seconds auth_token_ttl{300};  // of simple tokens, since their last use
 
@@ -82,6 +90,11 @@ inline constexpr const char* kErrorRemoved =
     "new member and start it with a new --data-dir";
 inline constexpr const char* kErrorTransferTimeout = "etcdserver: request timed out, leader transfer took too long";
 inline constexpr const char* kErrorNoSpace = "etcdserver: mvcc: database space exceeded";
+inline constexpr const char* kErrorDiverged =
+    "etcdserver: this member's data differs from the majority's (CORRUPT alarm); use another member and replace this "
+    "one";
+inline constexpr const char* kErrorComparing =
+    "etcdserver: this member is comparing its data with the other members' (--initial-corrupt-check)";
 inline constexpr const char* kErrorDiskFullRejected =
     "etcdserver: no space left on this member's disk; the request was not applied";
 inline constexpr const char* kErrorDiskFullInFlight =

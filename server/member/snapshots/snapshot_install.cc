@@ -1,16 +1,11 @@
 #include "member/snapshots/snapshot_install.h"
 
-// absl's headers define some of the same annotation macros (to the same meaning), which is fine in this order only.
-// clang-format off
-#include "base/thread.h"
-#include <absl/container/flat_hash_map.h>
-// clang-format on
-
 #include <algorithm>
 
 #include "base/check.h"
 #include "base/log.h"
 #include "member/data/data_folder.h"
+#include "member/snapshots/live_hash.h"
 #include "mvcc/content_hash.h"
 #include "mvcc/revision.h"
 #include "store/format.h"
@@ -33,39 +28,9 @@ store::RowView view_of(const snapshot::Row& row) {
 
 }  // namespace
 
-// The hash of what is alive, as mvcc::Mvcc::content_hash(). Takes memory for each live key, as the key index will.
-class SnapshotInstall::LiveHash {
- public:
-  void add(const snapshot::Row& row);
-  uint64_t sum() const { return sum_; }
-
- private:
-  struct Hash {  // absl's own takes no std::string_view in Debian's build
-    using is_transparent = void;
-    size_t operator()(std::string_view key) const { return std::hash<std::string_view>()(key); }
-  };
-  absl::flat_hash_map<std::string, uint64_t, Hash, std::equal_to<>> live_;
-  uint64_t sum_ = 0;
-};
-
 SnapshotInstall::SnapshotInstall(Disk& disk, const Options& options)
     : disk_(disk), options_(options), hash_(std::make_unique<LiveHash>()) {}
 SnapshotInstall::~SnapshotInstall() = default;
-
-void SnapshotInstall::LiveHash::add(const snapshot::Row& row) {
-  if (row.version == 0) {  // a tombstone
-    const auto at = live_.find(row.key);
-    if (at == live_.end()) return;
-    sum_ -= at->second;
-    live_.erase(at);
-    return;
-  }
-  uint64_t& hash = live_[row.key];
-  sum_ -= hash;
-  hash = mvcc::content_hash_of(row.key, row.value, row.create_revision, mvcc::revision_of(row.id).main, row.version,
-                               row.lease);
-  sum_ += hash;
-}
 
 Result<std::unique_ptr<SnapshotInstall>> SnapshotInstall::begin(Disk& disk, const Options& options,
                                                                 const std::string& file, uint64_t cluster_id) {

@@ -20,6 +20,8 @@
 
 namespace member {
 
+class LiveHash;
+
 class SnapshotInstall {
  public:
   ~SnapshotInstall();
@@ -39,8 +41,6 @@ class SnapshotInstall {
   static void remove_unfinished(Disk& disk, const Options& options, const Generation& generation);
 
  private:
-  class LiveHash;
-
   SnapshotInstall(Disk& disk, const Options& options);
   Status build_store();
   Status write_some();

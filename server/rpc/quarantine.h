@@ -1,0 +1,32 @@
+// Keeps clients away from a member that must not serve its data (Member::serving), except for the calls that diagnose
+// it. Thread-safe.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/thread.h"
+#include "http/router/handler.h"
+#include "member/member.h"
+
+namespace rpc {
+
+class Quarantine final : public http::Interceptor {
+ public:
+  void guard(const member::Member& member) { member_ = &member; }  // before the first request
+  void end_streams();                                              // once the member has diverged
+
+  http::UnaryHandler wrap(const std::string& method, http::UnaryHandler handler) override;
+  http::StreamOpener wrap(const std::string& method, http::StreamOpener open) override;
+
+ private:
+  void remember(const std::shared_ptr<http::ServerStream>& stream);
+
+  const member::Member* member_ = nullptr;
+  Mutex mutex_;
+  std::vector<std::weak_ptr<http::ServerStream>> streams_ GUARDED_BY(mutex_);
+  size_t sweep_at_ GUARDED_BY(mutex_) = 0;  // the size at which ended streams are dropped
+};
+
+}  // namespace rpc
