@@ -38,6 +38,7 @@ foreach(name front_end peer_tls quorum snapshot_clients unread)
   process_test(${name} ${name} EXCLUSIVE ${server})
 endforeach()
 process_test(ports ports)
+process_test(unattended unattended ${server} $<TARGET_FILE:stuck_disk>)
 process_test(operations operations ${server} $<TARGET_FILE:denied_write_out>)
 
 set(CONCLAVE_TEST_KILLS 30 CACHE STRING "SIGKILLs in process_kill")

@@ -1,9 +1,11 @@
 // Preloaded into a server (LD_PRELOAD) its disk stands still while a file of the test's exists: with $STUCK_DISK as the
 // beginning of their names, `.syncs` holds up what waits for the disk, `.writes` also what changes a file. A byte is
 // added to `.waited` for each call that is held up. Reads go on, as they do out of the kernel's cache.
+// $STUCK_DISK_THREAD limits this to the threads of that name.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/prctl.h>
 #include <sys/types.h>
 #include <unistd.h>
 
@@ -38,7 +40,14 @@ void tell(const std::string& path) {
 
 enum class Call { kSync, kWrite };
 
+bool affects_this_thread() {
+  static const char* const wanted = std::getenv("STUCK_DISK_THREAD");
+  char name[16] = {};
+  return wanted == nullptr || (::prctl(PR_GET_NAME, name) == 0 && std::string(name) == wanted);
+}
+
 void stand_still(Call call) {
+  if (!affects_this_thread()) return;
   const int error = errno;
   for (bool told = false; exists(names().writes) || (call == Call::kSync && exists(names().syncs));) {
     if (!std::exchange(told, true)) tell(names().waited);
