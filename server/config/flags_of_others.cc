@@ -80,8 +80,6 @@ std::vector<Flag> make_flags_of_others() {
       no_effect("enable-v2", Kind::kSwitch, kGone),
       no_effect("enable-v2v3", Kind::kText, kGone),
 
-      missing("config-file", Kind::kText, "give its settings as flags or ETCD_... variables", ""),
-
       missing("enable-grpc-gateway", Kind::kSwitch, "the JSON gateway cannot be disabled; remove the flag", "true"),
 
       missing("discovery", Kind::kText, kDiscovery, ""),
@@ -98,7 +96,7 @@ std::vector<Flag> make_flags_of_others() {
       missing("discovery-cacert", Kind::kText, kDiscovery, ""),
       missing("discovery-user", Kind::kText, kDiscovery, ""),
       missing("discovery-password", Kind::kText, kDiscovery, ""),
-      missing("discovery-fallback", Kind::kText, kDiscovery, "exit"),
+      missing("discovery-fallback", Kind::kText, kDiscovery, "exit|proxy"),
       missing("discovery-proxy", Kind::kText, kDiscovery, ""),
       missing("discovery-srv", Kind::kText, kDiscovery, ""),
       missing("discovery-srv-name", Kind::kText, kDiscovery, ""),

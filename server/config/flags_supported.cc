@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "config/config_file.h"
 #include "config/duration.h"
 #include "config/flag.h"
 #include "config/flag_table.h"
@@ -159,6 +160,13 @@ std::vector<Flag> make_flags_supported() {
   constexpr uint64_t kInt32Max = std::numeric_limits<int32_t>::max();
   constexpr uint64_t kInt64Max = std::numeric_limits<int64_t>::max();
   return {
+      works(kMember, "config-file", Kind::kText, "",
+            "YAML configuration file. If it is set, all other flags and environment variables are ignored.",
+            "a file path",
+            [](Draft& draft, std::string_view path) -> Result<bool> {
+              if (!path.empty()) TRY(apply_config_file(std::string(path), draft));
+              return true;
+            }),
       works(kMember, "name", Kind::kText, "default", "Name of this member, as in --initial-cluster.",
             "a non-empty string", store_text(&Options::name, false)),
       works(kMember, "data-dir", Kind::kText, "<name>.etcd", "Data directory; created if it does not exist.",

@@ -70,6 +70,22 @@ void read_environment(const char* const* environ, std::vector<Given>& all, std::
   }
 }
 
+// As in etcd, a configuration file replaces all other settings.
+void prefer_config_file(std::vector<Given>& all, std::vector<std::string>& warnings) {
+  const auto found = std::ranges::find(all, find_flag("config-file"), &Given::flag);
+  if (found == all.end() || found->value.empty()) return;
+  const Given file = *found;
+  std::string ignored;
+  for (const Given& given : all) {
+    if (given.flag != file.flag) ignored += (ignored.empty() ? "" : ", ") + given.source;
+  }
+  if (!ignored.empty()) {
+    warnings.push_back("ignored because " + file.source + " is set: " + ignored + "; move these settings into " +
+                       file.value);
+  }
+  all = {file};
+}
+
 struct Arguments {
   std::vector<Given> given;
   bool help = false;
@@ -134,6 +150,7 @@ Result<Parsed> parse(int argc, const char* const* argv, const char* const* envir
   std::vector<Given> all;
   read_environment(environ, all, draft.warnings);
   for (Given& given : arguments.given) remember(all, std::move(given));
+  prefer_config_file(all, draft.warnings);
   for (const Given& given : all) TRY(apply_flag(*given.flag, given.source, given.value, draft));
   TRY(check(draft));
   parsed.options = std::move(draft.options);

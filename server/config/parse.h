@@ -23,9 +23,9 @@ struct Parsed {
   std::vector<std::string> warnings;  // to be logged once the log is open
 };
 
-// Reads nothing but its arguments (and the number of processors, for a default); touches nothing. `environ` is what
-// main gets: "NAME=value" strings up to a null pointer. Errors are kInvalidArgument and name the flag or variable, the
-// value and what is legal: print them to stderr and exit with 1.
+// Reads only its arguments, the file that --config-file names, and the number of processors; writes nothing. `environ`
+// is what main gets: "NAME=value" strings up to a null pointer. Errors are kInvalidArgument and name the flag or
+// variable, the value and what is legal: print them to stderr and exit with 1.
 Result<Parsed> parse(int argc, const char* const* argv, const char* const* environ);
 
 }  // namespace config
