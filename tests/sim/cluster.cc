@@ -245,6 +245,8 @@ member::Options cluster_options(size_t node, size_t nodes) {
   options.name = "m" + std::to_string(node);
   options.peer_urls = {url("http://m", node, ":2380")};
   options.client_urls = {url("http://m", node, ":2379")};
+  options.row_checks.interval = std::chrono::seconds(3);
+  options.row_checks.compaction_interval = std::chrono::milliseconds(500);
   for (size_t i = 0; i < nodes; ++i) {
     options.initial_cluster.push_back({"m" + std::to_string(i), {url("http://m", i, ":2380")}});
   }

@@ -27,7 +27,10 @@ void Invariants::check(size_t node) {
     seen.raft.term = seen.term;
   }
   check_raft(node, seen, state.raft);
-  check_applied(node, seen, state.published);
+  if (!divergence_expected_) {
+    check_applied(node, seen, state.published);
+    if (state.integrity.diverged || state.integrity.mismatch) fault(node, "its hash check reports a difference");
+  }
   seen.raft = state.raft;
   seen.published = state.published;
 }

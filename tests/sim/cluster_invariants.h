@@ -24,6 +24,8 @@ class Invariants {
   void check(size_t node);
   // The node is a new machine: nothing is expected of it.
   void is_another(size_t node) { seen_[node] = {}; }
+  // A test has altered a store: members may differ from now on, and may notice it.
+  void expect_divergence() { divergence_expected_ = true; }
   // A client was answered: whoever leads a later term must know of it.
   void acknowledged(int64_t revision) { acknowledged_ = std::max(acknowledged_, revision); }
   int64_t highest_acknowledged() const { return acknowledged_; }
@@ -64,6 +66,7 @@ class Invariants {
   uint64_t committed_ = 0;               // the highest index that anybody knows to be committed,
   uint64_t committed_term_ = 0;          // and the term in which that was known
   int64_t acknowledged_ = 0;
+  bool divergence_expected_ = false;
   uint64_t checks_ = 0;
   uint64_t contents_compared_ = 0;
 };

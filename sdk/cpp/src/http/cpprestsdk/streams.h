@@ -85,19 +85,20 @@ class BodyReader : public PlainStreambuf {
   pplx::task_completion_event<std::size_t> waiting_;
 };
 
-// Gives each piece of an answer to `sink`, on the transport's threads. Reading continues when its task completes.
+// Gives each piece of an answer to `sink`, on the transport's threads.
 class ReplyWriter : public PlainStreambuf {
  public:
-  using Sink = std::function<pplx::task<std::size_t>(std::string_view)>;
-  explicit ReplyWriter(Sink sink) : PlainStreambuf(std::ios_base::out), sink_(std::move(sink)) {}
+  explicit ReplyWriter(std::function<void(std::string_view)> sink)
+      : PlainStreambuf(std::ios_base::out), sink_(std::move(sink)) {}
 
  protected:
   pplx::task<std::size_t> _putn(const std::uint8_t* from, std::size_t count) override {
-    return sink_({reinterpret_cast<const char*>(from), count});
+    sink_({reinterpret_cast<const char*>(from), count});
+    return pplx::task_from_result(count);
   }
 
  private:
-  Sink sink_;
+  std::function<void(std::string_view)> sink_;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -1,9 +1,0 @@
-#pragma once
-
-#include "ctl/cli/command.h"
-
-namespace ctl {
-
-Command service_register_command();
-
-}  // namespace ctl

@@ -1,0 +1,131 @@
+// Scheduled backups of a simulated member onto a disk that fails.
+#include "member/backup/backups.h"
+#include "member/snapshots/saved_snapshot.h"
+#include "sim/unattended/support.h"
+
+namespace sim {
+namespace {
+
+using std::chrono::seconds;
+using Operation = MemoryDisk::Operation;
+
+class ScheduledBackup : public testing::Test {
+ protected:
+  static constexpr seconds kInterval{10};
+
+  void SetUp() override {
+    leader_ = scenario_.await_leader();
+    node_ = scenario_.follower(leader_);
+    revision_ = scenario_.must(leader_, command::put("k", std::string(300'000, 'x')));  // more than one piece
+    open();
+  }
+  void open() {
+    backups_.reset();
+    metrics_ = std::make_unique<metrics::Registry>();
+    backups_ = std::make_unique<member::Backups>(world_, scenario_.member(node_),
+                                                 member::BackupOptions{"b", kInterval, 1}, *metrics_);
+    ASSERT_TRUE(backups_->open());
+  }
+  double last_success() {
+    return metrics_->level("conclave_backup_last_success_timestamp_seconds", kSuccessHelp).value();
+  }
+  double failures() { return metrics_->counter("conclave_backup_failures_total", kFailuresHelp).value(); }
+  // Runs until the next attempt has ended. True: it succeeded.
+  bool attempt() {
+    const double before = last_success();
+    const double failed = failures();
+    EXPECT_TRUE(scenario_.until([&] {
+      backups_->step();
+      return last_success() != before || failures() != failed;
+    }));
+    return failures() == failed;
+  }
+  std::vector<std::string> files() { return disk_.list("b").value(); }
+  member::Time now() { return scenario_.cluster.clock.monotonic(); }
+
+  static constexpr const char* kSuccessHelp = "Unix time of the last verified backup; 0 if there is none.";
+  static constexpr const char* kFailuresHelp = "Failed attempts to write a backup.";
+  MemoryDisk disk_;
+  std::unique_ptr<metrics::Registry> metrics_;
+  std::unique_ptr<member::Backups> backups_;  // outlives the members
+  Scenario scenario_{{.nodes = 3, .options = [](member::Options& options) {
+                        options.row_checks = {.at_start = member::RowChecks::AtStart::kOff};
+                      }}};
+  World world_{scenario_.cluster.clock, scenario_.cluster.random, disk_};
+  size_t leader_ = 0;
+  size_t node_ = 0;
+  int64_t revision_ = 0;
+};
+
+TEST_F(ScheduledBackup, AFailureKeepsTheGoodOneAndIsRetriedSooner) {
+  ASSERT_TRUE(attempt());
+  const auto good = files();
+  ASSERT_EQ(good.size(), 1U);
+  for (const Operation operation : {Operation::kWrite, Operation::kSync, Operation::kRead, Operation::kRename}) {
+    disk_.inject({.operation = operation, .path = ".tmp"});
+    EXPECT_FALSE(attempt());
+    EXPECT_EQ(files(), good);
+  }
+  const std::string temporary = "b/backup-" + member::hex_text(scenario_.member(node_).member_id()) + ".tmp";
+  disk_.set_hook([&](const MemoryDisk::Call& call) {
+    if (call.operation == Operation::kRead && call.offset == 0) disk_.flip_bit(temporary, 800'000);
+  });
+  EXPECT_FALSE(attempt()) << "the disk returns other bytes";
+  disk_.set_hook([](const MemoryDisk::Call&) {});
+  disk_.set_capacity(400'000);
+  EXPECT_FALSE(attempt());
+  EXPECT_EQ(files(), good);
+
+  disk_.set_capacity(1'000'000);
+  const member::Time failed_at = now();
+  ASSERT_TRUE(attempt());
+  EXPECT_LT(now() - failed_at, kInterval);
+  disk_.crash(scenario_.cluster.random);
+  const std::string newest = "b/" + files().back();
+  EXPECT_NE(files().back(), good.back());
+  EXPECT_TRUE(member::check_saved(disk_, newest, member::SavedHash::kNeeded));
+  EXPECT_EQ(member::read_saved_status(disk_, newest).value().revision, revision_);
+}
+
+TEST_F(ScheduledBackup, TheScheduleSurvivesARestart) {
+  ASSERT_TRUE(attempt());
+  const double first = last_success();
+  scenario_.run_for(kInterval / 2);
+  open();
+  EXPECT_EQ(last_success(), first);
+  ASSERT_TRUE(attempt());
+  EXPECT_NEAR(last_success() - first, kInterval.count(), 1);
+}
+
+TEST_F(ScheduledBackup, AFileFromTheFutureIsRotatedLikeAnyOther) {
+  ASSERT_TRUE(attempt());
+  const std::string name = "b/" + files().back();
+  ASSERT_TRUE(disk_.rename(name, name.substr(0, name.rfind('-')) + "-99990101T000000Z.snap"));
+  open();
+  EXPECT_EQ(last_success(), 0);
+  ASSERT_TRUE(attempt());
+  ASSERT_EQ(files().size(), 1U);
+  EXPECT_NE(files().back().find("-000002-"), std::string::npos);
+}
+
+TEST_F(ScheduledBackup, StaleOrAlteredDataReplacesNothing) {
+  ASSERT_TRUE(attempt());
+  const auto good = files();
+  scenario_.cut_off(node_);
+  EXPECT_FALSE(attempt());
+  scenario_.cluster.network.heal_all();
+
+  alter_row(scenario_, node_, revision_);
+  scenario_.must(leader_, command::put("other", "v"));
+  open();
+  EXPECT_FALSE(attempt());
+  ASSERT_TRUE(scenario_.member(node_).serving()) << "only the backup has read the row";
+
+  scenario_.must(leader_, command::erase("k"));
+  ASSERT_TRUE(scenario_.until([&] { return !scenario_.member(node_).serving(); }));
+  EXPECT_FALSE(attempt());
+  EXPECT_EQ(files(), good);
+}
+
+}  // namespace
+}  // namespace sim
