@@ -3,7 +3,11 @@ find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(OpenSSL REQUIRED)
 
+<<<<<<< Updated upstream
 file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc output/*.cc)
+=======
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc process/*.cc transfer/*.cc)
+>>>>>>> Stashed changes
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS sdk
   LIBS CLI11::CLI11 nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")

@@ -5,4 +5,18 @@ if(CONCLAVE_TESTS AND NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
   add_test(NAME subproject COMMAND ${CONCLAVE_NICE}
            ${CMAKE_CURRENT_SOURCE_DIR}/subproject_test.sh $<TARGET_FILE:conclave> ${CMAKE_CXX_COMPILER})
   set_tests_properties(package subproject PROPERTIES TIMEOUT 900 LABELS checks ${CONCLAVE_CPU_BOUND})
+
+  find_package(Python3 REQUIRED COMPONENTS Interpreter)
+  set(here ${CMAKE_CURRENT_SOURCE_DIR})
+  set(modules ${CMAKE_CURRENT_BINARY_DIR}/python)
+  set(python ${CMAKE_COMMAND} -E env PYTHONPATH=${here}/../cluster:${modules} ${Python3_EXECUTABLE} -B)
+  add_test(NAME package_deb COMMAND ${python} ${here}/deb_test.py ${PROJECT_BINARY_DIR})
+  add_test(NAME package_kubernetes_install COMMAND ${CONCLAVE_NICE}
+           sh ${here}/../etcd3gw/install.sh ${Python3_EXECUTABLE} ${modules} ${here}/requirements.txt)
+  add_test(NAME package_kubernetes COMMAND ${python} ${here}/kubernetes_test.py $<TARGET_FILE:conclave> ${PROJECT_VERSION})
+  set_tests_properties(package_deb package_kubernetes PROPERTIES LABELS process)
+  set_tests_properties(package_kubernetes_install PROPERTIES FIXTURES_SETUP kubernetes LABELS network)
+  set_tests_properties(package_kubernetes PROPERTIES FIXTURES_REQUIRED kubernetes)
+  conclave_long_test(long_install ${python} ${here}/install_test.py ${PROJECT_BINARY_DIR})
+  set_tests_properties(long_install PROPERTIES SKIP_RETURN_CODE 77)
 endif()

@@ -1,0 +1,67 @@
+// doctor: runs the checks and prints their findings.
+#include <algorithm>
+#include <array>
+
+#include "ctl/cli/context.h"
+#include "ctl/doctor/checks.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/json.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+constexpr std::pair<const char*, Findings (*)(const Survey&)> kDoctorChecks[] = {{"quorum", check_quorum},
+                                                                                 {"alarms", check_alarms},
+                                                                                 {"lag", check_lag},
+                                                                                 {"disk", check_disk_latency},
+                                                                                 {"space", check_space},
+                                                                                 {"versions", check_versions},
+                                                                                 {"certificates", check_certificates},
+                                                                                 {"access", check_access},
+                                                                                 {"backups", check_backups}};
+constexpr std::array kSeverityNames = {"ok", "unknown", "warning", "critical"};
+
+void print_finding(const char* severity, const char* check, const Finding& finding) {
+  const std::string columns = pad_right(severity, 10) + pad_right(check, 14);
+  print_line(columns + escape(finding.message));
+  if (!finding.advice.empty()) print_line(std::string(columns.size(), ' ') + "-> " + escape(finding.advice));
+}
+
+void run_doctor(Context& context, const Arguments& arguments) {
+  const Severity failing = arguments.flag("strict") ? Severity::kWarning : Severity::kCritical;
+  const Survey survey = survey_cluster(context.options());
+  Severity worst = Severity::kOk;
+  Table table{.header = {"result", "check", "finding", "advice"}, .align_left = true};
+  Json list = Json::array();
+  for (const auto& [check, run] : kDoctorChecks) {
+    for (const Finding& finding : run(survey)) {
+      worst = std::max(worst, finding.severity);
+      const char* severity = kSeverityNames.at(static_cast<std::size_t>(finding.severity));
+      if (context.format() == Format::kSimple) print_finding(severity, check, finding);
+      table.rows.push_back({severity, check, finding.message, finding.advice});
+      list.push_back(
+          {{"result", severity}, {"check", check}, {"finding", finding.message}, {"advice", finding.advice}});
+    }
+  }
+  if (context.json()) print_json(list);
+  if (context.format() == Format::kTable) print_table(table);
+  flush_output();
+  if (worst >= failing) throw Failure(Exit::kError);
+}
+
+std::vector<Command> doctor_commands() {
+  return {{.name = "doctor",
+           .summary = "Check every member, and say what to do about problems",
+           .details = "Checks the quorum, alarms, lag, disk latency, space, versions, certificate expiry, open access "
+                      "and backups. It changes nothing. The exit code is 1 if a finding is critical.",
+           .example = "conclavectl doctor\nconclavectl doctor --strict -w json",
+           .options = {{.name = "strict", .help = "Also exit with 1 for a warning"}},
+           .output = Output::kJsonAndTable,
+           .run = run_doctor}};
+}
+
+const Registrar doctor_registrar(doctor_commands);
+
+}  // namespace
+}  // namespace ctl

@@ -1,0 +1,36 @@
+// Judges a survey. docs/ctl.md lists the checks and their thresholds.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "ctl/doctor/survey.h"
+
+namespace ctl {
+
+enum class Severity : std::uint8_t { kOk, kUnknown, kWarning, kCritical };
+
+struct Finding {
+  Severity severity = Severity::kOk;
+  std::string message = {};
+  std::string advice = {};
+};
+
+// Every check returns at least one finding.
+using Findings = std::vector<Finding>;
+
+// cluster_checks.cc: from the members' status.
+Findings check_quorum(const Survey& survey);
+Findings check_lag(const Survey& survey);
+Findings check_alarms(const Survey& survey);
+Findings check_versions(const Survey& survey);
+
+// member_checks.cc: mostly from the members' metrics.
+Findings check_disk_latency(const Survey& survey);
+Findings check_space(const Survey& survey);
+Findings check_certificates(const Survey& survey);
+Findings check_access(const Survey& survey);
+Findings check_backups(const Survey& survey);
+
+}  // namespace ctl

@@ -1,0 +1,154 @@
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+
+#include "ctl/doctor/checks.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+constexpr std::uint64_t kLagEntriesMax = 5000;  // the members are not sampled at the same instant
+
+Finding quorum_summary(const Survey& survey) {
+  std::size_t voters = 0;
+  std::size_t healthy = 0;
+  std::string leader;
+  for (const MemberSurvey& found : survey.members) {
+    if (found.member.learner) continue;
+    ++voters;
+    if (!found.status || !found.read_error.empty()) continue;
+    ++healthy;
+    for (const MemberSurvey& other : survey.members) {
+      if (other.member.id == found.status->leader_id) leader = "; the leader is " + other.name();
+    }
+  }
+  const std::size_t quorum = voters / 2 + 1;
+  const std::string count = std::to_string(healthy) + " of " + std::to_string(voters) + " voting members serve reads";
+  if (healthy == 0) {
+    return {Severity::kCritical, count + "; a quorum needs " + std::to_string(quorum),
+            "Start the missing members, or repair the network between them. If they are lost permanently, follow "
+            "\"Quorum loss\" in docs/backup.md."};
+  }
+  if (healthy > quorum) return {Severity::kOk, count + leader};
+  if (healthy < quorum) return {Severity::kOk, "a linearizable read confirmed the quorum" + leader};
+  return {Severity::kWarning, count + leader + "; the cluster cannot lose another member",
+          healthy == voters ? "Run three members for fault tolerance; see docs/cluster.md."
+                            : "Repair the members below before you restart or upgrade another one."};
+}
+
+Finding unreachable_member(const MemberSurvey& found) {
+  const std::string remove = "conclavectl member remove " + hex_id(found.member.id);
+  if (found.endpoint.empty())
+    return {Severity::kWarning, found.name() + " was added, but has not started", "Start it, or run: " + remove};
+  return {
+      Severity::kWarning, found.name() + " was not checked: " + found.endpoint + ": " + found.error,
+      "Start it. If it runs at another address, add that to --endpoints. If it is lost permanently, run: " + remove};
+}
+
+Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64_t id) {
+  const auto owner = std::ranges::find(survey.members, id, [](const MemberSurvey& found) { return found.member.id; });
+  const bool is_member = owner != survey.members.end();
+  const std::string alarm = type + " on " + (is_member ? owner->name() : "ID " + hex_id(id));
+  if (type == "NOSPACE") {
+    return {Severity::kCritical, alarm + ": the cluster rejects writes",
+            "Delete keys and run conclavectl compaction, or raise --quota-backend-bytes. Conclave then clears its own "
+            "alarm. On etcd, also run conclavectl defrag and conclavectl alarm disarm."};
+  }
+  if (id == 0) {
+    return {Severity::kCritical, type + ": the members' data differs, and no majority decides; writes are rejected",
+            "Start the missing voters, or remove the member that is wrong. See \"No majority\" in docs/monitoring.md."};
+  }
+  if (!is_member || (owner->metrics && owner->metrics->value("conclave_member_diverged") == 0.0)) {
+    return {Severity::kCritical, alarm + ": the cluster rejects writes, but no member reports that it has diverged",
+            "If the alarm was activated by hand and its cause is resolved, run: conclavectl alarm disarm"};
+  }
+  return {Severity::kCritical, alarm + ": its data differs from that of the majority",
+          "Replace the member: run conclavectl member remove " + hex_id(id) +
+              ", move its data directory away, and add it again. See \"A diverged member\" in docs/monitoring.md."};
+}
+
+}  // namespace
+
+Findings check_quorum(const Survey& survey) {
+  Findings findings = {quorum_summary(survey)};
+  const bool has_quorum = findings[0].severity != Severity::kCritical;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.status) {
+      findings.push_back(unreachable_member(found));
+    } else if (!found.read_error.empty() && has_quorum) {
+      findings.push_back({Severity::kCritical, found.name() + " does not serve reads: " + found.read_error,
+                          "Unless an alarm below explains it, check its log and its connections to the others."});
+    } else if (found.member.learner) {
+      findings.push_back({Severity::kWarning, found.name() + " is a learner, and does not vote",
+                          "Once it has caught up, run: conclavectl member promote " + hex_id(found.member.id)});
+    }
+  }
+  for (const MemberSurvey& other : survey.other_endpoints) {
+    findings.push_back({other.status ? Severity::kCritical : Severity::kWarning,
+                        "endpoint " + other.endpoint +
+                            (other.status ? " is not a member of this cluster" : " was not checked: " + other.error),
+                        "Correct the endpoint list, here and in your applications."});
+  }
+  return findings;
+}
+
+Findings check_lag(const Survey& survey) {
+  std::uint64_t committed = 0;
+  for (const MemberSurvey& found : survey.members) {
+    if (found.status) committed = std::max(committed, found.status->raft_index);
+  }
+  Findings findings;
+  std::uint64_t largest = 0;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.status) continue;
+    const std::uint64_t lag = committed - std::min(committed, found.status->raft_applied_index);
+    largest = std::max(largest, lag);
+    if (lag <= kLagEntriesMax) continue;
+    findings.push_back({Severity::kWarning, found.name() + " is " + std::to_string(lag) + " entries behind",
+                        "If the lag does not shrink, check that member's disk, CPU and network."});
+  }
+  if (findings.empty()) return {{Severity::kOk, "the largest lag is " + std::to_string(largest) + " entries"}};
+  return findings;
+}
+
+// Reads the alarms from the status, such as "memberID:123 alarm:NOSPACE", because the alarm call needs a quorum.
+Findings check_alarms(const Survey& survey) {
+  std::set<std::pair<std::string, std::uint64_t>> alarms;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.status) continue;
+    for (const std::string& text : found.status->errors) {
+      const std::size_t type = text.find("alarm:");
+      if (type == std::string::npos) continue;
+      const std::size_t begin = type + 6;
+      alarms.emplace(text.substr(begin, text.find(' ', begin) - begin),
+                     text.starts_with("memberID:") ? std::strtoull(text.c_str() + 9, nullptr, 10) : 0);
+    }
+  }
+  Findings findings;
+  findings.reserve(alarms.size());
+  for (const auto& [type, id] : alarms) findings.push_back(alarm_finding(survey, type, id));
+  if (findings.empty()) return {{Severity::kOk, "no alarm is active"}};
+  return findings;
+}
+
+Findings check_versions(const Survey& survey) {
+  std::map<std::string, std::vector<std::string>> members_by_version;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.status) continue;
+    std::string version = "etcd " + found.status->version;
+    if (!found.metrics || found.metrics->value("conclave_store_wal_bytes")) version = "API " + found.status->version;
+    if (found.metrics) {
+      for (const auto& build : found.metrics->samples("conclave_build_info"))
+        version = "Conclave " + build.label("version");
+    }
+    members_by_version[version].push_back(found.name());
+  }
+  if (members_by_version.size() == 1) return {{Severity::kOk, members_by_version.begin()->first}};
+  std::vector<std::string> groups;
+  groups.reserve(members_by_version.size());
+  for (const auto& [version, names] : members_by_version) groups.push_back(version + " on " + join(names, ", "));
+  return {{Severity::kWarning, "versions differ: " + join(groups, "; "), "Finish the upgrade, one member at a time."}};
+}
+
+}  // namespace ctl

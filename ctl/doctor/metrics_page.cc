@@ -1,0 +1,60 @@
+#include "ctl/doctor/metrics_page.h"
+
+#include <cmath>
+#include <cstdlib>
+#include <sstream>
+
+namespace ctl {
+
+std::string MetricsPage::Sample::label(const std::string& name) const {
+  const std::string opening = "," + name + "=\"";
+  const std::size_t found = ("," + labels).find(opening);
+  if (found == std::string::npos) return {};
+  const std::size_t begin = found + opening.size() - 1;
+  return labels.substr(begin, labels.find('"', begin) - begin);
+}
+
+MetricsPage::MetricsPage(std::string_view text) {
+  std::istringstream lines{std::string(text)};
+  for (std::string line; std::getline(lines, line);) {
+    const std::size_t name_end = line.find_first_of("{ ");
+    if (line.starts_with('#') || name_end == std::string::npos) continue;
+    const std::size_t labels_end = line[name_end] == '{' ? line.rfind('}') : name_end;
+    if (labels_end == std::string::npos || labels_end < name_end) continue;
+    const char* number = line.c_str() + labels_end + 1;
+    char* number_end = nullptr;
+    Sample sample{.labels = {}, .value = std::strtod(number, &number_end)};
+    if (number_end == number || !(std::abs(sample.value) < 1e18)) continue;  // callers convert values to integers
+    if (labels_end > name_end) sample.labels = line.substr(name_end + 1, labels_end - name_end - 1);
+    samples_[line.substr(0, name_end)].push_back(std::move(sample));
+  }
+}
+
+const std::vector<MetricsPage::Sample>& MetricsPage::samples(const std::string& name) const {
+  static const std::vector<Sample> none;
+  const auto found = samples_.find(name);
+  return found == samples_.end() ? none : found->second;
+}
+
+std::optional<double> MetricsPage::value(const std::string& name) const {
+  if (samples(name).empty()) return std::nullopt;
+  return samples(name).front().value;
+}
+
+std::optional<double> MetricsPage::quantile(const std::string& histogram, double rank) const {
+  const std::vector<Sample>& buckets = samples(histogram + "_bucket");
+  if (buckets.empty() || buckets.back().value <= 0) return std::nullopt;
+  const double wanted = rank * buckets.back().value;
+  double lower = 0;
+  double below = 0;
+  for (const Sample& bucket : buckets) {
+    const double upper = std::strtod(bucket.label("le").c_str(), nullptr);
+    if (!std::isfinite(upper)) break;
+    if (bucket.value >= wanted) return lower + (upper - lower) * (wanted - below) / (bucket.value - below);
+    lower = upper;
+    below = bucket.value;
+  }
+  return lower;
+}
+
+}  // namespace ctl

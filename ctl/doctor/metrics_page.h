@@ -1,0 +1,31 @@
+// The samples of a /metrics page, in Prometheus' text format.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ctl {
+
+class MetricsPage {
+ public:
+  struct Sample {
+    std::string labels;  // as on the page, without the braces
+    double value = 0;
+    std::string label(const std::string& name) const;  // empty if absent; the value must not contain a quote
+  };
+
+  explicit MetricsPage(std::string_view text);  // skips lines that it cannot read
+
+  const std::vector<Sample>& samples(const std::string& name) const;
+  std::optional<double> value(const std::string& name) const;  // of the first sample
+  // Interpolates within a bucket, as PromQL's histogram_quantile does. Nothing if the histogram is empty.
+  std::optional<double> quantile(const std::string& histogram, double rank) const;
+
+ private:
+  std::map<std::string, std::vector<Sample>> samples_;
+};
+
+}  // namespace ctl

@@ -1,0 +1,36 @@
+// Collects what the members of a cluster report about themselves. It changes nothing, and needs no quorum.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "conclave/cluster_admin.h"
+#include "conclave/maintenance.h"
+#include "ctl/doctor/metrics_page.h"
+
+namespace ctl {
+
+struct MemberSurvey {
+  conclave::ClusterMember member = {};
+  std::string endpoint = {};                                    // the URL that responded, or the last one tried
+  std::optional<conclave::MemberStatus> status = std::nullopt;  // unset: the member did not respond
+  std::string error = {};                                       // why the status or the metrics are missing
+  std::string read_error = {};                                  // empty if it served a linearizable read
+  std::optional<MetricsPage> metrics = std::nullopt;
+
+  std::string name() const;
+};
+
+struct Survey {
+  std::vector<MemberSurvey> members;  // by name
+  // Given endpoints that did not respond, or that belong to another cluster or to a removed member.
+  std::vector<MemberSurvey> other_endpoints;
+  std::optional<bool> auth_enabled;  // unset: unknown
+};
+
+// Tries the endpoints of `options` first, and reaches the remaining members by their advertised client URLs.
+// Throws conclave::Exception if no endpoint returns its status and the member list.
+Survey survey_cluster(const conclave::ClientOptions& options);
+
+}  // namespace ctl

@@ -1,0 +1,178 @@
+"""What doctor reports for real members in each state, and for a mock member's figures that are hard to provoke."""
+import http.server
+import json
+import os
+import tempfile
+import threading
+import time
+import unittest
+
+import member_states as states
+from cluster import Cluster, eventually
+from harness import SERVER, TIMEOUT, Ctl, etcd_program, url
+
+CHECKS = ["quorum", "alarms", "lag", "disk", "space", "versions", "certificates", "access", "backups"]
+
+
+def doctor(members, *options, code=0):
+    """Returns the findings as {check: "result: finding -> advice\n..."}."""
+    done = Ctl(members).run("doctor", "-w", "json", *options, code=code)
+    report = {}
+    for row in json.loads(done.stdout):
+        report[row["check"]] = report.get(row["check"], "") + f"{row['result']}: {row['finding']} -> {row['advice']}\n"
+    return report
+
+
+class RealMembers(unittest.TestCase):
+    def test_healthy_cluster_then_a_diverged_member_then_its_removal(self):
+        with Cluster(SERVER, 3) as cluster:
+            first, second, third = cluster
+            report = doctor([first])  # finds the others by their advertised URLs
+            self.assertEqual(list(report), CHECKS)
+            self.assertRegex(report["quorum"], r"^ok: 3 of 3 voting members serve reads; the leader is m\d")
+            self.assertRegex(report["versions"], r"^ok: Conclave \d")
+            for check in ("alarms", "lag", "certificates", "access"):
+                self.assertRegex(report[check], "^ok: ")
+            self.assertRegex(report["backups"], "^warning: no checked member makes scheduled backups -> Set --backup-dir")
+            doctor([first], "--strict", code=1)
+
+            states.diverge(cluster, third)
+            third_id = f"{int(third.member_id):x}"
+            output = Ctl([third]).run("doctor", "--command-timeout=3s", code=1).stdout
+            print(output)
+            self.assertRegex(output, r"warning +quorum +2 of 3 voting members serve reads")
+            self.assertRegex(output, r"critical +quorum +m2 does not serve reads")
+            self.assertRegex(output, r"critical +alarms +CORRUPT on m2: its data differs from that of the majority\n"
+                                     rf" +-> Replace the member: run conclavectl member remove {third_id}")
+            eventually(lambda: Ctl([first, second]).run("member", "remove", third_id, code=None).returncode == 0,
+                       TIMEOUT, "the member is removed")
+            eventually(lambda: not states.alarms(first) and not states.alarms(second), TIMEOUT, "the alarm clears")
+            self.assertRegex(doctor([first])["alarms"], "^ok: ")
+
+    def test_stopped_members_and_a_foreign_endpoint(self):
+        with Cluster(SERVER, 3) as cluster, Cluster(SERVER, 1) as other:
+            leader, (first, second) = cluster.leader(), cluster.followers()
+            self.assertIn(f"critical: endpoint {url(other.leader())} is not a member of this cluster",
+                          doctor([leader, *other], code=1)["quorum"])
+            first.kill()
+            quorum = doctor([leader], "--command-timeout=3s")["quorum"]
+            self.assertRegex(quorum, "^warning: 2 of 3 .* cannot lose another member")
+            self.assertIn(f"warning: {first.name} was not checked: {url(first)}", quorum)
+            second.kill()
+            eventually(lambda: not cluster.leader_now(), TIMEOUT, "the leader steps down")
+            self.assertRegex(doctor([leader], "--command-timeout=2s", code=1)["quorum"],
+                             '^critical: 0 of 3 .* a quorum needs 2 -> .*"Quorum loss"')
+            self.assertIn("cannot inspect the cluster", Ctl([first]).fails(2, "doctor", "--command-timeout=200ms"))
+
+    def test_quota_alarm(self):
+        with Cluster(SERVER, 1, flags=states.QUOTA_FLAGS) as cluster:
+            (member,) = cluster
+            states.exhaust_quota(member)
+            report = doctor(cluster, code=1)
+            print(Ctl(cluster).run("doctor", code=1).stdout)
+            self.assertRegex(report["alarms"], "^critical: NOSPACE on m0: the cluster rejects writes -> .*compaction")
+            self.assertRegex(report["space"], r"^warning: m0: .* of the 1.0 MB quota in use")
+            states.free_quota(member)
+            report = doctor(cluster)
+            self.assertEqual([report[check][:3] for check in ("alarms", "space")], ["ok:", "ok:"])
+
+    def test_backups(self):
+        directory = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "backups")
+        with Cluster(SERVER, 1, flags=["--backup-dir", directory, "--backup-interval", "1s"]) as cluster:
+            (member,) = cluster
+            states.await_backup(member)
+            self.assertRegex(doctor(cluster)["backups"], r"^ok: the last backup is \d+ s old, on m0")
+            with states.failing_backups(member, directory):
+                def overdue():
+                    time.sleep(1)
+                    return "warning" in (found := doctor(cluster)["backups"]) and found
+                self.assertRegex(eventually(overdue, TIMEOUT, "the backup is overdue"),
+                                 r"^warning: m0: the last backup is \d+ s old; one is due every 1 s -> .*--backup-dir")
+                print(Ctl(cluster)("doctor"))
+
+    def test_certificates(self):
+        with Cluster(SERVER, 1, tls=True) as cluster:
+            cert, key = cluster.authority.anonymous
+            report = doctor(cluster, "--cacert", cluster.authority.cert, "--cert", cert, "--key", key)
+            self.assertIn("warning: m0: the cert file of the peer port expires in 24 h", report["certificates"])
+
+    def test_etcd(self):
+        with Cluster(etcd_program(), 1) as cluster:
+            report = doctor(cluster)
+            self.assertRegex(report["quorum"], "^warning: 1 of 1 .* Run three members")
+            self.assertRegex(report["versions"], r"^ok: etcd 3\.")
+            self.assertRegex(report["space"], "^ok: .* of the 2.1 GB quota in use")
+            self.assertRegex(report["access"], "^unknown: ")
+
+
+class MockMember(http.server.BaseHTTPRequestHandler):
+    def reply(self, body):
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def do_GET(self):
+        self.reply(self.server.metrics)
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        header = {"cluster_id": "7", "member_id": str(self.server.id), "revision": "1"}
+        self.reply(json.dumps({"header": header, "leader": "1", "version": "3.7.1", "raftIndex": self.server.index,
+                               "raftAppliedIndex": self.server.index, "members": self.server.members}))
+
+    def log_message(self, *_):
+        pass
+
+
+class MockMembers(unittest.TestCase):
+    def test_figures(self):
+        members = []
+        for number, (index, metrics) in enumerate((("9000", HEALTHY), ("3000", AILING)), start=1):
+            server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), MockMember))
+            server.id, server.index, server.metrics, server.members = number, index, metrics, members
+            server.scheme, server.port = "http", server.server_port
+            members.append({"ID": str(number), "name": f"n{number}", "clientURLs": [url(server)]})
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            self.addCleanup(server.shutdown)
+        report = doctor([server], code=1)
+        findings = [line.split(" -> ")[0] for check in CHECKS[2:] for line in report[check].splitlines()]
+        self.assertEqual(findings, [
+            "warning: n2 is 6000 entries behind",
+            "warning: n2: the 99th percentile of WAL syncs is 24 ms",
+            "warning: n2: 300 MB of the database file are free pages",
+            "warning: n2: only 50 MB are free on its disk",
+            "warning: versions differ: Conclave 0.2.0 on n1; Conclave 0.3.0 on n2",
+            "critical: n2: the ca file of the client port expired 3 days ago",
+            "warning: n2: a TLS file of the peer port is unusable",
+            "warning: n2: any host that reaches the client port can read and change all data",
+            "warning: n2: every backup has failed"])
+
+
+HEALTHY = f"""conclave_build_info{{version="0.2.0"}} 1
+conclave_open_listeners{{reason="client_without_authentication"}} 0
+conclave_tls_expiry_timestamp_seconds{{file="ca",port="client"}} {time.time() + 90 * 86400}
+etcd_disk_wal_fsync_duration_seconds_count 200
+etcd_disk_wal_fsync_duration_seconds_bucket{{le="0.008"}} 199
+etcd_disk_wal_fsync_duration_seconds_bucket{{le="+Inf"}} 200
+"""
+AILING = f"""# HELP a comment
+unreadable{{ 1
+conclave_build_info{{version="0.3.0"}} 1
+conclave_open_listeners{{reason="client_without_authentication"}} 1
+conclave_tls_expiry_timestamp_seconds{{file="ca",port="client"}} {time.time() - 3 * 86400}
+conclave_tls_reload_failing{{port="peer"}} 1
+conclave_disk_available_bytes{{directory="data"}} 9e9
+conclave_disk_available_bytes{{directory="wal"}} 5e7
+conclave_backup_last_success_timestamp_seconds 0
+conclave_backup_failures_total 2
+etcd_mvcc_db_total_size_in_bytes 4e8
+etcd_mvcc_db_total_size_in_use_in_bytes 1e8
+etcd_disk_wal_fsync_duration_seconds_count 10000
+etcd_disk_wal_fsync_duration_seconds_bucket{{le="0.016"}} 9810
+etcd_disk_wal_fsync_duration_seconds_bucket{{le="0.032"}} 10000
+etcd_disk_wal_fsync_duration_seconds_bucket{{le="+Inf"}} 10000
+"""
+
+if __name__ == "__main__":
+    unittest.main()
