@@ -1,0 +1,85 @@
+"""Builds the Debian packages from a finished build, and checks their contents, metadata and default settings.
+
+    deb_test.py BUILD_DIRECTORY
+"""
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from server import Server
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def run(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def build_packages(build, directory):
+    """Returns the files by package name, with the SDK's runtime package as "runtime"."""
+    run(ROOT / "scripts/package", build, directory)
+    return {re.sub(r"^libconclave[\d.]+$", "runtime", deb.name.split("_")[0]): deb for deb in directory.glob("*.deb")}
+
+
+def check_contents(packages, work):
+    expected = {
+        "conclave-server": ["usr/bin/conclave", "etc/conclave/conclave.yml", "**/systemd/system/conclave.service",
+                            "usr/share/man/man1/conclave.1.gz", "usr/share/doc/conclave-server/docs/ctl.md*"],
+        "conclavectl": ["usr/bin/conclavectl", "usr/share/man/man1/conclavectl.1.gz",
+                        "usr/share/bash-completion/completions/conclavectl", "usr/share/zsh/*/_conclavectl",
+                        "usr/share/fish/*/conclavectl.fish"],
+        "runtime": ["usr/lib/libconclave.so.0.*", "usr/lib/libconclave_c.so.0"],
+        "libconclave-dev": ["usr/include/conclave/conclave.h", "usr/include/conclave_c/conclave.h",
+                            "usr/lib/libconclave_sdk.a", "usr/lib/cmake/conclave/conclave-config.cmake",
+                            "usr/lib/pkgconfig/conclave.pc"],
+    }
+    assert packages.keys() == expected.keys(), packages
+    for name, patterns in expected.items():
+        run("dpkg-deb", "--raw-extract", packages[name], work / name)
+        for pattern in patterns:
+            assert any(file.stat().st_size for file in (work / name).glob(pattern)), f"{name} lacks {pattern}"
+        owners = {line.split()[1] for line in run("dpkg-deb", "--contents", packages[name]).splitlines()}
+        assert owners == {"root/root"}, owners
+    for package, program, word in (("conclave-server", "conclave", "backup"), ("conclavectl", "conclavectl", "doctor")):
+        assert word in run("zcat", work / package / f"usr/share/man/man1/{program}.1.gz")
+
+
+def check_metadata(packages, work):
+    def depends(name):
+        return run("dpkg-deb", "--field", packages[name], "Depends")
+
+    assert "libsqlite3" in depends("conclave-server") and "libssl" in depends("runtime")
+    assert packages["runtime"].name.split("_")[0] + " (= " in depends("libconclave-dev")
+    control = work / "conclave-server/DEBIAN"
+    assert (control / "conffiles").read_text().split() == ["/etc/conclave/conclave.yml"]
+    assert "deb-systemd-invoke" not in (control / "postinst").read_text(), "an upgrade would restart the member"
+    assert "deb-systemd-invoke stop" in (control / "prerm").read_text()
+
+
+def check_default_settings(work):
+    """Runs the packaged programs with the packaged settings, moved to other paths and ports."""
+    server = Server(work / "conclave-server/usr/bin/conclave", folder=work)
+    settings = (work / "conclave-server/etc/conclave/conclave.yml").read_text()
+    settings = settings.replace("/var/", f"{work}/").replace("localhost:2379", f"127.0.0.1:{server.port}")
+    (work / "conclave.yml").write_text(f"{settings}listen-peer-urls: http://127.0.0.1:{server.peer_port}\n")
+    server.command = lambda: [server.program, "--config-file", work / "conclave.yml"]
+    with server:
+        ctl = [work / "conclavectl/usr/bin/conclavectl", "--endpoints", f"127.0.0.1:{server.port}"]
+        assert run(*ctl, "put", "a", "1") == "OK\n"
+        assert run(*ctl, "get", "a") == "a\n1\n"
+    assert (work / "lib/conclave/data/CURRENT").exists() and (work / "backups/conclave").is_dir()
+
+
+def main():
+    with tempfile.TemporaryDirectory() as directory:
+        work = Path(directory)
+        packages = build_packages(sys.argv[1], work)
+        check_contents(packages, work)
+        check_metadata(packages, work)
+        check_default_settings(work)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,80 @@
+"""Installs the Debian packages in a clean root, runs the server as its unit would, and builds and runs the README's
+program there. Needs root, debootstrap and the machine's package mirror.
+
+    install_test.py BUILD_DIRECTORY
+"""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from deb_test import ROOT, build_packages, run
+
+# Runs in its own network and process namespaces, so it can use the default ports and leaves nothing running.
+SCENARIO = r"""
+until_true() { for _ in $(seq 300); do eval "$1" && return; sleep 0.1; done; echo "timed out: $1"; exit 1; }
+ip link set lo up
+systemd-analyze verify conclave.service
+systemd-analyze security --offline=true --threshold=20 conclave.service | tail -n 1
+man conclave | grep -q -- --data-dir
+man conclavectl | grep -q doctor
+runuser -u conclave -- $(sed -n 's/^ExecStart=//p' /lib/systemd/system/conclave.service) &
+until_true 'conclavectl endpoint health'
+
+cd /orders
+g++ -std=c++20 main.cc -o with_pkg_config $(pkg-config --cflags --libs conclave)
+cmake -S . -B build >/dev/null
+cmake --build build >/dev/null
+for program in ./with_pkg_config build/orders; do
+  conclavectl del config/orders/workers
+  $program >output &
+  until_true 'grep "locked, fencing token" output'
+  until_true 'conclavectl service show orders | grep 127.0.0.1:8080'
+  conclavectl locks locks/ | grep -w $!
+  conclavectl put config/orders/workers 16
+  until_true 'grep "workers: 16" output'
+  kill $!
+  wait $!
+done
+until_true 'ls /var/backups/conclave | grep .'
+conclavectl doctor
+
+dpkg --purge conclave-server
+test -s /var/lib/conclave/data/CURRENT
+"""
+
+
+def block(page, language):
+    return re.search(f"```{language}\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)[1]
+
+
+def main():
+    if os.geteuid() != 0 or not shutil.which("debootstrap"):
+        print("SKIPPED: long_install: needs root and debootstrap")
+        sys.exit(77)
+    with tempfile.TemporaryDirectory() as directory:
+        root = Path(directory)
+        root.chmod(0o755)
+        run("debootstrap", "--variant=minbase", run("sh", "-c", ". /etc/os-release; printf $VERSION_CODENAME"), root)
+        debs = [f"/packages/{deb.name}" for deb in build_packages(sys.argv[1], root / "packages").values()]
+        (root / "orders").mkdir()
+        (root / "orders/main.cc").write_text(block("README.md", "cpp"))
+        (root / "orders/CMakeLists.txt").write_text(block("docs/install.md", "cmake"))
+
+        def inside(script, *namespaces):
+            subprocess.run(["unshare", "--fork", "--pid", f"--mount-proc={root}/proc", *namespaces, "chroot", root,
+                            "env", "PATH=/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive", "sh", "-ec", script],
+                           check=True)
+
+        install = "apt-get install -qq --no-install-recommends"
+        # The packages come first, so that the tools cannot hide a missing dependency.
+        inside(f"{install} {' '.join(debs)} >/dev/null; conclave --version; conclavectl --help >/dev/null")
+        inside(f"{install} cmake g++ iproute2 make man-db pkg-config systemd >/dev/null")
+        inside(SCENARIO, "--net")
+
+
+if __name__ == "__main__":
+    main()
