@@ -100,6 +100,8 @@ def one_member_by_one_command(image):
         _, members = call(port, "/v3/cluster/member/list", {})
         assert members["members"][0]["clientURLs"] == ["http://localhost:2379"], members
         assert run("docker", "exec", name, "id", "-u") != "0", "runs as root"
+        assert run("docker", "exec", name, "conclavectl", "get", "a") == "a\n1"
+        assert "any host that reaches the client port" in run("docker", "exec", name, "conclavectl", "doctor")
         assert says_well(name) and says_well(name, "2379", "/readyz")
         assert not says_well(name, "2379", "/nothing") and not says_well(name, "1"), "always well"
 
