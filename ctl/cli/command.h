@@ -44,6 +44,7 @@ struct Command {
   std::vector<Option> options = {};  // subcommands inherit them
   Output output = Output::kJson;
   bool hidden = false;
+  std::string refusal = {};  // if set, the command fails with this advice, whatever its arguments
   void (*run)(Context&, const Arguments&) = nullptr;  // null for a group
   std::vector<Command> subcommands = {};
 

@@ -55,18 +55,20 @@ struct CloseStream {
   void operator()(std::FILE* file) const { std::fclose(file); }
 };
 
-}  // namespace
-
-std::string read_standard_input() {
+std::string read_to_end(std::FILE* file, const std::string& name) {
   std::string text;
   std::array<char, 65536> buffer{};
-  while (std::feof(stdin) == 0) {
-    text.append(buffer.data(), std::fread(buffer.data(), 1, buffer.size(), stdin));
-    if (std::ferror(stdin) != 0) throw io_failure("cannot read standard input");
+  while (std::feof(file) == 0) {
+    text.append(buffer.data(), std::fread(buffer.data(), 1, buffer.size(), file));
+    if (std::ferror(file) != 0) throw io_failure("cannot read " + name);
     check_input_size(text);
   }
   return text;
 }
+
+}  // namespace
+
+std::string read_standard_input() { return read_to_end(stdin, "standard input"); }
 
 std::optional<std::string> read_line(std::FILE* file) {
   std::string line;
@@ -79,6 +81,17 @@ std::optional<std::string> read_line(std::FILE* file) {
   if (next == EOF && line.empty()) return std::nullopt;
   if (line.ends_with('\r')) line.pop_back();
   return line;
+}
+
+std::string bare_password(std::string text) {
+  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+  return text.erase(text.find_last_not_of("\r\n") + 1);
+}
+
+std::string read_password_file(const std::string& path) {
+  const std::unique_ptr<std::FILE, CloseStream> file(std::fopen(path.c_str(), "re"));
+  if (!file) throw io_failure("cannot open " + path);
+  return bare_password(read_to_end(file.get(), path));
 }
 
 std::string prompt_password(std::string_view prompt) {

@@ -17,6 +17,10 @@ std::string read_standard_input();  // all of it, unchanged
 // The next line without its LF or CRLF, or nothing at the end of the input.
 std::optional<std::string> read_line(std::FILE* file = stdin);
 
+// Removes a byte order mark and trailing line breaks, as the SDK does with a password file.
+std::string bare_password(std::string text);
+std::string read_password_file(const std::string& path);
+
 // Prompts on the controlling terminal with echo turned off, so standard input stays available for data.
 std::string prompt_password(std::string_view prompt);
 

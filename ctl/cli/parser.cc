@@ -67,6 +67,8 @@ std::vector<std::string> descend(std::vector<std::string> words, Invocation& inv
     reject_unknown_option(path, words.front());
     if (const Command* subcommand = path.back()->find(words.front())) {
       path.push_back(subcommand);
+      if (!subcommand->refusal.empty())
+        throw Failure(Exit::kBadFeature, "\"" + full_name(path) + "\" is not supported: " + subcommand->refusal);
     } else if (words.front() == "help") {
       invocation.help = true;
     } else {

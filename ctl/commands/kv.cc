@@ -222,6 +222,8 @@ std::vector<Command> kv_commands() {
 
 conclave::Op kv_operation(const std::string& command, const Arguments& arguments) {
   if (command == "put") return {put_request(arguments, false)};
+  if (command == "get" && arguments.flag("print-value-only"))
+    throw Failure(Exit::kInvalidInput, "--print-value-only is not supported in a transaction");
   if (command == "get") return {get_request(arguments)};
   if (command == "del") return {del_request(arguments)};
   throw Failure(Exit::kInvalidInput, "a transaction can contain only put, get and del");

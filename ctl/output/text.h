@@ -29,6 +29,7 @@ std::string pad_right(std::string_view text, std::size_t width);
 std::string upper_case(std::string_view text);
 std::string lower_case(std::string_view text);
 
+inline std::string bool_text(bool value) { return value ? "true" : "false"; }
 std::string hex_id(std::uint64_t id);                           // "8e9e05c52164694d"
 std::string human_bytes(std::uint64_t bytes);                   // "20 kB", "2.1 GB", as etcdctl prints sizes
 std::string human_duration(std::chrono::nanoseconds duration);  // "1.532ms", "2.5s"

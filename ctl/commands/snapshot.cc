@@ -1,0 +1,72 @@
+// snapshot save.
+#include "ctl/cli/endpoints.h"
+#include "ctl/output/atomic_file.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/progress.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+// The most up-to-date member that responds.
+std::string snapshot_source(Context& context) {
+  context.client();  // validates the options
+  const std::vector<std::string>& endpoints = context.options().endpoints;
+  const auto statuses = query_statuses(context, endpoints);
+  std::size_t best = 0;
+  for (std::size_t i = 1; i < endpoints.size(); ++i) {
+    if (statuses[i] && (!statuses[best] || statuses[i]->raft_applied_index > statuses[best]->raft_applied_index))
+      best = i;
+  }
+  if (!statuses[best]) throw conclave::Exception(statuses[best].error());
+  if (statuses[best]->leader_id == 0) warn(endpoints[best] + " has no leader, so its snapshot may lack recent writes");
+  return endpoints[best];
+}
+
+void run_snapshot_save(Context& context, const Arguments& arguments) {
+  const std::string& path = arguments.positional[0];
+  if (path == "-") throw Failure(Exit::kBadArguments, "a snapshot cannot be written to standard output; name a file");
+  const auto member = conclave::Maintenance::open(context.options(), snapshot_source(context)).or_throw();
+  conclave::SnapshotOptions options{.call = {.stop = context.stop()}};
+  if (arguments.given("command-timeout")) options.call.timeout = context.options().call_timeout;
+  AtomicFile file(path);
+  Progress progress("Saving snapshot");
+  progress.update(0, 0);
+  std::uint64_t received = 0;
+  const auto store = [&](std::string_view bytes, std::uint64_t total) {
+    file.write(bytes);
+    progress.update(received += bytes.size(), total);
+    return conclave::Status();
+  };
+  const auto info = member.snapshot(store, options);
+  if (!info) throw Failure(exit_code(info.error()), "no snapshot was saved: " + describe(info.error()));
+  file.commit();
+  progress.clear();
+  print_line("Snapshot saved at " + escape(path));
+  if (!info->version.empty()) print_line("Server version " + escape(info->version));
+}
+
+std::vector<Command> snapshot_commands() {
+  return {{.name = "snapshot",
+           .summary = "Back up the cluster's data",
+           .details = "The server program works with saved files: \"conclave snapshot status FILE\" and \"conclave "
+                      "snapshot restore FILE\".",
+           .subcommands = {
+               {.name = "save",
+                .usage = "FILE",
+                .min_arguments = 1,
+                .max_arguments = 1,
+                .summary = "Save a snapshot of the most up-to-date endpoint",
+                .details = "FILE is replaced only after the download is verified and synced. The download has no time "
+                           "limit, unless --command-timeout is set or no data arrives for 5 minutes.",
+                .example = "conclavectl snapshot save backup.db",
+                .output = Output::kFixed,
+                .run = run_snapshot_save},
+               {.name = "restore", .hidden = true, .refusal = "run \"conclave snapshot restore\" on each member"},
+               {.name = "status", .hidden = true, .refusal = "run \"conclave snapshot status\""}}}};
+}
+
+const Registrar snapshot_registrar(snapshot_commands);
+
+}  // namespace
+}  // namespace ctl
