@@ -16,6 +16,8 @@ namespace {
 
 constexpr size_t kHashBytes = 60;  // "$2b$10$", 22 characters of salt, 31 of hash
 
+}  // namespace
+
 bool is_bcrypt_hash(std::string_view hash) {
   const auto is_digit = [](unsigned char c) { return std::isdigit(c) != 0; };
   const auto is_base64 = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '/'; };
@@ -25,8 +27,6 @@ bool is_bcrypt_hash(std::string_view hash) {
   return (prefix == "$2a$" || prefix == "$2b$" || prefix == "$2y$") && std::ranges::all_of(cost, is_digit) &&
          cost >= "04" && cost <= "31" && std::ranges::all_of(hash.substr(7), is_base64);
 }
-
-}  // namespace
 
 Status check_password(std::string_view password) {
   if (password.size() > kPasswordBytesMax) {

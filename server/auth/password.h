@@ -20,6 +20,7 @@ Result<std::string> hash_password(const std::string& password, const std::string
 // Takes the same time whether or not the password matches.
 bool verify_password(const std::string& password, const std::string& hash);
 
+bool is_bcrypt_hash(std::string_view hash);
 // Decodes the `hashedPassword` field of a request: a bcrypt hash in base64.
 Result<std::string> decode_password_hash(std::string_view base64);
 

@@ -16,24 +16,32 @@
 
 namespace snapshot {
 
-class Reader {
+// A state to install: a snapshot file, or another format that is converted as it is read.
+class Source {
+ public:
+  struct Chunk {
+    std::vector<Lease> leases;
+    std::vector<Row> rows;  // views, valid until the next call
+  };
+  virtual ~Source() = default;
+  virtual const Manifest& manifest() const = 0;
+  virtual Result<bool> next(Chunk& chunk) = 0;  // false at the end
+};
+
+class Reader final : public Source {
  public:
   // Reads header, manifest and trailer, so that a file that was cut off is refused at once. `bytes`: of the file, when
   // something else follows.
   static Result<std::unique_ptr<Reader>> open(Disk& disk, const std::string& path,
                                               std::optional<uint64_t> bytes = std::nullopt);
 
-  const Manifest& manifest() const { return manifest_; }
+  const Manifest& manifest() const override { return manifest_; }
   const Counts& counts() const { return trailer_.counts; }
   uint64_t bytes() const { return trailer_.file_bytes; }
   uint32_t crc() const { return trailer_.crc; }  // of everything before the trailer
 
-  struct Chunk {
-    std::vector<Lease> leases;
-    std::vector<Row> rows;  // views, valid until the next call
-  };
   // The next chunk; false: that was all, and lengths, counts and checksums are right.
-  Result<bool> next(Chunk& chunk);
+  Result<bool> next(Chunk& chunk) override;
 
  private:
   Reader(std::unique_ptr<File> file, std::string path) : file_(std::move(file)), path_(std::move(path)) {}
