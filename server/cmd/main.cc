@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "cmd/descriptors.h"
+#include "cmd/etcd_files.h"
 #include "cmd/protobuf_log.h"
 #include "cmd/restore_command.h"
 #include "cmd/run.h"
@@ -19,6 +20,7 @@ namespace {
 
 // What the flags alone do not tell.
 Status check_flags(config::Parsed& parsed) {
+  TRY(refuse_etcd_directory(parsed.options, parsed.warnings));
   std::error_code ignored;
   if (!std::filesystem::exists(parsed.options.data_dir + "/CURRENT", ignored)) {
     return config::check_first_start(parsed.options, config::addresses_of, parsed.warnings);

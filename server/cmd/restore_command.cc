@@ -9,6 +9,7 @@
 
 #include "base/world.h"
 #include "cmd/component_options.h"
+#include "cmd/etcd_files.h"
 #include "cmd/status_command.h"
 #include "config/initial_cluster.h"
 #include "config/parse.h"
@@ -22,12 +23,14 @@ constexpr const char* kUsage =
     "usage: conclave snapshot restore FILE [--data-dir DIR] [--name NAME] [--initial-cluster NAME=URL,...]\n"
     "           [--initial-advertise-peer-urls URL,...] [--initial-cluster-token TOKEN]\n"
     "           [--bump-revision NUMBER --mark-compacted] [--skip-hash-check]\n\n"
-    "Creates the data directory for a member of a new cluster from a Conclave snapshot (`etcdctl snapshot save`).\n"
+    "Creates the data directory for a member of a new cluster from a snapshot (`etcdctl snapshot save`)\n"
+    "of Conclave or of etcd 3.4 to 3.7. Keys keep their history and revisions; leases, users and roles are kept too.\n"
     "Restore every member from the same file, then start them with the same flags.\n"
     "The data directory must be absent or empty. If a restore is interrupted, run it again.\n\n"
     "  --bump-revision    add NUMBER to the revision, so that clients of the old cluster never see it decrease\n"
     "  --mark-compacted   compact up to the new revision, so that clients reload; required with --bump-revision\n"
-    "  --skip-hash-check  accept a file from a data directory (snap/*.snap), which has no SHA-256 trailer\n";
+    "  --skip-hash-check  accept a file from a data directory (snap/*.snap, or etcd's member/snap/db),\n"
+    "                     which has no SHA-256 trailer\n";
 
 struct Command {
   member::Restoring what;
@@ -90,7 +93,19 @@ Result<Command> read_command(int argc, const char* const* argv) {
   return command;
 }
 
-Status restore(const Command& command, member::RestoredFolder* restored, std::string* data_dir) {
+// Validates the file before anything is written, if it is etcd's.
+Status convert_if_etcds(member::Restoring& what) {
+  const auto hash = what.check_hash ? member::SavedHash::kNeeded : member::SavedHash::kIgnored;
+  TRY_ASSIGN(auto converter, open_etcd_snapshot(real_disk(), what.file, hash));
+  if (!converter) return {};
+  for (const std::string& warning : converter->summary().warnings) {
+    std::fprintf(stderr, "conclave: warning: %s\n", warning.c_str());
+  }
+  what.converted = std::move(converter);
+  return {};
+}
+
+Status restore(Command& command, member::RestoredFolder* restored, std::string* data_dir) {
   TRY_ASSIGN(auto parsed, config::parse(static_cast<int>(command.rest.size()), command.rest.data(), environ));
   if (!parsed.options.wal_dir.empty()) {
     return fail(Code::kInvalidArgument,
@@ -100,9 +115,11 @@ Status restore(const Command& command, member::RestoredFolder* restored, std::st
     return fail(Code::kInvalidArgument,
                 "--initial-cluster-state=existing is not allowed: a restore creates a new cluster");
   }
+  TRY(refuse_etcd_directory(parsed.options, parsed.warnings));
   TRY(config::check_first_start(parsed.options, config::addresses_of, parsed.warnings));
   for (const std::string& warning : parsed.warnings) std::fprintf(stderr, "conclave: %s\n", warning.c_str());
   *data_dir = parsed.options.data_dir;
+  TRY(convert_if_etcds(command.what));
   TRY_ASSIGN(*restored, member::restore(real_world(), member_options(parsed.options), command.what));
   return {};
 }
@@ -121,7 +138,7 @@ int snapshot_command(int argc, const char* const* argv) {
     return help ? 0 : 1;
   }
   if (verb == "status") return status_command(real_disk(), argc, argv);
-  const auto command = read_command(argc, argv);
+  auto command = read_command(argc, argv);
   member::RestoredFolder restored;
   std::string data_dir;
   const Status done = command ? restore(*command, &restored, &data_dir) : Status(fail(command.error()));
@@ -133,7 +150,13 @@ int snapshot_command(int argc, const char* const* argv) {
               data_dir.c_str(), static_cast<long long>(restored.revision),
               static_cast<unsigned long long>(restored.member_id),
               static_cast<unsigned long long>(restored.cluster_id));
-  if (command->what.bump_revision == 0) {
+  if (command->what.bump_revision == 0 && command->what.converted) {
+    std::fprintf(stderr,
+                 "conclave: the cluster continues at etcd's revision %lld. Resource versions and fencing tokens stay "
+                 "valid if etcd accepted no write after this snapshot. If it did, those writes are lost; restore with "
+                 "--bump-revision 1000000000 --mark-compacted, so that no revision is used twice\n",
+                 static_cast<long long>(restored.revision));
+  } else if (command->what.bump_revision == 0) {
     std::fprintf(stderr,
                  "conclave: warning: revisions go back to %lld. Clients that saw later revisions can miss watch events "
                  "or keep stale caches, and fencing tokens can repeat. To prevent this, restore with "

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "cmd/etcd_files.h"
+
 namespace {
 
 struct StatusCall {
@@ -32,20 +34,20 @@ std::string with_unit(uint64_t bytes) {
 }
 
 std::string simple(const member::SnapshotStatus& status) {
-  return print("%x, %lld, %llu, %s, \n", status.hash, static_cast<long long>(status.revision),
-               static_cast<unsigned long long>(status.keys), with_unit(status.bytes).c_str());
+  return print("%x, %lld, %llu, %s, %s\n", status.hash, static_cast<long long>(status.revision),
+               static_cast<unsigned long long>(status.keys), with_unit(status.bytes).c_str(), status.version.c_str());
 }
 
 std::string json(const member::SnapshotStatus& status) {
-  return print("{\"hash\":%u,\"revision\":%lld,\"totalKey\":%llu,\"totalSize\":%llu,\"version\":\"\"}\n", status.hash,
+  return print("{\"hash\":%u,\"revision\":%lld,\"totalKey\":%llu,\"totalSize\":%llu,\"version\":\"%s\"}\n", status.hash,
                static_cast<long long>(status.revision), static_cast<unsigned long long>(status.keys),
-               static_cast<unsigned long long>(status.bytes));
+               static_cast<unsigned long long>(status.bytes), status.version.c_str());
 }
 
 std::string fields(const member::SnapshotStatus& status) {
-  return print("\"Hash\" : %u\n\"Revision\" : %lld\n\"Keys\" : %llu\n\"Size\" : %llu\n\"Version\" : \n", status.hash,
+  return print("\"Hash\" : %u\n\"Revision\" : %lld\n\"Keys\" : %llu\n\"Size\" : %llu\n\"Version\" : %s\n", status.hash,
                static_cast<long long>(status.revision), static_cast<unsigned long long>(status.keys),
-               static_cast<unsigned long long>(status.bytes));
+               static_cast<unsigned long long>(status.bytes), status.version.c_str());
 }
 
 std::string table(const member::SnapshotStatus& status) {
@@ -57,7 +59,7 @@ std::string table(const member::SnapshotStatus& status) {
                                           {"REVISION", std::to_string(status.revision)},
                                           {"TOTAL KEYS", std::to_string(status.keys)},
                                           {"TOTAL SIZE", with_unit(status.bytes)},
-                                          {"VERSION", ""}}};
+                                          {"VERSION", status.version}}};
   std::string top = "┌", heads = "│", middle = "├", values = "│", bottom = "└";
   for (const Column& column : columns) {
     const bool last = &column == &columns.back();
@@ -100,9 +102,21 @@ Result<StatusCall> read_status_call(int argc, const char* const* argv) {
   return command;
 }
 
+Result<member::SnapshotStatus> read_status(Disk& disk, const std::string& path) {
+  TRY_ASSIGN(const auto converter, open_etcd_snapshot(disk, path, member::SavedHash::kIfThere));
+  if (!converter) return member::read_saved_status(disk, path);
+  const etcd_snapshot::Summary& summary = converter->summary();
+  for (const std::string& warning : summary.warnings) std::fprintf(stderr, "conclave: warning: %s\n", warning.c_str());
+  return member::SnapshotStatus{.hash = summary.hash,
+                                .revision = converter->manifest().revision,
+                                .keys = summary.keys,
+                                .bytes = summary.bytes,
+                                .version = summary.storage_version};
+}
+
 Status show_status(Disk& disk, int argc, const char* const* argv) {
   TRY_ASSIGN(const StatusCall command, read_status_call(argc, argv));
-  TRY_ASSIGN(const member::SnapshotStatus status, member::read_saved_status(disk, command.file));
+  TRY_ASSIGN(const member::SnapshotStatus status, read_status(disk, command.file));
   std::fputs(command.writer(status).c_str(), stdout);
   return {};
 }

@@ -4,7 +4,7 @@
 
 namespace {
 
-constexpr member::SnapshotStatus kStatus = {.hash = 0x9a9c42ec, .revision = 100000006, .keys = 2, .bytes = 20480};
+const member::SnapshotStatus kStatus = {.hash = 0x9a9c42ec, .revision = 100000006, .keys = 2, .bytes = 20480};
 
 // What `etcdutl snapshot status` prints, without the version.
 TEST(SnapshotStatus, IsWrittenAsByEtcdutl) {

@@ -8,6 +8,7 @@
 #include "member/data/founding.h"
 #include "member/snapshots/saved_snapshot.h"
 #include "member/snapshots/snapshot_install.h"
+#include "mvcc/revision.h"
 #include "snapshot/reader.h"
 #include "store/store.h"
 
@@ -33,18 +34,30 @@ Status unwrap(Disk& disk, const Restoring& what, const std::string& to) {
   return {};
 }
 
+Result<Generation> complete(SnapshotInstall& install) {
+  for (bool more = true; more;) {
+    TRY_ASSIGN(more, install.step());
+  }
+  return install.generation();
+}
+
 // The rows and leases, as a generation of the store in the new folder.
-Result<Generation> install(Disk& disk, const Options& options, const std::string& file) {
+Result<Generation> install(Disk& disk, const Options& options, const Restoring& what) {
+  if (what.converted) {
+    TRY_ASSIGN(const auto install, SnapshotInstall::begin_converted(disk, options, what.file, what.converted));
+    return complete(*install);
+  }
+  const std::string file = options.data_dir + "/" + kUnwrappedName;
+  TRY(unwrap(disk, what, file));
   uint64_t cluster_id = 0;
   {
     TRY_ASSIGN(const auto reader, snapshot::Reader::open(disk, file));
     cluster_id = reader->manifest().cluster_id;
   }
   TRY_ASSIGN(const auto install, SnapshotInstall::begin(disk, options, file, cluster_id));
-  for (bool more = true; more;) {
-    TRY_ASSIGN(more, install->step());
-  }
-  return install->generation();
+  TRY_ASSIGN(const Generation generation, complete(*install));
+  TRY(disk.remove(file));
+  return generation;
 }
 
 // Its state as that of a cluster that begins now. Durable when it returns; what the log has to hear of that.
@@ -61,6 +74,10 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   meta.applied_term = kFoundingTerm;
   meta.membership = all.serialize();
   meta.alarms.clear();
+  if (bump_revision > 0 && bump_revision >= mvcc::kMainMax - meta.revision) {
+    return ::fail(Code::kInvalidArgument,
+                  "--bump-revision: the revision must stay below " + std::to_string(mvcc::kMainMax));
+  }
   meta.revision += bump_revision;
   if (bump_revision > 0) meta.compacted = meta.revision;
   *revision = meta.revision;
@@ -112,10 +129,7 @@ Status roll_back_restore(Disk& disk, const std::string& data_dir, bool existed, 
 Result<RestoredFolder> fill_directory(World& world, const Options& inner, const Founding& founding,
                                       const Restoring& what) {
   Disk& disk = world.disk;
-  const std::string file = inner.data_dir + "/" + kUnwrappedName;
-  TRY(unwrap(disk, what, file));
-  TRY_ASSIGN(const Generation generation, install(disk, inner, file));
-  TRY(disk.remove(file));
+  TRY_ASSIGN(const Generation generation, install(disk, inner, what));
   constexpr Generation kFirst;
   TRY(disk.rename(store_folder(inner, generation), store_folder(inner, kFirst)));
   TRY(disk.sync_directory(inner.data_dir + "/store"));

@@ -11,6 +11,7 @@
 
 #include "base/world.h"
 #include "member/runtime/options.h"
+#include "snapshot/reader.h"
 
 namespace member {
 
@@ -20,6 +21,8 @@ struct Restoring {
   // Added to the revision, and everything up to there is compacted: watches and caches that know later revisions of the
   // old cluster hear that they have to begin anew. 0: neither.
   int64_t bump_revision = 0;
+  // If set, the validated contents of `file`, which is in another format.
+  std::shared_ptr<snapshot::Source> converted = nullptr;
 };
 
 struct RestoredFolder {

@@ -32,7 +32,9 @@ std::optional<uint64_t> end_of_snapshot(const Bytes& tail, uint64_t tail_offset)
   return std::nullopt;
 }
 
-Status check_hash(File& file, uint64_t size, const std::string& path) {
+}  // namespace
+
+Status check_sha256(File& file, uint64_t size, const std::string& path) {
   Sha256 hash;
   for (uint64_t offset = 0; offset < size;) {
     TRY_ASSIGN(const Bytes piece, read_piece(file, offset, std::min<uint64_t>(kPieceBytes, size - offset), path));
@@ -44,7 +46,11 @@ Status check_hash(File& file, uint64_t size, const std::string& path) {
   return {};
 }
 
-}  // namespace
+tl::unexpected<Error> no_sha256_trailer(const std::string& path) {
+  return ::fail(Code::kDataLoss, path +
+                                     ": no SHA-256 trailer: the file is truncated, or was copied from a data "
+                                     "directory (then restore it with --skip-hash-check)");
+}
 
 Result<uint64_t> check_saved(Disk& disk, const std::string& path, SavedHash hash) {
   TRY_ASSIGN(const auto file, disk.open(path, OpenMode::kRead));
@@ -53,19 +59,14 @@ Result<uint64_t> check_saved(Disk& disk, const std::string& path, SavedHash hash
   TRY_ASSIGN(const Bytes tail, read_piece(*file, size - tail_bytes, tail_bytes, path));
   const auto end = end_of_snapshot(tail, size - tail_bytes);
   if (!end) {
-    return ::fail(Code::kDataLoss, path +
-                                       ": no Conclave snapshot trailer: the file is truncated, corrupt, or in etcd's "
-                                       "format, which is not supported");
+    return ::fail(Code::kDataLoss,
+                  path + ": no Conclave snapshot trailer: the file is truncated, corrupt, or not a snapshot");
   }
   const bool alone = *end == size;
   if (hash == SavedHash::kIgnored || (alone && hash == SavedHash::kIfThere)) return *end;
   const uint64_t hashed_bytes = (*end + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-  if (size != hashed_bytes + kHashBytes) {
-    return ::fail(Code::kDataLoss, path +
-                                       ": no SHA-256 trailer: the file is truncated, or was copied from a data "
-                                       "directory (then restore it with --skip-hash-check)");
-  }
-  TRY(check_hash(*file, hashed_bytes, path));
+  if (size != hashed_bytes + kHashBytes) return no_sha256_trailer(path);
+  TRY(check_sha256(*file, hashed_bytes, path));
   return *end;
 }
 

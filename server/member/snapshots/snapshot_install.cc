@@ -47,6 +47,18 @@ Result<std::unique_ptr<SnapshotInstall>> SnapshotInstall::begin(Disk& disk, cons
   return install;
 }
 
+Result<std::unique_ptr<SnapshotInstall>> SnapshotInstall::begin_converted(Disk& disk, const Options& options,
+                                                                          const std::string& file,
+                                                                          std::shared_ptr<snapshot::Source> source) {
+  std::unique_ptr<SnapshotInstall> install(new SnapshotInstall(disk, options));
+  install->file_ = file;
+  install->reader_ = std::move(source);
+  install->hash_.reset();
+  install->generation_ = {install->manifest().term, install->manifest().index};
+  TRY(install->build_store());
+  return install;
+}
+
 Status SnapshotInstall::build_store() {
   TRY_ASSIGN(const auto current, read_current(disk_, options_.data_dir));
   if (current == generation_) {
@@ -98,7 +110,7 @@ Status SnapshotInstall::write(store::WriteTxn& txn) {
         return ::fail(Code::kDataLoss, file_ + ": has a row beyond its revision");
       }
       TRY(txn.put_row(view_of(row)));
-      hash_->add(row);
+      if (hash_) hash_->add(row);
       bytes += kRowBytes + row.key.size() + row.value.size();
     } else {
       TRY_ASSIGN(const bool more, load_chunk());
@@ -118,7 +130,7 @@ Result<bool> SnapshotInstall::load_chunk() {
 // The rows are all there and the file was whole. Meta goes last: without it the store is an empty one.
 Status SnapshotInstall::finish() {
   const snapshot::Manifest& from = manifest();
-  if (hash_->sum() + mvcc::auth_hash_of(from.auth) != from.content_hash) {
+  if (hash_ && hash_->sum() + mvcc::auth_hash_of(from.auth) != from.content_hash) {
     return ::fail(
         Code::kDataLoss,
         file_ + ": rows do not match the content hash in the manifest. The source member has a corrupt store or a bug");

@@ -29,6 +29,11 @@ class SnapshotInstall {
   // a newer format; kDataLoss: damaged.
   static Result<std::unique_ptr<SnapshotInstall>> begin(Disk& disk, const Options& options, const std::string& file,
                                                         uint64_t cluster_id);
+  // For a state that was converted from `file`. The source computes its content hash itself, so it is not checked
+  // again.
+  static Result<std::unique_ptr<SnapshotInstall>> begin_converted(Disk& disk, const Options& options,
+                                                                  const std::string& file,
+                                                                  std::shared_ptr<snapshot::Source> source);
   // A bounded piece of the work (some milliseconds, or one checkpoint of the new store). False: the generation is
   // complete and durable. Errors: kDataLoss (the file is damaged, or its rows are not what its manifest says),
   // kResourceExhausted (no space), the disk's. After one the object is of no use; remove_unfinished().
@@ -54,13 +59,13 @@ class SnapshotInstall {
   const Options options_;
   std::string file_;
   Generation generation_;
-  std::unique_ptr<snapshot::Reader> reader_;
+  std::shared_ptr<snapshot::Source> reader_;
   std::unique_ptr<store::Store> store_;
   snapshot::Reader::Chunk chunk_;
   size_t next_lease_ = 0;  // in chunk_
   size_t next_row_ = 0;    // in chunk_
   bool all_read_ = false;
-  std::unique_ptr<LiveHash> hash_;
+  std::unique_ptr<LiveHash> hash_;  // null for a converted state
 };
 
 // Makes the complete generation the active one on disk; may be repeated after an error. The caller holds the lock of
