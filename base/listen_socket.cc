@@ -13,7 +13,7 @@
 
 namespace {
 
-Result<ListenSocket> listen_at(const sockaddr* address, socklen_t size, int backlog) {
+Result<ListenSocket> listen_at(const sockaddr* address, socklen_t size, int backlog, bool reuse_port) {
   const int socket = ::socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (socket < 0) return fail(Code::kUnavailable, std::strerror(errno));
   const int on = 1;
@@ -22,6 +22,7 @@ Result<ListenSocket> listen_at(const sockaddr* address, socklen_t size, int back
   sockaddr_storage bound{};
   socklen_t bound_size = sizeof(bound);
   if ((address->sa_family == AF_INET6 && ::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) != 0) ||
+      (reuse_port && ::setsockopt(socket, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) != 0) ||
       ::bind(socket, address, size) != 0 || ::listen(socket, backlog) != 0 ||
       ::getsockname(socket, reinterpret_cast<sockaddr*>(&bound), &bound_size) != 0) {
     const int error = errno;
@@ -59,13 +60,14 @@ Result<ListenSocket> listen_unix(const std::string& path, int backlog) {
   }
   path.copy(address.sun_path, path.size());
   if (is_stale_socket(address)) ::unlink(path.c_str());
-  TRY_ASSIGN(ListenSocket opened, listen_at(reinterpret_cast<const sockaddr*>(&address), sizeof(address), backlog));
+  TRY_ASSIGN(ListenSocket opened,
+             listen_at(reinterpret_cast<const sockaddr*>(&address), sizeof(address), backlog, false));
   opened.address = path;
   return opened;
 }
 
 Result<ListenSocket> listen_tcp(const std::string& host, const std::string& port, int backlog,
-                                const std::vector<std::string>& all_urls) {
+                                const std::vector<std::string>& all_urls, bool reuse_port) {
   addrinfo hints{};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
@@ -77,18 +79,18 @@ Result<ListenSocket> listen_tcp(const std::string& host, const std::string& port
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
   const addrinfo* ipv4 = found;
   while (ipv4 != nullptr && ipv4->ai_family != AF_INET) ipv4 = ipv4->ai_next;
-  if (ipv4 == nullptr) return listen_at(found->ai_addr, found->ai_addrlen, backlog);
+  if (ipv4 == nullptr) return listen_at(found->ai_addr, found->ai_addrlen, backlog, reuse_port);
 
   const auto* address = reinterpret_cast<const sockaddr_in*>(ipv4->ai_addr);
   if (address->sin_addr.s_addr == INADDR_ANY && !has_ipv6_url(all_urls, port)) {
     sockaddr_in6 any{};
     any.sin6_family = AF_INET6;
     any.sin6_port = address->sin_port;
-    if (auto both = listen_at(reinterpret_cast<const sockaddr*>(&any), sizeof(any), backlog)) {
+    if (auto both = listen_at(reinterpret_cast<const sockaddr*>(&any), sizeof(any), backlog, reuse_port)) {
       return ListenSocket{both->socket, "0.0.0.0" + both->address.substr(both->address.rfind(':'))};
     }
   }
-  return listen_at(ipv4->ai_addr, ipv4->ai_addrlen, backlog);
+  return listen_at(ipv4->ai_addr, ipv4->ai_addrlen, backlog, reuse_port);
 }
 
 std::string address_text(const sockaddr_storage& address) {

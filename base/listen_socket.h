@@ -18,9 +18,11 @@ struct ListenSocket {
 // 0.0.0.0 also accepts IPv6, as in Go. It stays IPv4-only if IPv6 is unavailable, if the IPv6 port is taken, or if
 // `all_urls` (the list that this address comes from) names an IPv6 address with the same port.
 //
+// SO_REUSEADDR is always set; `reuse_port` adds SO_REUSEPORT.
+//
 // Errors contain only the cause: kInvalidArgument (the host does not resolve) or kUnavailable.
 Result<ListenSocket> listen_tcp(const std::string& host, const std::string& port, int backlog,
-                                const std::vector<std::string>& all_urls);
+                                const std::vector<std::string>& all_urls, bool reuse_port);
 
 // Replaces a socket file that a crashed process left behind. The caller removes the file. `address` is the path.
 Result<ListenSocket> listen_unix(const std::string& path, int backlog);

@@ -17,6 +17,10 @@ http::ServerOptions server_options(const config::Options& from, size_t connectio
   to.limits.http2_calls_max = from.max_concurrent_streams;
   // Some of the largest requests at a time, whatever their size.
   to.limits.requests_bytes_max = std::max(to.limits.requests_bytes_max, 4 * to.limits.body_bytes_max());
+  to.keepalive = {.client_interval_min = from.grpc_keepalive_min_time,
+                  .interval = from.grpc_keepalive_interval,
+                  .timeout = from.grpc_keepalive_timeout};
+  to.reuse_port = from.socket_reuse_port;
   to.hooks = std::move(hooks);
   return to;
 }
@@ -36,6 +40,7 @@ member::Options member_options(const config::Options& from) {
   to.join_existing = from.existing;
   to.force_new_cluster = from.force_new_cluster;
   to.strict_reconfig_check = from.strict_reconfig_check;
+  to.max_learners = from.max_learners;
   to.pre_vote = from.pre_vote;
   to.heartbeat_interval = from.heartbeat_interval;
   to.election_timeout = from.election_timeout;

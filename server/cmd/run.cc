@@ -229,7 +229,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   if (auto bound = clients.listen(texts(options.listen_client_http_urls), http::Serves::kHttp1); !bound) {
     return failed(with_advice(bound.error(), "--listen-client-http-urls"));
   }
-  auto peer_port = peer::Listener::bind(texts(options.listen_peer_urls));
+  auto peer_port = peer::Listener::bind(texts(options.listen_peer_urls), options.socket_reuse_port);
   if (!peer_port) return failed(with_advice(peer_port.error(), "--listen-peer-urls"));
   const auto peer_tls = load_peer_tls(options);
   if (!peer_tls) return failed(peer_tls.error());

@@ -106,7 +106,7 @@ class Server::Impl {
 
   Status listen(const std::vector<std::string>& urls, Serves serves) {
     CHECK(!started_, "listen() comes before start()");
-    TRY_ASSIGN(std::vector<Bound> all, bind_urls(urls));
+    TRY_ASSIGN(std::vector<Bound> all, bind_urls(urls, shared_.options.reuse_port));
     const auto is_secure = [](const Bound& one) { return one.speaks != Speaks::kPlain; };
     if (shared_.tls == nullptr && std::any_of(all.begin(), all.end(), is_secure)) {
       auto tls = shared_.options.tls.cert_file.empty()

@@ -10,7 +10,7 @@
 
 namespace peer {
 
-Result<std::unique_ptr<Listener>> Listener::bind(const std::vector<std::string>& urls) {
+Result<std::unique_ptr<Listener>> Listener::bind(const std::vector<std::string>& urls, bool reuse_port) {
   std::unique_ptr<Listener> listener(new Listener);
   std::vector<std::pair<Address, std::string>> bound;  // of each socket: as given, and with the real port
   for (const std::string& url : urls) {
@@ -20,8 +20,9 @@ Result<std::unique_ptr<Listener>> Listener::bind(const std::vector<std::string>&
     const auto found = std::find_if(bound.begin(), bound.end(), [&](const auto& one) { return one.first == twin; });
     const auto index = static_cast<size_t>(found - bound.begin());
     if (found == bound.end()) {
-      const auto opened = address.path.empty() ? listen_tcp(address.host, address.port, kListenBacklog, urls)
-                                               : listen_unix(address.path, kListenBacklog);
+      const auto opened = address.path.empty()
+                              ? listen_tcp(address.host, address.port, kListenBacklog, urls, reuse_port)
+                              : listen_unix(address.path, kListenBacklog);
       if (!opened) return fail(Code::kUnavailable, "cannot listen on " + url + ": " + opened.error().message);
       listener->sockets_.push_back({.descriptor = opened->socket, .unix_path = address.path});
       bound.emplace_back(address, opened->address);

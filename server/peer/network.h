@@ -31,7 +31,7 @@ class Listener {
 
   // Port 0 takes a free one. The plain and the TLS URL of one address share a socket. kUnavailable: taken;
   // kInvalidArgument: the URL.
-  static Result<std::unique_ptr<Listener>> bind(const std::vector<std::string>& urls);
+  static Result<std::unique_ptr<Listener>> bind(const std::vector<std::string>& urls, bool reuse_port = false);
   ~Listener();
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;

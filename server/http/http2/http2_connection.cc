@@ -13,6 +13,9 @@
 namespace http {
 namespace {
 
+// Distinguishes the acknowledgement from that of the ping in begin_stop(), whose payload is zeros.
+constexpr uint8_t kKeepalivePayload[8] = {1};
+
 std::string_view view(const uint8_t* bytes, size_t size) { return {reinterpret_cast<const char*>(bytes), size}; }
 
 const nghttp2_option* options() {
@@ -104,9 +107,10 @@ void Http2Connection::begin_streams() {
 
 void Http2Connection::on_input(std::string_view data) {
   if (lingering_) return;
+  keepalive_.on_activity();
   const ssize_t done = nghttp2_session_mem_recv(session_, reinterpret_cast<const uint8_t*>(data.data()), data.size());
   // What can be understood but may not be is answered with GOAWAY by nghttp2 itself; this is a flood, or no HTTP/2.
-  if (done < 0) return linger();
+  if (done < 0 || keepalive_.too_many_pings()) return linger();
   unsettle();
 }
 
@@ -129,11 +133,19 @@ int Http2Connection::on_header(int32_t id, std::string_view name, std::string_vi
   return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
-void Http2Connection::on_frame(const nghttp2_frame& frame) {
-  if (frame.hd.type == NGHTTP2_PING && (frame.hd.flags & NGHTTP2_FLAG_ACK) != 0 && stopping_) {
+void Http2Connection::on_ping(const nghttp2_ping& ping) {
+  if ((ping.hd.flags & NGHTTP2_FLAG_ACK) == 0) {
+    keepalive_.on_client_ping(IoThread::Clock::now());
+    // gRPC clients recognize this text and double their interval.
+    if (keepalive_.too_many_pings()) refuse_calls(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
+  } else if (stopping_ && !std::ranges::equal(ping.opaque_data, kKeepalivePayload)) {
     refuse_calls(NGHTTP2_NO_ERROR);
-    return cancel_streams(kErrorStopped, /*needing_leader=*/false);
+    cancel_streams(kErrorStopped, /*needing_leader=*/false);
   }
+}
+
+void Http2Connection::on_frame(const nghttp2_frame& frame) {
+  if (frame.hd.type == NGHTTP2_PING) return on_ping(frame.ping);
   const auto call = calls_.find(frame.hd.stream_id);
   if (call == calls_.end()) return;
   if (frame.hd.type == NGHTTP2_RST_STREAM) return on_reset(*call->second);
@@ -266,6 +278,7 @@ void Http2Connection::on_sent(const nghttp2_frame& frame) {
   if (frame.hd.type == NGHTTP2_GOAWAY && stopping_ && !refusing_) {
     (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
   }
+  if (frame.hd.type == NGHTTP2_HEADERS || frame.hd.type == NGHTTP2_DATA) keepalive_.on_response_sent();
   if (frame.hd.type == NGHTTP2_HEADERS) {
     if (GrpcCall* call = find(frame.hd.stream_id)) call->on_response_started();
   }
@@ -338,11 +351,11 @@ void Http2Connection::begin_stop() {
   unsettle();
 }
 
-void Http2Connection::refuse_calls(uint32_t error_code) {
+void Http2Connection::refuse_calls(uint32_t error_code, std::string_view reason) {
   if (refusing_) return;
   refusing_ = true;
   (void)nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),
-                              error_code, nullptr, 0);
+                              error_code, reinterpret_cast<const uint8_t*>(reason.data()), reason.size());
 }
 
 void Http2Connection::cancel_streams(const char* why, bool needing_leader) {
@@ -355,6 +368,13 @@ void Http2Connection::cancel_streams(const char* why, bool needing_leader) {
 
 void Http2Connection::sweep(IoThread::Clock::time_point now) {
   if (now >= linger_deadline_ || now >= stall_deadline_) return abort();
+  if (awaits_pass_) keepalive_.on_activity();  // input is not read while the client takes output at full speed
+  const Keepalive::Action action = lingering_ ? Keepalive::Action::kNone : keepalive_.check(now);
+  if (action == Keepalive::Action::kClose) return abort();
+  if (action == Keepalive::Action::kPing) {
+    (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, kKeepalivePayload);
+    unsettle();
+  }
   if (io_.leaderless()) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
 }
 

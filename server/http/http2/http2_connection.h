@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "http/http2/keepalive.h"
 #include "http/io/connection.h"
 
 namespace http {
@@ -62,6 +63,7 @@ class Http2Connection final : public Connection {
   int on_begin(int32_t id);
   int on_header(int32_t id, std::string_view name, std::string_view value);
   void on_frame(const nghttp2_frame& frame);
+  void on_ping(const nghttp2_ping& ping);
   void on_reset(const GrpcCall& call);
   void on_data(int32_t id, std::string_view data);
   void on_sent(const nghttp2_frame& frame);
@@ -70,10 +72,11 @@ class Http2Connection final : public Connection {
   int send_data(GrpcCall& call, const uint8_t* frame_head, size_t length);
   void tell_ready();
   void linger();
-  void refuse_calls(uint32_t error_code);  // sends GOAWAY; calls in flight complete
+  void refuse_calls(uint32_t error_code, std::string_view reason = {});  // sends GOAWAY; calls in flight complete
   void cancel_streams(const char* why, bool needing_leader);
 
   nghttp2_session* session_ = nullptr;
+  Keepalive keepalive_{io_.shared().options.keepalive};
   std::unordered_map<int32_t, std::shared_ptr<GrpcCall>> calls_;
   std::vector<std::shared_ptr<GrpcCall>> ready_;  // to be run
   bool ready_told_ = false;

@@ -19,8 +19,9 @@ std::string secure(const std::string& url) {
   return colon == std::string::npos ? url : url.substr(0, colon) + "s" + url.substr(colon);
 }
 
-Result<Bound> bind_host(const std::string& url, const Url& at, const std::vector<std::string>& all_urls) {
-  const auto opened = listen_tcp(at.host, std::to_string(at.port), kListenBacklog, all_urls);
+Result<Bound> bind_host(const std::string& url, const Url& at, const std::vector<std::string>& all_urls,
+                        bool reuse_port) {
+  const auto opened = listen_tcp(at.host, std::to_string(at.port), kListenBacklog, all_urls, reuse_port);
   if (!opened) return fail(opened.error().code, "cannot listen on " + url + ": " + opened.error().message);
   Bound bound;
   bound.socket = opened->socket;
@@ -41,10 +42,10 @@ Result<Bound> bind_unix(const std::string& url, const std::string& path) {
 
 }  // namespace
 
-Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls) {
+Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls, bool reuse_port) {
   const auto at = parse_url(url);
   if (!at) return fail(Code::kInvalidArgument, "cannot listen: " + at.error().message);
-  TRY_ASSIGN(Bound bound, at->is_socket() ? bind_unix(url, at->path) : bind_host(url, *at, all_urls));
+  TRY_ASSIGN(Bound bound, at->is_socket() ? bind_unix(url, at->path) : bind_host(url, *at, all_urls, reuse_port));
   if (at->is_secure()) bound.speaks = Speaks::kTls;
   return bound;
 }
@@ -54,7 +55,7 @@ void unbind(const Bound& bound) {
   if (!bound.unix_path.empty()) ::unlink(bound.unix_path.c_str());
 }
 
-Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls) {
+Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls, bool reuse_port) {
   std::vector<Bound> all;
   std::vector<std::string> given;  // of each
   for (const std::string& url : urls) {
@@ -67,7 +68,7 @@ Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls) {
       both.other_url = std::string(scheme_of(url)) + both.url.substr(both.url.find("://"));
       continue;
     }
-    auto bound = bind_url(url, urls);
+    auto bound = bind_url(url, urls, reuse_port);
     if (!bound) {
       for (const Bound& one : all) unbind(one);
       return fail(std::move(bound.error()));

@@ -28,9 +28,9 @@ struct Bound {
 };
 
 // Binds what a URL names. For `all_urls` see listen_tcp().
-Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls);
+Result<Bound> bind_url(const std::string& url, const std::vector<std::string>& all_urls, bool reuse_port);
 // All of them or, with an error, none. http and https of one address share its socket.
-Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls);
+Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls, bool reuse_port);
 void unbind(const Bound& bound);
 
 // The far end of an accepted socket.

@@ -17,6 +17,13 @@ namespace http {
 // The protocols that a port accepts, detected from the first bytes. Other connections are closed.
 enum class Serves : uint8_t { kAll, kGrpc, kHttp1 };
 
+// For HTTP/2 connections.
+struct KeepaliveOptions {
+  std::chrono::nanoseconds client_interval_min{0};  // between a client's pings; 0: no limit
+  std::chrono::nanoseconds interval{0};             // of silence before the server pings; 0: never
+  std::chrono::nanoseconds timeout{0};              // for any input after that ping; 0: no pings
+};
+
 struct ServerOptions {
   size_t io_threads = 1;
   Limits limits = {};
@@ -29,6 +36,8 @@ struct ServerOptions {
   // Both apply to HTTP/1.x only; empty or "*" allows all.
   std::vector<std::string> cors_origins = {};    // origins of the web pages that may send requests
   std::vector<std::string> host_whitelist = {};  // host names accepted on connections without TLS
+  KeepaliveOptions keepalive = {};
+  bool reuse_port = false;
 };
 
 }  // namespace http

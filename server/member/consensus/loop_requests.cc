@@ -207,7 +207,8 @@ void Loop::propose_membership(const Command& command) {
                           .self = node_.id(),
                           .last_index = node_.last_index(),
                           .steady_ticks_min = static_cast<uint64_t>(kHealthInterval / options_.heartbeat_interval),
-                          .strict = options_.strict_reconfig_check};
+                          .strict = options_.strict_reconfig_check,
+                          .learners_max = options_.max_learners};
   if (Status wise = check_reconfig(change, view); !wise) return forward_.refuse(command, wise.error());
   const raft::Proposal proposal{EntryType::kMembership, command.data};
   if (auto proposed = node_.propose(std::span(&proposal, 1)); !proposed) forward_.refuse(command, proposed.error());

@@ -65,7 +65,7 @@ Status check_add(const ReconfigView& view, const MembershipChange& change) {
   if (has_url_of(view, change)) return ::fail(Code::kFailedPrecondition, apply::kErrorPeerUrlExists);
   const auto learners =
       std::count_if(view.members.begin(), view.members.end(), [](const auto& member) { return member.is_learner; });
-  if (change.is_learner() && static_cast<size_t>(learners) >= kLearnersMax) {
+  if (change.is_learner() && static_cast<size_t>(learners) >= view.learners_max) {
     return ::fail(Code::kFailedPrecondition, kErrorTooManyLearners);
   }
   if (!view.strict) return {};

@@ -22,7 +22,6 @@ inline constexpr const char* kErrorTooManyLearners = "etcdserver: too many learn
 
 inline constexpr const char* kErrorNoMemberId = "etcdserver: member id is not provided";
 
-inline constexpr size_t kLearnersMax = 1;      // etcd's
 inline constexpr double kLearnerInSync = 0.9;  // of the leader's log, before it may be promoted (etcd's)
 
 // A member counts once it has been there for so long (etcd's).
@@ -36,6 +35,7 @@ struct ReconfigView {
   uint64_t last_index = 0;
   uint64_t steady_ticks_min = 0;  // kHealthInterval
   bool strict = true;
+  size_t learners_max = 1;  // checked only here, before proposing, so members with different limits cannot diverge
 };
 
 Status check_reconfig(const conclavepb::MembershipChange& change, const ReconfigView& view);

@@ -40,6 +40,7 @@ struct Options {
   bool join_existing = false;                  // the others are asked who the cluster is
   bool force_new_cluster = false;              // this member, as the last survivor, goes on alone
   bool strict_reconfig_check = true;
+  uint32_t max_learners = 1;
   bool pre_vote = true;
 
   std::chrono::milliseconds heartbeat_interval{100};
