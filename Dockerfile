@@ -4,17 +4,20 @@ FROM debian:bookworm-slim AS build
 WORKDIR /src
 COPY scripts/install-deps scripts/packages.txt scripts/
 RUN scripts/install-deps --build
-# Copy only the server's sources, so that other changes do not invalidate the build cache.
+# Copy only the programs' sources, so that other changes do not invalidate the build cache.
 COPY CMakeLists.txt CMakePresets.json ./
 COPY cmake cmake
 COPY api api
 COPY base base
 COPY server server
-RUN cmake --preset release -DCONCLAVE_SERVER_ONLY=ON -DCONCLAVE_TESTS=OFF -DCMAKE_UNITY_BUILD=ON \
- && cmake --build build --target conclave
+COPY sdk sdk
+COPY ctl ctl
+RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCMAKE_UNITY_BUILD=ON \
+ && cmake --build build --target conclave conclavectl --parallel "$(nproc)"
 COPY docker/runtime-packages docker/
-RUN install -D --strip build/bin/conclave /out/conclave \
- && docker/runtime-packages build/bin/conclave > /out/packages
+RUN cmake --install build --component server --strip --prefix /out \
+ && cmake --install build --component ctl --strip --prefix /out \
+ && docker/runtime-packages /out/bin/* > /out/packages
 
 FROM debian:bookworm-slim
 COPY --from=build /out/packages /tmp/packages
@@ -25,7 +28,7 @@ RUN apt-get update -qq \
  && install -d -o conclave -g conclave -m 700 /var/lib/conclave
 COPY docker/healthcheck /usr/local/bin/conclave-healthcheck
 COPY docker/secure-setup /usr/local/bin/conclave-secure-setup
-COPY --from=build /out/conclave /usr/local/bin/conclave
+COPY --from=build /out/bin/ /usr/local/bin/
 # ETCD_* variables have the lowest precedence, so a flag or either kind of variable can override these defaults.
 ENV ETCD_DATA_DIR=/var/lib/conclave \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \

@@ -1,18 +1,17 @@
 # conclavectl, the command-line client. It uses only the SDK's public headers.
 find_package(CLI11 2.1 REQUIRED)
+find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(OpenSSL REQUIRED)
 
 <<<<<<< Updated upstream
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc output/*.cc)
-=======
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc process/*.cc transfer/*.cc)
->>>>>>> Stashed changes
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc output/*.cc process/*.cc transfer/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS sdk
-  LIBS CLI11::CLI11 nlohmann_json::nlohmann_json OpenSSL::Crypto)
+  LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")
 # The program waits for the network in the optimized SDK. Optimizing its own code would mostly add build time.
 target_compile_options(conclavectl PRIVATE $<$<CONFIG:Release>:-O1>)
 set_target_properties(conclavectl PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 # CLI11 is slow to compile, so its only user stays out of the unity batch.
 set_source_files_properties(cli/scanner.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+conclave_install_program(conclavectl ctl)

@@ -72,9 +72,7 @@ Result<AuthPermission> decode_permission(const Json& json) {
 
 Result<std::vector<std::string>> names_in(Result<internal::Reply> reply, const char* field) {
   if (!reply) return fail(std::move(reply.error()));
-  std::vector<std::string> names;
-  for (const Json& name : reply->json[field].items()) names.push_back(name.text());
-  return names;
+  return internal::decode_texts(reply->json[field]);
 }
 
 }  // namespace

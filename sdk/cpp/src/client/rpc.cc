@@ -141,7 +141,8 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
                            .bad_member = true,
                            .may_have_happened = true});
     }
-    if (json && has_header(*json) && !decode_error(*json)) {
+    const bool empty = request_.empty_response && json && json->is_object() && json->members().empty();
+    if (empty || (json && has_header(*json) && !decode_error(*json))) {
       core_->endpoints().good(endpoint_);
       return finish(lock, Reply{.json = std::move(*json),
                                 .endpoint = core_->endpoints().url(endpoint_),

@@ -37,8 +37,9 @@ struct Request {
   std::chrono::nanoseconds attempt_max = std::chrono::nanoseconds::max();
   std::chrono::milliseconds pause_max{2000};
   bool budgeted = true;
-  bool background = false;  // also while the client is closing
-  bool by_caller = false;   // who waits for it reports it
+  bool background = false;      // also while the client is closing
+  bool by_caller = false;       // who waits for it reports it
+  bool empty_response = false;  // "{}" is a valid response, although it has no header
 };
 
 struct Reply {

@@ -152,6 +152,12 @@ std::vector<std::string> decode_client_urls(const Json& member_list) {
   return urls;
 }
 
+std::vector<std::string> decode_texts(const Json& array) {
+  std::vector<std::string> texts;
+  for (const Json& item : array.items()) texts.push_back(item.text());
+  return texts;
+}
+
 std::optional<Error> decode_error(const Json& answer) {
   constexpr std::int64_t kLastCode = 16;
   const Json& error = answer["error"].is_object() ? answer["error"] : answer;

@@ -48,6 +48,7 @@ Result<TxnResult> decode_txn(const Json& answer, const KeySpace& keys);
 Event decode_event(const Json& event, const KeySpace& keys);
 ServerStatus decode_status(const Json& answer);
 std::vector<std::string> decode_client_urls(const Json& member_list);  // of the voting members
+std::vector<std::string> decode_texts(const Json& array);
 
 // The error in the gateway's envelope, of a call or in a stream; nothing if this is none.
 std::optional<Error> decode_error(const Json& answer);

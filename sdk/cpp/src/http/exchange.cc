@@ -43,6 +43,7 @@ bool HttpExchange::cancel() {
   const auto connection = std::exchange(connection_, nullptr);
   lock.unlock();
   if (connection) connection->close();
+  resume();
   return true;
 }
 
@@ -58,6 +59,24 @@ void HttpExchange::finish() {
   const auto connection = connection_;
   lock.unlock();
   if (connection) connection->finish();
+}
+
+void HttpExchange::resume() {
+  std::unique_lock lock(connection_mutex_);
+  paused_ = false;
+  const auto read_on = std::exchange(read_on_, nullptr);
+  lock.unlock();
+  if (read_on) read_on();
+}
+
+void HttpExchange::when_resumed(std::function<void()> read_on) {
+  std::unique_lock lock(connection_mutex_);
+  if (paused_ && !over_) {
+    read_on_ = std::move(read_on);
+    return;
+  }
+  lock.unlock();
+  read_on();
 }
 
 bool HttpExchange::leaving() {

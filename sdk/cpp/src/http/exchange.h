@@ -34,6 +34,8 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   bool cancel_unsent() override;
   bool sent() const override { return phase_ == Phase::kSent; }
   void finish() override;
+  void pause() override { paused_ = true; }
+  void resume() override;
   bool over() const { return over_; }
 
   // For the connection, one at a time.
@@ -41,6 +43,8 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   const std::vector<std::pair<std::string, std::string>>& headers() const { return headers_; }
   bool lasting() const { return data_ != nullptr; }
   bool tail_ready() const { return tail_ready_; }
+  bool paused() const { return paused_; }
+  void when_resumed(std::function<void()> read_on);  // runs it once the exchange is not paused, or is cancelled
   bool leaving();     // right before the first byte. False: it was given up and must not be sent
   void on_untaken();  // what has left was thrown away: it counts as not sent
   void on_stale();
@@ -59,9 +63,11 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   std::atomic<Phase> phase_{Phase::kWaiting};
   std::atomic<bool> over_{false};
   std::atomic<bool> tail_ready_{false};
+  std::atomic<bool> paused_{false};
 
   std::mutex connection_mutex_;
   std::shared_ptr<HttpConnection> connection_;  // null before start() and after the end
+  std::function<void()> read_on_;               // set while the connection waits for resume()
 
   std::mutex mutex_;  // held while `data_` runs
   int status_ = 0;

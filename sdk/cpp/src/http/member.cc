@@ -37,6 +37,7 @@ bool is_write(std::string_view call) {
   constexpr std::string_view kWrites[] = {path::kPut,     path::kDelete,     path::kTxn,
                                           path::kCompact, path::kLeaseGrant, path::kLeaseRevoke};
   if (call.starts_with("/v3/auth/")) return call != path::kAuthenticate;
+  if (call.starts_with("/v3/cluster/member/")) return call != path::kMemberList;
   return std::find(std::begin(kWrites), std::end(kWrites), call) != std::end(kWrites);
 }
 
@@ -53,10 +54,15 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
     return exchange;
   }
 
+  std::shared_ptr<Exchange> get(const std::string& path, HttpDone done) override {
+    auto exchange = std::make_shared<HttpExchange>(StreamRequest{.path = path, .get = true}, nullptr, std::move(done));
+    exchange->start(dialer_->dial(), nullptr);
+    return exchange;
+  }
+
   std::shared_ptr<Stream> stream(StreamRequest request, StreamData data, HttpDone done) override {
     auto exchange = std::make_shared<HttpExchange>(std::move(request), std::move(data), std::move(done));
-    // A member without a leader refuses or ends the stream instead of leaving it silent.
-    exchange->set_header(kRequireLeader, "true");
+    if (exchange->request().needs_leader) exchange->set_header(kRequireLeader, "true");
     admit(exchange, true, [self = shared_from_this(), exchange] {
       exchange->start(self->dialer_->dial(), [self, exchange = exchange.get()](HttpExchange::After after) {
         const bool broke = after != HttpExchange::After::kReusable && exchange->sent() && !exchange->over();

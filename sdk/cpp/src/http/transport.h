@@ -39,11 +39,16 @@ struct StreamRequest {
   std::string path = {};
   std::string head = {};
   std::string tail = {};
+  bool needs_leader = true;  // a member without a leader refuses or ends the stream instead of leaving it silent
+  bool get = false;          // set by Member::get
 };
 
 class Stream : public Exchange {
  public:
   virtual void finish() = 0;  // sends the tail; does nothing when there is none
+  // Flow control: between these two, nothing more is read from the socket. Both may be called from `data`.
+  virtual void pause() = 0;
+  virtual void resume() = 0;
 };
 
 using HttpDone = std::function<void(HttpReply)>;
@@ -55,6 +60,8 @@ class Member {
   // POSTs `body`, which must not be empty. `fresh`: not on a connection that was idle for over kIdleForWritesMax, which
   // the member may have closed.
   virtual std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) = 0;
+  // A GET request on a connection of its own, without the Authorization header.
+  virtual std::shared_ptr<Exchange> get(const std::string& path, HttpDone done) = 0;
   // `data` runs for each piece of a 200 answer, one at a time; `done` once at its end. A piece may still come while
   // cancel() runs.
   virtual std::shared_ptr<Stream> stream(StreamRequest request, StreamData data, HttpDone done) = 0;

@@ -174,15 +174,13 @@ Result<std::vector<Contender>> Claim::contenders(const CallOptions& call) const 
   auto keys = read_queue(call, 0);
   if (!keys) return fail(std::move(keys.error()));
   std::vector<Contender> all;
-  bool writer_ahead = false;
   for (const KeyValue& kv : *keys) {
     if (is_data_key(kv) || !belongs_to(spec_, kv.key)) continue;
     Contender contender = decode_contender(kv);
     contender.shared = kv.key.starts_with(spec_.name + "/read/");
-    contender.holds = contender.shared ? !writer_ahead : all.size() < static_cast<std::size_t>(spec_.limit);
-    writer_ahead = writer_ahead || !contender.shared;
     all.push_back(std::move(contender));
   }
+  mark_holders(all, static_cast<std::size_t>(spec_.limit));
   return all;
 }
 

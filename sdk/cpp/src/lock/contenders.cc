@@ -47,6 +47,14 @@ Contender decode_contender(const KeyValue& kv) {
   return contender;
 }
 
+void mark_holders(std::vector<Contender>& queue, std::size_t limit) {
+  bool writer_ahead = false;
+  for (std::size_t i = 0; i < queue.size(); ++i) {
+    queue[i].holds = queue[i].shared ? !writer_ahead : i < limit;
+    writer_ahead = writer_ahead || !queue[i].shared;
+  }
+}
+
 bool is_data_key(const KeyValue& kv) {
   const std::string_view id = std::string_view(kv.key).substr(kv.key.rfind('/') + 1);
   return kv.lease == LeaseId{} || id.empty() || id.find_first_not_of("0123456789abcdefABCDEF-") != id.npos;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/contender.h"
 #include "conclave/result.h"
@@ -18,6 +19,9 @@ std::string this_process_as_owner();
 
 // Accepts any value: fields that are missing or malformed stay unset.
 Contender decode_contender(const KeyValue& kv);
+
+// Sets `holds` in a queue that is in the order of arrival. `limit` is that of a semaphore, otherwise 1.
+void mark_holders(std::vector<Contender>& queue, std::size_t limit);
 
 // True for a key that no lock client would create: it has no lease, or its last path segment is not an ID.
 bool is_data_key(const KeyValue& kv);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "conclave/conclave.h"
+#include "conclave/lock_list.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -115,6 +116,33 @@ TEST_F(Contenders, OfSharedLocksMayHoldTogether) {
   const auto c = acquire_async(semaphore);
   ASSERT_TRUE(keys_become(client, "s/holders/", 3));
   EXPECT_EQ(summary(semaphore.contenders().or_throw()), "WWw");
+}
+
+TEST_F(Contenders, AreListedByPrefixWithoutASession) {
+  const auto held = Mutex(one, "l/m").lock().or_throw();
+  const auto waiting = lock_async(Mutex(two, "l/m"));
+  const auto first = SharedMutex(one, "l/rw").lock_shared().or_throw();
+  const auto second = SharedMutex(two, "l/rw").lock_shared().or_throw();
+  const auto writer = lock_async(SharedMutex(one, "l/rw"));
+  const auto permit = Semaphore(one, "l/s", 2).acquire().or_throw();
+  const auto outside = Mutex(one, "m").lock().or_throw();
+  ASSERT_TRUE(keys_become(client, "l/", 6));
+  for (int page = 0; page < 11; ++page) {  // data keys push the locks to a later page
+    Txn data;
+    for (int i = 0; i < 100; ++i) data.then(op::put("l/a/" + std::to_string(page * 100 + i), ""));
+    client.commit(data).or_throw();
+  }
+
+  const auto locks = list_locks(client, "l/").or_throw();
+  ASSERT_EQ(locks.size(), 3U);
+  EXPECT_EQ(locks[0].name + locks[1].name + locks[2].name, "l/ml/rwl/s");
+  EXPECT_EQ(locks[0].contenders, Mutex(one, "l/m").contenders().or_throw());
+  EXPECT_EQ(summary(locks[0].contenders) + summary(locks[1].contenders), "WwRRw");
+  EXPECT_EQ(locks[1].kind, LockKind::kSharedMutex);
+  EXPECT_EQ(locks[2].kind, LockKind::kSemaphore);
+  EXPECT_EQ(list_locks(client, "").or_throw().size(), 4U);
+  EXPECT_EQ(list_locks(client, "l/m/").or_throw().size(), 1U);
+  EXPECT_TRUE(list_locks(client, "l/rw/write").or_throw().empty());
 }
 
 TEST_F(Contenders, ExcludeEtcdctlInBothDirections) {

@@ -40,6 +40,7 @@ constexpr std::chrono::milliseconds kAddressPatience{500};
 
 std::string text_of(const HttpExchange& exchange, const std::string& authority) {
   const StreamRequest& request = exchange.request();
+  if (request.get) return "GET " + request.path + " HTTP/1.1\r\nHost: " + authority + "\r\n\r\n";
   std::string text = "POST " + request.path + " HTTP/1.1\r\nHost: " + authority +
                      "\r\nContent-Type: application/json\r\nContent-Length: " +
                      std::to_string(request.head.size() + request.tail.size()) + "\r\n";
@@ -301,7 +302,8 @@ class Wire : public std::enable_shared_from_this<Wire> {
         error ? answer_->read_eof(*exchange, why) : answer_->read({buffer_.data(), bytes}, *exchange, why);
     if (state == AnswerReader::State::kBroken) return broke(why);
     if (state == AnswerReader::State::kWhole) return whole(*exchange, !error);
-    read();
+    if (!exchange->paused()) return read();
+    exchange->when_resumed([self = shared_from_this()] { asio::post(self->io_, [self] { self->read(); }); });
   }
 
   // From the moment that the exchange is told, the connection may carry the next one.

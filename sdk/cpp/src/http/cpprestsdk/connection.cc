@@ -104,17 +104,24 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
       body_ = body;
     }
     if (exchange->tail_ready()) body->finish();
-    web::http::http_request request(web::http::methods::POST);
+    web::http::http_request request(wanted.get ? web::http::methods::GET : web::http::methods::POST);
     request.set_request_uri(wanted.path);
     // With TLS, cpprestsdk takes the name for SNI and for the certificate check from this header.
     request.headers().add("Host", target_->tls ? target_->server_name : target_->authority);
     for (const auto& [name, value] : exchange->headers()) request.headers().add(name, value);
     // Go's server, which etcd stands on, otherwise drops what it has not read of the body when it begins to answer.
     if (exchange->lasting()) request.headers().add("Connection", "close");
-    request.set_body(concurrency::streams::streambuf<std::uint8_t>(body).create_istream(), body->bytes(),
-                     "application/json");
-    const auto writer =
-        std::make_shared<ReplyWriter>([exchange](std::string_view piece) { exchange->on_piece(piece); });
+    if (!wanted.get) {
+      request.set_body(concurrency::streams::streambuf<std::uint8_t>(body).create_istream(), body->bytes(),
+                       "application/json");
+    }
+    const auto writer = std::make_shared<ReplyWriter>([exchange](std::string_view piece) {
+      exchange->on_piece(piece);
+      if (!exchange->paused()) return pplx::task_from_result(piece.size());
+      const pplx::task_completion_event<std::size_t> resumed;
+      exchange->when_resumed([resumed, bytes = piece.size()] { resumed.set(bytes); });
+      return pplx::create_task(resumed);
+    });
     request.set_response_stream(concurrency::streams::streambuf<std::uint8_t>(writer).create_ostream());
     request.set_progress_handler(
         [socket = socket_, exchange](web::http::message_direction::direction direction, utility::size64_t) {

@@ -85,20 +85,19 @@ class BodyReader : public PlainStreambuf {
   pplx::task_completion_event<std::size_t> waiting_;
 };
 
-// Gives each piece of an answer to `sink`, on the transport's threads.
+// Gives each piece of an answer to `sink`, on the transport's threads. Reading continues when its task completes.
 class ReplyWriter : public PlainStreambuf {
  public:
-  explicit ReplyWriter(std::function<void(std::string_view)> sink)
-      : PlainStreambuf(std::ios_base::out), sink_(std::move(sink)) {}
+  using Sink = std::function<pplx::task<std::size_t>(std::string_view)>;
+  explicit ReplyWriter(Sink sink) : PlainStreambuf(std::ios_base::out), sink_(std::move(sink)) {}
 
  protected:
   pplx::task<std::size_t> _putn(const std::uint8_t* from, std::size_t count) override {
-    sink_({reinterpret_cast<const char*>(from), count});
-    return pplx::task_from_result(count);
+    return sink_({reinterpret_cast<const char*>(from), count});
   }
 
  private:
-  std::function<void(std::string_view)> sink_;
+  Sink sink_;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -1,0 +1,151 @@
+// service register: keeps a program's instance record in the cluster for as long as the program runs.
+#include "ctl/commands/service_register.h"
+
+#include <algorithm>
+
+#include "conclave/registry.h"
+#include "ctl/cli/context.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/text.h"
+#include "ctl/process/child_process.h"
+#include "ctl/process/url_check.h"
+#include "ctl/process/waiting.h"
+
+namespace ctl {
+namespace {
+
+void read_service_address(const std::string& text, conclave::ServiceOptions& service) {
+  const std::size_t colon = text.rfind(':');
+  std::string host = text.substr(0, colon);
+  const bool bracketed = host.starts_with('[') && host.ends_with(']');
+  if (bracketed) host = host.substr(1, host.size() - 2);
+  if (colon == std::string::npos || (!bracketed && host.find_first_of(":/") != std::string::npos))
+    throw Failure(Exit::kBadArguments, "ADDRESS must be HOST:PORT or [IPV6]:PORT, not \"" + text + "\"");
+  const std::int64_t port = parse_number(text.substr(colon + 1), "the port of ADDRESS");
+  if (port < 1 || port > 65535) throw Failure(Exit::kBadArguments, "the port of ADDRESS must be from 1 to 65535");
+  service.address = host;
+  service.port = static_cast<std::uint16_t>(port);
+}
+
+// Reports each change, because the record only says that the check fails, and is not seen in the program's log.
+conclave::HealthCheck read_health_check(const Arguments& arguments) {
+  if (!arguments.given("check")) return {};
+  const auto interval = arguments.duration("check-interval");
+  const auto timeout = arguments.duration("check-timeout");
+  if (interval.count() == 0 || timeout.count() == 0)
+    throw Failure(Exit::kBadArguments, "--check-interval and --check-timeout must be greater than zero");
+  const auto probe = make_url_check(arguments.text("check"), timeout);
+  if (!probe) throw Failure(Exit::kBadArguments, probe.error().message);
+  return {.check =
+              [check = *probe, last = conclave::Health::passing()]() mutable {
+                const conclave::Health now = check();
+                if (now != last) print_diagnostic("conclavectl: check: " + (now.reason.empty() ? "ok" : now.reason));
+                return last = now;
+              },
+          .every = interval};
+}
+
+conclave::ServiceOptions read_service(const Arguments& arguments) {
+  conclave::ServiceOptions service{
+      .service = arguments.positional[0],
+      .id = arguments.text("id"),
+      .version = arguments.text("version"),
+      .zone = arguments.text("zone"),
+      .weight = static_cast<int>(std::min<std::int64_t>(arguments.integer("weight"), 65536)),
+      .health = read_health_check(arguments)};
+  read_service_address(arguments.positional[1], service);
+  for (const std::string& entry : arguments.setting("meta").values) {
+    if (!arguments.given("meta")) break;
+    const std::size_t equals = entry.find('=');
+    if (equals == 0 || equals == std::string::npos)
+      throw Failure(Exit::kBadArguments, "--meta must be KEY=VALUE, not \"" + entry + "\"");
+    service.metadata[entry.substr(0, equals)] = entry.substr(equals + 1);
+  }
+  return service;
+}
+
+void log_registration(const std::string& name, conclave::RegistrationState state, const std::string& why) {
+  using State = conclave::RegistrationState;
+  static const std::map<State, std::string> texts = {{State::kRegistering, "not registered, retrying"},
+                                                     {State::kRegistered, "registered"},
+                                                     {State::kDisplaced, "replaced by an instance with the same ID"},
+                                                     {State::kDraining, "draining"},
+                                                     {State::kGone, "deregistered"}};
+  print_diagnostic("conclavectl: " + name + ": " + texts.at(state) + (why.empty() ? "" : " (" + why + ")"));
+}
+
+void run_service_register(Context& context, const Arguments& arguments) {
+  const std::vector<std::string> command(arguments.positional.begin() + 2, arguments.positional.end());
+  if (arguments.dashes ? *arguments.dashes != 2 || command.empty() : !command.empty())
+    throw Failure(Exit::kBadArguments, "expected NAME and ADDRESS, then optionally \"--\" and a command");
+  const auto drain_time = arguments.duration("drain-time");
+  conclave::ServiceOptions service = read_service(arguments);
+  std::stop_source displaced;
+  service.on_state = [name = service.service, displaced](auto state, const std::string& why) mutable {
+    log_registration(name, state, why);
+    if (state == conclave::RegistrationState::kDisplaced) displaced.request_stop();
+  };
+  // An outage of the cluster does not keep the program from starting, so it has to show in the log.
+  conclave::ClientOptions options = context.options();
+  options.log = [](const conclave::LogLine& line) { print_diagnostic("conclavectl: " + line.text); };
+  const std::stop_token stop = context.stop();
+  const conclave::Client client = conclave::Client::open(options).or_throw();
+  conclave::Registry registry(client, {.ttl = std::chrono::seconds(arguments.integer("ttl"))});
+  auto added = registry.add(std::move(service));
+  if (!added) throw Failure(Exit::kBadArguments, added.error().message);
+
+  int code = 0;
+  if (command.empty()) {
+    wait_for_any({stop, displaced.get_token()});
+    if (displaced.stop_requested()) throw Failure(Exit::kError);
+  } else if (ChildProcess child; !stop.stop_requested()) {
+    child.start(command, {{"CONCLAVE_SERVICE_ID", added->id()}}).or_throw();
+    while (const int signal = child.wait()) {
+      // Callers move to other instances while the program still serves. close() below reports a failure.
+      if (added->state() == conclave::RegistrationState::kRegistered)
+        (void)added->drain({.grace = drain_time, .idle = [&] { return child.exit_code().has_value(); }});
+      child.signal(signal);
+    }
+    code = child.exit_code().value_or(1);
+  }
+  if (const auto closed = registry.close(); !closed)
+    warn("cannot deregister the instance, which will expire with its lease: " + closed.error().message);
+  if (code != 0) throw Failure(static_cast<Exit>(code));
+}
+
+}  // namespace
+
+Command service_register_command() {
+  return {
+      .name = "register",
+      .usage = "NAME ADDRESS [-- COMMAND...]",
+      .min_arguments = 2,
+      .max_arguments = kAnyNumber,
+      .summary = "Register an instance for as long as a command runs",
+      .details =
+          "ADDRESS is the HOST:PORT that callers use. COMMAND starts even if the cluster is down, and its exit "
+          "code is passed on. On SIGTERM, the instance is drained before COMMAND gets the signal. Without "
+          "COMMAND, the instance stays registered until conclavectl is interrupted.",
+      .example =
+          "conclavectl service register web 10.0.0.7:8000 --check http://localhost:8000/ -- python3 -m http.server",
+      .options = {{.name = "check", .value = "URL", .help = "Health check: an http or https URL, or tcp://HOST:PORT"},
+                  {.name = "check-interval", .value = "DURATION", .help = "Time between checks", .fallback = "2s"},
+                  {.name = "check-timeout", .value = "DURATION", .help = "Deadline of one check", .fallback = "2s"},
+                  {.name = "drain-time",
+                   .value = "DURATION",
+                   .help = "Time for callers to move away before COMMAND gets SIGTERM",
+                   .fallback = "2s"},
+                  {.name = "id", .value = "ID", .help = "Instance ID; by default, a unique one"},
+                  {.name = "meta", .value = "KEY=VALUE", .help = "Metadata entry; may be repeated"},
+                  {.name = "ttl",
+                   .value = "SECONDS",
+                   .help = "Time after which a crashed or disconnected instance is removed",
+                   .fallback = "10"},
+                  {.name = "version", .value = "TEXT", .help = "Version of the instance"},
+                  {.name = "weight", .value = "NUMBER", .help = "Share of the requests, 0 to 65535", .fallback = "100"},
+                  {.name = "zone", .value = "NAME", .help = "Zone of the instance"}},
+      .output = Output::kFixed,
+      .run = run_service_register};
+}
+
+}  // namespace ctl

@@ -1,0 +1,193 @@
+// export and import.
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <memory>
+
+#include "conclave/lease.h"
+#include "ctl/cli/context.h"
+#include "ctl/output/atomic_file.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/progress.h"
+#include "ctl/output/text.h"
+#include "ctl/transfer/export_format.h"
+#include "ctl/transfer/importer.h"
+
+namespace ctl {
+namespace {
+
+// Reads a prefix at one revision. The API limits a page only by its number of keys, so that number follows their size.
+class ExportPages {
+ public:
+  ExportPages(conclave::Client client, conclave::RangeOptions first)
+      : client_(std::move(client)), prefix_(first.key), request_(std::move(first)) {
+    request_.limit = 1;
+  }
+
+  // The result's revision is that of the export.
+  conclave::RangeResult next() {
+    auto page = client_.range(request_);
+    while (!page && request_.limit > 1 && may_be_too_large(page.error())) {
+      request_.limit = std::max<std::int64_t>(1, request_.limit / 32);
+      page = client_.range(request_);
+    }
+    if (!page && page.error().code == conclave::Code::kOutOfRange) {
+      throw Failure(Exit::kError, "cannot read revision " + std::to_string(number(request_.revision)) + ": " +
+                                      page.error().message + "; export a newer revision, or keep more history");
+    }
+    conclave::RangeResult result = std::move(page).or_throw();
+    if (number(request_.revision) == 0) request_.revision = result.revision;
+    result.revision = request_.revision;
+    if (!result.kvs.empty()) advance(result.kvs);
+    return result;
+  }
+
+ private:
+  static constexpr std::size_t kPageBytes = 4 << 20;
+  static constexpr std::int64_t kPageKeysMax = 8192;
+
+  static bool may_be_too_large(const conclave::Error& error) {
+    return error.code == conclave::Code::kResourceExhausted || error.code == conclave::Code::kDeadlineExceeded;
+  }
+
+  void advance(const std::vector<conclave::KeyValue>& kvs) {
+    std::size_t bytes = 0;
+    for (const conclave::KeyValue& kv : kvs) bytes += kv.key.size() + kv.value.size();
+    const auto fitting = static_cast<std::int64_t>(kPageBytes * kvs.size() / std::max<std::size_t>(bytes, 1));
+    request_.limit = std::clamp<std::int64_t>(fitting, 1, std::min(4 * request_.limit, kPageKeysMax));
+    std::string end = prefix_.substr(0, prefix_.find_last_not_of('\xff') + 1);
+    if (!end.empty()) ++end.back();
+    request_.key = kvs.back().key + '\0';
+    request_.range_end = end.empty() ? std::string(1, '\0') : end;
+    request_.prefix = false;
+  }
+
+  const conclave::Client client_;
+  const std::string prefix_;
+  conclave::RangeOptions request_;
+};
+
+std::chrono::seconds remaining_ttl(const conclave::Client& client, conclave::LeaseId lease) {
+  auto info = conclave::lease_time_to_live(client, lease);
+  if (!info && info.error().code == conclave::Code::kNotFound) return {};
+  return std::max(std::move(info).or_throw().remaining, std::chrono::seconds(1));
+}
+
+bool names_a_file(const Arguments& arguments) {
+  return !arguments.positional.empty() && arguments.positional[0] != "-";
+}
+
+void run_export(Context& context, const Arguments& arguments) {
+  const conclave::RangeOptions range{.key = arguments.text("prefix"),
+                                     .prefix = true,
+                                     .revision = conclave::Revision{arguments.integer("rev")},
+                                     .call = {.stop = context.stop()}};
+  ExportPages pages(context.client(), range);
+  const auto file = names_a_file(arguments) ? std::make_unique<AtomicFile>(arguments.positional[0]) : nullptr;
+  const auto emit = [&](const std::string& line) { file ? file->write(line) : print(line); };
+  conclave::RangeResult page = pages.next();
+  emit(export_header_line(page.revision, range.key));
+  const auto total = static_cast<std::uint64_t>(page.count);
+  std::uint64_t keys = 0;
+  std::map<conclave::LeaseId, std::chrono::seconds> ttls = {{conclave::LeaseId{}, {}}};
+  Progress progress("Exporting", "keys");
+  while (true) {
+    for (conclave::KeyValue& kv : page.kvs) {
+      const auto [ttl, is_new] = ttls.try_emplace(kv.lease);
+      if (is_new) ttl->second = remaining_ttl(context.client(), kv.lease);
+      emit(export_key_line({.kv = std::move(kv), .ttl = ttl->second}));
+    }
+    keys += page.kvs.size();
+    if (file || ::isatty(STDOUT_FILENO) == 0) progress.update(keys, total);
+    if (!page.more) break;
+    page = pages.next();
+  }
+  emit(export_end_line(keys));
+  file ? file->commit() : flush_output();
+  progress.clear();
+  print_diagnostic("Exported " + std::to_string(keys) + " keys at revision " + std::to_string(number(page.revision)));
+}
+
+// Validates a regular file before anything is written, and returns its number of keys. A pipe can be read only once.
+std::uint64_t validate_import(std::FILE* input, const std::string& name) {
+  struct stat file {};
+  if (::fstat(::fileno(input), &file) != 0 || !S_ISREG(file.st_mode)) return 0;
+  const long start = std::ftell(input);
+  std::uint64_t keys = 0;
+  Progress progress("Checking");
+  for (ExportReader reader(input, name); reader.next(); ++keys) {
+    if (keys % 64 == 0) progress.update(std::ftell(input), file.st_size);
+  }
+  if (std::fseek(input, start, SEEK_SET) != 0) throw io_failure("cannot read " + name);
+  return keys;
+}
+
+std::string import_summary(const Importer::Counts& counts) {
+  std::string text = "Imported " + std::to_string(counts.written) + " keys";
+  if (counts.unchanged != 0) text += "; already present: " + std::to_string(counts.unchanged);
+  if (counts.expired != 0) text += "; expired: " + std::to_string(counts.expired);
+  return text;
+}
+
+struct CloseImportFile {
+  void operator()(std::FILE* file) const { std::fclose(file); }
+};
+
+void run_import(Context& context, const Arguments& arguments) {
+  const std::string name = names_a_file(arguments) ? arguments.positional[0] : "the standard input";
+  const std::unique_ptr<std::FILE, CloseImportFile> file(names_a_file(arguments) ? std::fopen(name.c_str(), "re")
+                                                                                 : nullptr);
+  if (names_a_file(arguments) && !file) throw io_failure("cannot open " + name);
+  std::FILE* input = file ? file.get() : stdin;
+  const std::uint64_t total = validate_import(input, name);
+  Importer importer(context.client(), arguments.flag("overwrite"));
+  const Importer::Counts& counts = importer.counts();
+  try {
+    ExportReader reader(input, name);
+    Progress progress("Importing", "keys");
+    for (std::uint64_t keys = 1; auto key = reader.next(); ++keys) {
+      importer.add(std::move(*key));
+      if (total != 0) progress.update(keys, total);  // in a pipeline, export draws the bar
+    }
+    importer.flush();
+  } catch (const std::exception&) {
+    print_diagnostic(import_summary(counts) + " before the error. The import can be repeated.");
+    throw;
+  }
+  print_line(import_summary(counts));
+  flush_output();
+  if (counts.conflicts == 0) return;
+  throw Failure(Exit::kError,
+                "keys that exist with another value were left alone: " + std::to_string(counts.conflicts) +
+                    ", starting with \"" + counts.first_conflict + "\"; pass --overwrite to replace them");
+}
+
+std::vector<Command> transfer_commands() {
+  return {{.name = "export",
+           .usage = "[FILE]",
+           .max_arguments = 1,
+           .summary = "Write the keys of one revision as JSON lines",
+           .details = "Without FILE, or with \"-\", writes to standard output.",
+           .example = "conclavectl export --prefix config/ config.jsonl\n"
+                      "conclavectl --endpoints old:2379 export | conclavectl --endpoints new:2379 import",
+           .options = {{.name = "prefix", .value = "PREFIX", .help = "Export only the keys that start with PREFIX"},
+                       {.name = "rev", .value = "REVISION", .help = "Export this revision instead of the current one"}},
+           .output = Output::kFixed,
+           .run = run_export},
+          {.name = "import",
+           .usage = "[FILE]",
+           .max_arguments = 1,
+           .summary = "Store the keys of an export",
+           .details = "Without FILE, or with \"-\", reads standard input. Keys get new revisions. A key with a lease "
+                      "gets a new lease with the time that remained at the export.",
+           .example = "conclavectl import config.jsonl",
+           .options = {{.name = "overwrite", .help = "Replace keys that exist with another value"}},
+           .output = Output::kFixed,
+           .run = run_import}};
+}
+
+const Registrar transfer_registrar(transfer_commands);
+
+}  // namespace
+}  // namespace ctl

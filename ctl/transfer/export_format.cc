@@ -1,0 +1,131 @@
+#include "ctl/transfer/export_format.h"
+
+#include <openssl/evp.h>
+
+#include <set>
+#include <stdexcept>
+
+#include "ctl/cli/arguments.h"
+#include "ctl/cli/input.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/json.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+constexpr int kExportVersion = 1;
+constexpr std::int64_t kExportTtlMax = 9'000'000'000;
+
+// Text stays readable. Other bytes go to the field NAME_base64.
+void set_export_bytes(Json& record, const std::string& name, const std::string& bytes) {
+  Json text = bytes;
+  const auto dump = [&](Json::error_handler_t handler) { return text.dump(-1, ' ', false, handler); };
+  // The two handlers differ only for invalid UTF-8.
+  if (bytes.find('\0') == std::string::npos &&
+      dump(Json::error_handler_t::ignore) == dump(Json::error_handler_t::replace)) {
+    record[name] = std::move(text);
+  } else {
+    record[name + "_base64"] = to_base64(bytes);
+  }
+}
+
+std::string get_export_bytes(const Json& record, const std::string& name) {
+  const std::string encoded_name = name + "_base64";
+  const bool encoded = record.contains(encoded_name);
+  if (encoded == record.contains(name))
+    throw std::runtime_error("expected either \"" + name + "\" or \"" + encoded_name + "\"");
+  const Json& field = record[encoded ? encoded_name : name];
+  if (!field.is_string()) throw std::runtime_error("the " + name + " must be a string");
+  const auto& text = field.get_ref<const std::string&>();
+  if (!encoded) return text;
+  std::string bytes(text.size() / 4 * 3 + 3, '\0');
+  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
+                                   reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
+  const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+  bytes.resize(static_cast<std::size_t>(std::max(size - padding, 0)));
+  if (to_base64(bytes) != text) throw std::runtime_error("\"" + encoded_name + "\" is not valid base64");
+  return bytes;
+}
+
+ExportedKey parse_exported_key(const Json& record) {
+  static const std::set<std::string> known = {"key",          "key_base64", "value", "value_base64", "create_revision",
+                                              "mod_revision", "version",    "lease", "ttl"};
+  for (auto field = record.begin(); field != record.end(); ++field) {
+    if (!known.contains(field.key())) throw std::runtime_error("unknown field \"" + field.key() + "\"");
+  }
+  ExportedKey key{.kv = {.key = get_export_bytes(record, "key"), .value = get_export_bytes(record, "value")}};
+  if (key.kv.key.empty()) throw std::runtime_error("the key is empty");
+  if (!record.contains("lease") && !record.contains("ttl")) return key;
+  const Json lease = record.value("lease", Json());
+  const Json ttl = record.value("ttl", Json());
+  if (lease.is_string()) key.kv.lease = static_cast<conclave::LeaseId>(parse_hex_id(lease.get<std::string>(), "lease"));
+  if (number(key.kv.lease) == 0 || !ttl.is_number_unsigned() || ttl.get<std::uint64_t>() > kExportTtlMax)
+    throw std::runtime_error("a key with a lease needs \"lease\", a hexadecimal string, and \"ttl\" in seconds");
+  key.ttl = std::chrono::seconds(ttl.get<std::int64_t>());
+  return key;
+}
+
+}  // namespace
+
+std::string export_header_line(conclave::Revision revision, const std::string& prefix) {
+  Json record = {{"conclave_export", kExportVersion}, {"revision", number(revision)}};
+  set_export_bytes(record, "prefix", prefix);
+  return record.dump() + "\n";
+}
+
+std::string export_key_line(const ExportedKey& key) {
+  Json record = Json::object();
+  set_export_bytes(record, "key", key.kv.key);
+  set_export_bytes(record, "value", key.kv.value);
+  record["create_revision"] = number(key.kv.create_revision);
+  record["mod_revision"] = number(key.kv.mod_revision);
+  record["version"] = key.kv.version;
+  if (number(key.kv.lease) != 0) {
+    record["lease"] = hex_id(static_cast<std::uint64_t>(key.kv.lease));
+    record["ttl"] = key.ttl.count();
+  }
+  return record.dump() + "\n";
+}
+
+std::string export_end_line(std::uint64_t keys) { return Json{{"end", true}, {"keys", keys}}.dump() + "\n"; }
+
+std::optional<ExportedKey> ExportReader::read_record(std::string_view line) {
+  const auto flat_only = [](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+    if (depth > 1) throw std::runtime_error("fields cannot be objects or arrays");
+    return true;
+  };
+  const Json record = Json::parse(line, flat_only, false);
+  if (!record.is_object()) throw std::runtime_error("expected one JSON object in UTF-8");
+  if (has_end_) throw std::runtime_error("there is data after the end line");
+  if (record.contains("conclave_export")) {
+    if (has_header_ || keys_ != 0) throw std::runtime_error("the header is not the first line");
+    if (record["conclave_export"] != kExportVersion) throw std::runtime_error("this format version is not supported");
+    has_header_ = true;
+  } else if (record.contains("end")) {
+    if (record.value("keys", Json()) != keys_)
+      throw std::runtime_error("the end line does not match the " + std::to_string(keys_) + " keys before it");
+    has_end_ = true;
+  } else {
+    ++keys_;
+    return parse_exported_key(record);
+  }
+  return std::nullopt;
+}
+
+std::optional<ExportedKey> ExportReader::next() {
+  while (const auto line = read_line(file_)) {
+    ++line_number_;
+    if (trim(*line).empty()) continue;
+    try {
+      if (auto key = read_record(trim(*line))) return key;
+    } catch (const std::runtime_error& error) {
+      throw Failure(Exit::kInvalidInput, name_ + ", line " + std::to_string(line_number_) + ": " + error.what());
+    }
+  }
+  if (has_header_ && !has_end_) throw Failure(Exit::kInvalidInput, name_ + " is truncated: it has no end line");
+  if (!has_header_ && keys_ == 0) throw Failure(Exit::kInvalidInput, name_ + " is empty");
+  return std::nullopt;
+}
+
+}  // namespace ctl

@@ -1,0 +1,33 @@
+// Lists the locks that are in use, without knowing their names and without a session.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "conclave/call.h"
+#include "conclave/client.h"
+#include "conclave/contender.h"
+#include "conclave/result.h"
+
+namespace conclave {
+inline namespace v1 {
+
+// An Election has the keys of a Mutex, and is listed as one.
+enum class LockKind : std::uint8_t { kMutex, kSharedMutex, kSemaphore };
+
+struct LockQueue {
+  std::string name = {};
+  LockKind kind = LockKind::kMutex;
+  // In the order of arrival. The limit of a semaphore is not stored, so only its first contender is marked as a holder.
+  std::vector<Contender> contenders = {};
+};
+
+// Returns the locks whose names begin with `prefix`, sorted by name, at one revision. The kind is inferred from the
+// keys: a Mutex whose name ends in /read, /write or /holders is taken for a SharedMutex or Semaphore.
+// The timeout applies to each request.
+Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view prefix, const CallOptions& call = {});
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,107 @@
+#include "conclave/maintenance.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "admin/download.h"
+#include "client/core.h"
+#include "client/proxy_reply.h"
+#include "codec/codec.h"
+
+namespace conclave {
+inline namespace v1 {
+
+namespace {
+
+using internal::Json;
+
+// etcd responds to these calls with an empty object.
+Status maintain(const Client& client, const char* path, const Json& body, const CallOptions& call) {
+  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+  internal::Core& core = internal::Access::core(client);
+  const auto reply = core.call({.path = path,
+                                .body = body.dump(),
+                                .effect = internal::Effect::kOnce,
+                                .deadline = internal::deadline_of(call, core.call_timeout()),
+                                .empty_response = true},
+                               call.stop);
+  if (!reply) return fail(reply.error());
+  return {};
+}
+
+bool is_page_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+         std::string_view("/-_.?=&").find(c) != std::string_view::npos;
+}
+
+}  // namespace
+
+Result<Maintenance> Maintenance::open(ClientOptions options, std::string endpoint) {
+  options.endpoints = {std::move(endpoint)};
+  options.follow_members = false;
+  auto client = Client::open(std::move(options));
+  if (!client) return fail(std::move(client.error()));
+  if (internal::Access::core(*client).endpoints().size() != 1)
+    return fail(Code::kInvalidArgument, "endpoint: Maintenance takes the URL of one member, not a list");
+  return Maintenance(std::move(*client));
+}
+
+Result<MemberStatus> Maintenance::status(const CallOptions& call) const {
+  const auto reply =
+      internal::Access::core(client_).call(internal::path::kStatus, Json::object(), internal::Effect::kNone, call);
+  if (!reply) return fail(reply.error());
+  const Json& json = reply->json;
+  MemberStatus status{.header = internal::decode_header(json),
+                      .version = json["version"].text(),
+                      .storage_version = json["storageVersion"].text(),
+                      .leader_id = json["leader"].unsigned_integer(),
+                      .learner = json["isLearner"].boolean(),
+                      .raft_term = json["raftTerm"].unsigned_integer(),
+                      .raft_index = json["raftIndex"].unsigned_integer(),
+                      .raft_applied_index = json["raftAppliedIndex"].unsigned_integer(),
+                      .database_bytes = json["dbSize"].integer(),
+                      .database_bytes_in_use = json["dbSizeInUse"].integer(),
+                      .quota_bytes = json["dbSizeQuota"].integer(),
+                      .errors = internal::decode_texts(json["errors"])};
+  if (const Json& downgrade = json["downgradeInfo"]; downgrade.is_object())
+    status.downgrade = DowngradeStatus{downgrade["enabled"].boolean(), downgrade["targetVersion"].text()};
+  return status;
+}
+
+Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& call) const {
+  internal::Core& core = internal::Access::core(client_);
+  const Json body = Json::object().set("revision", internal::int64(number(revision)));
+  const auto reply = core.call("/v3/maintenance/hashkv", body, internal::Effect::kNone, call);
+  if (!reply) return fail(reply.error());
+  return KeyValueHash{.header = internal::decode_header(reply->json),
+                      .hash = static_cast<std::uint32_t>(reply->json["hash"].unsigned_integer()),
+                      .revision = Revision{reply->json["hash_revision"].integer()},
+                      .compact_revision = Revision{reply->json["compact_revision"].integer()}};
+}
+
+Status Maintenance::defragment(const CallOptions& call) const {
+  return maintain(client_, "/v3/maintenance/defragment", Json::object(), call);
+}
+
+Status Maintenance::move_leader(std::uint64_t target_id, const CallOptions& call) const {
+  return maintain(client_, "/v3/maintenance/transfer-leadership",
+                  Json::object().set("targetID", std::to_string(target_id)), call);
+}
+
+Result<HttpPage> Maintenance::fetch(std::string_view path, const CallOptions& call) const {
+  if (!path.starts_with('/') || path.starts_with("//") || !std::ranges::all_of(path, is_page_character)) {
+    return fail(Code::kInvalidArgument, "cannot fetch \"" + internal::printable_excerpt(path) +
+                                            "\": a path starts with one / and has only letters, digits and /-_.?=&");
+  }
+  internal::Core& core = internal::Access::core(client_);
+  if (core.closed()) return fail(core.why_closed());
+  const internal::TimePoint deadline = internal::deadline_of(call, core.call_timeout());
+  internal::Download download(core);
+  download.get(std::string(path));
+  auto part = download.next(deadline, call.stop);
+  if (!part) return fail(std::move(part.error()));
+  return HttpPage{.status = part->status, .body = std::move(part->bytes)};
+}
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,60 @@
+#include "conclave/lock_list.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "codec/key_space.h"
+#include "lock/contenders.h"
+
+namespace conclave {
+inline namespace v1 {
+
+namespace {
+
+constexpr std::int64_t kLockKeysPerPage = 1000;
+
+using QueuesByName = std::map<std::pair<std::string, LockKind>, std::vector<Contender>>;
+
+void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
+  const std::size_t slash = kv.key.rfind('/');
+  if (slash == std::string::npos || internal::is_data_key(kv)) return;
+  std::string name = kv.key.substr(0, slash);
+  Contender contender = internal::decode_contender(kv);
+  contender.shared = name.ends_with("/read");
+  LockKind kind = LockKind::kMutex;
+  if (contender.shared || name.ends_with("/write")) kind = LockKind::kSharedMutex;
+  if (name.ends_with("/holders")) kind = LockKind::kSemaphore;
+  if (kind != LockKind::kMutex) name.resize(name.rfind('/'));
+  queues[{std::move(name), kind}].push_back(std::move(contender));
+}
+
+}  // namespace
+
+Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view prefix, const CallOptions& call) {
+  QueuesByName queues;
+  RangeOptions page{.key = prefix.empty() ? std::string(1, '\0') : std::string(prefix),
+                    .range_end = internal::prefix_end(std::string(prefix)),
+                    .limit = kLockKeysPerPage,
+                    .call = call};
+  for (bool more = true; more;) {
+    auto found = client.range(page);
+    if (!found) return fail(std::move(found.error()));
+    for (const KeyValue& kv : found->kvs) add_lock_key(queues, kv);
+    more = found->more && !found->kvs.empty();
+    if (more) page.key = found->kvs.back().key + '\0';
+    if (page.revision == Revision{}) page.revision = found->revision;
+  }
+  std::vector<LockQueue> locks;
+  for (auto& [lock, contenders] : queues) {
+    // A prefix that reaches into the keys of a lock selects only a part of its queue.
+    if (!(lock.first + '/').starts_with(prefix)) continue;
+    std::ranges::sort(contenders, {}, &Contender::token);
+    internal::mark_holders(contenders, 1);
+    locks.push_back({.name = lock.first, .kind = lock.second, .contenders = std::move(contenders)});
+  }
+  return locks;
+}
+
+}  // namespace v1
+}  // namespace conclave

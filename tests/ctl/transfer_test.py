@@ -1,0 +1,115 @@
+"""export and import, between Conclave and etcd."""
+import base64
+import json
+import random
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from cluster import Cluster
+from harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
+
+GOLDEN = Path(__file__).with_name("export-1.jsonl")
+
+
+def lines(pairs):
+    return "".join(json.dumps({"key_base64": base64.b64encode(key).decode(),
+                               "value_base64": base64.b64encode(value).decode()}) + "\n" for key, value in pairs.items())
+
+
+def stored(ctl, prefix):
+    return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
+            for kv in ctl.json("get", prefix, "--prefix").get("kvs", [])}
+
+
+class Transfer(ClusterTest):
+    flags = ("--max-txn-ops", "50")  # below the import's batch size
+
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def pipe(self, source, target):
+        export = source.start(self, "export", stderr=subprocess.DEVNULL)
+        output, errors = target.start(self, "import", stdin=export.stdout).communicate(timeout=TIMEOUT)
+        self.assertEqual((export.wait(TIMEOUT), errors), (0, b""))
+        return output.decode()
+
+    def test_round_trip_through_etcd(self):
+        generator = random.Random(1)
+        data = {b"r/" + generator.randbytes(6): generator.randbytes(generator.randrange(40)) for _ in range(700)}
+        data |= {b"\0": b"first", b"\xff\xff": b"last", b"r/text": "ünï\r\n\"".encode(), b"r/large": b"\xfe" * 700_000}
+        with Cluster(SERVER, 1) as one, Cluster(etcd_program(), 1) as etcd, Cluster(SERVER, 1) as two:
+            Ctl(one)("import", stdin=lines(data))
+            lease = Ctl(one)("lease", "grant", 3600).split()[1]
+            for key in ("leased/a", "leased/b"):
+                Ctl(one)("put", key, "v", "--lease", lease)
+                data[key.encode()] = b"v"
+            for source, target in ((one, etcd), (etcd, two)):
+                self.assertEqual(self.pipe(Ctl(source), Ctl(target)), f"Imported {len(data)} keys\n")
+                self.assertEqual(stored(Ctl(target), ""), data)
+            (shared,) = {kv["lease"] for kv in Ctl(two).json("get", "leased/", "--prefix")["kvs"]}
+            self.assertTrue(3000 < Ctl(two).json("lease", "timetolive", f"{shared:x}")["ttl"] <= 3600)
+
+    def test_export_holds_one_revision_while_keys_change(self):
+        data = {f"one/{i:03}".encode(): b"x" * 5000 for i in range(300)}
+        self.ctl("import", stdin=lines(data))
+        self.ctl("put", "one0", "outside the prefix")
+        export = self.ctl.start(self, "export", "--prefix", "one/")
+        start = read_until(export.stdout.fileno(), b"\n")  # the full pipe now holds the export back
+        self.ctl("del", "one/", "--prefix")
+        output = start + export.communicate(timeout=TIMEOUT)[0]
+        header, *keys, end = map(json.loads, output.splitlines())
+        self.assertEqual({key["key"].encode(): key["value"].encode() for key in keys}, data)
+        self.assertEqual(end, {"end": True, "keys": 300})
+
+        file = self.directory / "old.jsonl"
+        self.ctl("export", "--prefix=one/", "--rev", header["revision"], file)
+        self.assertEqual((file.read_bytes(), file.stat().st_mode & 0o777), (output, 0o600))
+        self.ctl("compaction", header["revision"] + 1)
+        self.assertIn("compacted", self.ctl.fails(1, "export", "--rev", header["revision"], file))
+        self.assertEqual((list(self.directory.iterdir()), file.read_bytes()), ([file], output))
+
+    def test_golden_file(self):
+        self.assertEqual(self.ctl("import", GOLDEN), "Imported 3 keys\n")
+        self.assertEqual(stored(self.ctl, "golden/"),
+                         {b"golden/empty": b"", b"golden/leased": "Zürich\n".encode(), b"golden/\xff": b"\0\1"})
+        for written, golden in zip(self.ctl("export", "--prefix=golden/").splitlines(),
+                                   GOLDEN.read_text().splitlines(), strict=True):
+            self.assertEqual(list(json.loads(written)), list(json.loads(golden)))
+
+    def test_existing_keys_are_replaced_only_on_request(self):
+        self.ctl("import", stdin=lines({b"c/same": b"1", b"c/other": b"mine"}))
+        update = lines({b"c/new": b"0", b"c/other": b"theirs", b"c/same": b"1"})
+        done = self.ctl.run("import", stdin=update, code=1)
+        self.assertEqual(done.stdout, "Imported 1 keys; already present: 1\n")
+        self.assertIn('"c/other"', done.stderr)
+        self.assertEqual(stored(self.ctl, "c/"), {b"c/new": b"0", b"c/other": b"mine", b"c/same": b"1"})
+        self.ctl("import", "--overwrite", stdin=update)
+        self.assertEqual(stored(self.ctl, "c/")[b"c/other"], b"theirs")
+
+    def test_bom_crlf_and_expired_keys(self):
+        text = '\ufeff{"key": "v/a", "value": "1"} \r\n\r\n{"key": "v/b", "value": "", "lease": "A", "ttl": 0}'
+        self.assertEqual(self.ctl("import", stdin=text), "Imported 1 keys; expired: 1\n")
+        self.assertEqual(stored(self.ctl, "v/"), {b"v/a": b"1"})
+
+    def test_bad_file_writes_nothing(self):
+        good = '{"conclave_export": 1}\n' + lines({f"bad/{i}".encode(): b"" for i in range(200)})
+        file = self.directory / "bad.jsonl"
+        for tail, message in (("", "is truncated"), ('{"end": true, "keys": 201}', "line 202: the end line"),
+                              ('{"key": "a", "val', "line 202: expected one JSON object"), ("[" * 100_000, "arrays"),
+                              ('{"key": "a", "valeu": ""}', '"valeu"'), ('{"key": "a"}', '"value"'),
+                              ('{"key": "a", "value": 1}', "string"), ('{"key": "", "value": ""}', "empty"),
+                              ('{"key": "a", "value_base64": "AA"}', "base64"),
+                              ('{"key": "a", "value": "", "ttl": 5}', '"lease"')):
+            file.write_text(good + tail)
+            self.assertIn(message, self.ctl.fails(3, "import", file))
+        self.assertEqual(stored(self.ctl, "bad/"), {})
+        self.assertIn("is empty", self.ctl.fails(3, "import"))
+        self.assertIn("version", self.ctl.fails(3, "import", stdin='{"conclave_export": 2}'))
+        self.ctl.fails(6, "import", self.directory / "missing")
+        self.assertIn("Imported 128 keys before the error", self.ctl.fails(3, "import", stdin=good))
+
+
+if __name__ == "__main__":
+    unittest.main()
