@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Fills etcd, saves a snapshot, and measures the time and peak memory of restoring it with Conclave and etcdutl.
 
-Files go under TMPDIR, which needs four times the snapshot's size.
+Needs GNU time. Files go under TMPDIR, which needs four times the snapshot's size.
 Example: bench/snapshot/etcd_restore.py build/bin/conclave build/peers --megabytes 1000 --value-bytes 100
 """
 
@@ -13,7 +13,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -56,17 +55,12 @@ def state(server: Server) -> tuple[str, str]:
 
 
 def measure(name: str, command: list[str]) -> None:
-    with tempfile.TemporaryFile("w+") as output:
-        begin = time.monotonic()
-        process = subprocess.Popen(command, stdout=output, stderr=output)
-        _, status, usage = os.wait4(process.pid, 0)
-        seconds = time.monotonic() - begin
-        process.returncode = os.waitstatus_to_exitcode(status)
-        if process.returncode != 0:
-            output.seek(0)
-            sys.exit(f"{name} failed:\n{output.read()}")
-    print(f"{name:9} {seconds:6.1f} s  {usage.ru_utime + usage.ru_stime:6.1f} s CPU  "
-          f"{usage.ru_maxrss * 1024 / 1e6:6.0f} MB peak RSS", flush=True)
+    # A direct child would report this interpreter's memory as part of its peak.
+    done = subprocess.run(["time", "--format=%e %U %S %M", *command], capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        sys.exit(f"{name} failed:\n{done.stderr}")
+    seconds, user, system, kibibytes = map(float, done.stderr.splitlines()[-1].split())
+    print(f"{name:9} {seconds:6.1f} s  {user + system:6.1f} s CPU  {kibibytes * 1024 / 1e6:6.0f} MB peak RSS", flush=True)
 
 
 def main() -> None:

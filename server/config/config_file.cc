@@ -43,8 +43,8 @@ constexpr InertKey kInertKeys[] = {
 constexpr std::string_view kProxyTimes[] = {"proxy-failure-wait", "proxy-refresh-interval", "proxy-dial-timeout",
                                             "proxy-write-timeout", "proxy-read-timeout"};
 constexpr std::string_view kBlockKeys[] = {"client-transport-security", "peer-transport-security", "socket-options"};
-constexpr std::string_view kKeywordFlags[] = {"auto-compaction-mode", "initial-cluster-state", "log-format",
-                                              "log-level", "metrics"};
+constexpr std::string_view kKeywordFlags[] = {"auto-compaction-mode", "discovery-fallback", "initial-cluster-state",
+                                              "log-format",           "log-level",          "metrics"};
 
 template <class List>
 bool is_listed(const List& list, std::string_view name) {
@@ -131,6 +131,7 @@ Status check_key_without_flag(const std::string& place, const Setting& setting) 
 
 Status apply_config_file(const std::string& path, Draft& draft) {
   TRY_ASSIGN(const std::vector<Setting> settings, read_yaml_settings(path));
+  if (settings.empty()) draft.warnings.push_back(path + " has no settings; all defaults apply");
   std::map<const Flag*, Setting> applied;
   for (const Setting& setting : settings) {
     const std::string place = path + ":" + std::to_string(setting.line) + ": ";

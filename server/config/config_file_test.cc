@@ -98,9 +98,10 @@ TEST_F(ConfigFile, EveryFlagIsAKey) {
 }
 
 TEST_F(ConfigFile, AcceptsEmptyFilesWindowsTextAndJson) {
-  for (const char* empty : {"", "# nothing\n", "---\n", "peer-transport-security:\n"}) {
-    EXPECT_EQ(options({with(empty)}).name, "default");
+  for (const char* empty : {"", "# nothing\n", "---\n"}) {
+    EXPECT_THAT(parse({with(empty)}).value().warnings, ElementsAre(path + " has no settings; all defaults apply"));
   }
+  EXPECT_EQ(options({with("peer-transport-security:\n")}).name, "default");
   EXPECT_EQ(options({with("\xef\xbb\xbfname: a \r\nwal-dir: w\r\n")}).data_dir, "a.etcd");
   EXPECT_EQ(options({with("{\n\t\"name\":\"b\"\n}")}).name, "b");
 }
@@ -146,6 +147,7 @@ TEST_F(ConfigFile, ErrorsNameTheFileAndTheLine) {
       {std::string(300'000, '#'), ": the configuration file is larger"},
   };
   for (const auto& [content, message] : cases) EXPECT_THAT(refusal({with(content)}), StartsWith(path + message));
+  EXPECT_THAT(refusal({with("name:\u00a0x")}), HasSubstr("no-break space"));
   EXPECT_THAT(refusal({"--config-file=" + path + ".missing"}), HasSubstr("No such file"));
   EXPECT_THAT(refusal({"--config-file=" + testing::TempDir()}), HasSubstr("Is a directory"));
 }

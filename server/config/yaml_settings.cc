@@ -219,7 +219,11 @@ std::string quoted_key(std::string_view key) {
 
 Result<std::vector<Setting>> read_yaml_settings(const std::string& path) {
   TRY_ASSIGN(const std::string text, read_text(path));
-  return SettingsParser(path, text).run();
+  auto settings = SettingsParser(path, text).run();
+  if (!settings && text.find("\xc2\xa0") != std::string::npos) {
+    settings.error().message += "; the file contains a no-break space (U+00A0)";
+  }
+  return settings;
 }
 
 }  // namespace config
