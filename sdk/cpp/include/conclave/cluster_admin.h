@@ -62,7 +62,7 @@ class ClusterAdmin {
 
   Result<std::vector<ClusterMember>> members(const MemberListOptions& options = {}) const;
 
-  // These return the members after the change. An unknown ID gives kNotFound. kFailedPrecondition means that the change
+  // These return the members after the change. kFailedPrecondition means that the change
   // would endanger the quorum, that a peer URL is in use, or that the learner has not caught up.
   Result<AddedMember> add_member(const std::vector<std::string>& peer_urls, const AddMemberOptions& options = {}) const;
   Result<std::vector<ClusterMember>> remove_member(std::uint64_t id, const CallOptions& call = {}) const;

@@ -83,7 +83,7 @@ class Maintenance {
   const Client& client() const { return client_; }  // talks only to this member
 
   Result<MemberStatus> status(const CallOptions& call = {}) const;
-  // Hashes the history up to `revision`. Zero is the current revision.
+  // Hashes the history up to `revision`. Zero is the current revision. kUnimplemented on etcd 3.4.
   Result<KeyValueHash> hash_kv(Revision revision = {}, const CallOptions& call = {}) const;
   // Returns free pages to the file system. A large database needs more than the default timeout.
   Status defragment(const CallOptions& call = {}) const;

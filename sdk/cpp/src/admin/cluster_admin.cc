@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "admin/headerless_call.h"
 #include "client/core.h"
 #include "client/proxy_reply.h"
 #include "codec/codec.h"
@@ -86,7 +87,8 @@ Result<std::vector<ClusterMember>> ClusterAdmin::promote_member(std::uint64_t id
 }
 
 Result<std::vector<Alarm>> ClusterAdmin::alarms(const CallOptions& call) const {
-  const auto reply = internal::Access::core(client_).call(kAlarmPath, Json::object(), internal::Effect::kNone, call);
+  const auto reply =
+      internal::headerless_call(client_, kAlarmPath, Json::object(), internal::Effect::kNone, call, "alarms");
   if (!reply) return fail(reply.error());
   std::vector<Alarm> active;
   for (const Json& alarm : reply->json["alarms"].items()) {
@@ -100,11 +102,11 @@ Result<std::vector<Alarm>> ClusterAdmin::alarms(const CallOptions& call) const {
 }
 
 Result<bool> ClusterAdmin::disarm(const Alarm& alarm, const CallOptions& call) const {
-  Json body = Json::object()
-                  .set("action", "DEACTIVATE")
-                  .set("memberID", std::to_string(alarm.member_id))
-                  .set("alarm", to_string(alarm.type));
-  const auto reply = internal::Access::core(client_).call(kAlarmPath, std::move(body), internal::Effect::kOnce, call);
+  const Json body = Json::object()
+                        .set("action", "DEACTIVATE")
+                        .set("memberID", std::to_string(alarm.member_id))
+                        .set("alarm", to_string(alarm.type));
+  const auto reply = internal::headerless_call(client_, kAlarmPath, body, internal::Effect::kOnce, call, "alarms");
   if (!reply) return fail(reply.error());
   return !reply->json["alarms"].items().empty();
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "admin/download.h"
+#include "admin/headerless_call.h"
 #include "client/core.h"
 #include "client/proxy_reply.h"
 #include "codec/codec.h"
@@ -15,16 +16,8 @@ namespace {
 
 using internal::Json;
 
-// etcd responds to these calls with an empty object.
 Status maintain(const Client& client, const char* path, const Json& body, const CallOptions& call) {
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  internal::Core& core = internal::Access::core(client);
-  const auto reply = core.call({.path = path,
-                                .body = body.dump(),
-                                .effect = internal::Effect::kOnce,
-                                .deadline = internal::deadline_of(call, core.call_timeout()),
-                                .empty_response = true},
-                               call.stop);
+  const auto reply = internal::headerless_call(client, path, body, internal::Effect::kOnce, call);
   if (!reply) return fail(reply.error());
   return {};
 }
@@ -72,6 +65,8 @@ Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& 
   internal::Core& core = internal::Access::core(client_);
   const Json body = Json::object().set("revision", internal::int64(number(revision)));
   const auto reply = core.call("/v3/maintenance/hashkv", body, internal::Effect::kNone, call);
+  if (!reply && reply.error().message.starts_with("HTTP status 404 "))
+    return fail(Code::kUnimplemented, "the server has no /v3/maintenance/hashkv; etcd 3.4 offers it only over gRPC");
   if (!reply) return fail(reply.error());
   return KeyValueHash{.header = internal::decode_header(reply->json),
                       .hash = static_cast<std::uint32_t>(reply->json["hash"].unsigned_integer()),

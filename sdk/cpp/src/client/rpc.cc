@@ -22,6 +22,12 @@ bool refused_before_proposal(const Error& error) {
          error.message == "etcdserver: not capable" || error.message == "etcdserver: rpc not supported for learner";
 }
 
+bool is_success(const Json& response, const Request& request) {
+  if (has_header(response)) return !decode_error(response);
+  return request.headerless_field != nullptr && response.is_object() &&
+         response.members().size() == (response.has(request.headerless_field) ? 1U : 0U);
+}
+
 }  // namespace
 
 Call::Call(std::shared_ptr<Core> core, Request request, Done done)
@@ -141,8 +147,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
                            .bad_member = true,
                            .may_have_happened = true});
     }
-    const bool empty = request_.empty_response && json && json->is_object() && json->members().empty();
-    if (empty || (json && has_header(*json) && !decode_error(*json))) {
+    if (json && is_success(*json, request_)) {
       core_->endpoints().good(endpoint_);
       return finish(lock, Reply{.json = std::move(*json),
                                 .endpoint = core_->endpoints().url(endpoint_),

@@ -37,9 +37,10 @@ struct Request {
   std::chrono::nanoseconds attempt_max = std::chrono::nanoseconds::max();
   std::chrono::milliseconds pause_max{2000};
   bool budgeted = true;
-  bool background = false;      // also while the client is closing
-  bool by_caller = false;       // who waits for it reports it
-  bool empty_response = false;  // "{}" is a valid response, although it has no header
+  bool background = false;  // also while the client is closing
+  bool by_caller = false;   // who waits for it reports it
+  // If set, a response without a header is valid too, provided that it has no other field than this one.
+  const char* headerless_field = nullptr;
 };
 
 struct Reply {
