@@ -38,9 +38,11 @@ void read_credentials(const Arguments& arguments, conclave::ClientOptions& optio
     if (has_password && best.source <= user.source) throw Failure(Exit::kBadArguments, best.origin + " needs --user");
     return;
   }
-  if (const std::size_t colon = options.user.find(':'); colon != std::string::npos && user.source < best.source) {
-    options.password = options.user.substr(colon + 1);
-    options.user.resize(colon);
+  // As in etcdctl, a name that comes with a separate password may contain a colon.
+  const std::size_t colon = user.source == best.source ? std::string::npos : options.user.find(':');
+  options.user = options.user.substr(0, colon);
+  if (colon != std::string::npos && user.source < best.source) {
+    options.password = arguments.text("user").substr(colon + 1);
   } else if (!has_password) {
     options.password = prompt_password("Password: ");
   } else {

@@ -15,7 +15,7 @@ struct EndpointHealth {
   std::string error = {};  // empty if healthy
 };
 
-// A linearizable read proves a quorum. So does its denial, because permissions are checked after that.
+// Both reads need a quorum. The user need not have access to the key.
 conclave::Result<EndpointHealth> check_endpoint_health(const conclave::Maintenance& member) {
   const auto started = std::chrono::steady_clock::now();
   const auto read = member.client().get("health");

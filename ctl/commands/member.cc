@@ -62,7 +62,8 @@ void warn_about_quorum(Context& context, const std::string& name) {
       responding.insert(status->header.member_id);
   }
   const std::size_t quorum = (voters + 1) / 2 + 1;
-  if (responding.size() > quorum) return;
+  const bool quorum_grows = voters % 2 == 1;
+  if (responding.size() > quorum || (responding.size() == quorum && !quorum_grows)) return;
   warn("with \"" + name + "\", the quorum is " + std::to_string(quorum) + " of " + std::to_string(voters + 1) +
        " voting members, and " + std::to_string(responding.size()) + " responded. Until \"" + name +
        "\" has started, " +

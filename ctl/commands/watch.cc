@@ -65,7 +65,8 @@ void print_watch_batch(const Context& context, const conclave::WatchBatch& batch
                 {"Events", events},
                 {"CompactRevision", 0},
                 {"Canceled", false},
-                {"Created", false}});
+                {"Created", false},
+                {"CancelReason", ""}});
   }
   flush_output();
 }

@@ -1,7 +1,7 @@
-"""put, get, del and compaction."""
+"""put, get, del, txn, watch and lease. etcdctl_test.py compares their ordinary output with etcdctl's."""
 import unittest
 
-from harness import ClusterTest
+from harness import TIMEOUT, ClusterTest, Ctl, read_until
 
 
 class KeyValue(ClusterTest):
@@ -20,6 +20,96 @@ class KeyValue(ClusterTest):
     def test_json_has_the_real_header(self):
         header = self.ctl.json("put", "k", "v")["header"]
         self.assertEqual(header, {name: int(value) for name, value in self.members[0].read("k")["header"].items()})
+
+    def test_table_escapes_and_aligns(self):
+        self.ctl("put", "table/\x1b[2J", "a\nb\t\udcff\u009b\u202e")
+        self.ctl("put", "table/日本", "é")
+        lines = self.ctl("get", "table/", "--prefix", "-w", "table").splitlines()
+        self.assertEqual([line.split("│")[1:3] for line in lines[3:-1]],
+                         [[r" table/\x1b[2J ", r" a\nb\t\xff\xc2\x9b\xe2\x80\xae "],
+                          [" table/日本    ", " é" + " " * 30]])
+        self.assertEqual(self.ctl("get", "table/", "--prefix", "--count-only"), "2\n")
+
+    def test_unsupported_format_changes_nothing(self):
+        self.assertIn("no table output", self.ctl.fails(4, "put", "unwritten", "v", "-w", "table"))
+        self.assertEqual(self.ctl("get", "unwritten"), "")
+
+    def test_range_delete_warns(self):
+        self.ctl("put", "range/a", "v")
+        done = self.ctl.run("del", "range/a", "range/b")
+        self.assertEqual(done.stdout, "1\n")
+        self.assertIn("pass --range", done.stderr)
+
+    def test_key_prefix(self):
+        Ctl(self.members, env={"CONCLAVE_KEY_PREFIX": "team/"})("put", "k", "v")
+        self.assertEqual(self.ctl("get", "team/k"), "team/k\nv\n")
+        self.assertEqual(self.ctl("--key-prefix", "team/", "get", "", "--from-key"), "k\nv\n")
+
+
+class Txn(ClusterTest):
+    def test_tolerates_encodings_and_spacing(self):
+        text = '\ufeff VERSION ( t1 )=="0" \r\n \r\n\tPUT t1 "\\x00\\u00e9\\101\\n\\""\r\n\r\nget t1'
+        self.assertEqual(self.ctl("txn", stdin=text), "SUCCESS\n\nOK\n")
+        self.assertEqual(self.ctl("txn", stdin=text), 'FAILURE\n\nt1\n\0éA\n"\n')
+
+    def test_lease_comparison(self):
+        lease = self.ctl("lease", "grant", 600).split()[1]
+        self.ctl("put", "t2", "v", "--lease", lease)
+        self.assertEqual(self.ctl("txn", stdin=f'lease("t2") = "{lease}"\n\n\n'), "SUCCESS\n")
+        self.assertEqual(self.ctl("txn", stdin='lease("t2") = "0"\n\n\n'), "FAILURE\n")
+
+    def test_malformed_input_applies_nothing(self):
+        for text, message in (("", "incomplete"), ("\nput t3 v\n", "incomplete"), ("put t3 v\n\n\n\n", "line 1"),
+                              ('mod("a") >= "0"\n\nput t3 v\n\n\n', "operators"), ('mod("a") > "x"\n\n\n\n', '"x"'),
+                              ('\nput t3 v\nput a "b\n\n\n', "line 3"), ('\nput t3 "\\q"\n\n\n', "escape"),
+                              ("\nput t3 two words\n\n\n", "KEY [VALUE]"), ("\nput t3\n\n\n", "needs a value"),
+                              ("\nput t3 v\ncompaction 1\n\n\n", "only put"), ("\nput t3 v\n\n\nget a\n", "line 5")):
+            self.assertIn(message, self.ctl.fails(3, "txn", stdin=text), text)
+        self.ctl.fails(3, "txn", "-i", stdin="\nput t3 v\n\n")
+        self.assertEqual(self.ctl("get", "t3"), "")
+
+
+class WatchAndLease(ClusterTest):
+    def put(self, key, value):
+        return self.ctl.json("put", key, value)["header"]["revision"]
+
+    def test_watch_survives_a_restart(self):
+        watch = self.ctl.start(self, "watch", "w1", "--rev", self.put("w1", "before"))
+        seen = read_until(watch.stdout.fileno(), b"before\n")
+        self.members[0].kill()
+        self.members[0].start()
+        self.put("w1", "after")
+        self.assertEqual(read_until(watch.stdout.fileno(), b"after\n", seen), b"PUT\nw1\nbefore\nPUT\nw1\nafter\n")
+
+    def test_watch_of_compacted_history_fails(self):
+        first = self.put("w2", "1")
+        self.ctl("compaction", self.put("w2", "2"))
+        self.assertIn("compacted", self.ctl.fails(5, "watch", "w2", "--rev", first))
+
+    def test_watch_runs_a_command(self):
+        revision = self.put("w3", '$(id) "x"\n')
+        done = self.ctl.run("watch", "w3", "--rev", revision, "--", "sh", "-c",
+                            'printf "%s|" "$ETCD_WATCH_REVISION" "$ETCD_WATCH_KEY" "$ETCD_WATCH_VALUE"; exit 9', code=1)
+        self.assertTrue(done.stdout.endswith(f'{revision}|"w3"|"$(id) \\"x\\"\\n"|'), done.stdout)
+        self.assertIn("exited with code 9", done.stderr)
+
+    def test_interactive_watch(self):
+        watch = self.ctl.start(self, "watch", "-i", bufsize=0)
+        watch.stdin.write(b"watch w4\r\nwatch --prefix 'w 5'\nprogress\n")
+        seen = read_until(watch.stdout.fileno(), b"progress notify: ")
+        watch.stdin.close()
+        for key in ("w4", "w 5/a"):
+            self.put(key, "v")
+            seen = read_until(watch.stdout.fileno(), f"PUT\n{key}\nv\n".encode(), seen)
+        self.assertIn("watch and progress", self.ctl.fails(3, "watch", "-i", stdin="get a\n"))
+
+    def test_keep_alive_runs_until_the_lease_is_revoked(self):
+        lease = self.ctl("lease", "grant", 6).split()[1]
+        keeper = self.ctl.start(self, "lease", "keep-alive", lease)
+        seen = read_until(keeper.stdout.fileno(), f"lease {lease} keepalived with TTL(6)\n".encode() * 2)
+        self.ctl("lease", "revoke", lease)
+        read_until(keeper.stdout.fileno(), b"expired or revoked.\n", seen)
+        self.assertEqual(keeper.wait(TIMEOUT), 0)
 
 
 if __name__ == "__main__":
