@@ -11,6 +11,7 @@ from pathlib import Path
 
 import kubernetes_validate
 import yaml
+
 from cluster import eventually
 from ports import reserve_port
 from server import Server
