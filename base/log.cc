@@ -93,6 +93,8 @@ std::string format(bool json, LogLevel level, std::string_view message, std::ini
 
 }  // namespace
 
+bool log_enabled(LogLevel level) { return level >= logger().level; }
+
 void log(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {
   Logger& current = logger();
   if (level < current.level) return;

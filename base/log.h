@@ -33,6 +33,7 @@ struct LogField {
 };
 
 void log(LogLevel level, std::string_view message, std::initializer_list<LogField> fields = {});
+bool log_enabled(LogLevel level);  // to skip building the fields of a line on a hot path
 inline void log_debug(std::string_view m, std::initializer_list<LogField> f = {}) { log(LogLevel::kDebug, m, f); }
 inline void log_info(std::string_view m, std::initializer_list<LogField> f = {}) { log(LogLevel::kInfo, m, f); }
 inline void log_warn(std::string_view m, std::initializer_list<LogField> f = {}) { log(LogLevel::kWarn, m, f); }

@@ -23,7 +23,7 @@ T trusted(Result<T> parsed) {
 
 struct Applier::State {
   explicit State(Parts with)
-      : parts(with),
+      : parts(std::move(with)),
         alarms(trusted(Alarms::parse(parts.store.meta().alarms))),
         members(trusted(Members::parse(parts.store.meta().membership))),
         auth(trusted(auth::State::parse(parts.store.meta().auth.view()))),
@@ -66,7 +66,7 @@ struct Applier::State {
   bool held GUARDED_BY(slice_mutex) = false;
 };
 
-Applier::Applier(Parts parts) : state_(std::make_unique<State>(parts)) {}
+Applier::Applier(Parts parts) : state_(std::make_unique<State>(std::move(parts))) {}
 Applier::~Applier() = default;
 
 Status Applier::bootstrap(const std::vector<Member>& members, uint64_t index, uint64_t term) {
@@ -154,6 +154,7 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
     CHECK(entry.index == batch.meta.applied_index + 1, entry.index, batch.meta.applied_index);
     CHECK(entry.term >= batch.meta.applied_term, entry.term, batch.meta.applied_term);
     TRY_ASSIGN(Executed executed, execute(batch, entry, parts.member_id));
+    parts.executed(executed.operation, executed.reply.response.has_value());
     batch.meta.applied_index = entry.index;
     batch.meta.applied_term = entry.term;
     if (entry.index % StateHashes::kSmallestStride == 0) {
@@ -247,7 +248,10 @@ auth::Authority& Applier::auth() const { return state_->auth; }
 Result<Applier::Slice> Applier::step() {
   State& state = *state_;
   Slice slice;
+  const int64_t finished_before = state.parts.store.meta().compaction_finished;
   TRY_ASSIGN(const bool compacting, state.compact());
+  slice.compaction_finished = state.parts.store.meta().compaction_finished != finished_before;
+  slice.compacted_rows = compacting || slice.compaction_finished;
   if (compacting) {
     slice.more = true;
     return slice;

@@ -61,6 +61,8 @@ class Applier {
     // Of this member: ranges of transactions that others proposed are not read, as nobody here waits for them. 0: all
     // are.
     uint64_t member_id = 0;
+    // Called after each entry, before its batch is committed.
+    std::function<void(const char* operation, bool succeeded)> executed = [](const char*, bool) {};
   };
   explicit Applier(Parts parts);
   ~Applier();
@@ -86,6 +88,8 @@ class Applier {
   struct Slice {
     bool more = false;
     std::vector<Outcome> outcomes;
+    bool compacted_rows = false;       // this slice worked on a compaction
+    bool compaction_finished = false;  // and was its last
   };
   Result<Slice> step();
 

@@ -100,7 +100,8 @@ Result<Reply> revoke(Batch& batch, const conclavepb::LeaseRevoke& request, uint6
   TRY(batch.txn.delete_lease(request.id()));
   Context context{.writer = batch.writer, .leases = batch.leases};
   TRY(in_revision(batch, [&] { return erase_keys(context, *keys); }));
-  batch.lease_changes.push_back({.kind = LeaseChange::Kind::kRevoked, .id = request.id(), .ttl = 0, .remaining = 0});
+  batch.lease_changes.push_back(
+      {.kind = LeaseChange::Kind::kRevoked, .id = request.id(), .expired = request.term() != 0});
   return answer(batch, std::make_unique<etcdserverpb::LeaseRevokeResponse>());
 }
 
@@ -182,10 +183,42 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
   return refuse(Code::kInvalidArgument, kErrorNoCommand);
 }
 
+// etcd's names, where it has the operation.
+const char* operation_name(const Entry& entry) {
+  switch (entry.command_case()) {
+    case Entry::kPut:
+      return "Put";
+    case Entry::kDeleteRange:
+      return "DeleteRange";
+    case Entry::kTxn:
+      return "Txn";
+    case Entry::kCompaction:
+      return "Compaction";
+    case Entry::kLeaseGrant:
+      return "LeaseGrant";
+    case Entry::kLeaseRevoke:
+      return "LeaseRevoke";
+    case Entry::kLeaseCheckpoint:
+      return "LeaseCheckpoint";
+    case Entry::kAlarm:
+      return "Alarm";
+    case Entry::kAuthChange:
+      return "AuthChange";
+    case Entry::kMemberAttributes:
+      return "ClusterMemberAttrSet";
+    case Entry::kLogin:
+      return "Authenticate";
+    case Entry::COMMAND_NOT_SET:
+      break;
+  }
+  return "Unknown";
+}
+
 Result<Executed> execute_membership(Batch& batch, const LogEntry& log) {
   conclavepb::MembershipChange change;
   if (!parse(*log.data, &change)) return ::fail(cannot_read(log));
   Executed executed;
+  executed.operation = "MembershipChange";
   executed.request_id = change.request_id();
   executed.proposer = change.proposer();
   Status done = authorize(*batch.auth, {change.user(), change.auth_revision()}, auth::Demand{}, batch.leases);
@@ -220,7 +253,10 @@ Result<Executed> execute(Batch& batch, const LogEntry& log, uint64_t member_id) 
   }
   const bool answer_wanted = entry.request_id() != 0 && (member_id == 0 || entry.proposer() == member_id);
   TRY_ASSIGN(Reply reply, execute_command(batch, log, entry, answer_wanted));
-  return Executed{.request_id = entry.request_id(), .proposer = entry.proposer(), .reply = std::move(reply)};
+  return Executed{.request_id = entry.request_id(),
+                  .proposer = entry.proposer(),
+                  .reply = std::move(reply),
+                  .operation = operation_name(entry)};
 }
 
 }  // namespace apply

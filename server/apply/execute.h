@@ -24,6 +24,7 @@ struct LeaseChange {
   int64_t id = 0;
   int64_t ttl = 0;        // of kGranted
   int64_t remaining = 0;  // of kCheckpointed
+  bool expired = false;   // of kRevoked: by the leader, not by a client
 };
 
 // A simple token that was issued.
@@ -53,6 +54,7 @@ struct Executed {
   uint64_t request_id = 0;
   uint64_t proposer = 0;
   Reply reply;
+  const char* operation = "Noop";  // for metrics and logs
 };
 
 inline constexpr const char* kErrorOtherTerm = "etcdserver: decided by a leader of another term";

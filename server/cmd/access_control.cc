@@ -26,6 +26,42 @@ bool is_local(const Url& url) {
   return inet_pton(AF_INET6, url.host.c_str(), &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6);
 }
 
+struct Exposure {
+  const char* label;
+  const char* warning;
+};
+constexpr Exposure kClientWithoutAuthentication{
+    "client_without_authentication",
+    "client listener has no authentication: any host that reaches it can read and change all data; enable "
+    "authentication or --client-cert-auth"};
+constexpr Exposure kClientWithoutTls{
+    "client_without_tls", "client listener has no TLS: passwords and tokens cross the network in plain text"};
+constexpr Exposure kPeerWithoutAuthentication{"peer_without_authentication",
+                                              "peer listener has no authentication: any host that reaches it can act "
+                                              "as a member; use https with --peer-client-cert-auth"};
+
+struct OpenListener {
+  const Exposure* kind;
+  std::string url;
+};
+
+std::vector<OpenListener> open_listeners(const config::Options& options, const auth::State& state) {
+  std::vector<OpenListener> open;
+  const bool client_certificates = options.client_cert_auth || !options.trusted_ca_file.empty();
+  for (const auto* urls : {&options.listen_client_urls, &options.listen_client_http_urls}) {
+    for (const Url& url : *urls) {
+      if (is_local(url) || (url.is_secure() && (client_certificates || state.enabled()))) continue;
+      open.push_back({state.enabled() ? &kClientWithoutTls : &kClientWithoutAuthentication, url.text});
+    }
+  }
+  const bool peer_certificates = options.peer_client_cert_auth || !options.peer_trusted_ca_file.empty();
+  for (const Url& url : options.listen_peer_urls) {
+    if (!is_local(url) && !(url.is_secure() && peer_certificates))
+      open.push_back({&kPeerWithoutAuthentication, url.text});
+  }
+  return open;
+}
+
 }  // namespace
 
 Status AccessControl::load_token_keys() {
@@ -51,6 +87,14 @@ Status AccessControl::install(http::Router& router, rpc::Context& context, metri
   gate_.emplace(context.member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics);
   // Fewer than the I/O threads, so that a flood of logins cannot take every core.
   workers_.emplace(std::max<size_t>(1, options_.io_threads / 2));
+  for (const Exposure* kind : {&kClientWithoutAuthentication, &kClientWithoutTls, &kPeerWithoutAuthentication}) {
+    const auto count = [this, kind, &member = context.member] {
+      return static_cast<double>(
+          std::ranges::count(open_listeners(options_, *member.auth().state()), kind, &OpenListener::kind));
+    };
+    metrics.gauge("conclave_open_listeners", "Listeners that other hosts can use without full protection.", count,
+                  {{"reason", kind->label}});
+  }
   router.intercept(*gate_);
   rpc::add_auth(router, {context, *authenticator_, *workers_, world_.random, options_.bcrypt_cost});
   return {};
@@ -61,22 +105,5 @@ void AccessControl::stop() {
 }
 
 void AccessControl::warn_about_open_listeners(const auth::State& state) const {
-  const bool client_certificates = options_.client_cert_auth || !options_.trusted_ca_file.empty();
-  for (const auto* urls : {&options_.listen_client_urls, &options_.listen_client_http_urls}) {
-    for (const Url& url : *urls) {
-      if (is_local(url) || (url.is_secure() && (client_certificates || state.enabled()))) continue;
-      log_warn(state.enabled() ? "client listener has no TLS: passwords and tokens cross the network in plain text"
-                               : "client listener has no authentication: any host that reaches it can read and change "
-                                 "all data; enable authentication or --client-cert-auth",
-               {{"url", url.text}});
-    }
-  }
-  const bool peer_certificates = options_.peer_client_cert_auth || !options_.peer_trusted_ca_file.empty();
-  for (const Url& url : options_.listen_peer_urls) {
-    if (is_local(url) || (url.is_secure() && peer_certificates)) continue;
-    log_warn(
-        "peer listener has no authentication: any host that reaches it can act as a member; use https with "
-        "--peer-client-cert-auth",
-        {{"url", url.text}});
-  }
+  for (const OpenListener& open : open_listeners(options_, state)) log_warn(open.kind->warning, {{"url", open.url}});
 }

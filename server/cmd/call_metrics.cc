@@ -40,6 +40,16 @@ void add_call_metrics(metrics::Registry& registry, const http::Router& router, c
           std::move(with_code));
     }
   }
+  for (const bool unary : {true, false}) {
+    const auto started = [&server, unary, methods = router.methods()] {
+      uint64_t calls = 0;
+      for (const auto* method : methods)
+        calls += (method->unary != nullptr) == unary ? server.calls(*method, http::kCallStarted) : 0;
+      return static_cast<double>(calls);
+    };
+    registry.counter_from("etcd_server_client_requests_total", "Unary requests and streams that clients have started.",
+                          started, {{"type", unary ? "unary" : "stream"}});
+  }
   registry.counter_from("etcd_network_client_grpc_received_bytes_total",
                         "The total number of bytes received from grpc clients.",
                         [&server] { return static_cast<double>(server.counters().bytes_received); });

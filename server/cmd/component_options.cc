@@ -58,6 +58,7 @@ member::Options member_options(const config::Options& from) {
   if (from.compact_hash_check_enabled.value_or(false)) {
     to.row_checks.compaction_interval = from.compact_hash_check_time.value_or(std::chrono::minutes(1));
   }
+  to.slow_apply_from = from.warning_apply_duration;
   to.watch_progress_interval =
       std::chrono::duration_cast<std::chrono::milliseconds>(from.watch_progress_notify_interval);
   return to;

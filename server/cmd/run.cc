@@ -19,6 +19,8 @@
 #include "cmd/call_metrics.h"
 #include "cmd/component_options.h"
 #include "cmd/data_guard.h"
+#include "cmd/disk_metrics.h"
+#include "cmd/request_timer.h"
 #include "cmd/scheduled_backups.h"
 #include "cmd/service_manager.h"
 #include "cmd/tls_setup.h"
@@ -203,6 +205,10 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
 
 // The ports are bound before the data folder is touched: one that is taken is the most common mistake.
 int run(const config::Options& options, const Descriptors& descriptors) {
+  metrics::Registry metrics;
+  const auto activity = std::make_shared<member::Activity>();
+  RequestTimer timer(real_world().clock, *activity, metrics,
+                     {.slow_from = options.warning_unary_request_duration, .extensive = options.extensive_metrics});
   rpc::Readers readers(options.io_threads);
   http::Router client_routes;
   http::Router peer_routes;
@@ -240,7 +246,6 @@ int run(const config::Options& options, const Descriptors& descriptors) {
     return failed(with_advice(bound.error(), "--listen-metrics-urls"));
   }
 
-  metrics::Registry metrics;
   add_tls_metrics(metrics, "client", clients.tls() != nullptr ? clients.tls() : metrics_server.tls());
   add_tls_metrics(metrics, "peer", *peer_tls);
   AccessControl access(options, real_world());
@@ -268,7 +273,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
            [&peer_tls](const auto& urls, Network::Question question) {
              return peer::ask_cluster(urls, question, peer::kAskTimeout, *peer_tls);
            },
-       .on_diverged = [&quarantine] { quarantine.end_streams(); }});
+       .on_diverged = [&quarantine] { quarantine.end_streams(); },
+       .activity = activity});
   if (!member) return failed(member.error());
   ScheduledBackups backups;
   if (const Status opened = backups.open(options, real_world(), **member, metrics); !opened) {
@@ -286,6 +292,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Context context{**member, header, readers, counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns};
   client_routes.admit(rpc::admission(**member));
+  client_routes.intercept(timer);
   client_routes.intercept(quarantine);
   if (const Status installed = access.install(client_routes, context, metrics); !installed) {
     return failed(installed.error());
@@ -305,6 +312,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_info(client_routes, context, metrics);
   rpc::add_version(peer_routes);
   rpc::add_peer_info(peer_routes, context);
+  add_disk_metrics(metrics, (*member)->options());
   add_call_metrics(metrics, client_routes, clients);
   rpc::add_health(metrics_routes, context);
   metrics_routes.plain(*client_routes.find_path("/metrics")->plain);

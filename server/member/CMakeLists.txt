@@ -1,7 +1,7 @@
 find_package(OpenSSL REQUIRED)
 find_package(absl REQUIRED)
 conclave_library(member
-  SOURCES runtime/active_store.cc stages/apply_stage.cc stages/checkpoint_stage.cc stages/compactor.cc data/data_folder.cc consensus/forward.cc data/founding.cc data/generation.cc
+  SOURCES runtime/active_store.cc stages/apply_meter.cc stages/apply_stage.cc stages/checkpoint_stage.cc stages/compactor.cc data/data_folder.cc consensus/forward.cc data/founding.cc data/generation.cc
           housekeeping.cc consensus/lease_keeper.cc data/local_view.cc consensus/loop.cc consensus/loop_requests.cc member.cc member_auth.cc member_network.cc member_requests.cc
           consensus/parked.cc consensus/reconfig.cc snapshots/restore.cc snapshots/saved_snapshot.cc snapshots/snapshot_chunk.cc snapshots/snapshot_fetch.cc data/snapshot_files.cc
           snapshots/snapshot_install.cc snapshots/snapshot_make.cc snapshots/snapshot_receive.cc snapshot_switch.cc space.cc runtime/stage_thread.cc

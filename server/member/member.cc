@@ -49,17 +49,14 @@ MemberOf::MemberOf(World& world, const Options& options, metrics::Registry& metr
     : world_(world),
       options_(options),
       around_(std::move(around)),
-      wal_sync_(metrics.histogram("etcd_disk_wal_fsync_duration_seconds",
-                                  "The latency of a write and sync of the Raft log.",
-                                  metrics::exponential_buckets(0.001, 2, 14))),
-      commit_(metrics.histogram("etcd_disk_backend_commit_duration_seconds",
-                                "The latency of applying and committing a batch of entries to the store.",
-                                metrics::exponential_buckets(0.001, 2, 14))),
+      meters_{metrics},
+      apply_meter_(world.clock, metrics, *around_.activity, options.slow_apply_from),
       pause_(metrics.histogram("conclave_store_pause_duration_seconds",
                                "Time that writes were stalled while a store checkpoint finished.",
                                metrics::exponential_buckets(0.001, 2, 14))),
       failed_(metrics.counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.")),
       compactor_(options.auto_compaction) {
+  around_.activity->no_leader.set(true, world.clock.monotonic());
   failure_.on_failure = [this](const Error& error) {
     waiters_.fail_all({Code::kUnavailable, kErrorStopped});
     around_.on_failure(error);
@@ -123,8 +120,13 @@ Status MemberOf::open_parts() {
   active_.replace(std::move(loaded));
   hub_ = watch::Hub::make(active_, {.watcher_buffer_bytes = options_.watcher_buffer_bytes,
                                     .progress_interval = options_.watch_progress_interval});
-  applier_ = std::make_unique<apply::Applier>(apply::Applier::Parts{
-      .store = *folder_.store, .mvcc = active_, .leases = leases_, .hub = *hub_, .member_id = member_id()});
+  applier_ = std::make_unique<apply::Applier>(
+      apply::Applier::Parts{.store = *folder_.store,
+                            .mvcc = active_,
+                            .leases = leases_,
+                            .hub = *hub_,
+                            .member_id = member_id(),
+                            .executed = std::bind_front(&ApplyMeter::entry_executed, &apply_meter_)});
   return {};
 }
 
@@ -196,7 +198,7 @@ void MemberOf::build_stages() {
   if (around_.network) network_ = around_.network(cluster_id(), member_id(), folder_.id);
   connect_auth();
   wal_.emplace(
-      std::move(folder_.wal), world_.clock, failure_, wal_sync_,
+      std::move(folder_.wal), world_.clock, failure_, meters_.registry, around_.activity->wal_sync,
       [this](raft::BatchNumber batch) { loop_->persisted(batch); },
       [this](const raft::Message& message) { send(network_.get(), message); });
   apply_.emplace(ApplyStage::Parts{
@@ -205,7 +207,7 @@ void MemberOf::build_stages() {
       .waiters = waiters_,
       .applier = *applier_,
       .gate = gate_,
-      .commit_seconds = commit_,
+      .meter = apply_meter_,
       .member_id = member_id(),
       .slices_below_bytes = options_.checkpoint_from_bytes,
       .applied = [this](AppliedNote note) { loop_->applied(std::move(note)); },
@@ -282,9 +284,26 @@ void MemberOf::build_snapshot_stages() {
       .options = options_,
       .cluster_id = cluster_id(),
       .send = send,
-      .built = [this](SnapshotReceiver::Built built) { switch_->begin(std::move(built)); },
-      .failed = [this](const Generation&, const Error&) { loop_->fetch_failed(); },
+      .built =
+          [this](SnapshotReceiver::Built built) {
+            count_received_snapshot(true);
+            switch_->begin(std::move(built));
+          },
+      .failed =
+          [this](const Generation&, const Error&) {
+            count_received_snapshot(false);
+            loop_->fetch_failed();
+          },
   });
+}
+
+void MemberOf::count_received_snapshot(bool succeeded) {
+  const std::vector<metrics::Label> from = {{"From", metrics::id_label(snapshot_sender_)}};
+  meters_.registry.counter("etcd_network_snapshot_receive_success", "Snapshots received from a leader.", from)
+      .add(succeeded ? 1 : 0);
+  meters_.registry
+      .counter("etcd_network_snapshot_receive_failures", "Snapshot transfers from a leader that failed.", from)
+      .add(succeeded ? 0 : 1);
 }
 
 void MemberOf::build_loop() {
@@ -305,9 +324,12 @@ void MemberOf::build_loop() {
           .snapshot_needed = [this](uint64_t to, uint64_t index_min) { make_snapshot(to, index_min); },
           .snapshot_offered =
               [this](const raft::SnapshotOffer& offer) {
+                snapshot_sender_ = offer.from;
                 receiver_->offer(offer.from, {.term = offer.point.term, .index = offer.point.index});
               },
           .hashes_reported = [this](uint64_t from, auto report) { hash_check_->receive(from, std::move(report)); },
+          .leader_changed =
+              [this](bool has_leader) { around_.activity->no_leader.set(!has_leader, world_.clock.monotonic()); },
       });
 }
 

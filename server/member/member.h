@@ -21,6 +21,7 @@
 #include "member/data/founding.h"
 #include "member/data/generation.h"
 #include "member/integrity/integrity.h"
+#include "member/runtime/activity.h"
 #include "member/runtime/options.h"
 #include "member/runtime/stage.h"
 #include "metrics/registry.h"
@@ -40,6 +41,7 @@ struct Surroundings {
   std::function<void()> on_snapshot_installed = [] {};
   // Called on any thread once serving() fails because the member has diverged.
   std::function<void()> on_diverged = [] {};
+  std::shared_ptr<Activity> activity = std::make_shared<Activity>();
 };
 
 class Member {

@@ -20,6 +20,7 @@
 #include "member/integrity/hash_check.h"
 #include "member/member.h"
 #include "member/runtime/active_store.h"
+#include "member/runtime/request_meters.h"
 #include "member/runtime/stage_thread.h"
 #include "member/snapshot_switch.h"
 #include "member/snapshots/snapshot_make.h"
@@ -62,7 +63,7 @@ class MemberOf final : public Member, private Network::Receiver {
   void save(std::function<void(Result<SnapshotInfo>)> done) override;
   void read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,
                   std::function<void(Result<Bytes>)> done) override;
-  void defragment(std::function<void(Status)> done) override { apply_->give_back(std::move(done)); }
+  void defragment(std::function<void(Status)> done) override;
   void damaged(const Error& error) override { failure_.report(error); }
   watch::Hub& watches() override { return *hub_; }
   auth::Authority& auth() override { return applier_->auth(); }
@@ -87,6 +88,7 @@ class MemberOf final : public Member, private Network::Receiver {
   Status checkpoint_now(wal::WalBatch batch);
   void build_stages();
   void build_snapshot_stages();
+  void count_received_snapshot(bool succeeded);
   void build_loop();
   void build_hash_check();
   void submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes = 0);
@@ -129,8 +131,9 @@ class MemberOf final : public Member, private Network::Receiver {
   World& world_;
   const Options options_;
   const Surroundings around_;
-  metrics::Histogram& wal_sync_;
-  metrics::Histogram& commit_;
+  RequestMeters meters_;
+  ApplyMeter apply_meter_;
+  std::atomic<uint64_t> snapshot_sender_{0};
   metrics::Histogram& pause_;
   metrics::Counter& failed_;
   Failure failure_;

@@ -67,8 +67,23 @@ void MemberOf::transfer_leadership(uint64_t to, std::function<void(Status)> done
 void MemberOf::linearize(std::function<void(Status)> done) {
   if (hash_check_->is_diverged()) return done(serving());
   if (loop_->is_whole_quorum()) return done({});
-  auto later = [this, done](Status status) { reads_->push([done, status] { done(status); }); };
-  if (!loop_->read_index(std::move(later))) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+  auto later = [this, done, began = world_.clock.monotonic()](Status status) {
+    if (!status) meters_.read_indexes_failed.add();
+    if (world_.clock.monotonic() - began > options_.election_timeout) meters_.slow_read_indexes.add();
+    reads_->push([done, status] { done(status); });
+  };
+  if (loop_->read_index(std::move(later))) return;
+  meters_.read_indexes_failed.add();
+  done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+}
+
+void MemberOf::defragment(std::function<void(Status)> done) {
+  meters_.defragmenting.set(1);
+  apply_->give_back([this, done = std::move(done), began = world_.clock.monotonic()](const Status& status) {
+    meters_.defragmenting.set(0);  // requests that overlap finish together
+    if (status) meters_.defragmentation_seconds.observe(metrics::to_seconds(world_.clock.monotonic() - began));
+    done(status);
+  });
 }
 
 void MemberOf::keep_alive(int64_t lease, KeptAlive done) {
@@ -94,7 +109,11 @@ int64_t MemberOf::new_lease_id() {
 
 void MemberOf::save(std::function<void(Result<SnapshotInfo>)> done) {
   if (hash_check_->is_diverged()) return done(::fail(Code::kUnavailable, kErrorDiverged));
-  snapshots_->ask(active_.published().applied_index, std::move(done));
+  snapshots_->ask(active_.published().applied_index,
+                  [this, done = std::move(done), began = world_.clock.monotonic()](Result<SnapshotInfo> made) {
+                    if (made) meters_.snapshot_seconds.observe(metrics::to_seconds(world_.clock.monotonic() - began));
+                    done(std::move(made));
+                  });
 }
 
 void MemberOf::read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,

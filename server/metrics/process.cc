@@ -64,6 +64,8 @@ void Registry::add_process_metrics() {
   counter_from("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", cpu_seconds);
   gauge("process_open_fds", "Number of open file descriptors.", open_descriptors);
   gauge("process_max_fds", "Maximum number of open file descriptors.", descriptors_max);
+  gauge("os_fd_used", "Number of open file descriptors.", open_descriptors);
+  gauge("os_fd_limit", "Maximum number of open file descriptors.", descriptors_max);
   gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.",
         [start] { return start; });
 }

@@ -7,7 +7,10 @@
 #include <prometheus/text_serializer.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <deque>
+#include <map>
 
 #include "base/check.h"
 #include "base/thread.h"
@@ -50,6 +53,10 @@ prometheus::Labels labels_of(const std::vector<Label>& labels) {
   return out;
 }
 
+std::function<std::vector<Sample>()> one_sample(std::vector<Label> labels, std::function<double()> read) {
+  return [labels = std::move(labels), read = std::move(read)] { return std::vector<Sample>{{labels, read()}}; };
+}
+
 }  // namespace
 
 std::vector<double> exponential_buckets(double start, double factor, int count) {
@@ -58,17 +65,21 @@ std::vector<double> exponential_buckets(double start, double factor, int count) 
   return buckets;
 }
 
+std::string id_label(uint64_t id) {
+  std::array<char, 16> digits{};
+  return {digits.data(), std::to_chars(digits.begin(), digits.end(), id, 16).ptr};
+}
+
 struct Registry::Impl {
   struct Asked {
     std::string name;
     std::string help;
     bool is_counter;
-    std::vector<Label> labels;
-    std::function<double()> read;
+    std::function<std::vector<Sample>()> read;
   };
   prometheus::Registry registry;  // has its own lock
   Mutex mutex;
-  std::deque<CounterOf> counters GUARDED_BY(mutex);
+  std::map<const prometheus::Counter*, CounterOf> counters GUARDED_BY(mutex);
   std::deque<GaugeOf> levels GUARDED_BY(mutex);
   std::deque<HistogramOf> histograms GUARDED_BY(mutex);
   std::vector<Asked> asked;
@@ -79,8 +90,9 @@ Registry::~Registry() = default;
 
 Counter& Registry::counter(const std::string& name, const std::string& help, const std::vector<Label>& labels) {
   auto& family = prometheus::BuildCounter().Name(name).Help(help).Register(impl_->registry);
+  prometheus::Counter& counter = family.Add(labels_of(labels));
   MutexLock lock(impl_->mutex);
-  return impl_->counters.emplace_back(family.Add(labels_of(labels)));
+  return impl_->counters.try_emplace(&counter, counter).first->second;
 }
 
 Gauge& Registry::level(const std::string& name, const std::string& help, const std::vector<Label>& labels) {
@@ -98,28 +110,30 @@ Histogram& Registry::histogram(const std::string& name, const std::string& help,
 
 void Registry::gauge(const std::string& name, const std::string& help, std::function<double()> read,
                      std::vector<Label> labels) {
-  impl_->asked.push_back({name, help, false, std::move(labels), std::move(read)});
+  impl_->asked.push_back({name, help, false, one_sample(std::move(labels), std::move(read))});
 }
 
 void Registry::counter_from(const std::string& name, const std::string& help, std::function<double()> read,
                             std::vector<Label> labels) {
-  impl_->asked.push_back({name, help, true, std::move(labels), std::move(read)});
+  impl_->asked.push_back({name, help, true, one_sample(std::move(labels), std::move(read))});
+}
+
+void Registry::gauges(const std::string& name, const std::string& help, std::function<std::vector<Sample>()> read) {
+  impl_->asked.push_back({name, help, false, std::move(read)});
 }
 
 std::string Registry::text() const {
   std::vector<prometheus::MetricFamily> families = impl_->registry.Collect();
   for (const auto& asked : impl_->asked) {
-    prometheus::ClientMetric metric;
-    for (const auto& label : asked.labels) metric.label.push_back({label.name, label.value});
-    (asked.is_counter ? metric.counter.value : metric.gauge.value) = asked.read();
     const auto type = asked.is_counter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
     const auto same = [&](const auto& family) { return family.name == asked.name; };
-    const auto family = std::find_if(families.begin(), families.end(), same);
-    if (family == families.end()) {
-      families.push_back({asked.name, asked.help, type, {std::move(metric)}});
-    } else {
-      CHECK(family->type == type, asked.name);
-      family->metric.push_back(std::move(metric));
+    auto family = std::find_if(families.begin(), families.end(), same);
+    if (family == families.end()) family = families.insert(family, {asked.name, asked.help, type, {}});
+    CHECK(family->type == type, asked.name);
+    for (const Sample& sample : asked.read()) {
+      prometheus::ClientMetric& metric = family->metric.emplace_back();
+      for (const auto& label : sample.labels) metric.label.push_back({label.name, label.value});
+      (asked.is_counter ? metric.counter.value : metric.gauge.value) = sample.value;
     }
   }
   std::sort(families.begin(), families.end(), [](const auto& a, const auto& b) { return a.name < b.name; });

@@ -3,6 +3,8 @@
 // scrape.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -38,6 +40,16 @@ struct Label {
   std::string value;
 };
 
+struct Sample {
+  std::vector<Label> labels;
+  double value = 0;
+};
+
+std::string id_label(uint64_t id);  // in hexadecimal, as etcd labels members
+
+inline double to_seconds(std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); }
+inline double to_millis(std::chrono::nanoseconds time) { return to_seconds(time) * 1000; }
+
 class Registry {
  public:
   Registry();
@@ -57,6 +69,8 @@ class Registry {
              std::vector<Label> labels = {});
   void counter_from(const std::string& name, const std::string& help, std::function<double()> read,
                     std::vector<Label> labels = {});
+  // A family whose label sets change.
+  void gauges(const std::string& name, const std::string& help, std::function<std::vector<Sample>()> read);
   void add_process_metrics();  // process_*: memory, processor time, descriptors, start
 
   std::string text() const;  // Prometheus text format 0.0.4

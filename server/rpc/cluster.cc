@@ -72,7 +72,11 @@ void change(
     std::function<void(Response&)> finish = [](Response&) {}) {
   set_caller(change, call.info);
   auto shared = std::make_shared<http::Reply>(std::move(call.reply));
-  auto answer = [&context, shared, finish = std::move(finish)](Result<apply::Message> done) {
+  shared->mark_wait(true);
+  const bool promotes = change.kind() == MembershipChange::PROMOTE;
+  auto answer = [&context, shared, promotes, finish = std::move(finish)](Result<apply::Message> done) {
+    shared->mark_wait(false);
+    if (promotes) (done ? context.counters.promotions : context.counters.failed_promotions(done.error().code)).add();
     if (!done) return shared->send(::fail(std::move(done.error())));
     auto response = std::make_unique<Response>();
     fill_members(context, *response);

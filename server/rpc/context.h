@@ -72,6 +72,12 @@ struct Counters {
   metrics::Counter& leases_granted;
   metrics::Counter& leases_revoked;
   metrics::Counter& leases_renewed;
+  metrics::Histogram& lease_ttls;
+  metrics::Counter& promotions;
+  metrics::Counter& health_successes;
+  metrics::Counter& health_failures;
+  metrics::Counter& failed_promotions(Code reason);
+  metrics::Registry& registry;
 };
 
 // All outlive the router that the services are registered with.
@@ -137,7 +143,9 @@ void propose(Context& context, conclavepb::Entry command, http::UnaryCall& call)
   set_caller(command, call.info);
   // std::function wants to be copied, a Reply does not.
   auto shared = std::make_shared<http::Reply>(std::move(call.reply));
+  shared->mark_wait(true);
   auto answer = [&context, shared](Result<apply::Message> done) {
+    shared->mark_wait(false);
     if (!done) return shared->send(::fail(std::move(done.error())));
     auto* response = static_cast<Response*>(done->get());
     context.header.fill(response->mutable_header());
@@ -165,7 +173,9 @@ void with_reader(Context& context, size_t io_thread, bool serializable, http::Re
     return;
   }
   auto shared = std::make_shared<http::Reply>(std::move(reply));
+  shared->mark_wait(true);
   context.member.linearize([&context, shared, read = std::move(read)](Status status) mutable {
+    shared->mark_wait(false);
     if (!status) return shared->send(::fail(std::move(status.error())));
     const auto reader = context.member.reader();
     read(*reader, std::move(*shared));

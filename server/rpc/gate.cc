@@ -43,6 +43,7 @@ class GuardedReply final : public http::ReplyTarget {
     if (!std::exchange(started_, true)) recheck();
     if (last ? conclude(nullptr) : verdict_.status.has_value()) reply_.send_part(std::move(part), last);
   }
+  void mark_wait(bool waiting) override { reply_.mark_wait(waiting); }
   bool wanted(uint64_t) const override { return !refused_ && reply_.wanted(); }
   bool surely_wanted(uint64_t) const override { return !refused_ && reply_.surely_wanted(); }
   http::Codec codec() const override { return reply_.codec(); }

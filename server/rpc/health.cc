@@ -126,7 +126,8 @@ void add_checks(http::Router& router, Context& context, const std::string& path,
   }
 }
 
-void answer_health(http::PlainReply& reply, const std::string& reason) {
+void answer_health(Context& context, http::PlainReply& reply, const std::string& reason) {
+  (reason.empty() ? context.counters.health_successes : context.counters.health_failures).add();
   http::PlainResponse response;
   response.body =
       std::string(R"({"health":")") + (reason.empty() ? "true" : "false") + R"(","reason":")" + reason + R"("})";
@@ -144,16 +145,16 @@ void health(Context& context, const http::PlainRequest& request, http::PlainRepl
     if (alarm.alarm() == apply::kDivergedAlarm && alarm.memberid() != context.member.member_id()) continue;
     const std::string name = etcdserverpb::AlarmType_Name(apply::public_kind(alarm.alarm()));
     if (std::find(excluded.begin(), excluded.end(), name) == excluded.end()) {
-      return answer_health(reply, "ALARM " + name);
+      return answer_health(context, reply, "ALARM " + name);
     }
   }
   const bool serializable = http::query_value(request.query, "serializable") == "true";
   if (!serializable && context.member.state().raft.leader == raft::kNobody) {
-    return answer_health(reply, "RAFT NO LEADER");
+    return answer_health(context, reply, "RAFT NO LEADER");
   }
   const auto shared = std::make_shared<http::PlainReply>(std::move(reply));
-  const auto verdict = [shared](const std::string& failure) {
-    answer_health(*shared, failure.empty() ? "" : "RANGE ERROR:" + failure);
+  const auto verdict = [&context, shared](const std::string& failure) {
+    answer_health(context, *shared, failure.empty() ? "" : "RANGE ERROR:" + failure);
   };
   serializable ? serializable_read(context, verdict) : linearizable_read(context, verdict);
 }

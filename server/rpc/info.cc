@@ -2,7 +2,10 @@
 #include <array>
 #include <cinttypes>
 #include <cstdio>
+#include <set>
 
+#include "apply/alarms.h"
+#include "base/code_name.h"
 #include "config/version.h"
 #include "rpc/context.h"
 
@@ -54,11 +57,34 @@ void add_gauges(metrics::Registry& registry, const member::Member& member) {
   registry.gauge("etcd_cluster_version",
                  "Which version is running. 1 for 'cluster_version' label with current cluster version",
                  [] { return 1.0; }, {{"cluster_version", std::string(cluster)}});
-  std::array<char, 20> id{};
-  std::snprintf(id.data(), id.size(), "%llx", static_cast<unsigned long long>(member.member_id()));
+  const std::string id = metrics::id_label(member.member_id());
   registry.gauge("etcd_server_id",
                  "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.",
-                 [] { return 1.0; }, {{"server_id", id.data()}});
+                 [] { return 1.0; }, {{"server_id", id}});
+  registry.gauge("conclave_build_info", "1, labelled with the Conclave release.", [] { return 1.0; },
+                 {{"version", std::string(config::kProgramVersion)}});
+  counter("etcd_server_heartbeat_send_failures_total",
+          "Heartbeats that this member, as the leader, could not queue for a peer.",
+          [](const State& s) { return static_cast<double>(s.raft.heartbeats_dropped); });
+  counter("etcd_debugging_server_lease_expired_total", "Leases that expired while this member was the leader.",
+          [](const State& s) { return static_cast<double>(s.raft.leases_expired); });
+  registry.gauges("etcd_network_known_peers", "1 for each member of the cluster, including this one.", [&member, id] {
+    std::vector<metrics::Sample> samples;
+    for (const apply::Member& peer : member.members())
+      samples.push_back({{{"Local", id}, {"Remote", metrics::id_label(peer.id)}}, 1});
+    return samples;
+  });
+  registry.gauges("etcd_debugging_server_alarms", "1 for each active alarm of the cluster.", [&member] {
+    std::set<std::pair<uint64_t, etcdserverpb::AlarmType>> alarms;
+    for (const auto& alarm : member.alarms()) alarms.emplace(alarm.memberid(), apply::public_kind(alarm.alarm()));
+    std::vector<metrics::Sample> samples;
+    for (const auto& [owner, kind] : alarms) {
+      const std::string type =
+          etcdserverpb::AlarmType_IsValid(kind) ? etcdserverpb::AlarmType_Name(kind) : std::to_string(kind);
+      samples.push_back({{{"alarm_type", type}, {"server_id", metrics::id_label(owner)}}, 1});
+    }
+    return samples;
+  });
 }
 
 void add_watch_gauges(metrics::Registry& registry, watch::Hub& hub) {
@@ -100,7 +126,21 @@ Counters::Counters(metrics::Registry& registry)
       leases_granted(registry.counter("etcd_debugging_lease_granted_total", "The total number of granted leases.")),
       leases_revoked(registry.counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases.")),
       leases_renewed(
-          registry.counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader.")) {}
+          registry.counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader.")),
+      lease_ttls(registry.histogram("etcd_debugging_lease_ttl_total",
+                                    "TTLs of the leases requested from this member, in seconds.",
+                                    metrics::exponential_buckets(1, 2, 24))),
+      promotions(registry.counter("etcd_server_learner_promote_successes",
+                                  "Learner promotions requested from this member that succeeded.")),
+      health_successes(registry.counter("etcd_server_health_success", "Requests for /health that succeeded.")),
+      health_failures(registry.counter("etcd_server_health_failures", "Requests for /health that failed.")),
+      registry(registry) {}
+
+metrics::Counter& Counters::failed_promotions(Code reason) {
+  return registry.counter("etcd_server_learner_promote_failures",
+                          "Learner promotions requested from this member that failed.",
+                          {{"Reason", std::string(code_name(reason))}});
+}
 
 void add_version(http::Router& router) {
   router.plain({.path = "/version", .handler = [](const http::PlainRequest&, http::PlainReply reply) {

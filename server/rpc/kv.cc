@@ -110,7 +110,9 @@ void read_large(Context& context, bool serializable, std::shared_ptr<const Reque
     return context.large->submit(std::make_unique<Read>(context, std::move(request)), std::move(reply), connection);
   }
   auto shared = std::make_shared<http::Reply>(std::move(reply));
+  shared->mark_wait(true);
   context.member.linearize([&context, shared, connection, request = std::move(request)](Status status) mutable {
+    shared->mark_wait(false);
     if (!status) return shared->send(::fail(std::move(status.error())));
     context.large->submit(std::make_unique<Read>(context, std::move(request)), std::move(*shared), connection);
   });

@@ -30,6 +30,7 @@ void grant(Context& context, http::UnaryCall call) {
   auto& lease = *command.mutable_lease_grant();
   lease.set_id(request->id() != 0 ? request->id() : context.member.new_lease_id());
   lease.set_ttl(std::max(request->ttl(), context.member.options().lease_ttl_min_seconds()));
+  context.counters.lease_ttls.observe(static_cast<double>(lease.ttl()));
   propose<LeaseGrantResponse>(context, std::move(command), call);
 }
 

@@ -61,7 +61,7 @@ struct Wal::State {
     CHECK(options.segment_bytes <= kSegmentBytesMax, options.segment_bytes);
   }
 
-  Status write(const WalBatch& batch);
+  Status write(const WalBatch& batch, const Written& written = {});
   void check_follows(const WalBatch& batch) const;
   void remember(const WalBatch& batch);
   Status make_room(uint64_t bytes);
@@ -151,11 +151,11 @@ Result<Wal::Opened> Wal::open(Disk& disk, Options options) {
   return Opened{.wal = std::unique_ptr<Wal>(new Wal(std::move(state))), .contents = std::move(replayed.contents)};
 }
 
-Status Wal::append(const WalBatch& batch) { return state_->write(batch); }
+Status Wal::append(const WalBatch& batch, const Written& written) { return state_->write(batch, written); }
 
 Status Wal::seal() { return state_->write({}); }
 
-Status Wal::State::write(const WalBatch& batch) {
+Status Wal::State::write(const WalBatch& batch, const Written& written) {
   if (failed) return fail(*failed);
   TRY(check_limits(batch));
   check_follows(batch);
@@ -172,6 +172,7 @@ Status Wal::State::write(const WalBatch& batch) {
     if (status.error().code == Code::kResourceExhausted) return status;
     return stop_at(std::move(status.error()));
   }
+  if (written) written(bytes);
   if (Status status = file->sync(); !status) return stop_at(std::move(status.error()));
   tail += bytes;
   ++next_batch;

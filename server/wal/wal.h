@@ -8,6 +8,7 @@
 // supersedes all entries at or above i that were written before it.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -113,7 +114,9 @@ class Wal {
   // kResourceExhausted: there is no room for the next segment (or no descriptor for its file), or (where space is not
   // given before it is written to) for the batch; nothing happened, the same batch may be appended again. Any other
   // error is final: whether the batch is on disk is unknown, and every later call returns the same error.
-  Status append(const WalBatch& batch);
+  // `written` is called between the write and the sync.
+  using Written = std::function<void(uint64_t bytes)>;
+  Status append(const WalBatch& batch, const Written& written = {});
 
   // Prepares the next segment when the current one is half full, a bounded step a call; true when there is more to do.
   // For the idle moments of the stage: without it, append does the same steps, one a batch. Errors as `append`.

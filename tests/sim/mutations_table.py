@@ -116,15 +116,16 @@ TABLE = [
     ]),
     Mutation("read_opened_before_index", "a read's view is opened before its index is known", CLUSTER, [
         ("server/member/member_requests.cc",
-         "auto later = [this, done](Status status) { reads_->push([done, status] { done(status); }); };",
+         "auto later = [this, done, began",
          "auto early = std::make_shared<std::unique_ptr<mvcc::Reader>>(active_.reader());\n"
-         "  auto later = [this, done, early](Status status) {\n"
-         "    reads_->push([this, done, status, early] {\n"
+         "  auto later = [this, done, early, began"),
+        ("server/member/member_requests.cc",
+         "reads_->push([done, status] { done(status); });",
+         "reads_->push([this, done, status, early] {\n"
          "      opened_early_ = std::move(*early);\n"
          "      done(status);\n"
          "      opened_early_.reset();\n"
-         "    });\n"
-         "  };"),
+         "    });"),
         ("server/member/member_of.h", "reader() override { return active_.reader(); }",
          "reader() override { return opened_early_ ? std::move(opened_early_) : active_.reader(); }\n"
          "  std::unique_ptr<mvcc::Reader> opened_early_;"),

@@ -60,6 +60,7 @@ class ReplyTarget {
   virtual void answer(uint64_t call, Answer answer) = 0;
   virtual void answer_now(uint64_t call, const Message& response) = 0;
   virtual void answer_part(uint64_t /*call*/, std::shared_ptr<const Encoded> /*part*/, bool /*last*/) {}
+  virtual void mark_wait(bool /*waiting*/) {}
   virtual bool wanted(uint64_t /*call*/) const { return true; }
   virtual bool surely_wanted(uint64_t call) const { return wanted(call); }
   virtual Codec codec() const { return Codec::kJson; }  // of the parts
@@ -93,6 +94,10 @@ class Reply {
   // memory stays bounded. After the first one that is not the last, fail() and dropping the reply cut the connection
   // off: that is the only way left to say that the answer is not whole.
   void send_part(std::shared_ptr<const Encoded> part, bool last);
+  // For timing: the call begins or stops waiting for consensus.
+  void mark_wait(bool waiting) {
+    if (target_ != nullptr) target_->mark_wait(waiting);
+  }
   // False: nobody waits for the answer any more.
   bool wanted() const { return target_ != nullptr && target_->wanted(call_); }
   // For what must not begin for a client that gave up: false, too, as soon as the call's deadline has passed, and when

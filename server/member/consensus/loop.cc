@@ -14,6 +14,11 @@ constexpr Time kSweepEvery = std::chrono::milliseconds(500);
 constexpr size_t kMessagesWaitingMax = 10'000;
 constexpr size_t kForwardedWaitingMax = 10'000;
 
+bool is_routine(raft::MessageType type) {
+  return lane_of(type) == Network::Lane::kAppend || type == raft::MessageType::kHeartbeat ||
+         type == raft::MessageType::kHeartbeatResponse;
+}
+
 }  // namespace
 
 Loop::Loop(const Options& options, raft::Config config, raft::Restored restored, Parts parts)
@@ -151,6 +156,9 @@ void Loop::take_messages() {
   messages_in_.drain(messages_);
   for (raft::Message& message : messages_) {
     const uint64_t from = message.from;
+    if (log_enabled(LogLevel::kDebug) && !is_routine(message.type)) {
+      log_debug("raft message", {{"type", raft::name(message.type)}, {"from", from}, {"term", message.term}});
+    }
     const Status taken = node_.step(std::move(message));
     if (taken) continue;
     if (taken.error().code == Code::kDataLoss) return parts_.failure.report(taken.error());
@@ -207,6 +215,7 @@ void Loop::take_applied(Time now) {
   uint64_t membership_index = 0;
   bool attributes = false;
   for (const AppliedNote& note : applied_) {
+    if (leads()) leases_expired_ += std::ranges::count_if(note.leases, &apply::LeaseChange::expired);
     leases_.applied(note.leases, now);
     leases_.revocations_refused(note.revocations_refused, now);
     membership_index = std::max(membership_index, note.membership_index);
@@ -226,7 +235,9 @@ void Loop::take_applied(Time now) {
 void Loop::hand_over() {
   while (auto ready = node_.take_ready()) {
     if (ready->soft_state) take_soft_state(*ready->soft_state);
-    for (const raft::Message& message : ready->messages_now) send(parts_.network, message);
+    for (const raft::Message& message : ready->messages_now) {
+      if (!send(parts_.network, message) && message.type == raft::MessageType::kHeartbeat) ++heartbeats_dropped_;
+    }
     if (ready->persists()) {
       WalStage::Job job;
       job.batch = ready->batch;
@@ -262,6 +273,7 @@ void Loop::take_soft_state(const raft::SoftState& soft) {
   if (soft.leader != soft_.leader) {
     if (soft.leader != raft::kNobody) ++leader_changes_;
     forward_.leader_changed();
+    parts_.leader_changed(soft.leader != raft::kNobody);
   }
   soft_ = soft;
   log_info("raft state", {{"role", raft::name(soft_.role)}, {"term", soft_.term}, {"leader", soft_.leader}});
@@ -327,8 +339,9 @@ void Loop::publish() {
   term_.store(node_.term(), std::memory_order_relaxed);
   is_learner_.store(node_.membership().is_learner(node_.id()), std::memory_order_relaxed);
   MutexLock lock(status_mutex_);
-  status_ = {node_.leader(), node_.role(),       node_.term(),    node_.commit_index(),
-             applied_index_, node_.last_index(), leader_changes_, node_.membership().is_learner(node_.id())};
+  status_ = {node_.leader(),      node_.role(),       node_.term(),    node_.commit_index(),
+             applied_index_,      node_.last_index(), leader_changes_, node_.membership().is_learner(node_.id()),
+             heartbeats_dropped_, leases_expired_};
 }
 
 Time Loop::next_time() const {

@@ -46,6 +46,8 @@ struct RaftStatus {
   uint64_t last_index = 0;
   uint64_t leader_changes = 0;
   bool is_learner = false;
+  uint64_t heartbeats_dropped = 0;
+  uint64_t leases_expired = 0;  // while this member led
 };
 
 class Loop final : public Stage {
@@ -65,6 +67,7 @@ class Loop final : public Stage {
     std::function<void(uint64_t to, uint64_t index_min)> snapshot_needed;
     std::function<void(const raft::SnapshotOffer&)> snapshot_offered;
     std::function<void(uint64_t from, conclavepb::HashReport)> hashes_reported = [](auto, const auto&) {};
+    std::function<void(bool has_leader)> leader_changed = [](bool) {};
   };
 
   Loop(const Options& options, raft::Config config, raft::Restored restored, Parts parts);
@@ -197,6 +200,8 @@ class Loop final : public Stage {
   uint64_t membership_index_ = 0;  // the last change that is applied here; at the start all that was applied
   raft::SoftState soft_;
   uint64_t leader_changes_ = 0;
+  uint64_t heartbeats_dropped_ = 0;
+  uint64_t leases_expired_ = 0;
   uint64_t next_read_ = 1;
   std::unordered_map<uint64_t, Read> reads_;
   std::vector<uint64_t> reads_without_leader_;  // they wait for one

@@ -13,11 +13,12 @@ inline Network::Lane lane_of(raft::MessageType type) {
   return bulk ? Network::Lane::kAppend : Network::Lane::kControl;
 }
 
-inline void send(Network* network, const raft::Message& message) {
-  if (network == nullptr) return;
+// False if the message was dropped.
+inline bool send(Network* network, const raft::Message& message) {
+  if (network == nullptr) return false;
   Bytes frame;
   raft::encode(message, frame);
-  (void)network->send(message.to, lane_of(message.type), std::move(frame));
+  return network->send(message.to, lane_of(message.type), std::move(frame));
 }
 
 }  // namespace member

@@ -20,12 +20,20 @@ size_t bytes_of(const std::vector<LogEntry>& entries) {
 
 }  // namespace
 
-WalStage::WalStage(std::unique_ptr<wal::Wal> wal, Clock& clock, Failure& failure, metrics::Histogram& sync_seconds,
-                   std::function<void(raft::BatchNumber)> persisted, std::function<void(const raft::Message&)> send)
+WalStage::WalStage(std::unique_ptr<wal::Wal> wal, Clock& clock, Failure& failure, metrics::Registry& metrics,
+                   Stopwatch& busy, std::function<void(raft::BatchNumber)> persisted,
+                   std::function<void(const raft::Message&)> send)
     : wal_(std::move(wal)),
       clock_(clock),
       failure_(failure),
-      sync_seconds_(sync_seconds),
+      sync_seconds_(metrics.histogram("etcd_disk_wal_fsync_duration_seconds",
+                                      "The latency of a write and sync of the Raft log.",
+                                      metrics::exponential_buckets(0.001, 2, 14))),
+      write_seconds_(metrics.histogram("etcd_disk_wal_write_duration_seconds",
+                                       "The latency of a write to the Raft log, without its sync.",
+                                       metrics::exponential_buckets(0.001, 2, 14))),
+      written_bytes_(metrics.counter("etcd_disk_wal_write_bytes_total", "Bytes appended to the Raft log.")),
+      busy_(busy),
       persisted_(std::move(persisted)),
       send_(std::move(send)),
       inbox_(*this, kJobsMax) {}
@@ -87,10 +95,13 @@ void WalStage::collect_snapshot(Snapshot snapshot) {
   durable_.push_back(std::move(snapshot.durable));
 }
 
-Status WalStage::write() {
+Status WalStage::write(Time begin) {
   if (prepare_) TRY(prepare_());
   prepare_ = nullptr;
-  return wal_->append(batch_);
+  return wal_->append(batch_, [this, begin](uint64_t bytes) {
+    write_seconds_.observe(metrics::to_seconds(clock_.monotonic() - begin));
+    written_bytes_.add(static_cast<double>(bytes));
+  });
 }
 
 Time WalStage::append() {
@@ -99,7 +110,11 @@ Time WalStage::append() {
     finish();
     return kNow;
   }
-  if (auto appended = write(); !appended) {
+  busy_.set(true, begin);
+  const Status appended = write(begin);
+  const Time took = clock_.monotonic() - begin;
+  busy_.set(false, begin + took);
+  if (!appended) {
     if (appended.error().code != Code::kResourceExhausted) {
       failure_.report(appended.error());
       return kWhenWoken;
@@ -116,11 +131,12 @@ Time WalStage::append() {
     failure_.out_of_space(false);
     log_info("the Raft log is writable again; accepting writes");
   }
-  const Time took = clock_.monotonic() - begin;
   sync_seconds_.observe(std::chrono::duration<double>(took).count());
   if (took > std::chrono::seconds(1)) {
     log_warn("slow disk: high latency writing and syncing the Raft log",
              {{"took_ms", std::chrono::duration_cast<std::chrono::milliseconds>(took).count()}});
+  } else if (log_enabled(LogLevel::kDebug)) {
+    log_debug("synced the Raft log", {{"entries", batch_.entries.size()}, {"took_ms", metrics::to_millis(took)}});
   }
   finish();
   return kNow;

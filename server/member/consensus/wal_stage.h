@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/world.h"
+#include "member/runtime/activity.h"
 #include "member/runtime/failure.h"
 #include "member/runtime/stage.h"
 #include "metrics/registry.h"
@@ -40,7 +41,7 @@ class WalStage final : public Stage {
   };
 
   // `persisted` hears the last hand-over that is durable; before that `send` gets what such hand-overs promise others.
-  WalStage(std::unique_ptr<wal::Wal> wal, Clock& clock, Failure& failure, metrics::Histogram& sync_seconds,
+  WalStage(std::unique_ptr<wal::Wal> wal, Clock& clock, Failure& failure, metrics::Registry& metrics, Stopwatch& busy,
            std::function<void(raft::BatchNumber)> persisted, std::function<void(const raft::Message&)> send);
 
   void push(Job job);  // any thread; in order
@@ -53,7 +54,7 @@ class WalStage final : public Stage {
   bool has_batch() const { return last_.has_value() || batch_.mark.has_value() || !durable_.empty(); }
   void collect();
   void collect_snapshot(Snapshot snapshot);
-  Status write();
+  Status write(Time begin);
   Time append();
   void finish();
 
@@ -61,6 +62,9 @@ class WalStage final : public Stage {
   Clock& clock_;
   Failure& failure_;
   metrics::Histogram& sync_seconds_;
+  metrics::Histogram& write_seconds_;
+  metrics::Counter& written_bytes_;
+  Stopwatch& busy_;
   std::function<void(raft::BatchNumber)> persisted_;
   std::function<void(const raft::Message&)> send_;
   Inbox<Job> inbox_;

@@ -16,8 +16,9 @@ TEST(WalStage, LogsASnapshotAfterEarlierEntriesAndIgnoresMarksOfTheReplacedStore
   metrics::Registry metrics;
   std::string steps;
   {
-    WalStage stage(wal::Wal::create(disk, options, {1, 1}, random).value(), real_world().clock, failure,
-                   metrics.histogram("sync", "", {1}), [&](raft::BatchNumber) { steps += "persisted "; }, {});
+    Stopwatch busy;
+    WalStage stage(wal::Wal::create(disk, options, {1, 1}, random).value(), real_world().clock, failure, metrics, busy,
+                   [&](raft::BatchNumber) { steps += "persisted "; }, {});
     WalStage::Job entries;
     entries.batch = raft::BatchNumber{1};
     LogEntry& entry = entries.entries.emplace_back();

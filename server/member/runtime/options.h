@@ -49,6 +49,7 @@ struct Options {
   int64_t quota_bytes = 2LL << 30;     // of the database, without its free pages
   uint64_t cache_bytes = 64ULL << 20;  // all caches together
   AutoCompaction auto_compaction;
+  std::chrono::nanoseconds slow_apply_from = std::chrono::milliseconds(100);
   RowChecks row_checks;
   std::chrono::milliseconds watch_progress_interval{600'000};
   std::chrono::seconds auth_token_ttl{300};  // of simple tokens, since their last use

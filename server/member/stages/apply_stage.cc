@@ -40,8 +40,10 @@ Time ApplyStage::step() {
   std::move(drained_giving_.begin(), drained_giving_.end(), std::back_inserter(giving_));
   drained_giving_.clear();
   if (parts_.gate.parked()) return kWhenWoken;
+  parts_.meter.set_paused(false);
   if (parts_.gate.asked() || parts_.applier.store().pause_needed()) {
     parts_.gate.ask();
+    parts_.meter.set_paused(true);
     parts_.gate.park();
     parts_.checkpoint_needed();
     return kWhenWoken;
@@ -82,8 +84,9 @@ Time ApplyStage::apply_batch() {
       waiting_.pop_front();
     }
   }
-  const Time begin = parts_.clock.monotonic();
+  parts_.meter.begin();
   auto applied = parts_.applier.apply(batch_);
+  parts_.meter.end();
   if (!applied) {
     for (auto it = batch_.rbegin(); it != batch_.rend(); ++it) waiting_.push_front(std::move(*it));
     batch_.clear();
@@ -102,7 +105,7 @@ Time ApplyStage::apply_batch() {
     parts_.failure.out_of_space(false);
     log_info("the disk of the store has space again; accepting writes");
   }
-  parts_.commit_seconds.observe(std::chrono::duration<double>(parts_.clock.monotonic() - begin).count());
+  parts_.meter.batch_committed(batch_, *applied);
   // The loop hears first: a client that was answered may ask for its new lease at once.
   const auto change = std::find_if(batch_.rbegin(), batch_.rend(),
                                    [](const LogEntry& entry) { return entry.type == EntryType::kMembership; });
@@ -115,12 +118,17 @@ Time ApplyStage::apply_batch() {
 }
 
 Time ApplyStage::slice() {
+  parts_.meter.begin();
   auto slice = parts_.applier.step();
+  parts_.meter.end();
   if (!slice) {
     const bool full = slice.error().code == Code::kResourceExhausted;
     if (full) return waiting_.empty() ? parts_.clock.monotonic() + kSpaceRetry : kNow;
     parts_.failure.report(slice.error());
     return kWhenWoken;
+  }
+  if (slice->compacted_rows) {
+    parts_.meter.compaction_slice(slice->compaction_finished, parts_.applier.store().meta().compacted);
   }
   more_slices_ = slice->more;
   answer(std::move(slice->outcomes));
@@ -135,7 +143,9 @@ void ApplyStage::give_back_slice() {
   const int64_t before = free_bytes();
   Status given;
   if (before > 0) {
+    parts_.meter.begin();
     given = parts_.applier.store().vacuum(apply::kVacuumPagesPerSlice);
+    parts_.meter.end();
     if (given && free_bytes() < before) return;
     if (!given && given.error().code != Code::kResourceExhausted) parts_.failure.report(given.error());
   }

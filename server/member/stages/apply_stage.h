@@ -14,7 +14,7 @@
 #include "member/runtime/failure.h"
 #include "member/runtime/stage.h"
 #include "member/runtime/waiters.h"
-#include "metrics/registry.h"
+#include "member/stages/apply_meter.h"
 
 namespace member {
 
@@ -43,7 +43,7 @@ class ApplyStage final : public Stage {
     Waiters& waiters;
     apply::Applier& applier;
     PauseGate& gate;
-    metrics::Histogram& commit_seconds;
+    ApplyMeter& meter;
     uint64_t member_id = 0;
     uint64_t slices_below_bytes = 0;           // of the -wal (checkpoint_from_bytes)
     std::function<void(AppliedNote)> applied;  // to the loop

@@ -1,0 +1,38 @@
+// Times unary calls: latency histograms, a warning for a slow call that says where the time went, and a debug line for
+// every call. It must be the outermost interceptor, and outlive all replies.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/world.h"
+#include "http/router/handler.h"
+#include "member/runtime/activity.h"
+#include "metrics/log_limit.h"
+#include "metrics/registry.h"
+
+class RequestTimer final : public http::Interceptor {
+ public:
+  struct Options {
+    std::chrono::nanoseconds slow_from{};
+    bool extensive = false;  // a histogram for every method
+  };
+  RequestTimer(Clock& clock, const member::Activity& activity, metrics::Registry& registry, Options options)
+      : clock_(clock), activity_(activity), registry_(registry), options_(options) {}
+
+  http::UnaryHandler wrap(const std::string& method, http::UnaryHandler handler) override;
+  http::StreamOpener wrap(const std::string& method, http::StreamOpener open) override;
+
+ private:
+  struct Method;
+  class TimedReply;
+
+  Clock& clock_;
+  const member::Activity& activity_;
+  metrics::Registry& registry_;
+  const Options options_;
+  metrics::LogLimit log_limit_;
+  std::vector<std::shared_ptr<const Method>> methods_;
+};
