@@ -1,6 +1,6 @@
 # A three-member cluster on one machine, with one volume per member:
 #   docker-compose up -d --build       # or: docker compose up -d --build
-#   curl http://localhost:2379/health
+#   docker-compose exec conclave1 conclavectl doctor
 # Members may start in any order, and the cluster tolerates the failure of one.
 # Client ports are published on 127.0.0.1 only: 2379, 2381 and 2383 (override with CONCLAVE_PORT_1 to _3).
 # Containers on this network use the advertised URLs, such as http://conclave1:2379. Peer traffic uses port 2380.

@@ -12,8 +12,9 @@ from harness import SERVER, TIMEOUT, ClusterTest, Ctl, read_until
 
 BUSY, LOST = 121, 122
 # Prints its process ID and that of a detached grandchild, which ignores SIGTERM.
-STUBBORN = ["sh", "-c", "trap 'echo terminated' TERM; setsid sh -c 'trap \"\" TERM; echo $PPID $$; exec sleep 600' &"
-            " while :; do wait; done"]
+STUBBORN = ["sh", "-c", """trap 'echo terminated' TERM
+setsid sh -c 'trap "" TERM; echo $PPID $$; exec sleep 600' &
+while :; do wait; done"""]
 
 
 def is_running(pid):
