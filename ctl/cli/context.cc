@@ -9,8 +9,6 @@
 namespace ctl {
 namespace {
 
-thread_local conclave::ResponseHeader latest_header;
-
 void log_call(const conclave::CallReport& call) {
   print_diagnostic("debug: " + std::string(call.method) + " on " + call.endpoint + ": " +
                    (call.error ? to_string(*call.error) : "ok") + ", attempts: " + std::to_string(call.attempts) +
@@ -40,10 +38,7 @@ const conclave::ClientOptions& Context::options() {
   conclave::ClientOptions options = read_client_options(arguments_);
   for (const std::string& warning : std::exchange(options.environment_warnings, {})) warn(warning);
   const bool debug = arguments_.flag("debug");
-  options.on_call = [debug](const conclave::CallReport& call) {
-    latest_header = call.header;
-    if (debug) log_call(call);
-  };
+  if (debug) options.on_call = log_call;
   if (debug) options.log = [](const conclave::LogLine& line) { print_diagnostic("debug: " + line.text); };
   return options_.emplace(std::move(options));
 }
@@ -57,7 +52,7 @@ conclave::Client Context::connect(const std::string& endpoint) {
   return open_client(std::move(single));
 }
 
-conclave::ResponseHeader Context::header() { return latest_header; }
+conclave::ResponseHeader Context::header() { return conclave::last_response_header(); }
 
 std::stop_token Context::stop() {
   options();  // the password prompt must not run under the signal handlers

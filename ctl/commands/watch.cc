@@ -47,7 +47,8 @@ void run_for_event(const std::vector<std::string>& command, const conclave::Even
     throw Failure(Exit::kError, command[0] + " exited with code " + std::to_string(code));
 }
 
-void print_watch_batch(const Context& context, const conclave::WatchBatch& batch) {
+void print_watch_batch(const Context& context, const conclave::WatchBatch& batch,
+                       const conclave::ResponseHeader& header) {
   Json events = Json::array();
   for (const conclave::Event& event : batch.events) {
     if (context.json()) {
@@ -61,7 +62,7 @@ void print_watch_batch(const Context& context, const conclave::WatchBatch& batch
     print_key_value(context, event.kv);
   }
   if (context.json()) {
-    print_json({{"Header", header_json(batch.header)},
+    print_json({{"Header", header_json(header)},
                 {"Events", events},
                 {"CompactRevision", 0},
                 {"Canceled", false},
@@ -117,7 +118,7 @@ class PrintedWatch {
       throw Failure(Exit::kInterrupted, "watch was canceled: " + gap->reason + "; events after revision " +
                                             std::to_string(number(gap->after)) + " are missing");
     }
-    print_watch_batch(context_, *batch);
+    print_watch_batch(context_, *batch, watch_.header());
     reported_ = batch->revision;
     for (const conclave::Event& event : batch->events) {
       if (!command_.empty()) run_for_event(command_, event);
@@ -128,7 +129,7 @@ class PrintedWatch {
   void print_progress() {
     reported_ = watch_.synced();
     if (!context_.json()) print_line("progress notify: " + std::to_string(number(reported_)));
-    print_watch_batch(context_, {.header = {.revision = reported_}});
+    print_watch_batch(context_, {}, {.revision = reported_});
   }
 
  private:

@@ -18,8 +18,10 @@ struct CallReport {
   int attempts = 0;
   std::optional<Error> error = std::nullopt;  // with its code and outcome; nothing: the call succeeded
   std::chrono::nanoseconds duration{0};       // all attempts and pauses; it ends when the report is made
-  ResponseHeader header = {};                 // all zero if the call failed
 };
+
+// The header of the response to the latest blocking request of this thread, on any client. All zero if it failed.
+ResponseHeader last_response_header() noexcept;
 
 }  // namespace v1
 }  // namespace conclave

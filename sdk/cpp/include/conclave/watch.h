@@ -47,7 +47,6 @@ struct WatchBatch {
   std::optional<Gap> gap = std::nullopt;  // comes before the events of this batch
   Revision revision{};                    // of all events of this batch; synthetic ones: at which they hold
   std::vector<Event> events = {};         // empty only when there is a gap
-  ResponseHeader header = {};             // of the message that carried the events; all zero with a gap
 };
 
 struct WatchOptions {
@@ -80,6 +79,9 @@ class [[nodiscard]] Watch {
 
   // All events up to this revision have been handed out by next().
   Revision synced() const;
+
+  // The header of the latest message with events, which next() may not have returned yet. All zero before the first.
+  ResponseHeader header() const;
 
   // How long ago a member last said that there was nothing more to tell than what is here (next() may still have to
   // hand it out). Where nothing happens it says so every 15 s; a larger value means that the watch is cut off or

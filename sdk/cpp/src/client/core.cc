@@ -9,6 +9,13 @@
 #include "codec/codec.h"
 #include "runtime/thread.h"
 
+namespace conclave::inline v1 {
+namespace {
+thread_local ResponseHeader latest_response_header;
+}
+ResponseHeader last_response_header() noexcept { return latest_response_header; }
+}  // namespace conclave::inline v1
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -128,6 +135,7 @@ Result<Reply> Core::call(Request request, const std::stop_token& stop) {
   wait->done.wait(lock, [&] { return wait->result.has_value(); });
   lock.unlock();
   tell(call->report());
+  latest_response_header = *wait->result ? decode_header((*wait->result)->json) : ResponseHeader{};
   return std::move(*wait->result);
 }
 

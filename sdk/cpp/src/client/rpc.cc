@@ -292,7 +292,6 @@ void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   exchange_ = nullptr;
   report_.method = std::string_view(request_.path).substr(kVersionPath.size());
   if (report_.attempts > 0) report_.endpoint = core_->endpoints().url(endpoint_);
-  if (result) report_.header = decode_header(result->json);
   if (!result) report_.error = result.error();
   report_.duration = BootClock::now() - started_at_;
   const Done done = std::move(done_);

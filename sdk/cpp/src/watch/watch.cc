@@ -71,6 +71,8 @@ Result<WatchBatch> Watch::next(CallOptions call) {
 
 Revision Watch::synced() const { return (*impl_->watch)->synced(); }
 
+ResponseHeader Watch::header() const { return (*impl_->watch)->header(); }
+
 std::chrono::milliseconds Watch::lag() const { return (*impl_->watch)->lag(); }
 
 void Watch::close() { impl_->watch->close(); }

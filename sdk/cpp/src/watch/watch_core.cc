@@ -116,13 +116,12 @@ void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
 void WatchCore::on_events(std::uint64_t stream, const Json& result) {
   change([&](After& after) {
     if (end_ || stream != stream_) return;
-    const ResponseHeader header = decode_header(result);
+    header_ = decode_header(result);
     WatchBatch batch;
     const auto flush = [&] {
       const std::int64_t revision = number(batch.revision);
       if (!batch.events.empty() && revision > queued_) {
         begin_at(revision + 1);
-        batch.header = header;
         if (options_.relist) known_.apply(batch);
         queue(after, std::move(batch));
       }
@@ -245,6 +244,12 @@ std::chrono::milliseconds WatchCore::lag() const {
   std::scoped_lock lock(mutex_);
   const TimePoint fresh_at = at_tip_ ? std::max(fresh_at_, heard_at) : fresh_at_;
   return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - fresh_at);
+}
+
+ResponseHeader WatchCore::header() const {
+  if (core_->forked()) return {};
+  std::scoped_lock lock(mutex_);
+  return header_;
 }
 
 Revision WatchCore::synced() const {

@@ -43,6 +43,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   std::optional<Error> ended() const;  // once the queue is empty
   Status wait_ready(TimePoint deadline, const std::stop_token& stop);
   Revision synced() const;
+  ResponseHeader header() const;
   std::chrono::milliseconds lag() const;
   void on_reset(const Reset& reset) override;  // tells a gap and goes on in the new history
 
@@ -116,6 +117,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   bool ready_ = false;
   bool paused_ = false;  // the queue is full; no stream carries the watch until half of it is read
   std::optional<Error> end_;
+  ResponseHeader header_;
   std::deque<WatchBatch> queue_;
   std::size_t queue_bytes_ = 0;
 
