@@ -42,6 +42,7 @@ find_program(ETCD etcd)
 process_test(migration migration ${server} ${ETCD})
 process_test(unattended unattended ${server} $<TARGET_FILE:stuck_disk>)
 process_test(metrics metrics ${server} $<TARGET_FILE:stuck_disk>)
+process_test(monitoring monitoring ${server})
 process_test(operations operations ${server} $<TARGET_FILE:denied_write_out>)
 
 set(CONCLAVE_TEST_KILLS 30 CACHE STRING "SIGKILLs in process_kill")

@@ -1,0 +1,161 @@
+# Alert rules for Conclave. The thresholds are starting points. Run `promtool test rules alerts_test.yml` after a change.
+groups:
+  - name: conclave
+    rules:
+      - alert: ConclaveNoLeader
+        expr: etcd_server_has_leader{job=~"conclave.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has no leader and serves no writes or linearizable reads.'
+          action: >-
+            Run conclavectl doctor. Start the stopped members, or repair the network between them. If a majority is lost
+            permanently, see "Quorum loss" in docs/backup.md.
+
+      - alert: ConclaveSlowWalSync
+        expr: >-
+          histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"conclave.*"}[5m])) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The 99th percentile of Raft log syncs on {{ $labels.instance }} is {{ $value | humanizeDuration }}, over 10
+            ms.
+          action: Reduce competing I/O, or move the log to a faster disk with --wal-dir.
+
+      - alert: ConclavePeerSendFailures
+        expr: rate(etcd_network_peer_sent_failures_total{job=~"conclave.*"}[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} keeps failing to send messages to member {{ $labels.To }}.'
+          action: >-
+            Find that ID in conclavectl member list. Check that the member runs and that its peer URL is reachable; the
+            log of the sender names the cause.
+
+      - alert: ConclaveMemberDown
+        expr: up{job=~"conclave.*"} == 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not respond to scrapes.'
+          action: Read its log and restart it. If its data is lost, see "Replace a failed member" in docs/cluster.md.
+
+      - alert: ConclaveInsufficientMembers
+        expr: >-
+          avg by (job) (up{job=~"conclave.*"} unless on (job, instance) last_over_time(etcd_server_is_learner[1d]) == 1)
+          <= 0.5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No majority of the voters of {{ $labels.job }} responds to scrapes.
+          action: Start the stopped members. If a majority is lost permanently, see "Quorum loss" in docs/backup.md.
+
+      - alert: ConclaveFrequentElections
+        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~"conclave.*"}[15m])) > 4
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} changed its leader more than four times in 15 minutes.'
+          action: Check disk latency, peer round-trip time and CPU load. On a slow network, raise --election-timeout.
+
+      - alert: ConclaveNoSpaceAlarm
+        expr: max by (job) (conclave_alarm_active{alarm="NOSPACE"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has a NOSPACE alarm and rejects writes that need space.'
+          action: >-
+            Delete keys and run conclavectl compaction, free disk space, or raise --quota-backend-bytes. See "Alarms" in
+            docs/maintenance.md.
+
+      - alert: ConclaveCorruptAlarm
+        expr: max by (job) (conclave_alarm_active{alarm="CORRUPT"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has a CORRUPT alarm.'
+          action: >-
+            Run conclavectl doctor, which names the member and the remedy. See "Compare members" in docs/monitoring.md.
+
+      - alert: ConclaveMemberDiverged
+        expr: conclave_member_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The data of {{ $labels.instance }} differs from that of the majority, and it has stopped serving.
+          action: Replace the member and check its hardware. See "A diverged member" in docs/monitoring.md.
+
+      - alert: ConclaveQuotaNearlyFull
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes{job=~"conclave.*"} / (etcd_server_quota_backend_bytes > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.'
+          action: Run conclavectl compaction, set --auto-compaction-retention, or raise --quota-backend-bytes.
+
+      - alert: ConclaveDiskNearlyFull
+        expr: >-
+          conclave_disk_available_bytes < 2^30 or conclave_disk_available_bytes{directory="data"} < ignoring (directory)
+          group_left 2 * etcd_mvcc_db_total_size_in_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The disk of the {{ $labels.directory }} directory of {{ $labels.instance }} has only {{ $value |
+            humanize1024 }}B free.
+          action: Free or add disk space. Keep 1 GiB free, and twice the database size for snapshots.
+
+      - alert: ConclaveApplyBacklog
+        expr: etcd_server_proposals_committed_total{job=~"conclave.*"} - etcd_server_proposals_applied_total > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} committed entries that it has not applied.'
+          action: >-
+            Look for "slow apply" in its log. Reduce the write load, or give the member a faster disk or more CPU.
+
+      - alert: ConclaveBackupOverdue
+        expr: time() - conclave_backup_last_success_timestamp_seconds > 2 * conclave_backup_interval_seconds
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has completed no backup for two intervals.'
+          action: Look for "backup failed" in its log, and check that the disk of --backup-dir responds.
+
+      - alert: ConclaveBackupFailing
+        expr: increase(conclave_backup_failures_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Backups of {{ $labels.instance }} keep failing.
+          action: Fix the cause that "backup failed" names in its log. The member retries by itself.
+
+      - alert: ConclaveCertificateExpiring
+        expr: conclave_tls_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The {{ $labels.file }} file of the {{ $labels.port }} port of {{ $labels.instance }} expires within 14 days,
+            or has expired.
+          action: Replace the file; no restart is needed. See "Rotation" in docs/tls.md.
+
+      - alert: ConclaveCertificateReloadFailing
+        expr: conclave_tls_reload_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot load a changed TLS file of its {{ $labels.port }} port.'
+          action: Fix the file that the log names before the member restarts. The previous version is still active.
+
+      - alert: ConclaveFileDescriptorsLow
+        expr: os_fd_used{job=~"conclave.*"} / os_fd_limit > 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.'
+          action: Raise the open file limit, or find the client that keeps so many connections open.
+
+      - alert: ConclaveAuditRecordsLost
+        expr: increase(conclave_audit_records_lost_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} could not write some audit records.'
+          action: Check the free space, permissions and latency of the disk of --audit-log.

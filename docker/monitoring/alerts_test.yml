@@ -1,0 +1,218 @@
+# Unit tests for `promtool test rules`. In each, the member or job named "bad" must fire the alert. The one named "good"
+# is just within the threshold, or recovers in time, and must never fire it.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: ConclaveNoLeader
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_has_leader{job="conclave", instance="bad"}', values: 0x30}
+      - {series: 'etcd_server_has_leader{job="conclave", instance="good"}', values: 1 0 1x28}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveNoLeader", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveSlowWalSync
+    interval: 1m
+    input_series:
+      - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="conclave", instance="bad", le="0.008"}'
+        values: 0+950x30
+      - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="conclave", instance="bad", le="0.016"}'
+        values: 0+1000x30
+      - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="conclave", instance="bad", le="+Inf"}'
+        values: 0+1000x30
+      - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="conclave", instance="good", le="0.008"}'
+        values: 0+990x30
+      - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="conclave", instance="good", le="0.016"}'
+        values: 0+1000x30
+      - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="conclave", instance="good", le="+Inf"}'
+        values: 0+1000x30
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveSlowWalSync", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclavePeerSendFailures
+    interval: 1m
+    input_series:
+      - {series: 'etcd_network_peer_sent_failures_total{job="conclave", instance="bad"}', values: 0+5x30}
+      - {series: 'etcd_network_peer_sent_failures_total{job="conclave", instance="good"}', values: 0x14 50x15}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclavePeerSendFailures", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveMemberDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="conclave", instance="bad"}', values: 0x30}
+      - {series: 'up{job="conclave", instance="good"}', values: 1 0 0 1x27}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveMemberDown", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveInsufficientMembers
+    interval: 1m
+    input_series:
+      - {series: 'up{job="conclave-bad", instance="a"}', values: 1x30}
+      - {series: 'up{job="conclave-bad", instance="b"}', values: 0x30}
+      - {series: 'up{job="conclave-good", instance="a"}', values: 1x30}
+      - {series: 'up{job="conclave-good", instance="b"}', values: 1x30}
+      - {series: 'up{job="conclave-good", instance="c"}', values: 0x30}
+      - {series: 'up{job="conclave-good", instance="learner"}', values: 0x30}
+      - {series: 'etcd_server_is_learner{job="conclave-good", instance="learner"}', values: '1'}
+    promql_expr_test:
+      - expr: count by (job) (last_over_time(ALERTS{alertname="ConclaveInsufficientMembers", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
+
+  - name: ConclaveFrequentElections
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_leader_changes_seen_total{job="conclave-bad", instance="a"}', values: 0+1x30}
+      - {series: 'etcd_server_leader_changes_seen_total{job="conclave-good", instance="a"}', values: 1x8 2 3 4x20}
+    promql_expr_test:
+      - expr: count by (job) (last_over_time(ALERTS{alertname="ConclaveFrequentElections", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
+
+  - name: ConclaveNoSpaceAlarm
+    interval: 1m
+    input_series:
+      - {series: 'conclave_alarm_active{job="conclave-bad", instance="a", alarm="NOSPACE"}', values: 1x30}
+      - {series: 'conclave_alarm_active{job="conclave-good", instance="a", alarm="NOSPACE"}', values: 0x30}
+      - {series: 'conclave_alarm_active{job="conclave-good", instance="a", alarm="CORRUPT"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (job) (last_over_time(ALERTS{alertname="ConclaveNoSpaceAlarm", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
+
+  - name: ConclaveCorruptAlarm
+    interval: 1m
+    input_series:
+      - {series: 'conclave_alarm_active{job="conclave-bad", instance="a", alarm="CORRUPT"}', values: 1x30}
+      - {series: 'conclave_alarm_active{job="conclave-good", instance="a", alarm="CORRUPT"}', values: 0x30}
+      - {series: 'conclave_alarm_active{job="conclave-good", instance="a", alarm="NOSPACE"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (job) (last_over_time(ALERTS{alertname="ConclaveCorruptAlarm", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
+
+  - name: ConclaveMemberDiverged
+    interval: 1m
+    input_series:
+      - {series: 'conclave_member_diverged{job="conclave", instance="bad"}', values: 1x30}
+      - {series: 'conclave_member_diverged{job="conclave", instance="good"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveMemberDiverged", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveQuotaNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="conclave", instance="bad"}', values: 81x30}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="conclave", instance="good"}', values: 79x30}
+      - {series: 'etcd_server_quota_backend_bytes{job="conclave", instance="bad"}', values: 100x30}
+      - {series: 'etcd_server_quota_backend_bytes{job="conclave", instance="good"}', values: 100x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveQuotaNearlyFull", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveDiskNearlyFull
+    interval: 1m
+    input_series:
+      - series: 'conclave_disk_available_bytes{job="conclave", instance="bad", directory="data"}'
+        values: 3000000000x30
+      - series: 'conclave_disk_available_bytes{job="conclave", instance="good", directory="data"}'
+        values: 5000000000x30
+      - series: 'conclave_disk_available_bytes{job="conclave", instance="bad", directory="wal"}'
+        values: 1000000000x30
+      - series: 'conclave_disk_available_bytes{job="conclave", instance="good", directory="wal"}'
+        values: 2000000000x30
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="conclave", instance="bad"}', values: 2000000000x30}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="conclave", instance="good"}', values: 2000000000x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveDiskNearlyFull", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 2}]
+
+  - name: ConclaveApplyBacklog
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_proposals_committed_total{job="conclave", instance="bad"}', values: 1001+500x30}
+      - {series: 'etcd_server_proposals_committed_total{job="conclave", instance="good"}', values: 1000+500x30}
+      - {series: 'etcd_server_proposals_applied_total{job="conclave", instance="bad"}', values: 0+500x30}
+      - {series: 'etcd_server_proposals_applied_total{job="conclave", instance="good"}', values: 0+500x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveApplyBacklog", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveBackupOverdue
+    interval: 1m
+    input_series:
+      - {series: 'conclave_backup_last_success_timestamp_seconds{job="conclave", instance="bad"}', values: 0x30}
+      - {series: 'conclave_backup_last_success_timestamp_seconds{job="conclave", instance="good"}', values: 0+60x30}
+      - {series: 'conclave_backup_interval_seconds{job="conclave", instance="bad"}', values: 60x30}
+      - {series: 'conclave_backup_interval_seconds{job="conclave", instance="good"}', values: 60x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveBackupOverdue", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveBackupFailing
+    interval: 1m
+    input_series:
+      - {series: 'conclave_backup_failures_total{job="conclave", instance="bad"}', values: 0+1x30}
+      - {series: 'conclave_backup_failures_total{job="conclave", instance="good"}', values: 0x10 1x19}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveBackupFailing", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'conclave_tls_expiry_timestamp_seconds{job="conclave", instance="bad"}', values: 1200000x30}
+      - {series: 'conclave_tls_expiry_timestamp_seconds{job="conclave", instance="good"}', values: 1300000x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveCertificateExpiring", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveCertificateReloadFailing
+    interval: 1m
+    input_series:
+      - {series: 'conclave_tls_reload_failing{job="conclave", instance="bad"}', values: 1x30}
+      - {series: 'conclave_tls_reload_failing{job="conclave", instance="good"}', values: 0 1 1 0x27}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveCertificateReloadFailing", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveFileDescriptorsLow
+    interval: 1m
+    input_series:
+      - {series: 'os_fd_used{job="conclave", instance="bad"}', values: 71x30}
+      - {series: 'os_fd_used{job="conclave", instance="good"}', values: 69x30}
+      - {series: 'os_fd_limit{job="conclave", instance="bad"}', values: 100x30}
+      - {series: 'os_fd_limit{job="conclave", instance="good"}', values: 100x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveFileDescriptorsLow", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveAuditRecordsLost
+    interval: 1m
+    input_series:
+      - {series: 'conclave_audit_records_lost_total{job="conclave", instance="bad"}', values: 0x15 1x14}
+      - {series: 'conclave_audit_records_lost_total{job="conclave", instance="good"}', values: 7x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveAuditRecordsLost", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
