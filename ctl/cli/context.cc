@@ -1,5 +1,7 @@
 #include "ctl/cli/context.h"
 
+#include <unistd.h>
+
 #include <utility>
 
 #include "ctl/cli/global_options.h"
@@ -32,6 +34,10 @@ Context::Context(const Arguments& arguments, Output output) : arguments_(argumen
 }
 
 void Context::show(const Table& table) const { format_ == Format::kTable ? print_table(table) : print_rows(table); }
+
+void Context::show_with_header(const Table& table) const {
+  !arguments_.given("write-out") && ::isatty(STDOUT_FILENO) == 1 ? print_table(table) : show(table);
+}
 
 const conclave::ClientOptions& Context::options() {
   if (options_) return *options_;

@@ -24,7 +24,8 @@ class Context {
   Format format() const { return format_; }
   bool json() const { return format_ == Format::kJson; }
   bool hex() const { return arguments_.flag("hex"); }
-  void show(const Table& table) const;  // with borders for -w table, otherwise as plain rows
+  void show(const Table& table) const;              // with borders for -w table, otherwise as plain rows
+  void show_with_header(const Table& table) const;  // likewise, but the default on a terminal is a table
 
   // The first call of these three may prompt for the password. After it, options() and connect() are thread-safe.
   const conclave::ClientOptions& options();

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <cstdlib>
 #include <map>
+#include <numeric>
 #include <utility>
 
 #include "ctl/cli/scanner.h"
@@ -19,9 +20,34 @@ Failure usage_failure(const CommandPath& path, const std::string& problem) {
   return Failure(Exit::kBadArguments, problem + "; see \"" + full_name(path) + " --help\"");
 }
 
+std::size_t edit_distance(const std::string& from, const std::string& to) {
+  std::vector<std::size_t> row(to.size() + 1);
+  std::iota(row.begin(), row.end(), 0);
+  for (const char letter : from) {
+    std::size_t diagonal = row[0]++;
+    for (std::size_t i = 1; i < row.size(); ++i)
+      diagonal =
+          std::exchange(row[i], std::min({row[i] + 1, row[i - 1] + 1, diagonal + (letter == to[i - 1] ? 0 : 1)}));
+  }
+  return row.back();
+}
+
+// `known` holds commands or options. Returns nothing if none is close to `word`.
+template <class Named>
+std::string suggestion(const std::string& word, const std::vector<Named>& known, const std::string& prefix) {
+  const auto distance = [&](const Named& one) { return edit_distance(word, prefix + one.name); };
+  const auto closest = std::ranges::min_element(known, {}, distance);
+  if (word.size() < 4 || closest == known.end() || distance(*closest) > 2) return {};
+  return " (did you mean " + prefix + closest->name + "?)";
+}
+
 void reject_unknown_option(const CommandPath& path, const std::string& word) {
-  if (word.size() > 1 && word[0] == '-' && std::isdigit(static_cast<unsigned char>(word[1])) == 0)
-    throw usage_failure(path, "unknown option " + word.substr(0, word.find('=')));
+  if (word.size() < 2 || word[0] != '-' || std::isdigit(static_cast<unsigned char>(word[1])) != 0) return;
+  const std::string name = word.substr(0, word.find('='));
+  std::string hint = suggestion(name, options_of(path), "--");
+  if (hint.empty() && path.back()->usage.find("-- COMMAND") != std::string::npos)
+    hint = " (put \"--\" before a command)";
+  throw usage_failure(path, "unknown option " + name + hint);
 }
 
 Arguments::Setting find_setting(const Option& option, const OptionValues& values) {
@@ -72,7 +98,8 @@ std::vector<std::string> descend(std::vector<std::string> words, Invocation& inv
     } else if (words.front() == "help") {
       invocation.help = true;
     } else {
-      throw usage_failure(path, "unknown command \"" + words.front() + "\"");
+      throw usage_failure(
+          path, "unknown command \"" + words.front() + "\"" + suggestion(words.front(), path.back()->subcommands, ""));
     }
     words.erase(words.begin());
   }

@@ -32,20 +32,17 @@ void run_doctor(Context& context, const Arguments& arguments) {
   const Severity failing = arguments.flag("strict") ? Severity::kWarning : Severity::kCritical;
   const Survey survey = survey_cluster(context.options());
   Severity worst = Severity::kOk;
-  Table table{.header = {"result", "check", "finding", "advice"}, .align_left = true};
   Json list = Json::array();
   for (const auto& [check, run] : kDoctorChecks) {
     for (const Finding& finding : run(survey)) {
       worst = std::max(worst, finding.severity);
       const char* severity = kSeverityNames.at(static_cast<std::size_t>(finding.severity));
-      if (context.format() == Format::kSimple) print_finding(severity, check, finding);
-      table.rows.push_back({severity, check, finding.message, finding.advice});
+      if (!context.json()) print_finding(severity, check, finding);
       list.push_back(
           {{"result", severity}, {"check", check}, {"finding", finding.message}, {"advice", finding.advice}});
     }
   }
   if (context.json()) print_json(list);
-  if (context.format() == Format::kTable) print_table(table);
   flush_output();
   if (worst >= failing) throw Failure(Exit::kError);
 }

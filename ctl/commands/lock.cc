@@ -131,7 +131,7 @@ void run_locks(Context& context, const Arguments& arguments) {
                                     {"lease", lease}}));
     }
   }
-  context.json() ? print_json(list) : context.show(table);
+  context.json() ? print_json(list) : context.show_with_header(table);
 }
 
 void observe_election(Context& context, const std::string& name) {

@@ -66,7 +66,7 @@ void run_service_list(Context& context, const Arguments& /*arguments*/) {
     table.rows.push_back({name, std::to_string(now->instances.size()), std::to_string(usable)});
     list.push_back({{"service", name}, {"instances", now->instances.size()}, {"usable", usable}});
   }
-  context.json() ? print_json(list) : context.show(table);
+  context.json() ? print_json(list) : context.show_with_header(table);
 }
 
 void run_service_show(Context& context, const Arguments& arguments) {
@@ -80,7 +80,7 @@ void run_service_show(Context& context, const Arguments& arguments) {
     table.rows.push_back(instance_row(instance));
     list.push_back(instance_json(instance));
   }
-  context.json() ? print_json(list) : context.show(table);
+  context.json() ? print_json(list) : context.show_with_header(table);
 }
 
 void print_instance_event(const Context& context, const std::string& event, const conclave::Instance& instance) {

@@ -71,7 +71,8 @@ void log_registration(const std::string& name, conclave::RegistrationState state
                                                      {State::kDisplaced, "replaced by an instance with the same ID"},
                                                      {State::kDraining, "draining"},
                                                      {State::kGone, "deregistered"}};
-  print_diagnostic("conclavectl: " + name + ": " + texts.at(state) + (why.empty() ? "" : " (" + why + ")"));
+  print_diagnostic("conclavectl: " + name + ": " + texts.at(state) +
+                   (state == State::kRegistering && !why.empty() ? ": " + why : ""));
 }
 
 void run_service_register(Context& context, const Arguments& arguments) {
@@ -87,7 +88,9 @@ void run_service_register(Context& context, const Arguments& arguments) {
   };
   // An outage of the cluster does not keep the program from starting, so it has to show in the log.
   conclave::ClientOptions options = context.options();
-  options.log = [](const conclave::LogLine& line) { print_diagnostic("conclavectl: " + line.text); };
+  options.log = [](const conclave::LogLine& line) {
+    if (line.level != conclave::LogLevel::kInfo) print_diagnostic("conclavectl: " + line.text);
+  };
   const std::stop_token stop = context.stop();
   const conclave::Client client = conclave::Client::open(options).or_throw();
   conclave::Registry registry(client, {.ttl = std::chrono::seconds(arguments.integer("ttl"))});

@@ -1,6 +1,5 @@
 // export and import.
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -74,6 +73,12 @@ std::chrono::seconds remaining_ttl(const conclave::Client& client, conclave::Lea
   return std::max(std::move(info).or_throw().remaining, std::chrono::seconds(1));
 }
 
+std::optional<std::uint64_t> regular_file_size(std::FILE* stream) {
+  struct stat file {};
+  if (::fstat(::fileno(stream), &file) != 0 || !S_ISREG(file.st_mode)) return std::nullopt;
+  return file.st_size;
+}
+
 bool names_a_file(const Arguments& arguments) {
   return !arguments.positional.empty() && arguments.positional[0] != "-";
 }
@@ -91,6 +96,7 @@ void run_export(Context& context, const Arguments& arguments) {
   const auto total = static_cast<std::uint64_t>(page.count);
   std::uint64_t keys = 0;
   std::map<conclave::LeaseId, std::chrono::seconds> ttls = {{conclave::LeaseId{}, {}}};
+  const bool shows_progress = file || regular_file_size(stdout);  // the reader of a pipe may write to the terminal
   Progress progress("Exporting", "keys");
   while (true) {
     for (conclave::KeyValue& kv : page.kvs) {
@@ -99,7 +105,7 @@ void run_export(Context& context, const Arguments& arguments) {
       emit(export_key_line({.kv = std::move(kv), .ttl = ttl->second}));
     }
     keys += page.kvs.size();
-    if (file || ::isatty(STDOUT_FILENO) == 0) progress.update(keys, total);
+    if (shows_progress) progress.update(keys, total);
     if (!page.more) break;
     page = pages.next();
   }
@@ -111,13 +117,13 @@ void run_export(Context& context, const Arguments& arguments) {
 
 // Validates a regular file before anything is written, and returns its number of keys. A pipe can be read only once.
 std::uint64_t validate_import(std::FILE* input, const std::string& name) {
-  struct stat file {};
-  if (::fstat(::fileno(input), &file) != 0 || !S_ISREG(file.st_mode)) return 0;
+  const auto size = regular_file_size(input);
+  if (!size) return 0;
   const long start = std::ftell(input);
   std::uint64_t keys = 0;
   Progress progress("Checking");
   for (ExportReader reader(input, name); reader.next(); ++keys) {
-    if (keys % 64 == 0) progress.update(std::ftell(input), file.st_size);
+    if (keys % 64 == 0) progress.update(std::ftell(input), *size);
   }
   if (std::fseek(input, start, SEEK_SET) != 0) throw io_failure("cannot read " + name);
   return keys;
@@ -141,6 +147,8 @@ void run_import(Context& context, const Arguments& arguments) {
   if (names_a_file(arguments) && !file) throw io_failure("cannot open " + name);
   std::FILE* input = file ? file.get() : stdin;
   const std::uint64_t total = validate_import(input, name);
+  // A read from a pipe cannot be stopped, so there a signal keeps its default effect.
+  const std::stop_token stop = total != 0 ? context.stop() : std::stop_token();
   Importer importer(context.client(), arguments.flag("overwrite"));
   const Importer::Counts& counts = importer.counts();
   try {
@@ -148,9 +156,10 @@ void run_import(Context& context, const Arguments& arguments) {
     Progress progress("Importing", "keys");
     for (std::uint64_t keys = 1; auto key = reader.next(); ++keys) {
       importer.add(std::move(*key));
-      if (total != 0) progress.update(keys, total);  // in a pipeline, export draws the bar
+      progress.update(keys, total);
+      if (stop.stop_requested()) throw Failure(Exit::kInterrupted, "interrupted");
     }
-    importer.flush();
+    importer.finish();
   } catch (const std::exception&) {
     print_diagnostic(import_summary(counts) + " before the error. The import can be repeated.");
     throw;

@@ -37,13 +37,15 @@ Finding quorum_summary(const Survey& survey) {
                             : "Repair the members below before you restart or upgrade another one."};
 }
 
-Finding unreachable_member(const MemberSurvey& found) {
-  const std::string remove = "conclavectl member remove " + hex_id(found.member.id);
-  if (found.endpoint.empty())
-    return {Severity::kWarning, found.name() + " was added, but has not started", "Start it, or run: " + remove};
-  return {
-      Severity::kWarning, found.name() + " was not checked: " + found.endpoint + ": " + found.error,
-      "Start it. If it runs at another address, add that to --endpoints. If it is lost permanently, run: " + remove};
+Finding unreachable_member(const MemberSurvey& found, bool has_quorum) {
+  const std::string otherwise =  // a removal needs a quorum
+      has_quorum ? " If it is lost permanently, run: conclavectl member remove " + hex_id(found.member.id) : "";
+  if (found.endpoint.empty()) {
+    return {Severity::kWarning, found.name() + " was added, but has not joined",
+            "Start it with --initial-cluster-state=existing and an empty data directory." + otherwise};
+  }
+  return {Severity::kWarning, found.name() + " was not checked: " + found.endpoint + ": " + found.error,
+          "Start it. If it runs at another address, add that to --endpoints." + otherwise};
 }
 
 Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64_t id) {
@@ -52,8 +54,8 @@ Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64
   const std::string alarm = type + " on " + (is_member ? owner->name() : "ID " + hex_id(id));
   if (type == "NOSPACE") {
     return {Severity::kCritical, alarm + ": the cluster rejects writes",
-            "Delete keys and run conclavectl compaction, or raise --quota-backend-bytes. Conclave then clears its own "
-            "alarm. On etcd, also run conclavectl defrag and conclavectl alarm disarm."};
+            "Delete keys, then run conclavectl compaction with the revision from conclavectl endpoint status -w json; "
+            "or raise --quota-backend-bytes. The alarm then clears itself; on etcd, run defrag and alarm disarm."};
   }
   if (id == 0) {
     return {Severity::kCritical, type + ": the members' data differs, and no majority decides; writes are rejected",
@@ -75,7 +77,7 @@ Findings check_quorum(const Survey& survey) {
   const bool has_quorum = findings[0].severity != Severity::kCritical;
   for (const MemberSurvey& found : survey.members) {
     if (!found.status) {
-      findings.push_back(unreachable_member(found));
+      findings.push_back(unreachable_member(found, has_quorum));
     } else if (!found.read_error.empty() && has_quorum) {
       findings.push_back({Severity::kCritical, found.name() + " does not serve reads: " + found.read_error,
                           "Unless an alarm below explains it, check its log and its connections to the others."});
@@ -137,7 +139,7 @@ Findings check_versions(const Survey& survey) {
   for (const MemberSurvey& found : survey.members) {
     if (!found.status) continue;
     std::string version = "etcd " + found.status->version;
-    if (!found.metrics || found.metrics->value("conclave_store_wal_bytes")) version = "API " + found.status->version;
+    if (!found.metrics || found.metrics->is_from_conclave()) version = "API " + found.status->version;
     if (found.metrics) {
       for (const auto& build : found.metrics->samples("conclave_build_info"))
         version = "Conclave " + build.label("version");

@@ -97,7 +97,7 @@ Findings check_space(const Survey& survey) {
     const double in_use = metrics.value("etcd_mvcc_db_total_size_in_use_in_bytes").value_or(size);
     const double quota = metrics.value("etcd_server_quota_backend_bytes").value_or(0);
     // etcd also counts free pages against its quota.
-    const double used = metrics.value("conclave_store_wal_bytes") ? in_use : size;
+    const double used = metrics.is_from_conclave() ? in_use : size;
     const std::string usage = size_text(used) + (quota > 0 ? " of the " + size_text(quota) + " quota" : "") + " in use";
     if (used > largest) summary = usage;
     largest = std::max(largest, used);
@@ -182,6 +182,9 @@ Findings check_access(const Survey& survey) {
 Findings check_backups(const Survey& survey) {
   Finding summary{Severity::kWarning, "no checked member makes scheduled backups",
                   "Set --backup-dir on at least one member, or schedule conclavectl snapshot save."};
+  if (std::ranges::none_of(survey.members,
+                           [](const auto& found) { return found.metrics && found.metrics->is_from_conclave(); }))
+    summary = {Severity::kUnknown, "etcd does not report backups"};
   double newest = 0;
   Findings findings = check_metrics(survey, [&](const std::string& name, const MetricsPage& metrics, Findings& out) {
     const auto last = metrics.value("conclave_backup_last_success_timestamp_seconds");

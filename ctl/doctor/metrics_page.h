@@ -20,7 +20,8 @@ class MetricsPage {
   explicit MetricsPage(std::string_view text);  // skips lines that it cannot read
 
   const std::vector<Sample>& samples(const std::string& name) const;
-  std::optional<double> value(const std::string& name) const;  // of the first sample
+  std::optional<double> value(const std::string& name) const;                              // of the first sample
+  bool is_from_conclave() const { return samples_.contains("conclave_store_wal_bytes"); }  // of any release
   // Interpolates within a bucket, as PromQL's histogram_quantile does. Nothing if the histogram is empty.
   std::optional<double> quantile(const std::string& histogram, double rank) const;
 

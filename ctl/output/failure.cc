@@ -7,12 +7,15 @@
 
 namespace ctl {
 
+constexpr std::string_view kNoSuchRoute = "Not Found";  // the HTTP status text; a missing key is no error
+
 Failure io_failure(const std::string& action) {
   const std::string cause = std::generic_category().message(errno);
   return Failure(Exit::kIo, action + ": " + cause);
 }
 
 Exit exit_code(const conclave::Error& error) {
+  if (error.message == kNoSuchRoute) return Exit::kBadConnection;
   if (error.outcome == conclave::Outcome::kMayHaveHappened) return Exit::kMayHaveHappened;
   switch (error.code) {
     case conclave::Code::kUnavailable:
@@ -31,6 +34,9 @@ std::string describe(const conclave::Error& error) {
   if (!error.endpoint.empty() && (code == Exit::kBadConnection || code == Exit::kMayHaveHappened))
     text = error.endpoint + ": " + text;
   if (code == Exit::kMayHaveHappened) text += "; the change may have been applied, so check before repeating it";
+  if (error.message == kNoSuchRoute) text += "; this is not a client port, or the server lacks this call";
+  if (text.ends_with("user name is empty")) text += "; authentication is enabled, so log in with --user";
+  if (text.find("wrong version number") != std::string::npos) text += "; the port may not use TLS, so try http://";
   return text;
 }
 

@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 
+#include <cmath>
 #include <set>
 #include <stdexcept>
 
@@ -15,7 +16,7 @@ namespace ctl {
 namespace {
 
 constexpr int kExportVersion = 1;
-constexpr std::int64_t kExportTtlMax = 9'000'000'000;
+constexpr double kExportTtlMax = 9e9;
 
 // Text stays readable. Other bytes go to the field NAME_base64.
 void set_export_bytes(Json& record, const std::string& name, const std::string& bytes) {
@@ -60,9 +61,9 @@ ExportedKey parse_exported_key(const Json& record) {
   const Json lease = record.value("lease", Json());
   const Json ttl = record.value("ttl", Json());
   if (lease.is_string()) key.kv.lease = static_cast<conclave::LeaseId>(parse_hex_id(lease.get<std::string>(), "lease"));
-  if (number(key.kv.lease) == 0 || !ttl.is_number_unsigned() || ttl.get<std::uint64_t>() > kExportTtlMax)
+  if (number(key.kv.lease) == 0 || !ttl.is_number() || ttl.get<double>() < 0 || ttl.get<double>() > kExportTtlMax)
     throw std::runtime_error("a key with a lease needs \"lease\", a hexadecimal string, and \"ttl\" in seconds");
-  key.ttl = std::chrono::seconds(ttl.get<std::int64_t>());
+  key.ttl = std::chrono::seconds(static_cast<std::int64_t>(std::ceil(ttl.get<double>())));
   return key;
 }
 

@@ -20,7 +20,10 @@ void Importer::add(ExportedKey key) {
       return;
     }
     conclave::LeaseId& lease = new_leases_[key.kv.lease];
-    if (number(lease) == 0) lease = conclave::grant_lease(client_, key.ttl).or_throw().id;
+    if (number(lease) == 0) {
+      lease = conclave::grant_lease(client_, key.ttl).or_throw().id;
+      unused_leases_.insert(lease);
+    }
     key.kv.lease = lease;
   }
   const std::size_t bytes = 3 * key.kv.key.size() + key.kv.value.size();  // the key is in a compare and both branches
@@ -29,6 +32,14 @@ void Importer::add(ExportedKey key) {
   batch_bytes_ += bytes;
   conclave::KeyValue& slot = batch_[key.kv.key];
   slot = std::move(key.kv);
+}
+
+void Importer::finish() {
+  flush();
+  for (const conclave::LeaseId lease : unused_leases_) {
+    const conclave::Status revoked = conclave::revoke_lease(client_, lease);
+    if (!revoked && revoked.error().code != conclave::Code::kNotFound) throw conclave::Exception(revoked.error());
+  }
 }
 
 void Importer::flush() {
@@ -54,6 +65,7 @@ void Importer::write(Batch::const_iterator first, Batch::const_iterator last) {
   const auto result = commit(first, last);
   if (result && result->succeeded) {
     counts_.written += static_cast<std::uint64_t>(size);
+    for (; first != last; ++first) unused_leases_.erase(first->second.lease);
     return;
   }
   if (result) {

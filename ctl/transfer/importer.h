@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "conclave/client.h"
@@ -22,14 +23,15 @@ class Importer {
 
   Importer(conclave::Client client, bool overwrite) : client_(std::move(client)), overwrite_(overwrite) {}
 
-  // Both throw conclave::Exception. Keys that share a lease in the export share a new lease with the remaining time.
+  // These throw conclave::Exception. Keys that share a lease in the export share a new lease with the remaining time.
   void add(ExportedKey key);
-  void flush();
+  void finish();  // writes the last batch, and revokes the new leases that got no key
 
   const Counts& counts() const { return counts_; }
 
  private:
   using Batch = std::map<std::string, conclave::KeyValue>;
+  void flush();
   conclave::Result<conclave::TxnResult> commit(Batch::const_iterator first, Batch::const_iterator last) const;
   void write(Batch::const_iterator first, Batch::const_iterator last);
 
@@ -38,6 +40,7 @@ class Importer {
   Batch batch_;
   std::size_t batch_bytes_ = 0;
   std::map<conclave::LeaseId, conclave::LeaseId> new_leases_;
+  std::set<conclave::LeaseId> unused_leases_;
   Counts counts_;
 };
 

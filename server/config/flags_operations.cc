@@ -81,8 +81,8 @@ std::vector<Flag> operations_flags() {
 
       works(kBackups, "backup-dir", Kind::kText, "", "Directory for scheduled, verified snapshots (empty: no backups).",
             "a directory path", store_text(&Options::backup_dir, true)),
-      works(kBackups, "backup-interval", Kind::kDuration, "1h0m0s", "Time between backups.", "a duration from 1s",
-            store_backup_interval),
+      works(kBackups, "backup-interval", Kind::kDuration, "1h0m0s", "Time between backups.",
+            "a duration with a unit, from 1s, such as 30m or 6h", store_backup_interval),
       works(kBackups, "backup-keep", Kind::kNumber, "24", "Number of this member's backups to keep.",
             "a whole number from 1 to 2147483647", store_backup_keep),
 
@@ -104,7 +104,7 @@ std::vector<Flag> operations_flags() {
             "Level of detail of /metrics: basic, or extensive, which adds gRPC latency histograms.",
             "basic or extensive", store_metrics_level),
       works(kMonitoring, "warning-apply-duration", Kind::kDuration, "100ms",
-            "Log a warning when applying a request takes longer than this (0: the default).", "",
+            "Log a warning when applying a batch of entries takes longer than this (0: the default).", "",
             store_duration_or_default(&Options::warning_apply_duration)),
       works(kMonitoring, "warning-unary-request-duration", Kind::kDuration, "300ms",
             "Log a warning when a unary request takes longer than this (0: the default).", "",

@@ -27,7 +27,8 @@ void Link::refused(const Answer& answer) {
       if (!log_due("cluster")) return;
       return log_error(
           "a peer belongs to another cluster; check --initial-cluster, --initial-cluster-token and the data directory "
-          "of both members",
+          "of both members. A member that was added but started without --initial-cluster-state=existing needs that "
+          "flag and an empty data directory",
           {{"peer", peer},
            {"url", url()},
            {"own_cluster", id_text(core_.options.cluster_id)},

@@ -60,8 +60,9 @@ class RealMembers(unittest.TestCase):
             self.assertIn(f"warning: {first.name} was not checked: {url(first)}", quorum)
             second.kill()
             eventually(lambda: not cluster.leader_now(), TIMEOUT, "the leader steps down")
-            self.assertRegex(doctor([leader], "--command-timeout=2s", code=1)["quorum"],
-                             '^critical: 0 of 3 .* a quorum needs 2 -> .*"Quorum loss"')
+            quorum = doctor([leader], "--command-timeout=2s", code=1)["quorum"]
+            self.assertRegex(quorum, '^critical: 0 of 3 .* a quorum needs 2 -> .*"Quorum loss"')
+            self.assertNotIn("member remove", quorum)
             self.assertIn("cannot inspect the cluster", Ctl([first]).fails(2, "doctor", "--command-timeout=200ms"))
 
     def test_quota_alarm(self):
@@ -103,6 +104,7 @@ class RealMembers(unittest.TestCase):
             self.assertRegex(report["versions"], r"^ok: etcd 3\.")
             self.assertRegex(report["space"], "^ok: .* of the 2.1 GB quota in use")
             self.assertRegex(report["access"], "^unknown: ")
+            self.assertRegex(report["backups"], "^unknown: ")
 
 
 class MockMember(http.server.BaseHTTPRequestHandler):

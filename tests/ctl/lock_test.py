@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster import Cluster, eventually
 from harness import SERVER, TIMEOUT, ClusterTest, Ctl, read_until
+from terminal import Terminal
 
 BUSY, LOST = 121, 122
 # Prints its process ID and that of a detached grandchild, which ignores SIGTERM.
@@ -80,6 +81,16 @@ class Lock(ClusterTest):
         self.assertEqual(len(self.ctl.json("locks", "l/term")), 1)
         process.communicate(b"\n", TIMEOUT)
         self.assertEqual(process.returncode, 9)
+
+    def test_ctrl_c_reaches_the_command_once(self):
+        script = "trap 'n=$((n+1)); echo caught' INT; echo ready; until [ -e $0 ]; do sleep 0.05; done; exit $((10+n))"
+        done = Path(self.cluster.folder, "done")
+        terminal = Terminal(self, self.ctl, "lock", "l/terminal", "--", "sh", "-c", script, done)
+        terminal.answer("ready", "\x03")
+        terminal.expect("caught")
+        Terminal(self, self.ctl, "locks", "l/terminal").expect("REQUESTED")
+        done.touch()
+        self.assertEqual(terminal.wait(), 11)
 
     def check_loss(self, process, pids):
         output, errors = process.communicate(timeout=TIMEOUT)

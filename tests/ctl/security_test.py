@@ -48,7 +48,7 @@ class Security(unittest.TestCase):
                                  "ETCDCTL_USER": "other:wrong"})):
             self.assertEqual(Ctl(self.members, *self.tls, env=env)(*flags, "put", "k", "v"), "OK\n")
         self.assertIn("authentication failed", self.ctl.fails(1, "--user", "root:wrong", "get", "k"))
-        self.assertIn("user name is empty", self.ctl.fails(1, "get", "k"))
+        self.assertRegex(self.ctl.fails(1, "get", "k"), "user name is empty; .* --user")
 
     def test_login_prompt_hides_the_password(self):
         terminal = Terminal(self, self.ctl, "--user", "root", "put", "k", "v")

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
+from terminal import Terminal
 
 GOLDEN = Path(__file__).with_name("export-1.jsonl")
 
@@ -72,11 +73,27 @@ class Transfer(ClusterTest):
 
     def test_golden_file(self):
         self.assertEqual(self.ctl("import", GOLDEN), "Imported 3 keys\n")
+        leases = self.ctl("lease", "list")
+        self.assertEqual(self.ctl("import", GOLDEN), "Imported 0 keys; already present: 3\n")
+        self.assertEqual(self.ctl("lease", "list"), leases)
         self.assertEqual(stored(self.ctl, "golden/"),
                          {b"golden/empty": b"", b"golden/leased": "Zürich\n".encode(), b"golden/\xff": b"\0\1"})
         for written, golden in zip(self.ctl("export", "--prefix=golden/").splitlines(),
                                    GOLDEN.read_text().splitlines(), strict=True):
             self.assertEqual(list(json.loads(written)), list(json.loads(golden)))
+
+    def test_progress_bars_on_a_terminal(self):
+        file = self.directory / "bar.jsonl"
+        self.ctl("put", "bar/a", "1")
+        for label, arguments in (("Export", ["export", "--prefix=bar/", file]), ("Import", ["import", file])):
+            terminal = Terminal(self, self.ctl, *arguments)
+            terminal.expect(f"{label}ed")
+            self.assertRegex(terminal.screen.decode(), label + r"ing \[#+\] 100% 1 of 1 keys")
+            self.assertEqual(terminal.wait(), 0)
+
+    def test_peer_port_is_not_taken_for_an_empty_store(self):
+        peer_port = Ctl((), "--endpoints", self.members[0].peer_url)
+        self.assertIn("not a client port", peer_port.fails(2, "export"))
 
     def test_existing_keys_are_replaced_only_on_request(self):
         self.ctl("import", stdin=lines({b"c/same": b"1", b"c/other": b"mine"}))
@@ -89,7 +106,7 @@ class Transfer(ClusterTest):
         self.assertEqual(stored(self.ctl, "c/")[b"c/other"], b"theirs")
 
     def test_bom_crlf_and_expired_keys(self):
-        text = '\ufeff{"key": "v/a", "value": "1"} \r\n\r\n{"key": "v/b", "value": "", "lease": "A", "ttl": 0}'
+        text = '\ufeff{"key": "v/a", "value": "1"} \r\n\r\n{"key": "v/b", "value": "", "lease": "A", "ttl": 0.0}'
         self.assertEqual(self.ctl("import", stdin=text), "Imported 1 keys; expired: 1\n")
         self.assertEqual(stored(self.ctl, "v/"), {b"v/a": b"1"})
 

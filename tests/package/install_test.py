@@ -15,7 +15,7 @@ from deb_test import ROOT, build_packages, run
 
 # Runs in its own network and process namespaces, so it can use the default ports and leaves nothing running.
 SCENARIO = r"""
-until_true() { for _ in $(seq 300); do eval "$1" && return; sleep 0.1; done; echo "timed out: $1"; exit 1; }
+until_true() { timeout 60 sh -c "until $1; do sleep 0.1; done"; }
 ip link set lo up
 systemd-analyze verify conclave.service
 systemd-analyze security --offline=true --threshold=20 conclave.service | tail -n 1
@@ -60,12 +60,13 @@ def main():
         root.chmod(0o755)
         run("debootstrap", "--variant=minbase", run("sh", "-c", ". /etc/os-release; printf $VERSION_CODENAME"), root)
         debs = [f"/packages/{deb.name}" for deb in build_packages(sys.argv[1], root / "packages").values()]
+        (root / "etc/hosts").write_text("127.0.0.1 localhost\n")  # Debian's installer writes it; debootstrap does not
         (root / "orders").mkdir()
         (root / "orders/main.cc").write_text(block("README.md", "cpp"))
         (root / "orders/CMakeLists.txt").write_text(block("docs/install.md", "cmake"))
 
         def inside(script, *namespaces):
-            subprocess.run(["unshare", "--fork", "--pid", f"--mount-proc={root}/proc", *namespaces, "chroot", root,
+            subprocess.run(["unshare", "--kill-child", "--pid", f"--mount-proc={root}/proc", *namespaces, "chroot", root,
                             "env", "PATH=/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive", "sh", "-ec", script],
                            check=True)
 

@@ -101,7 +101,9 @@ Result<bool> check_target(Disk& disk, const std::string& data_dir) {
   TRY_ASSIGN(const auto names, disk.list(data_dir));
   for (const std::string& name : names) {
     if (name == "lost+found" || name == "LOCK") continue;
-    return ::fail(Code::kFailedPrecondition, "data-dir \"" + data_dir + "\" not empty or could not be read");
+    return ::fail(Code::kFailedPrecondition, "data-dir \"" + data_dir +
+                                                 "\" not empty or could not be read: it contains \"" + name +
+                                                 "\"; move it away, or choose another --data-dir");
   }
   return false;
 }
