@@ -55,6 +55,7 @@ conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluste
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
 conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
+set_tests_properties(sdk_black_hole_process_test PROPERTIES RUN_SERIAL ON COST 2000)  # its margin is 20 ms
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
 set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})
 conclave_sdk_process_test(sdk_transport_process_test SOURCES src/http/transport_process_test.cc LABELS sdk_process)
