@@ -93,11 +93,6 @@ void run_lock(Context& context, const Arguments& arguments) {
   if (code != 0) throw Failure(static_cast<Exit>(code));
 }
 
-std::string contender_state(const conclave::LockQueue& lock, const conclave::Contender& contender) {
-  if (contender.holds) return "holds";
-  return lock.kind == conclave::LockKind::kSemaphore ? "holds or waits" : "waits";
-}
-
 std::string contender_mode(const conclave::LockQueue& lock, const conclave::Contender& contender) {
   if (lock.kind == conclave::LockKind::kSemaphore) return "permit";
   return contender.shared ? "shared" : "exclusive";
@@ -117,12 +112,13 @@ void run_locks(Context& context, const Arguments& arguments) {
   Json list = Json::array();
   for (const conclave::LockQueue& lock : conclave::list_locks(context.client(), arguments.positional[0]).or_throw()) {
     for (const conclave::Contender& contender : lock.contenders) {
+      const std::string state = contender.holds ? "holds" : "waits";
       const std::string lease = hex_id(static_cast<std::uint64_t>(contender.lease));
-      table.rows.push_back({lock.name, contender_state(lock, contender), contender_mode(lock, contender),
-                            std::to_string(number(contender.token)), contender.host,
-                            contender.pid == 0 ? "" : std::to_string(contender.pid), requested_at(contender), lease});
+      table.rows.push_back({lock.name, state, contender_mode(lock, contender), std::to_string(number(contender.token)),
+                            contender.host, contender.pid == 0 ? "" : std::to_string(contender.pid),
+                            requested_at(contender), lease});
       list.push_back(without_empty({{"lock", lock.name},
-                                    {"state", contender_state(lock, contender)},
+                                    {"state", state},
                                     {"mode", contender_mode(lock, contender)},
                                     {"token", number(contender.token)},
                                     {"host", contender.host},

@@ -20,8 +20,7 @@ enum class LockKind : std::uint8_t { kMutex, kSharedMutex, kSemaphore };
 struct LockQueue {
   std::string name = {};
   LockKind kind = LockKind::kMutex;
-  // In the order of arrival. The limit of a semaphore is not stored, so only its first contender is marked as a holder.
-  std::vector<Contender> contenders = {};
+  std::vector<Contender> contenders = {};  // in the order of arrival
 };
 
 // Returns the locks whose names begin with `prefix`, sorted by name, at one revision. The kind is inferred from the

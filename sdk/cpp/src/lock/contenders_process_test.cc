@@ -125,9 +125,11 @@ TEST_F(Contenders, AreListedByPrefixWithoutASession) {
   const auto second = SharedMutex(two, "l/rw").lock_shared().or_throw();
   const auto writer = lock_async(SharedMutex(one, "l/rw"));
   const auto permit = Semaphore(one, "l/s", 2).acquire().or_throw();
+  const auto other_permit = Semaphore(two, "l/s", 2).acquire().or_throw();
+  const auto no_permit = acquire_async(Semaphore(two, "l/s", 2));
   const auto outside = Mutex(one, "m").lock().or_throw();
-  ASSERT_TRUE(keys_become(client, "l/", 6));
-  for (int page = 0; page < 11; ++page) {  // data keys push the locks to a later page
+  ASSERT_TRUE(keys_become(client, "l/", 9));  // with the semaphore's limit
+  for (int page = 0; page < 11; ++page) {     // data keys push the locks to a later page
     Txn data;
     for (int i = 0; i < 100; ++i) data.then(op::put("l/a/" + std::to_string(page * 100 + i), ""));
     client.commit(data).or_throw();
@@ -137,7 +139,7 @@ TEST_F(Contenders, AreListedByPrefixWithoutASession) {
   ASSERT_EQ(locks.size(), 3U);
   EXPECT_EQ(locks[0].name + locks[1].name + locks[2].name, "l/ml/rwl/s");
   EXPECT_EQ(locks[0].contenders, Mutex(one, "l/m").contenders().or_throw());
-  EXPECT_EQ(summary(locks[0].contenders) + summary(locks[1].contenders), "WwRRw");
+  EXPECT_EQ(summary(locks[0].contenders) + summary(locks[1].contenders) + summary(locks[2].contenders), "WwRRwWWw");
   EXPECT_EQ(locks[1].kind, LockKind::kSharedMutex);
   EXPECT_EQ(locks[2].kind, LockKind::kSemaphore);
   EXPECT_EQ(list_locks(client, "").or_throw().size(), 4U);

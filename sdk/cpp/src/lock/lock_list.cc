@@ -1,6 +1,7 @@
 #include "conclave/lock_list.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <utility>
 
@@ -50,7 +51,14 @@ Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view
     // A prefix that reaches into the keys of a lock selects only a part of its queue.
     if (!(lock.first + '/').starts_with(prefix)) continue;
     std::ranges::sort(contenders, {}, &Contender::token);
-    internal::mark_holders(contenders, 1);
+    std::size_t limit = 1;
+    if (lock.second == LockKind::kSemaphore) {
+      auto stored = client.get(lock.first + "/limit", {.revision = page.revision, .call = call});
+      if (!stored) return fail(std::move(stored.error()));
+      const std::string text = (*stored).value_or(KeyValue{}).value;
+      std::from_chars(text.data(), text.data() + text.size(), limit);  // leaves it unchanged if there is no number
+    }
+    internal::mark_holders(contenders, limit);
     locks.push_back({.name = lock.first, .kind = lock.second, .contenders = std::move(contenders)});
   }
   return locks;
