@@ -270,7 +270,7 @@ void Http1Connection::begin_stop() {
 
 void Http1Connection::sweep(IoThread::Clock::time_point now) {
   if (now >= write_deadline_ && phase_ != Phase::kStream) return abort();
-  if (phase_ == Phase::kStream && head_.needs_leader && io_.leaderless()) return cancel_stream(kErrorNoLeader);
+  if (phase_ == Phase::kStream && head_.needs_leader && io_.leaderless(1)) return cancel_stream(kErrorNoLeader);
   if (now < deadline_) return;
   switch (phase_) {
     case Phase::kHead:

@@ -375,7 +375,8 @@ void Http2Connection::sweep(IoThread::Clock::time_point now) {
     (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, kKeepalivePayload);
     unsettle();
   }
-  if (io_.leaderless()) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
+  // As in etcd. Its clients report the end to the application, so a stream must outlast a split vote. The SDK resumes.
+  if (io_.leaderless(3)) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
 }
 
 }  // namespace http

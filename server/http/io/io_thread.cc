@@ -198,7 +198,7 @@ void IoThread::arm_sweep() {
 
 void IoThread::look_for_leader(Clock::time_point now) {
   if (has_leader()) last_leader_ = now;
-  leaderless_ = now - last_leader_ > shared_.options.leaderless_max;
+  leaderless_for_ = now - last_leader_;
 }
 
 void IoThread::sweep() {

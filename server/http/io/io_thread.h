@@ -93,7 +93,8 @@ class IoThread {
   Shared& shared() { return shared_; }
   const Limits& limits() const { return shared_.options.limits; }
   bool has_leader() const { return !shared_.options.has_leader || shared_.options.has_leader(); }
-  bool leaderless() const { return leaderless_; }  // for too long; as of the last sweep
+  // For more than that many times `leaderless_max`, as of the last sweep.
+  bool leaderless(int periods) const { return leaderless_for_ > periods * shared_.options.leaderless_max; }
   size_t index() const { return index_; }
   bool stopping() const { return stopping_; }
   Clock::time_point now() const { return now_; }  // of this pass
@@ -136,7 +137,7 @@ class IoThread {
   std::unordered_map<const void*, CallCounts> calls_;  // by UnaryMethod or StreamMethod
   Clock::time_point now_;
   Clock::time_point last_leader_;  // when there was one
-  bool leaderless_ = false;
+  Clock::duration leaderless_for_{0};
   bool stopping_ = false;
   bool ended_ = false;
   std::thread thread_;

@@ -30,7 +30,7 @@ struct ServerOptions {
   BatchHooks hooks = {};
   TlsOptions tls = {};  // for https:// and unixs://
   // Thread-safe. Calls with `hasleader: true` are rejected while there is no leader, and their streams end after
-  // `leaderless_max` without one.
+  // `leaderless_max` without one; gRPC streams after three times that.
   std::function<bool()> has_leader = {};
   std::chrono::milliseconds leaderless_max{1000};
   // Both apply to HTTP/1.x only; empty or "*" allows all.

@@ -457,6 +457,18 @@ TEST_F(GrpcTest, WithoutALeader) {
   only<PutResponse>(client.unary(kPut, put(), asks));
 }
 
+TEST_F(GrpcTest, AStreamThatRequiresALeaderOutlastsASplitVote) {
+  const auto checks_with_leader = std::make_shared<std::atomic<int>>(INT32_MAX);
+  start({.has_leader = [checks_with_leader] { return (*checks_with_leader)-- > 0; }, .leaderless_max = 100ms});
+  GrpcClient client(url_);
+  const int32_t watch = client.begin(kWatch, framed(create("a")), false, {{"hasleader", "true"}});
+  ASSERT_TRUE(client.has_messages(watch, 1));
+  const auto before = std::chrono::steady_clock::now();
+  *checks_with_leader = 3;  // at least one sweep begins after `before` and still finds a leader
+  EXPECT_EQ(client.finish(watch).status(), "14");
+  EXPECT_GT(std::chrono::steady_clock::now() - before, 300ms);
+}
+
 // --- What is counted
 
 TEST_F(GrpcTest, CallsAreCountedByMethodAndOutcome) {
