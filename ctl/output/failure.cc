@@ -30,7 +30,8 @@ Exit exit_code(const conclave::Error& error) {
 
 std::string describe(const conclave::Error& error) {
   const Exit code = exit_code(error);
-  std::string text = error.message;
+  // The retry budget matters to a program that keeps running. Here it would read like a limit of the server.
+  std::string text = error.message.substr(0, error.message.find(" (not retried: "));
   if (!error.endpoint.empty() && (code == Exit::kBadConnection || code == Exit::kMayHaveHappened))
     text = error.endpoint + ": " + text;
   if (code == Exit::kMayHaveHappened) text += "; the change may have been applied, so check before repeating it";

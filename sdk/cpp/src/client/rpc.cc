@@ -177,7 +177,7 @@ void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
   // the middle of many calls must not cost those that others can answer.
   const bool free = failure.unsent || (failure.dead && core_->endpoints().any_untried(tried_));
   if (request_.budgeted && !free && !core_->budget().take(now)) {
-    failure.error.message += " (not retried again: this client's retry budget is used up)";
+    failure.error.message += " (not retried: too many retries in this minute)";
     return finish(lock, fail(std::move(failure.error)));
   }
   ++attempt_;
