@@ -13,6 +13,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <syncstream>
 #include <utility>
 
 using namespace std::chrono_literals;
@@ -29,7 +30,8 @@ conclave::Status run_due_jobs(const conclave::Client& client, const conclave::Le
   conclave::Txn done;
   done.then(conclave::op::put("jobs/run", std::to_string(job)));
   if (auto committed = mine.commit(done); !committed) return conclave::fail(committed.error());
-  std::cout << scheduler << ": job " << job << ", fencing token " << number(mine.token()) << std::endl;
+  std::osyncstream(std::cout) << scheduler << ": job " << job << ", fencing token " << number(mine.token())
+                              << std::endl;
   return {};
 }
 
@@ -40,7 +42,7 @@ void lead(const conclave::Client& client, const conclave::Leadership& mine, cons
   std::unique_lock lock{mutex};
   for (long i = 0; i < jobs && !stop.stop_requested(); ++i) {
     if (auto ran = run_due_jobs(client, mine, scheduler); !ran)
-      std::cerr << scheduler << ": " << to_string(ran.error()) << std::endl;
+      std::osyncstream(std::cerr) << scheduler << ": " << to_string(ran.error()) << std::endl;
     wake.wait_for(lock, stop, 300ms, [] { return false; });
   }
 }
@@ -55,12 +57,12 @@ int main(int argc, char** argv) try {
   auto client = conclave::Client::open(conclave::ClientOptions::from_environment().or_throw()).or_throw();
   conclave::LeaderViewOptions seen{.election = "elections/scheduler"};
   seen.on_change = [&](const std::optional<conclave::Leader>& now) {
-    std::cout << scheduler << " sees: leader " << (now ? now->value : "nobody") << std::endl;
+    std::osyncstream(std::cout) << scheduler << " sees: leader " << (now ? now->value : "nobody") << std::endl;
   };
   conclave::CandidateOptions standing{.election = seen.election, .value = scheduler, .ttl = 3s};
   standing.lead = [&](conclave::Leadership& mine, std::stop_token stop) { lead(client, mine, scheduler, jobs, stop); };
   standing.on_state = [&](conclave::CandidateState, const std::string& why) {
-    std::cerr << scheduler << ": " << why << std::endl;
+    std::osyncstream(std::cerr) << scheduler << ": " << why << std::endl;
   };
   // Both fail only for bad arguments; the cluster may still be down.
   auto view = conclave::LeaderView::open(client, std::move(seen)).or_throw();

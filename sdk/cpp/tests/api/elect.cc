@@ -26,11 +26,11 @@ int main() try {
           wake.wait_for(lock, stop, 1s, [] { return false; });
         }
       },  // returning while still leader resigns and campaigns again
-      .on_state = [](conclave::CandidateState, const std::string& why) { std::cerr << "election: " << why << '\n'; },
+      .on_state = [](conclave::CandidateState, const std::string& why) { std::cerr << "election: " + why + '\n'; },
   }).or_throw();
   auto view = conclave::LeaderView::open(client, {
       .election = "elections/scheduler",
-      .on_change = [](const std::optional<conclave::Leader>& leader) { std::cerr << "leader: " << (leader ? leader->value : "nobody") << '\n'; },
+      .on_change = [](const std::optional<conclave::Leader>& leader) { std::cerr << "leader: " + (leader ? leader->value : "nobody") + '\n'; },
   }).or_throw();
   shutdown.wait();
 }  // ~Candidate: asks `lead` to stop, waits for it, resigns
