@@ -2,6 +2,7 @@
 // record of each bucket. test::convert() checks the result of every file that is accepted.
 #include "etcd_snapshot/test_database.h"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer defines the name.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace test = etcd_snapshot::test;
   const Bytes input(reinterpret_cast<const char*>(data), size);

@@ -7,9 +7,10 @@
 namespace mvcc {
 namespace {
 
-constexpr int64_t kPageBytes = 256 * 1024;  // what a page aims at
-constexpr int64_t kPageGrowth = 4;          // in keys, from one page to the next, at most
-constexpr int64_t kBlockKeys = 16 * 1024;   // listed at once: some milliseconds, and less than a megabyte of keys
+constexpr int64_t kPageBytes = int64_t{256} * 1024;  // what a page aims at
+constexpr int64_t kPageGrowth = 4;                   // in keys, from one page to the next, at most
+constexpr int64_t kBlockKeys =
+    int64_t{16} * 1024;  // listed at once: some milliseconds, and less than a megabyte of keys
 
 // The first key that is larger.
 std::string after(std::string_view key) { return std::string(key) + '\0'; }

@@ -2,31 +2,33 @@
 import contextlib
 import signal
 import struct
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
-from cluster import eventually
+from cluster import Cluster, Member, eventually
 from disk_test import get
-from server import b64
+from server import Server, b64
 
 QUOTA_FLAGS = ["--quota-backend-bytes", "1000000"]
 MARKED_KEY, GOOD_VALUE, BAD_VALUE = "divergence/key", "the value that was written", "the value that was altered"
 PAGE, WAL_HEADER, FRAME_HEADER = 4096, 32, 24
 
 
-def metric(server, name):
+def metric(server: Server, name: str) -> Any:
     """The value of one series, named with its labels; None if it is absent."""
     lines = get(server, "/metrics")[1].splitlines()
     return next((float(line.split()[-1]) for line in lines if line.startswith(name + " ")), None)
 
 
-def alarms(server):
+def alarms(server: Server) -> list[tuple[str, str]]:
     """The active alarms as (member ID, type) pairs."""
     code, response = server.post("/v3/maintenance/alarm", {"action": "GET"}, timeout=15)
     assert code == 200, response
     return [(alarm.get("memberID", "0"), alarm["alarm"]) for alarm in response.get("alarms", [])]
 
 
-def exhaust_quota(server):
+def exhaust_quota(server: Server) -> None:
     """Writes through a member that has QUOTA_FLAGS until NOSPACE is raised."""
     for number in range(100):
         _, response = server.post("/v3/kv/put", {"key": b64(f"fill/{number}"), "value": b64("x" * 50_000)}, timeout=15)
@@ -35,7 +37,7 @@ def exhaust_quota(server):
     raise AssertionError("the quota was never exceeded")
 
 
-def free_quota(server):
+def free_quota(server: Server) -> None:
     """Deletes and compacts what exhaust_quota() wrote, and waits until the alarm has cleared itself."""
     _, deleted = server.post("/v3/kv/deleterange", {"key": b64("fill/"), "range_end": b64("fill0")}, timeout=15)
     request = {"revision": deleted["header"]["revision"], "physical": True}
@@ -44,13 +46,13 @@ def free_quota(server):
     eventually(lambda: not alarms(server), 30, "NOSPACE clears")
 
 
-def await_backup(server):
+def await_backup(server: Server) -> float:
     """Waits for the first backup of a member that has --backup-dir, and returns its time."""
     return eventually(lambda: metric(server, "conclave_backup_last_success_timestamp_seconds"), 30, "a backup")
 
 
 @contextlib.contextmanager
-def failing_backups(server, directory):
+def failing_backups(server: Server, directory: str | Path) -> Iterator[Path]:
     """Puts a file in the place of --backup-dir and waits for a failure. Yields the path of the moved directory."""
     directory = Path(directory)
     moved = directory.with_name(directory.name + ".moved")
@@ -67,7 +69,7 @@ def failing_backups(server, directory):
     server.process.send_signal(signal.SIGCONT)
 
 
-def alter_store(member):
+def alter_store(member: Member) -> None:
     """Stops the member and changes the value of MARKED_KEY in its store, with valid checksums."""
     member.put(MARKED_KEY, GOOD_VALUE, timeout=15)
     member.kill(signal.SIGTERM)
@@ -76,21 +78,21 @@ def alter_store(member):
     assert changed > 0, "the value is not in the store"
 
 
-def diverge(cluster, member):
+def diverge(cluster: Cluster, member: Member) -> None:
     """Restarts one of three or more members with an altered store, and waits until all know and another one leads."""
     alter_store(member)
     member.start(wait=False)
     await_quarantine(cluster, member)
 
 
-def await_quarantine(cluster, member):
+def await_quarantine(cluster: Cluster, member: Member) -> None:
     eventually(lambda: metric(member, "conclave_member_diverged"), 60, f"{member.name} is quarantined")
     for one in cluster:
         eventually(lambda one=one: metric(one, 'conclave_alarm_active{alarm="CORRUPT"}'), 30, f"{one.name} has the alarm")
     cluster.leader([one for one in cluster if one is not member], seconds=30)
 
 
-def _crc32c(data):
+def _crc32c(data: bytes | bytearray) -> int:
     crc = 0xFFFFFFFF
     for byte in data:
         crc ^= byte
@@ -99,7 +101,7 @@ def _crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def _alter_page(content, offset):
+def _alter_page(content: bytearray, offset: int) -> int:
     """A page ends with its checksum and its number (docs/format-store.md)."""
     page = content[offset:offset + PAGE]
     if GOOD_VALUE.encode() not in page:
@@ -109,14 +111,14 @@ def _alter_page(content, offset):
     return 1
 
 
-def _alter_database(path):
+def _alter_database(path: Path) -> int:
     content = bytearray(path.read_bytes())
     changed = sum(_alter_page(content, offset) for offset in range(0, len(content), PAGE))
     path.write_bytes(content)
     return changed
 
 
-def _alter_wal(path):
+def _alter_wal(path: Path) -> int:
     """Each frame's checksum continues the previous one (https://sqlite.org/fileformat2.html, section 4)."""
     content = bytearray(path.read_bytes())
     if len(content) < WAL_HEADER:

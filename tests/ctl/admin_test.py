@@ -4,7 +4,7 @@ import unittest
 
 from accounts import call
 from cluster import Cluster, eventually
-from harness import SERVER, Ctl, etcd_program, url
+from ctl_harness import SERVER, Ctl, etcd_program, url
 
 
 def hex_id(member):

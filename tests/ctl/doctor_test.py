@@ -9,7 +9,7 @@ import unittest
 
 import member_states as states
 from cluster import Cluster, eventually
-from harness import SERVER, TIMEOUT, Ctl, etcd_program, url
+from ctl_harness import SERVER, TIMEOUT, Ctl, etcd_program, url
 
 CHECKS = ["quorum", "alarms", "lag", "disk", "space", "versions", "certificates", "access", "backups"]
 

@@ -1,7 +1,7 @@
 """put, get, del, txn, watch and lease. etcdctl_test.py compares their ordinary output with etcdctl's."""
 import unittest
 
-from harness import TIMEOUT, ClusterTest, Ctl, read_until
+from ctl_harness import TIMEOUT, ClusterTest, Ctl, read_until
 
 
 class KeyValue(ClusterTest):

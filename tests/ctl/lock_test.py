@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from cluster import Cluster, eventually
-from harness import SERVER, TIMEOUT, ClusterTest, Ctl, read_until
+from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, read_until
 from terminal import Terminal
 
 BUSY, LOST = 121, 122

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from accounts import FAST_HASHES
 from cluster import Cluster
-from harness import SERVER, Ctl
+from ctl_harness import SERVER, Ctl
 from terminal import Terminal
 
 

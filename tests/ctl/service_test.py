@@ -5,7 +5,7 @@ import threading
 import unittest
 
 from cluster import Cluster, eventually
-from harness import SERVER, TIMEOUT, ClusterTest, Ctl, read_until
+from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, read_until
 from ports import reserve_port
 
 

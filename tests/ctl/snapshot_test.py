@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 from cluster import eventually
-from harness import SERVER, TIMEOUT, ClusterTest, Ctl
+from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl
 from server import b64
 from terminal import Terminal
 

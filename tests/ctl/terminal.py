@@ -2,12 +2,13 @@
 import fcntl
 import os
 import termios
+import unittest
 
-from harness import TIMEOUT, read_until
+from ctl_harness import TIMEOUT, Ctl, read_until
 
 
 class Terminal:
-    def __init__(self, test, ctl, *arguments):
+    def __init__(self, test: unittest.TestCase, ctl: Ctl, *arguments: object) -> None:
         self.master, self.slave = os.openpty()
         test.addCleanup(os.close, self.master)
         test.addCleanup(os.close, self.slave)
@@ -15,15 +16,15 @@ class Terminal:
         self.process = ctl.start(test, *arguments, stdin=self.slave, stdout=self.slave, stderr=self.slave,
                                  preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
 
-    def expect(self, text):
+    def expect(self, text: str) -> None:
         self.screen = read_until(self.master, text.encode(), self.screen)
 
-    def answer(self, prompt, text):
+    def answer(self, prompt: str, text: str) -> None:
         self.expect(prompt)
         os.write(self.master, text.encode())
 
-    def echoes(self):
+    def echoes(self) -> bool:
         return bool(termios.tcgetattr(self.master)[3] & termios.ECHO)
 
-    def wait(self):
+    def wait(self) -> int:
         return self.process.wait(TIMEOUT)

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from cluster import Cluster
-from harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
+from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
 from terminal import Terminal
 
 GOLDEN = Path(__file__).with_name("export-1.jsonl")

@@ -4,7 +4,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import CTL, ClusterTest, Ctl, url
+from ctl_harness import CTL, ClusterTest, Ctl, url
 from ports import reserve_port
 
 ctl = Ctl()

@@ -9,7 +9,7 @@ import shlex
 import unittest
 
 from accounts import FAST_HASHES, call
-from harness import ClusterTest, Ctl, read_until
+from ctl_harness import ClusterTest, Ctl, read_until
 from ports import reserve_port
 
 FORMATS = ("", " -w json")
