@@ -223,7 +223,9 @@ void Applier::replace_store(store::Store& store, lease::Table& leases, const std
   Parts& parts = state.parts;
   const store::Meta& meta = store.meta();
   CHECK(meta.applied_index > parts.store.meta().applied_index, meta.applied_index);
-  std::construct_at(&parts, Parts{store, parts.mvcc, parts.leases, parts.hub, parts.member_id});  // rebinds the store
+  Parts rebound{store, parts.mvcc, parts.leases, parts.hub, parts.member_id, std::move(parts.executed)};
+  std::destroy_at(&parts);
+  std::construct_at(&parts, std::move(rebound));  // a reference cannot be assigned
   parts.leases.take(leases);
   state.hashes_staged = {};
   state.record_hash(meta);
