@@ -210,6 +210,9 @@ class Metrics(Case):
         self.assertEqual(metric(leader, "etcd_server_learner_promote_successes"), 0)
         eventually(lambda: self.call(leader, "cluster/member/promote", ID=follower_id), 60, "the promotion")
         self.assertEqual(metric(leader, "etcd_server_learner_promote_successes"), 1)
+        self.call(leader, "kv/put", key=b64("after the snapshot"))
+        puts = 'etcd_server_apply_duration_seconds_count{op="Put",success="true",version="v3"}'
+        self.assertEqual(eventually(lambda: metric(follower, puts), 30, "the follower measures the put"), 1)
 
     def test_lost_followers(self):
         cluster = self.enterContext(Cluster(PROGRAM))
