@@ -1,0 +1,241 @@
+// The JSON routes of console/backend. They are private to the console and may change in any release.
+// GET routes take query parameters, POST routes a JSON body. Times are milliseconds since the Unix epoch.
+
+/** The bytes of a key, percent-encoded like a URL component. It is placed in a query string as it is. */
+export type EncodedKey = string;
+export type Base64 = string;
+
+/**
+ * The body of every failed request. 400: bad input. 401: a login is needed. 403: permission denied, read-only console or
+ * foreign origin. 404: not found. 409: changed concurrently. 429: too many sessions. 503: the cluster is unreachable.
+ * 504: the write may or may not have happened.
+ */
+export interface ApiFailure {
+  error: string;
+}
+
+export interface Session {
+  user: string | null;
+  login_required: boolean;
+  read_only: boolean;
+  version: string;
+}
+
+export interface Member {
+  id: string; // hexadecimal
+  name: string;
+  endpoint: string;
+  role: "leader" | "follower" | "learner" | "unreachable";
+  error: string;
+  status: {
+    version: string;
+    term: number;
+    revision: number;
+    lag: number; // entries that are committed but not yet applied on this member
+    size_bytes: number;
+    in_use_bytes: number;
+    quota_bytes: number; // 0: unknown
+    alarms: string[];
+  } | null;
+}
+
+export interface Finding {
+  check: string;
+  severity: "ok" | "unknown" | "warning" | "critical";
+  message: string;
+  advice: string;
+}
+
+/** Columns of equal length, one row every two seconds for up to ten minutes. Null: no measurement. */
+export interface Traffic {
+  time_ms: number[];
+  requests_per_second: (number | null)[];
+  p50_ms: (number | null)[];
+  p99_ms: (number | null)[];
+}
+
+export type Health = "passing" | "warning" | "critical";
+
+export interface Service {
+  name: string;
+  instances: number;
+  passing: number;
+  warning: number;
+  critical: number;
+  draining: number;
+  unreadable: number;
+  versions: string[];
+  zones: string[];
+}
+
+export interface Instance {
+  id: string;
+  address: string;
+  health: Health;
+  reason: string;
+  draining: boolean;
+  weight: number;
+  version: string;
+  zone: string;
+  started_ms: number; // 0: unknown
+  metadata: Record<string, string>;
+}
+
+export interface Contender {
+  key: EncodedKey;
+  holds: boolean;
+  shared: boolean;
+  token: number;
+  lease: string; // hexadecimal
+  host: string;
+  pid: number; // 0: unknown
+  requested_ms: number | null; // as the client reported it
+  seen_holding_ms: number | null; // when the console first saw it hold the lock
+}
+
+export interface Lock {
+  name: EncodedKey;
+  kind: "mutex" | "shared mutex" | "semaphore" | "election";
+  value: string; // what the leader of an election proclaimed
+  contenders: Contender[]; // the first 100, in the order of arrival
+  contender_count: number;
+}
+
+export interface KeyEntry {
+  key: EncodedKey; // the full key, or a directory's prefix including its final "/"
+  directory: boolean;
+  mod_revision: number; // 0 for a directory
+}
+
+export interface KeyVersion {
+  value: Base64;
+  create_revision: number;
+  mod_revision: number;
+  version: number;
+  lease: string | null;
+}
+
+export interface Release {
+  number: number;
+  author: string;
+  time_ms: number;
+  message: string;
+  rollback_of: number | null;
+  state: "live" | "canary" | "superseded" | "aborted";
+  note: string; // why it was aborted
+}
+
+export interface ConfigValue {
+  name: string;
+  text: string | null; // null: not UTF-8. Such a value can be kept or removed, but not edited.
+  bytes: number;
+}
+
+export interface ConfigChange {
+  name: string;
+  kind: "added" | "changed" | "removed";
+  before: string | null; // null: absent or not UTF-8
+  after: string | null;
+}
+
+export interface ConfigProblem {
+  name: string; // empty if it concerns the whole set
+  line: number | null;
+  message: string;
+}
+
+/** Either field may be empty. With both, the percentage applies to the instances that have the labels. */
+export interface CanarySelector {
+  percent: number | null;
+  labels: Record<string, string>;
+}
+
+export interface ConfigInstance {
+  id: string;
+  labels: Record<string, string>;
+  running: number | null; // null: its values match no release
+  target: number | null; // the release that it should run
+  state: "applied" | "pending" | "rejected" | "drifted";
+  reason: string;
+  canary: boolean;
+}
+
+export interface ConfigStatus {
+  prefix: string;
+  revision: number; // pass it as based_on
+  values: ConfigValue[]; // the live keys
+  live: Release | null;
+  canary: { release: Release; selector: CanarySelector } | null;
+  drift: ConfigChange[]; // from the live release to the live keys
+  schema: { document: string; text: string } | null;
+  instances: ConfigInstance[]; // the first 500; rejected ones come first, then pending ones
+  adoption: { total: number; applied: number; pending: number; rejected: number; drifted: number };
+  canary_adoption: { total: number; applied: number; pending: number; rejected: number; drifted: number };
+}
+
+/** Changes to the live keys as they were at `based_on`. */
+export interface ConfigEdit {
+  prefix: string;
+  based_on: number;
+  set: Record<string, string>;
+  remove: string[];
+}
+
+type Done = Record<string, never>;
+
+export interface GetRoutes {
+  "/api/session": [Done, Session];
+  "/api/overview": [Done, { cluster_id: string; members: Member[]; findings: Finding[]; traffic: Traffic }];
+  "/api/services": [Done, { services: Service[] }];
+  // `filter` is a case-insensitive substring of the ID, address, health, version, zone or metadata. Pages have 100 rows.
+  "/api/service": [
+    { name: string; filter?: string; offset?: number },
+    { summary: Service; matching: number; instances: Instance[] },
+  ];
+  // Without `prefix`, searches the console's --lock-prefix values. An empty prefix searches all keys. At most 200 locks.
+  "/api/locks": [
+    { prefix?: EncodedKey },
+    { searched: EncodedKey[]; denied: EncodedKey[]; total: number; locks: Lock[] },
+  ];
+  // Up to 100 entries. `next` is the `from` of the next page; a page that has one can be shorter. `flat` omits directories.
+  "/api/keys": [
+    { prefix: EncodedKey; from?: EncodedKey; flat?: 1 },
+    { count: number; entries: KeyEntry[]; next: EncodedKey | null },
+  ];
+  "/api/key": [{ key: EncodedKey }, { current: KeyVersion | null }];
+  // The newest versions before revision `before`, newest first. `end` is why the list stops.
+  "/api/key/history": [
+    { key: EncodedKey; before?: number },
+    { versions: KeyVersion[]; end: "created" | "compacted" | "more" },
+  ];
+  // Up to 50 leases, by ID. `remaining` and `ttl` are in seconds.
+  "/api/leases": [{ offset?: number }, { total: number; leases: { id: string; remaining: number; ttl: number }[] }];
+  "/api/lease": [{ id: string }, { remaining: number; ttl: number; key_count: number; keys: EncodedKey[] }];
+  "/api/configs": [Done, { configs: { prefix: string; live: Release | null; canary: Release | null }[] }];
+  // Also succeeds for a prefix without keys or releases.
+  "/api/config": [{ prefix: string }, ConfigStatus];
+  "/api/config/history": [{ prefix: string }, { releases: Release[] }]; // newest first
+  // `changes`: from the retained release before it. `from_live`: what a rollback to it would change.
+  "/api/config/release": [
+    { prefix: string; number: number },
+    { release: Release; values: ConfigValue[]; changes: ConfigChange[]; from_live: ConfigChange[]; revision: number },
+  ];
+}
+
+export interface PostRoutes {
+  "/api/login": [{ user: string; password: string }, Session];
+  "/api/logout": [Done, Done];
+  "/api/instance/drain": [{ service: string; id: string; draining: boolean }, Done];
+  "/api/instance/weight": [{ service: string; id: string; weight: number | null }, Done]; // null: as registered
+  "/api/lock/release": [{ key: EncodedKey; token: number }, Done];
+  // `mod_revision` is that of the version that was edited, or 0 to create the key. An edit keeps the key's lease.
+  "/api/key/put": [{ key: EncodedKey; value: Base64; mod_revision: number }, { revision: number }];
+  "/api/key/delete": [{ key: EncodedKey; mod_revision: number }, Done];
+  "/api/lease/revoke": [{ id: string }, Done];
+  // Writes nothing, and also works in a read-only console.
+  "/api/config/check": [ConfigEdit, { problems: ConfigProblem[]; changes: ConfigChange[] }];
+  "/api/config/publish": [ConfigEdit & { message: string; canary: CanarySelector | null }, Release];
+  "/api/config/rollback": [{ prefix: string; number: number; based_on: number; message: string }, Release];
+  "/api/config/promote": [{ prefix: string; number: number }, Done];
+  "/api/config/abort": [{ prefix: string; number: number }, Done];
+}
