@@ -81,7 +81,7 @@ def resolve(root, source, header):
         places.append("tests")
     if parts[0] in ("sdk", "samples", "ctl", "tests", "bench"):
         places += ["sdk/cpp/include", "sdk/cpp/src", "sdk/cpp/tests", "sdk/c/include",
-                   "sdk/yaml/include", "sdk/toml/include", "sdk/schema/include"]
+                   "sdk/yaml/include", "sdk/toml/include", "sdk/schema/include", "sdk/releases/include"]
     for place in places:
         path = os.path.normpath(os.path.join(place, header))
         if os.path.isfile(os.path.join(root, path)):
@@ -97,7 +97,7 @@ def check_include(root, table, source, is_test, quote, header):
             if fnmatch.fnmatch(header, pattern) and not within(source, places):
                 return f"<{header}> belongs to {', '.join(places)} alone"
         if source.startswith(("sdk/cpp/include/", "sdk/c/include/", "sdk/yaml/include/", "sdk/toml/include/",
-                              "sdk/schema/include/")):
+                              "sdk/schema/include/", "sdk/releases/include/")):
             allowed = "/" not in header and (not header.endswith(".h") or header in STANDARD_C)
             named = any(source in places and fnmatch.fnmatch(header, pattern) for pattern, places in table.only)
             if not allowed and not named:
