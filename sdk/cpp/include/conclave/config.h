@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,23 @@ struct ConfigSnapshot {
   std::uint64_t resets = 0;
 };
 
+// Makes a reloader report which release it runs, or why it rejected one, and take part in canaries.
+struct AdoptionOptions {
+  // Unique among the prefix's instances; percentage canaries select by it. Empty: <host>-<pid>-<8 hex digits>. If a
+  // later instance reports under the same ID, this one logs a warning and continues with a random suffix.
+  std::string id = {};
+  std::map<std::string, std::string> labels = {};  // for canaries that select by label
+  std::chrono::seconds ttl{10};                    // how long the report outlives a crash; 1 s to 1 day
+};
+
+struct RunningRelease {
+  // Zero if unknown: there is no release, the release data is unreadable, or the values come from the cache file.
+  std::int64_t number = 0;
+  bool canary = false;  // the values are those of a canary, not the live keys
+  bool drift = false;   // the live keys were changed directly since that release
+  friend bool operator==(const RunningRelease&, const RunningRelease&) = default;
+};
+
 namespace internal {
 
 // What the reloader does without knowing the type: the value travels as a shared_ptr<const void> to a
@@ -42,6 +60,7 @@ struct ReloaderHooks {
   std::function<void(Revision, const Error&)> on_rejected;
   CallOptions call;
   std::chrono::milliseconds settle{0};
+  std::optional<AdoptionOptions> adoption = std::nullopt;
 };
 
 class [[nodiscard]] Reloader {
@@ -51,6 +70,8 @@ class [[nodiscard]] Reloader {
   Reloader& operator=(Reloader&&) noexcept;
   ~Reloader();
   std::shared_ptr<const void> snapshot() const;
+  RunningRelease release() const;
+  std::string instance_id() const;
 
  private:
   friend struct Access;
@@ -76,6 +97,7 @@ struct ConfigOptions {
   std::function<void(Revision, const Error& why)> on_rejected = nullptr;  // once for each set; the old values stay
   CallOptions call = {};                                                  // of open
   std::chrono::milliseconds settle{100};  // changes are taken over together after so much quiet, at most ten times that
+  std::optional<AdoptionOptions> adoption = std::nullopt;  // unset: follows the live keys only, and writes nothing
 };
 
 template <class T>
@@ -91,7 +113,8 @@ class [[nodiscard]] ConfigReloader {
                                   .on_change = nullptr,
                                   .on_rejected = std::move(options.on_rejected),
                                   .call = std::move(options.call),
-                                  .settle = options.settle};
+                                  .settle = options.settle,
+                                  .adoption = std::move(options.adoption)};
     if (!options.bind) return fail(Code::kInvalidArgument, "ConfigReloader: bind is not set");
     hooks.build = [bind = std::move(options.bind), validate = std::move(options.validate)](
                       const ConfigSet& set, ViewSource source,
@@ -118,6 +141,11 @@ class [[nodiscard]] ConfigReloader {
   std::shared_ptr<const Snapshot> snapshot() const {
     return std::static_pointer_cast<const Snapshot>(reloader_.snapshot());
   }
+
+  // The release of the current snapshot; it is updated before on_change runs. All zero without `adoption`.
+  RunningRelease release() const { return reloader_.release(); }
+  // The ID under which this reloader reports. Empty without `adoption`.
+  std::string instance_id() const { return reloader_.instance_id(); }
 
  private:
   explicit ConfigReloader(internal::Reloader reloader) : reloader_(std::move(reloader)) {}
