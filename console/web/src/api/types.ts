@@ -52,6 +52,8 @@ export interface Traffic {
   requests_per_second: (number | null)[];
   p50_ms: (number | null)[];
   p99_ms: (number | null)[];
+  // "requests": all client requests, with --metrics=extensive. "probes": the console's own health checks.
+  latency_source: "requests" | "probes";
 }
 
 export type Health = "passing" | "warning" | "critical";
@@ -177,6 +179,7 @@ export interface ConfigStatus {
 export interface ConfigEdit {
   prefix: string;
   based_on: number;
+  key_count: number; // of the live keys at `based_on`
   set: Record<string, string>;
   remove: string[];
 }

@@ -1,0 +1,109 @@
+import type { CanarySelector, ConfigStatus, Release } from "../../api/types";
+import { links } from "../../state/location";
+import { useWritable } from "../../state/session";
+import { formatNumber, plural } from "../../text/format";
+import { Button } from "../../ui/controls";
+import { Changes } from "../../ui/diff";
+import { Badge, Bar, Notice } from "../../ui/status";
+import { pairs, Tags, Text } from "../../ui/text";
+import type { CanaryDecision } from "./canary_dialog";
+import { Byline, ReleaseState } from "./release_parts";
+
+function Adoption({ counts, ifNone }: { counts: ConfigStatus["adoption"]; ifNone: string }) {
+  const { total, applied, pending, rejected, drifted } = counts;
+  if (total === 0) return <p class="muted">{ifNone}</p>;
+  return (
+    <div>
+      <span class="tags">
+        <span>
+          {formatNumber(applied)} of {plural(total, "instance")} up to date
+        </span>
+        {rejected > 0 && <Badge tone="bad">{rejected} rejected</Badge>}
+        {drifted > 0 && <Badge tone="warning">{drifted} drifted</Badge>}
+        {pending > 0 && (
+          <Badge tone="neutral" icon="clock">
+            {pending} pending
+          </Badge>
+        )}
+      </span>
+      <Bar total={total} parts={{ good: applied, bad: rejected, warning: drifted }} />
+    </div>
+  );
+}
+
+function Heading({ prefix, release }: { prefix: string; release: Release }) {
+  return (
+    <div>
+      <h2 class="tags">
+        <a href={links.release(prefix, release.number)}>Release {release.number}</a>
+        <ReleaseState release={release} />
+      </h2>
+      <p>
+        <Text value={release.message} multiline />
+      </p>
+      <Byline release={release} />
+    </div>
+  );
+}
+
+function Audience({ selector: { percent, labels } }: { selector: CanarySelector }) {
+  const tags = pairs(labels);
+  return (
+    <span class="muted">
+      For {percent === null ? "all" : `${percent}% of`} instances
+      {tags.length > 0 && (
+        <>
+          {" "}
+          with <Tags values={tags} />
+        </>
+      )}
+    </span>
+  );
+}
+
+export function Summary({ status, onDecide }: { status: ConfigStatus; onDecide: (decision: CanaryDecision) => void }) {
+  const { prefix, live, canary, drift } = status;
+  const writable = useWritable();
+  const decide = (verb: CanaryDecision["verb"]) =>
+    canary && onDecide({ verb, number: canary.release.number, adoption: status.canary_adoption });
+  return (
+    <>
+      {(live || canary) && (
+        <div class="releases">
+          {live && (
+            <section class="card" aria-label="Live release">
+              <Heading prefix={prefix} release={live} />
+              <Adoption counts={status.adoption} ifNone="No instances report their release." />
+            </section>
+          )}
+          {canary && (
+            <section class="card canary" aria-label="Canary">
+              <div class="toolbar">
+                <Heading prefix={prefix} release={canary.release} />
+                {writable && (
+                  <div class="actions">
+                    <Button onClick={() => decide("abort")}>Abort</Button>
+                    <Button kind="primary" onClick={() => decide("promote")}>
+                      Promote
+                    </Button>
+                  </div>
+                )}
+              </div>
+              <Audience selector={canary.selector} />
+              <Adoption counts={status.canary_adoption} ifNone="No running instance is selected." />
+            </section>
+          )}
+        </div>
+      )}
+      {live && drift.length > 0 && (
+        <Notice tone="warning" title={`The live keys have drifted from release ${live.number}`}>
+          <p>They were written directly. Publish to record them as a release, or roll back to undo the change.</p>
+          <details>
+            <summary>Show {plural(drift.length, "difference")}</summary>
+            <Changes changes={drift} ifNone="" />
+          </details>
+        </Notice>
+      )}
+    </>
+  );
+}
