@@ -1,9 +1,11 @@
 // A program whose settings change while it runs: typed, validated as a whole, never half of a change.
 //
-//   config_reload [CACHE_FILE]      endpoints from CONCLAVE_ENDPOINTS, else http://127.0.0.1:2379
+//   config_reload [--id ID] [--label KEY=VALUE]... [CACHE_FILE]
+//
+// The endpoints come from CONCLAVE_ENDPOINTS, else http://127.0.0.1:2379.
 //
 // Reads config/orders/{workers,timeout,banks,currency}. With CACHE_FILE it starts from the last good set when no server
-// answers.
+// answers. It reports which release it runs, and takes part in canaries.
 #include <conclave/conclave.h>
 
 #include <chrono>
@@ -28,12 +30,31 @@ void print(const char* what, const conclave::ConfigSnapshot<OrderConfig>& now) {
             << (now.source == conclave::ViewSource::kDisk ? ", from disk)" : ")") << std::endl;
 }
 
+bool read_arguments(const std::vector<std::string>& words, conclave::ConfigOptions<OrderConfig>& options) {
+  conclave::AdoptionOptions& adoption = options.adoption.emplace();
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const bool has_value = i + 1 < words.size();
+    if (words[i] == "--id" && has_value) {
+      adoption.id = words[++i];
+    } else if (words[i] == "--label" && has_value && words[i + 1].find('=') != std::string::npos) {
+      const std::string& label = words[++i];
+      adoption.labels[label.substr(0, label.find('='))] = label.substr(label.find('=') + 1);
+    } else if (!words[i].starts_with('-') && options.cache_file.empty()) {
+      options.cache_file = words[i];
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
   conclave::ShutdownSignal shutdown;  // first: SIGINT and SIGTERM become a stop token
-  if (argc > 2 || (argc > 1 && argv[1][0] == '-')) {
-    std::cerr << "usage: config_reload [CACHE_FILE]\n";
+  conclave::ConfigOptions<OrderConfig> options;
+  if (!read_arguments({argv + 1, argv + argc}, options)) {
+    std::cerr << "usage: config_reload [--id ID] [--label KEY=VALUE]... [CACHE_FILE]\n";
     return 2;
   }
   auto client = conclave::Client::open(conclave::ClientOptions::from_environment().or_throw()).or_throw();
@@ -44,14 +65,12 @@ int main(int argc, char** argv) try {
       .required("banks", &OrderConfig::banks)
       .optional("currency", &OrderConfig::currency);
 
-  conclave::ConfigOptions<OrderConfig> options;
   options.prefix = "config/orders/";
   options.bind = fields;
   options.validate = [](const OrderConfig& config) -> conclave::Status {
     if (config.banks.empty()) return conclave::fail(conclave::Code::kInvalidArgument, "banks: at least one");
     return {};
   };
-  options.cache_file = argc > 1 ? argv[1] : "";
   options.on_change = [](const auto&, const auto& now) { print("changed", *now); };
   options.on_rejected = [](conclave::Revision revision, const conclave::Error& why) {
     std::cout << "not usable: " << why.message << " (revision " << number(revision) << ")" << std::endl;

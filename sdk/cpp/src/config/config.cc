@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/core.h"
+#include "config/adoption.h"
 #include "config/config_values.h"
 #include "config/set_content.h"
 #include "config/text.h"
@@ -30,7 +31,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
       : handle_(std::move(handle)),
         hooks_(std::move(hooks)),
         queue_(core().callback_queue("configuration " + hooks_.prefix)),
-        settle_(hooks_.settle) {}
+        settle_(hooks_.adoption ? std::chrono::milliseconds(0) : hooks_.settle) {}  // Adoption debounces by itself
 
   Status open();
   void end();
@@ -39,16 +40,24 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
     if (!core().forked()) lock.lock();
     return sets_[current_];
   }
+  const Adoption* adoption() const { return adoption_.get(); }
 
  private:
   Core& core() const { return *handle_->core(); }
   void start();
+  void start_adoption(const AdoptionOptions& options);
+  std::optional<Status> build_first(const std::optional<ConfigValues>& state);
   void news(std::unique_lock<std::mutex>& lock);
   void arm(std::unique_lock<std::mutex>& lock);
   void take_over();
+  std::optional<Adoption::Choice> choose_release();
+  void take_over_release();
+  bool is_open() const;
   Result<std::shared_ptr<const void>> call_build(const ConfigSet& set, ViewSource source, std::uint64_t resets) const;
   void warn_of_unread(const ConfigSet& set);
   Status build(const ConfigValues& state, ViewSource source);
+  Status install(const ConfigValues& state, ViewSource source);
+  void save(const ConfigValues& state);
   Status from_disk();
   void rejected(Revision revision, const Error& why);
 
@@ -56,6 +65,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   const ReloaderHooks hooks_;
   const std::unique_ptr<CallbackQueue> queue_;
   std::shared_ptr<ListWatch> list_watch_;
+  std::shared_ptr<Adoption> adoption_;  // replaces list_watch_ and newest_
 
   mutable std::mutex mutex_;
   std::condition_variable_any news_came_;
@@ -76,7 +86,27 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   std::shared_ptr<void> from_disk_;  // held while it is
 };
 
+void Reloader::Impl::start_adoption(const AdoptionOptions& options) {
+  const auto weak = weak_from_this();
+  Adoption::Signals signals;
+  signals.on_news = [weak] {
+    const auto self = weak.lock();
+    if (!self) return;
+    std::unique_lock lock(self->mutex_);
+    self->news(lock);
+  };
+  signals.on_trouble = [weak](const Error& error) {
+    const auto self = weak.lock();
+    if (!self) return;
+    const std::lock_guard lock(self->mutex_);
+    self->trouble_ = error;
+  };
+  adoption_ = std::make_shared<Adoption>(handle_->core(), hooks_, options);
+  adoption_->start(std::move(signals));
+}
+
 void Reloader::Impl::start() {
+  if (hooks_.adoption) return start_adoption(*hooks_.adoption);
   const auto weak = weak_from_this();
   ListWatch::Hooks hooks;
   hooks.on_list = [weak](const RangeResult& all, std::uint64_t resets) {
@@ -114,6 +144,7 @@ Status Reloader::Impl::open() {
   TimePoint until = has_file && deadline != kNever ? now + (deadline - now) / 2 : deadline;
   std::optional<Error> why;
   while (true) {
+    bool has_news = false;
     std::optional<ConfigValues> state;
     {
       std::unique_lock lock(mutex_);
@@ -123,14 +154,15 @@ Status Reloader::Impl::open() {
       } else {
         news_came_.wait_for(lock, hooks_.call.stop, until - BootClock::now(), came);
       }
-      if (std::exchange(news_, false)) state = newest_;
+      has_news = std::exchange(news_, false);
+      if (has_news) state = newest_;
     }
     if (hooks_.call.stop.stop_requested()) return fail(Code::kCancelled, hooks_.prefix + ": cancelled");
-    if (state) {
-      auto built = build(*state, ViewSource::kServer);
-      if (built) break;
-      why = built.error();
-      rejected(state->revision, *why);
+    if (has_news) {
+      const std::optional<Status> built = build_first(state);
+      if (!built) continue;
+      if (*built) break;
+      why = built->error();
       if (!has_file) continue;
       until = BootClock::now();  // the server's set is no good: the copy need not wait
       if (from_disk()) break;
@@ -147,10 +179,28 @@ Status Reloader::Impl::open() {
     return fail(Code::kDeadlineExceeded, hooks_.prefix + ": timed out waiting for the configuration" +
                                              (trouble_ ? ": " + trouble_->message : std::string()));
   }
+  if (adoption_) {
+    adoption_->report();
+    adoption_->wait_for_report(deadline, hooks_.call.stop);
+  }
   std::unique_lock lock(mutex_);
   open_ = true;
   if (news_) arm(lock);
   return {};
+}
+
+// One attempt of open(). `state` is unset with adoption, and so is the result if that cannot decide yet.
+std::optional<Status> Reloader::Impl::build_first(const std::optional<ConfigValues>& state) {
+  if (state) {
+    Status built = build(*state, ViewSource::kServer);
+    if (!built) rejected(state->revision, built.error());
+    return built;
+  }
+  const auto choice = choose_release();
+  if (!choice) return std::nullopt;
+  for (const Error& why : choice->rejections) rejected(choice->revision, why);
+  adoption_->report();
+  return choice->accepted;
 }
 
 Status Reloader::Impl::from_disk() {
@@ -160,12 +210,15 @@ Status Reloader::Impl::from_disk() {
     if (state.error().code != Code::kNotFound) core().log(LogLevel::kWarning, state.error().message);
     return fail(state.error());
   }
-  return build(*state, ViewSource::kDisk);
+  Status built = build(*state, ViewSource::kDisk);
+  if (built && adoption_) adoption_->running_from_disk(*state);
+  return built;
 }
 
 void Reloader::Impl::end() {
   if (core().forked()) return;
   if (list_watch_) list_watch_->end();
+  if (adoption_) adoption_->end();
   {
     const std::lock_guard lock(mutex_);
     if (timer_ != 0) core().loop().cancel(std::exchange(timer_, 0));
@@ -200,7 +253,44 @@ void Reloader::Impl::arm(std::unique_lock<std::mutex>& lock) {
   (void)lock;
 }
 
+bool Reloader::Impl::is_open() const {
+  const std::lock_guard lock(mutex_);
+  return open_;
+}
+
+std::optional<Adoption::Choice> Reloader::Impl::choose_release() {
+  return adoption_->choose(
+      {.install = [this](const ConfigValues& state, ViewSource source) { return install(state, source); },
+       .save = [this](const ConfigValues& state) { save(state); },
+       .load = [this] { return read_config(hooks_.cache_file, hooks_.prefix); }});
+}
+
+// Reports last, so that a program that crashes in on_change never counts as having applied the release.
+void Reloader::Impl::take_over_release() {
+  const auto content = [this] {
+    const std::lock_guard lock(mutex_);
+    return std::pair(values_, resets_);
+  };
+  const auto before = snapshot();
+  const auto content_before = content();
+  const auto choice = choose_release();
+  if (!choice) return;
+  std::exception_ptr thrown;
+  const auto notify = [&](const auto& callback) {
+    try {
+      if (is_open()) callback();  // an earlier callback may have destroyed the reloader
+    } catch (...) {
+      thrown = std::current_exception();
+    }
+  };
+  for (const Error& why : choice->rejections) notify([&] { rejected(choice->revision, why); });
+  if (hooks_.on_change && content() != content_before) notify([&] { hooks_.on_change(before, snapshot()); });
+  adoption_->report();
+  if (thrown) std::rethrow_exception(thrown);  // the callback queue logs and counts it
+}
+
 void Reloader::Impl::take_over() {
+  if (adoption_) return take_over_release();
   std::optional<ConfigValues> state;
   std::shared_ptr<const void> before;
   bool same = false;
@@ -246,6 +336,12 @@ void Reloader::Impl::warn_of_unread(const ConfigSet& set) {
 }
 
 Status Reloader::Impl::build(const ConfigValues& state, ViewSource source) {
+  Status installed = install(state, source);
+  if (installed && source == ViewSource::kServer) save(state);
+  return installed;
+}
+
+Status Reloader::Impl::install(const ConfigValues& state, ViewSource source) {
   if (state.values.empty() && source == ViewSource::kServer) {
     core().log(LogLevel::kWarning, "configuration: there are no keys below the prefix " + config::quote(hooks_.prefix) +
                                        "; check its spelling, including a leading \"/\"");
@@ -273,24 +369,21 @@ Status Reloader::Impl::build(const ConfigValues& state, ViewSource source) {
     on_disk_only_ = source == ViewSource::kDisk;
     from_disk_ = on_disk_only_ ? core().connection().serving_from_cache() : nullptr;
   }
-  if (source == ViewSource::kServer && !hooks_.cache_file.empty()) {
-    if (auto written = write_config(hooks_.cache_file, hooks_.prefix, state); !written) {
-      core().log(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
-    }
-  }
   return {};
+}
+
+void Reloader::Impl::save(const ConfigValues& state) {
+  if (hooks_.cache_file.empty()) return;
+  if (auto written = write_config(hooks_.cache_file, hooks_.prefix, state); !written) {
+    core().log(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
+  }
 }
 
 void Reloader::Impl::rejected(Revision revision, const Error& why) {
   core().log(LogLevel::kWarning,
              "configuration of revision " + std::to_string(number(revision)) + " is not usable: " + why.message);
   if (!hooks_.on_rejected) return;
-  bool on_queue = false;
-  {
-    const std::lock_guard lock(mutex_);
-    on_queue = open_;
-  }
-  if (on_queue) {
+  if (is_open()) {
     hooks_.on_rejected(revision, why);  // take_over() runs on the callback thread
   } else {
     queue_->post([call = hooks_.on_rejected, revision, why] { call(revision, why); });
@@ -309,6 +402,8 @@ Reloader::~Reloader() {
 }
 
 std::shared_ptr<const void> Reloader::snapshot() const { return impl_->snapshot(); }
+RunningRelease Reloader::release() const { return impl_->adoption() ? impl_->adoption()->release() : RunningRelease{}; }
+std::string Reloader::instance_id() const { return impl_->adoption() ? impl_->adoption()->instance_id() : ""; }
 
 Result<Reloader> Reloader::open(const Client& client, ReloaderHooks hooks) {
   if (hooks.prefix.empty()) return fail(Code::kInvalidArgument, "ConfigReloader: prefix is not set");
@@ -318,6 +413,9 @@ Result<Reloader> Reloader::open(const Client& client, ReloaderHooks hooks) {
   }
   if (hooks.call.timeout && *hooks.call.timeout <= std::chrono::milliseconds(0)) {
     return fail(Code::kDeadlineExceeded, hooks.prefix + ": the timeout is zero or negative");
+  }
+  if (hooks.adoption) {
+    if (auto prepared = prepare_adoption(hooks.prefix, *hooks.adoption); !prepared) return fail(prepared.error());
   }
   const auto& handle = Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());

@@ -1,0 +1,82 @@
+// Follows a prefix together with its release state. Watches only signal that something changed. The data comes from one
+// linearizable transaction, so the live keys and the state always belong together, and revisions never go back.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/core.h"
+#include "config/config_values.h"
+#include "config/release_layout.h"
+#include "config/scoped_watch.h"
+#include "runtime/guarded.h"
+#include "runtime/settle.h"
+
+namespace conclave::inline v1::internal {
+
+struct ReleaseView {
+  ConfigValues live = {};
+  std::optional<releases::StateRecord> state = std::nullopt;  // unset if it is denied or unreadable
+  // Set if the canary selects this instance: its values, or why they are unreadable.
+  std::shared_ptr<const Result<releases::Values>> canary = nullptr;
+};
+
+class ReleaseFollower : public std::enable_shared_from_this<ReleaseFollower> {
+ public:
+  // They run on the timer thread and must not block. One may still run while end() returns.
+  struct Hooks {
+    std::function<bool(const releases::Selector&)> selected;  // must not call this object
+    std::function<void(ReleaseView)> on_view;
+    std::function<void(const Error&)> on_trouble;  // the read is retried
+  };
+
+  ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, std::chrono::milliseconds settle, Hooks hooks);
+
+  void refresh();  // reads now; the first call starts the follower
+  void end();
+
+ private:
+  struct Query {
+    bool with_state = true;
+    std::int64_t content = 0;  // also read this release's content
+  };
+
+  void read_by(TimePoint when) CONCLAVE_REQUIRES(mutex_);
+  void on_timer();
+  void on_watch_news();
+  void enqueue(Query query);
+  void send(Query query, Throttle::Pass pass);
+  void on_response(Query query, std::uint64_t epoch, const Result<TxnResult>& response);
+  void on_failure(const Error& error) CONCLAVE_REQUIRES(mutex_);
+  // Returns the number of a release whose content must be read first, or 0 if `view` is complete.
+  std::int64_t read_state(Query query, const TxnResult& response, ReleaseView& view) CONCLAVE_REQUIRES(mutex_);
+  void keep_watching(Query query, Revision revision, std::uint64_t epoch) CONCLAVE_REQUIRES(mutex_);
+  void warn_once(std::string message) CONCLAVE_REQUIRES(mutex_);
+
+  const std::shared_ptr<Core> core_;
+  const std::string prefix_;
+  const releases::Keys keys_;
+  const Hooks hooks_;
+
+  AnnotatedMutex mutex_;
+  bool ended_ CONCLAVE_GUARDED_BY(mutex_) = false;
+  bool reading_ CONCLAVE_GUARDED_BY(mutex_) = false;
+  bool read_again_ CONCLAVE_GUARDED_BY(mutex_) = false;  // a read became due during the current one
+  Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
+  Settle settle_ CONCLAVE_GUARDED_BY(mutex_);
+  std::shared_ptr<Call> call_ CONCLAVE_GUARDED_BY(mutex_);
+  std::optional<ScopedWatch> live_watch_ CONCLAVE_GUARDED_BY(mutex_);
+  std::optional<ScopedWatch> state_watch_ CONCLAVE_GUARDED_BY(mutex_);
+  std::optional<std::uint64_t> first_epoch_ CONCLAVE_GUARDED_BY(mutex_);
+  std::string canary_digest_ CONCLAVE_GUARDED_BY(mutex_);
+  std::shared_ptr<const Result<releases::Values>> canary_ CONCLAVE_GUARDED_BY(mutex_);
+  Backoff backoff_ CONCLAVE_GUARDED_BY(mutex_);
+  Backoff denied_backoff_ CONCLAVE_GUARDED_BY(mutex_){std::chrono::seconds(10)};  // the server audits each refusal
+  std::string warning_ CONCLAVE_GUARDED_BY(mutex_);                               // the one logged last
+};
+
+}  // namespace conclave::inline v1::internal
