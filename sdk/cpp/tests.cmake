@@ -30,7 +30,7 @@ conclave_test(sdk_mock_server_tests PER_FILE sdk_ DEPS sdk_test_support
 
 file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
 set(coordination ${process})
-list(FILTER coordination INCLUDE REGEX "/(session|lock|watch)/[^/]+$")
+list(FILTER coordination INCLUDE REGEX "/((session|lock|watch)/|config/adoption)[^/]+$")
 set(client ${process})
 list(FILTER client INCLUDE REGEX "/(client|admin)/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})

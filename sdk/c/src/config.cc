@@ -1,5 +1,7 @@
 #include "conclave_c/config.h"
 
+#include <cstdio>
+
 #include "binding.h"
 #include "conclave/config.h"
 #include "handles.h"
@@ -76,6 +78,18 @@ conclave::ConfigOptions<Bound> options_from(const conclave_config_options& given
   return options;
 }
 
+Status read_adoption(const conclave_config_options& given, std::optional<conclave::AdoptionOptions>& adoption) {
+  if (given.adoption == 0) {
+    if (view(given.instance_id).empty() && given.labels_count == 0) return {};
+    return fail(conclave::Code::kInvalidArgument, "instance_id and labels need adoption = 1");
+  }
+  auto labels = map_of(given.labels, given.labels_count, "labels");
+  if (!labels) return fail(std::move(labels.error()));
+  adoption = {
+      .id = text(given.instance_id), .labels = std::move(*labels), .ttl = std::chrono::seconds(given.adoption_ttl_s)};
+  return {};
+}
+
 }  // namespace
 
 conclave_code conclave_config_open(conclave_client* client, const conclave_config_options* options,
@@ -85,7 +99,9 @@ conclave_code conclave_config_open(conclave_client* client, const conclave_confi
     if (auto given = need({{"client", client}, {"options", options}, {"config", config}}); !given) return given;
     auto read = options_of<conclave_config_options>(options, CONCLAVE_CONFIG_OPTIONS_INIT, "conclave_config_options");
     if (!read) return fail(std::move(read.error()));
-    auto opened = Reloader::open(client->client, options_from(*read));
+    auto converted = options_from(*read);
+    if (auto valid = read_adoption(*read, converted.adoption); !valid) return valid;
+    auto opened = Reloader::open(client->client, std::move(converted));
     if (!opened) return fail(std::move(opened.error()));
     *config = new conclave_config{std::move(*opened)};
     return {};
@@ -94,6 +110,17 @@ conclave_code conclave_config_open(conclave_client* client, const conclave_confi
 
 conclave_config_set* conclave_config_snapshot(const conclave_config* config) {
   return config != nullptr ? new conclave_config_set(*config->reloader.snapshot()) : nullptr;
+}
+int64_t conclave_config_release(const conclave_config* config, int* canary, int* drift) {
+  const conclave::RunningRelease release = config != nullptr ? config->reloader.release() : conclave::RunningRelease{};
+  if (canary != nullptr) *canary = release.canary ? 1 : 0;
+  if (drift != nullptr) *drift = release.drift ? 1 : 0;
+  return release.number;
+}
+size_t conclave_config_instance_id(const conclave_config* config, char* buffer, size_t size) {
+  const std::string id = config != nullptr ? config->reloader.instance_id() : std::string();
+  if (buffer != nullptr) std::snprintf(buffer, size, "%s", id.c_str());
+  return id.size();
 }
 void conclave_config_free(conclave_config* config) { delete config; }
 

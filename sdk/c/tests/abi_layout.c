@@ -19,7 +19,7 @@ SIZE_IS(conclave_session_options, 56);
 SIZE_IS(conclave_service_options, 176);
 SIZE_IS(conclave_discovery_options, 112);
 SIZE_IS(conclave_pick_options, 72);
-SIZE_IS(conclave_config_options, 88);
+SIZE_IS(conclave_config_options, 136);
 SIZE_IS(conclave_leader_view_options, 40);
 
 LIES_AT(conclave_error, message, 8);
@@ -40,6 +40,7 @@ LIES_AT(conclave_contender, since_ms, 64);
 
 // Fields added in release 0.2 begin where the structs of release 0.1 ended.
 LIES_AT(conclave_client_options, ca_file, 72);
+LIES_AT(conclave_config_options, adoption, 88);
 LIES_AT(conclave_discovery_options, filter_version, 80);
 LIES_AT(conclave_pick_options, filter_version, 40);
 LIES_AT(conclave_session_options, reopen, 48);

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "client/core.h"
+#include "support/test_releases.h"
 #include "support/test_server.h"
 
 namespace conclave {
@@ -54,6 +55,15 @@ INSTANTIATE_TEST_SUITE_P(, C,
                                            "session_reopens", "async_mutex_and_contenders",
                                            "async_shared_mutex_and_semaphore"),
                          [](const auto& info) { return std::string(info.param); });
+
+TEST(CScenarios, ConfigurationTakesACanaryAndReports) {
+  const auto with_canary = [](const Client& client) {
+    testing::ReleaseWriter releases(client, "config/orders/");
+    releases.publish({{"workers", "4"}});
+    releases.start_canary({{"workers", "8"}}, {.labels = {{"zone", "a"}}});
+  };
+  EXPECT_EQ(run_scenario("config_adoption", with_canary), 0);
+}
 
 TEST(CScenarios, WatchTellsWhatAGapHid) {
   const auto compacted = [](const Client& client) {

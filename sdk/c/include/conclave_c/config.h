@@ -37,9 +37,16 @@ typedef struct conclave_config_options {
   void (*on_change)(const conclave_config_set* before, const conclave_config_set* now, void* user);
   void (*on_rejected)(int64_t revision, const conclave_error* why, void* user);  // once for each revision
   void* user;
+  // Not 0: report which release this instance runs or why it rejected one, and take part in canaries. The members below
+  // need it.
+  int64_t adoption;
+  conclave_str instance_id;     // empty: <host>-<pid>-<8 hex digits>
+  const conclave_pair* labels;  // `labels_count` of them, copied
+  size_t labels_count;
+  int64_t adoption_ttl_s;  // how long the report outlives a crash; 1 s to 1 day
 } conclave_config_options;
 #define CONCLAVE_CONFIG_OPTIONS_INIT \
-  { sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL }
+  { sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL, 0, {NULL, 0}, NULL, 0, 10 }
 
 // Waits for a valid set, from the server or from disk; without one there is no object. No keys are a set too, of size
 // 0.
@@ -47,6 +54,11 @@ CONCLAVE_API conclave_code conclave_config_open(conclave_client* client, const c
                                                 conclave_config** config, conclave_error* error);
 // The set of this moment, to be freed; NULL only for NULL. Never older than the one before.
 CONCLAVE_API conclave_config_set* conclave_config_snapshot(const conclave_config* config);
+// The number of the release that the current set belongs to; 0 if there is none, or without `adoption`. Sets *canary if
+// the set is a canary's, and *drift if the live keys were changed directly since that release. Both may be NULL.
+CONCLAVE_API int64_t conclave_config_release(const conclave_config* config, int* canary, int* drift);
+// Copies the ID under which the instance reports, and returns its length, as snprintf does. Empty without `adoption`.
+CONCLAVE_API size_t conclave_config_instance_id(const conclave_config* config, char* buffer, size_t size);
 CONCLAVE_API void conclave_config_free(conclave_config* config);
 
 #ifdef __cplusplus

@@ -103,6 +103,9 @@ struct Everything {
   LeaderView view = LeaderView::open(client, {.election = "elections/a"}).or_throw();
   ConfigReloader<std::string> config =
       ConfigReloader<std::string>::open(client, {.prefix = "config/", .bind = text_of}).or_throw();
+  ConfigReloader<std::string> adopting =
+      ConfigReloader<std::string>::open(client, {.prefix = "config/", .bind = text_of, .adoption = {{.id = "a"}}})
+          .or_throw();
   Informer<std::string> informer = Informer<std::string>::open(client, reconciling()).or_throw();
   Watch watch = Watch::open(client, {.key = "a"}).or_throw();
   Subscription subscription = subscribe(client, {.key = "a"}, [](const WatchBatch&) {}).or_throw();
@@ -175,7 +178,9 @@ void expect_nothing_held(const Everything& all) {
   EXPECT_FALSE(all.view.leader());
   EXPECT_EQ(all.informer.snapshot().size(), 0U);
   EXPECT_EQ(all.config.snapshot()->value, "of the parent");  // a valid set is what it promises
-  all.shutdown.wait();                                       // not for ever
+  EXPECT_EQ(all.adopting.instance_id(), "a");
+  EXPECT_EQ(all.adopting.release(), RunningRelease{});
+  all.shutdown.wait();  // not for ever
 }
 
 // The first test of this program: nobody has made a call yet. Afterwards it depends on the transport (http/) whether a
