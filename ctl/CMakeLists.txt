@@ -4,7 +4,7 @@ find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(OpenSSL REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc process/*.cc transfer/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc process/*.cc sync/*.cc transfer/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS sdk
   LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")

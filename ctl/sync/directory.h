@@ -1,0 +1,48 @@
+// An open directory. Its operations take one path component and never follow a symbolic link. Errors throw Failure.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ctl {
+
+class Directory {
+ public:
+  enum class Entry : std::uint8_t { kMissing, kDirectory, kFile, kLink, kOther };
+
+  explicit Directory(std::string path);  // `path` itself may contain links
+  Directory(Directory&& other) noexcept;
+  Directory& operator=(Directory&& other) noexcept;
+  ~Directory();
+
+  int descriptor() const { return descriptor_; }
+  std::string path(const std::string& name) const { return path_ + "/" + name; }  // for messages
+
+  Entry entry(const std::string& name) const;
+  mode_t mode(const std::string& name) const;
+  std::vector<std::string> names() const;
+  std::optional<std::string> link_target(const std::string& name) const;  // unset unless it is a link
+  std::string read(const std::string& name) const;
+
+  Directory open(const std::string& name) const;
+  // Creates the subdirectory if it is missing. `mode` applies only then, and is not limited by the umask.
+  Directory make(const std::string& name, mode_t mode) const;
+  void set_mode(mode_t mode) const;
+  void create_file(const std::string& name, const std::string& content, mode_t mode) const;  // and syncs it
+  // Creates or replaces a link atomically. It is prepared in `scratch`, which is on the same file system.
+  void replace_link(const std::string& name, const std::string& target, const Directory& scratch) const;
+  void remove(const std::string& name) const;  // with all its content; it may be missing
+  void sync() const;
+
+ private:
+  Directory(int descriptor, std::string path);
+
+  int descriptor_;
+  std::string path_;
+};
+
+}  // namespace ctl

@@ -1,0 +1,181 @@
+#include "ctl/sync/synced_directory.h"
+
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <cstdint>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+
+#include "ctl/output/failure.h"
+#include "ctl/output/text.h"
+
+namespace ctl {
+namespace {
+
+constexpr std::string_view kGenerationStem = "files-";
+constexpr const char* kAcceptedGeneration = "accepted";
+constexpr const char* kPendingMarker = "pending";
+constexpr const char* kPrefixRecord = "prefix";
+
+// Whoever may read the files may enter their directories.
+mode_t directory_mode_for(mode_t file_mode) {
+  const mode_t readers = file_mode & (S_IRGRP | S_IROTH);
+  return S_IRWXU | readers | readers >> 2;
+}
+
+Directory create_sync_root(const std::string& path, mode_t mode) {
+  std::error_code error;
+  const bool created = std::filesystem::create_directories(path, error);
+  if (error) throw Failure(Exit::kIo, "cannot create the directory " + path + ": " + error.message());
+  Directory root(path);
+  if (created) root.set_mode(mode);
+  return root;
+}
+
+void collect_files(const Directory& directory, const std::string& below, SyncFiles& files) {
+  for (const std::string& name : directory.names()) {
+    const Directory::Entry entry = directory.entry(name);
+    if (entry == Directory::Entry::kDirectory) collect_files(directory.open(name), below + name + "/", files);
+    if (entry == Directory::Entry::kFile) files[below + name] = directory.read(name);
+  }
+}
+
+}  // namespace
+
+SyncedDirectory::SyncedDirectory(const std::string& path, const std::string& prefix, mode_t file_mode)
+    : file_mode_(file_mode),
+      directory_mode_(directory_mode_for(file_mode)),
+      root_(create_sync_root(path, directory_mode_)),
+      state_(root_.make(std::string(kSyncStateDirectory), directory_mode_)),
+      links_(root_, state_, directory_mode_) {
+  struct stat status {};
+  if (::fstat(state_.descriptor(), &status) != 0 || status.st_uid != ::geteuid())
+    throw Failure(Exit::kIo, root_.path(std::string(kSyncStateDirectory)) + " belongs to another user");
+  if (::flock(state_.descriptor(), LOCK_EX | LOCK_NB) != 0) {
+    if (errno == EWOULDBLOCK) throw Failure(Exit::kIo, path + " is in use by another config sync");
+    throw io_failure("cannot lock " + path);
+  }
+  claim(prefix);
+  state_.set_mode(directory_mode_);
+  if (state_.entry(kPendingMarker) != Directory::Entry::kMissing) roll_back();
+}
+
+// A mistyped prefix has no keys, so following it would remove all files.
+void SyncedDirectory::claim(const std::string& prefix) const {
+  if (state_.entry(kPrefixRecord) != Directory::Entry::kMissing) {
+    const std::string owner = state_.read(kPrefixRecord);
+    if (owner == prefix) return;
+    if (!read_generation(state_.link_target(kAcceptedGeneration)).empty()) {
+      throw Failure(Exit::kIo, "the directory holds the files of the prefix \"" + escape(owner) +
+                                   "\"; to change the prefix, remove " + state_.path(kPrefixRecord));
+    }
+    state_.remove(kPrefixRecord);
+  }
+  const std::string scratch = std::string(kPrefixRecord) + ".new";
+  state_.remove(scratch);
+  state_.create_file(scratch, prefix, file_mode_);
+  if (::renameat(state_.descriptor(), scratch.c_str(), state_.descriptor(), kPrefixRecord) != 0)
+    throw io_failure("cannot write " + state_.path(kPrefixRecord));
+}
+
+std::vector<std::string> SyncedDirectory::generations() const {
+  std::vector<std::string> names = state_.names();
+  std::erase_if(names, [](const std::string& name) { return !name.starts_with(kGenerationStem); });
+  return names;
+}
+
+SyncFiles SyncedDirectory::read_generation(const std::optional<std::string>& generation) const {
+  SyncFiles files;
+  if (generation && std::ranges::count(generations(), *generation) > 0)
+    collect_files(state_.open(*generation), "", files);
+  return files;
+}
+
+std::string SyncedDirectory::write_generation(const SyncFiles& files) const {
+  std::uint64_t last = 0;
+  for (const std::string& name : generations()) {
+    std::uint64_t number = 0;
+    std::from_chars(name.data() + kGenerationStem.size(), name.data() + name.size(), number);
+    last = std::max(last, number);
+  }
+  std::string generation = std::string(kGenerationStem) + std::to_string(last + 1);
+  const Directory top = state_.make(generation, directory_mode_);
+  for (const auto& [name, content] : files) {
+    const std::filesystem::path path(name);
+    Directory parent = top.open(".");
+    for (const auto& component : path.parent_path()) parent = parent.make(component, directory_mode_);
+    parent.create_file(path.filename(), content, file_mode_);
+    parent.sync();
+  }
+  return generation;
+}
+
+// Repeating this completes an interrupted switch, because every link has its file in one of the generations.
+void SyncedDirectory::switch_to(const std::optional<std::string>& generation) const {
+  const SyncFiles before = read_generation(state_.link_target(kCurrentGeneration));
+  const SyncFiles files = read_generation(generation);
+  // New links come first, so that no visible file refers to a missing one.
+  for (const auto& file : files) {
+    if (links_.examine(file.first) == FileLinks::Place::kFree) links_.link(file.first);
+  }
+  if (generation) {
+    state_.replace_link(kCurrentGeneration, *generation, state_);
+  } else {
+    state_.remove(kCurrentGeneration);
+  }
+  for (const std::string& other : generations()) {
+    for (const auto& file : read_generation(other)) {
+      if (!files.contains(file.first)) links_.unlink(file.first);
+    }
+  }
+  for (const auto& [name, content] : files) {
+    const auto old = before.find(name);
+    if (old == before.end() || old->second != content || links_.examine(name) != FileLinks::Place::kLinked)
+      links_.link(name);
+  }
+}
+
+bool SyncedDirectory::is_up_to_date(const SyncFiles& files) const {
+  bool linked = true;
+  for (const auto& file : files) linked = links_.examine(file.first) == FileLinks::Place::kLinked && linked;
+  const auto current = state_.link_target(kCurrentGeneration);
+  if (!linked || !current || state_.entry(kPendingMarker) != Directory::Entry::kMissing) return false;
+  if (read_generation(current) != files) return false;
+  return files.empty() || state_.open(*current).mode(files.begin()->first) == file_mode_;
+}
+
+void SyncedDirectory::show(const SyncFiles& files) {
+  if (state_.entry(kPendingMarker) == Directory::Entry::kMissing) state_.create_file(kPendingMarker, "", file_mode_);
+  state_.sync();
+  switch_to(write_generation(files));
+}
+
+void SyncedDirectory::commit() {
+  const auto current = state_.link_target(kCurrentGeneration);
+  const auto previous = state_.link_target(kAcceptedGeneration);
+  if (current && current != previous) {
+    for (const std::string& generation : generations()) {
+      if (generation != current && generation != previous) state_.remove(generation);
+    }
+    state_.replace_link(kAcceptedGeneration, *current, state_);
+  }
+  state_.remove(kPendingMarker);
+  state_.sync();
+}
+
+bool SyncedDirectory::roll_back() {
+  const auto accepted = state_.link_target(kAcceptedGeneration);
+  switch_to(accepted);
+  for (const std::string& generation : generations()) {
+    if (generation != accepted) state_.remove(generation);
+  }
+  return accepted.has_value();
+}
+
+}  // namespace ctl
