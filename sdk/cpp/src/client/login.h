@@ -18,6 +18,7 @@ class Login : public Authorization, public std::enable_shared_from_this<Login> {
  public:
   Login(std::string user, std::shared_ptr<Secrets> secrets) : user_(std::move(user)), secrets_(std::move(secrets)) {}
 
+  const std::string& user() const { return user_; }
   void attach(std::weak_ptr<Core> core) { core_ = std::move(core); }  // before the first get()
   void get(const std::string& path, bool lasting, Then then) override;
   void stream_broke() override;

@@ -125,6 +125,7 @@ struct AdoptionCounts {
   std::size_t rejected = 0;
   std::size_t drifted = 0;
   std::size_t gone = 0;
+  friend bool operator==(const AdoptionCounts&, const AdoptionCounts&) = default;
 };
 
 // A prefix at one revision.

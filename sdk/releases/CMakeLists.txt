@@ -1,0 +1,16 @@
+# conclave::releases, an optional component of the C++ SDK: numbered releases of a configuration.
+if(NOT TARGET conclave_schema)
+  message(STATUS "conclave::releases is left out: it needs conclave::schema")
+  return()
+endif()
+conclave_sdk_component(releases LIBS conclave_schema
+  SOURCES src/adoption.cc src/canary.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc
+          src/types.cc src/validation.cc src/wait.cc)
+set_target_properties(conclave_releases PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+foreach(format toml yaml)
+  if(TARGET conclave_${format})
+    string(TOUPPER ${format} name)
+    target_link_libraries(conclave_releases PRIVATE conclave_${format})
+    target_compile_definitions(conclave_releases PRIVATE CONCLAVE_WITH_${name})
+  endif()
+endforeach()

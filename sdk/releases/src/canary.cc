@@ -1,0 +1,93 @@
+// ConfigReleases::promote and abort.
+#include <utility>
+
+#include "config/text.h"
+#include "steps.h"
+#include "validation.h"
+
+namespace conclave {
+inline namespace v1 {
+namespace internal::releases {
+namespace {
+
+Result<CanaryRecord> expected_canary(const Store& store, const StateRecord& state, std::optional<std::int64_t> number) {
+  if (state.canary && number.value_or(state.canary->number) == state.canary->number) return *state.canary;
+  if (!number) return store.refuse(Code::kFailedPrecondition, "no canary is in progress");
+  std::string actual = state.canary ? "the canary is " + release_name(state.canary->number) : "none is in progress";
+  if (*number == state.live && state.live != 0) actual = "it is live";
+  return store.refuse(Code::kAborted, release_name(*number) + " is not the canary: " + actual);
+}
+
+// A step that ends the canary, by aborting or by promoting it.
+Step ending_step(const Store& store, std::int64_t number, bool aborts) {
+  return {.witness = store.keys().release(number),
+          .judge = [number, aborts](const StoredState& now, const std::optional<KeyValue>& stored) {
+            if (now.canary && now.canary->number == number) return Verdict::kNotWritten;
+            const auto record = decode_release(stored ? stored->value : "");
+            if (!record) return Verdict::kUnknown;
+            return record->aborted.has_value() == aborts ? Verdict::kWritten : Verdict::kNotWritten;
+          }};
+}
+
+}  // namespace
+}  // namespace internal::releases
+
+Result<Released> ConfigReleases::promote(std::optional<std::int64_t> number, const PromoteOptions& options) const {
+  using namespace internal::releases;
+  const Store store(client_, prefix_, options.call);
+  const auto snapshot = store.snapshot();
+  if (!snapshot) return fail(snapshot.error());
+  const auto canary = expected_canary(store, snapshot->state, number);
+  if (!canary) return fail(canary.error());
+  if (auto counted = check_live_key_count(store, *snapshot); !counted) return fail(counted.error());
+  const std::string name = release_name(canary->number);
+  if (!options.force && snapshot->digest != canary->base_digest && snapshot->digest != canary->digest) {
+    return store.refuse(Code::kAborted, "the live keys were changed directly after the canary started, and promoting " +
+                                            name + " would overwrite that; abort it, or force the promotion");
+  }
+  const auto record = store.record(canary->number);
+  if (!record) return fail(record.error());
+  const auto values = store.content(canary->number, canary->digest);
+  if (!values) return fail(values.error());
+  if (const auto problems = find_problems(prefix_, *values, snapshot->schema); !problems.empty())
+    return store.refuse(Code::kInvalidArgument, name + ": " + join_problems(problems) + "; nothing was written");
+
+  StateRecord state = snapshot->state;
+  make_live(state, canary->number, canary->digest);
+  Step step = ending_step(store, canary->number, false);
+  require_settings(step.txn, store, *snapshot);
+  require_live_keys(step.txn, store, *snapshot);
+  write_state(step.txn, store, state);
+  write_live_keys(step.txn, store, *snapshot, *values);
+  const auto revision = store.commit(std::move(step));
+  if (!revision) return fail(revision.error());
+  return Released{.release = release_from(*record, state),
+                  .changes = diff_config(snapshot->values, *values),
+                  .revision = *revision};
+}
+
+// Reads neither the live keys nor the schema, so that a canary can be aborted whatever their condition.
+Result<Release> ConfigReleases::abort(std::optional<std::int64_t> number, std::string_view reason,
+                                      const CallOptions& call) const {
+  using namespace internal::releases;
+  if (auto valid = check_text("the reason", reason, kReleaseMessageBytesMax); !valid) return fail(valid.error());
+  const Store store(client_, prefix_, call);
+  auto state = store.state();
+  if (!state) return fail(state.error());
+  const auto canary = expected_canary(store, *state, number);
+  if (!canary) return fail(canary.error());
+  auto record = store.record(canary->number);
+  if (!record) return fail(record.error());
+
+  record->aborted = reason.empty() ? "aborted by " + default_author(client_) : std::string(reason);
+  state->canary.reset();
+  Step step = ending_step(store, canary->number, true);
+  step.txn.when(compare::mod_revision(store.keys().state()) == state->modified);
+  step.txn.then(op::put(store.keys().release(canary->number), encode(*record)));
+  write_state(step.txn, store, *state);
+  if (const auto revision = store.commit(std::move(step)); !revision) return fail(revision.error());
+  return release_from(*record, *state);
+}
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,104 @@
+#include "steps.h"
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "client/core.h"
+#include "client/login.h"
+#include "config/text.h"
+
+namespace conclave::inline v1::internal::releases {
+namespace {
+
+// A rollback can put 100 keys and delete 100 others, so these operations go into nested transactions. A server allows a
+// nested one the 128 operations less the longest list of the outer one, which is its 100 + 5 compares.
+constexpr std::size_t kOperationsPerGroup = 16;
+static_assert(kReleaseKeysMax + 5 + kOperationsPerGroup <= 128);
+
+}  // namespace
+
+void require_settings(Txn& txn, const Store& store, const Snapshot& snapshot) {
+  txn.when(compare::mod_revision(store.keys().state()) == snapshot.state.modified,
+           compare::mod_revision(store.keys().schema()) == snapshot.schema_modified);
+}
+
+Status check_live_key_count(const Store& store, const Snapshot& snapshot) {
+  if (snapshot.values.size() <= kReleaseKeysMax) return {};
+  return store.refuse(Code::kFailedPrecondition, "the prefix has " + std::to_string(snapshot.values.size()) +
+                                                     " keys, but the limit is " + std::to_string(kReleaseKeysMax) +
+                                                     "; delete some directly, or use a longer prefix");
+}
+
+void require_live_keys(Txn& txn, const Store& store, const Snapshot& snapshot) {
+  txn.when(compare::mod_revision(store.prefix()).all_with_prefix() < number(snapshot.revision) + 1);
+  // A compare over a range does not see deletions.
+  for (const auto& value : snapshot.values) txn.when(compare::exists(store.prefix() + value.first));
+}
+
+void write_live_keys(Txn& txn, const Store& store, const Snapshot& snapshot, const Values& values) {
+  std::vector<Op> operations;
+  for (const auto& [name, value] : values) {
+    const auto live = snapshot.values.find(name);
+    if (live == snapshot.values.end() || live->second != value || snapshot.leased.contains(name))
+      operations.push_back(op::put(store.prefix() + name, value));
+  }
+  for (const auto& live : snapshot.values) {
+    if (!values.contains(live.first)) operations.push_back(op::del(store.prefix() + live.first));
+  }
+  for (std::size_t next = 0; next < operations.size();) {
+    Txn group;
+    while (next < operations.size() && group.then_ops().size() < kOperationsPerGroup)
+      group.then(std::move(operations[next++]));
+    txn.then(op::txn(std::move(group)));
+  }
+}
+
+void write_state(Txn& txn, const Store& store, const StateRecord& state) {
+  const Keys& keys = store.keys();
+  txn.then(op::put(keys.state(), encode(state)));
+  // The canary is always the newest release, so it is among the last `keep`.
+  const std::int64_t oldest_recent = state.last - state.keep + 1;
+  std::int64_t from = 1;
+  for (const std::int64_t retained : std::set{state.previous, state.live, oldest_recent}) {
+    if (retained > oldest_recent) break;
+    if (from < retained) {
+      txn.then(op::del(keys.release(from), {.range_end = keys.release(retained)}),
+               op::del(keys.content(from), {.range_end = keys.content(retained)}));
+    }
+    from = std::max(from, retained + 1);
+  }
+}
+
+void make_live(StateRecord& state, std::int64_t number, const std::string& digest) {
+  state.previous = std::exchange(state.live, number);
+  state.digest = digest;
+  state.canary.reset();
+}
+
+Step state_step(const Store& store, const StoredState& before, const StateRecord& after) {
+  Step step{.witness = store.keys().state(), .judge = [after](const StateRecord& now, const std::optional<KeyValue>&) {
+              return now == after ? Verdict::kWritten : Verdict::kUnknown;
+            }};
+  step.txn.when(compare::mod_revision(store.keys().state()) == before.modified);
+  write_state(step.txn, store, after);
+  return step;
+}
+
+std::string default_author(const Client& client) {
+  if (const Login* login = Access::core(client).login()) return config::printable(login->user(), 200);
+  std::array<char, 4096> buffer{};
+  passwd entry{};
+  passwd* found = nullptr;
+  getpwuid_r(geteuid(), &entry, buffer.data(), buffer.size(), &found);
+  const std::string user = found != nullptr ? found->pw_name : "uid " + std::to_string(geteuid());
+  std::array<char, 256> host{};
+  return config::printable(gethostname(host.data(), host.size() - 1) == 0 ? user + "@" + host.data() : user, 200);
+}
+
+}  // namespace conclave::inline v1::internal::releases

@@ -1,0 +1,88 @@
+// Reads and writes the release data of one prefix, for the duration of one public call.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "conclave/config_releases.h"
+#include "config/release_layout.h"
+#include "runtime/clock.h"
+
+namespace conclave::inline v1::internal::releases {
+
+struct StoredState : StateRecord {
+  Revision modified{};  // zero if the key does not exist
+};
+
+// A prefix at one revision.
+struct Snapshot {
+  Revision revision{};
+  StoredState state = {};
+  std::optional<SchemaRecord> schema = std::nullopt;
+  Revision schema_modified{};
+  Values values = {};  // the live keys
+  std::string digest = {};
+  Revision values_modified{};  // the latest put among them
+  std::set<std::string> leased = {};
+  std::vector<KeyValue> reports = {};  // only if requested; the keys are instance IDs
+};
+
+// What became of a transaction whose response was lost.
+enum class Verdict : std::uint8_t { kWritten, kNotWritten, kUnknown };
+
+struct Step {
+  Txn txn = {};  // its compares must fail once it has been applied
+  // After a lost response, `judge` gets the current state and the current value of this key.
+  std::string witness = {};
+  std::function<Verdict(const StoredState&, const std::optional<KeyValue>&)> judge = nullptr;
+};
+
+class Store {
+ public:
+  Store(const Client& client, std::string prefix, const CallOptions& call);
+
+  const Client& client() const { return client_; }
+  const std::string& prefix() const { return prefix_; }
+  const Keys& keys() const { return keys_; }
+  CallOptions call() const;  // for the next request
+
+  // An error whose message begins with the prefix.
+  tl::unexpected<Error> refuse(Code code, const std::string& message) const;
+
+  Result<StoredState> state() const;
+  Result<Snapshot> snapshot(bool with_reports = false) const;
+  Result<std::vector<KeyValue>> reports(Revision revision) const;
+  Result<std::vector<Release>> history() const;
+
+  // These read the latest revision, so compaction cannot affect them. kNotFound if the release is not retained.
+  Result<ReleaseRecord> record(std::int64_t number) const;
+  Result<Values> content(std::int64_t number, const std::string& digest) const;
+
+  // The prefixes that begin with prefix() and have any release data.
+  Result<std::vector<std::string>> prefixes_below() const;
+
+  // Applies the step at most once, repeating it after a lost response. kAborted if its compares fail.
+  Result<Revision> commit(Step step) const;
+
+ private:
+  Result<StoredState> state_from(const RangeResult& found) const;
+  std::vector<KeyValue> reports_from(std::vector<KeyValue> kvs) const;
+
+  const Client& client_;
+  const std::string prefix_;
+  const Keys keys_;
+  const std::chrono::milliseconds request_timeout_;
+  const TimePoint deadline_;
+  const std::stop_token stop_;
+};
+
+Release release_from(const ReleaseRecord& record, const StateRecord& state);
+
+inline std::string release_name(std::int64_t number) { return "release " + std::to_string(number); }
+
+}  // namespace conclave::inline v1::internal::releases
