@@ -137,11 +137,15 @@ void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result
       on_failure(response.error());
     } else if (core_->history().epoch() != epoch) {
       next = Query{};  // the response may be from the history that was replaced
+    } else if (std::pair(epoch, response->revision) < newest_) {
+      // The cluster was restored. History is about to confirm that, and only then may the revision go back.
+      return on_failure({.code = Code::kUnavailable, .message = "the revision went back"});
     } else if (const std::int64_t missing = read_state(query, *response, view); missing != 0) {
       next = Query{.content = missing};
     } else {
       view.live = ConfigValues::of(prefix_, range_result(*response, kLiveResult));
       view.live.revision = response->revision;
+      newest_ = {epoch, response->revision};
       first_epoch_ = first_epoch_.value_or(epoch);
       view.live.resets = epoch - *first_epoch_;
       keep_watching(query, response->revision, epoch);

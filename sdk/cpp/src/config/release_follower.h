@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "client/core.h"
 #include "config/config_values.h"
@@ -72,6 +73,7 @@ class ReleaseFollower : public std::enable_shared_from_this<ReleaseFollower> {
   std::optional<ScopedWatch> live_watch_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<ScopedWatch> state_watch_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<std::uint64_t> first_epoch_ CONCLAVE_GUARDED_BY(mutex_);
+  std::pair<std::uint64_t, Revision> newest_ CONCLAVE_GUARDED_BY(mutex_){};  // epoch and revision of the last view
   std::string canary_digest_ CONCLAVE_GUARDED_BY(mutex_);
   std::shared_ptr<const Result<releases::Values>> canary_ CONCLAVE_GUARDED_BY(mutex_);
   Backoff backoff_ CONCLAVE_GUARDED_BY(mutex_);
