@@ -55,13 +55,15 @@ struct CloseStream {
   void operator()(std::FILE* file) const { std::fclose(file); }
 };
 
-std::string read_to_end(std::FILE* file, const std::string& name) {
+std::string read_to_end(std::FILE* file, const std::string& name, std::size_t bytes_max = kInputBytesMax) {
   std::string text;
   std::array<char, 65536> buffer{};
   while (std::feof(file) == 0) {
     text.append(buffer.data(), std::fread(buffer.data(), 1, buffer.size(), file));
     if (std::ferror(file) != 0) throw io_failure("cannot read " + name);
     check_input_size(text);
+    if (text.size() > bytes_max)
+      throw Failure(Exit::kInvalidInput, name + " exceeds the limit of " + std::to_string(bytes_max) + " bytes");
   }
   return text;
 }
@@ -88,11 +90,13 @@ std::string bare_password(std::string text) {
   return text.erase(text.find_last_not_of("\r\n") + 1);
 }
 
-std::string read_password_file(const std::string& path) {
+std::string read_file(const std::string& path, std::size_t bytes_max) {
   const std::unique_ptr<std::FILE, CloseStream> file(std::fopen(path.c_str(), "re"));
   if (!file) throw io_failure("cannot open " + path);
-  return bare_password(read_to_end(file.get(), path));
+  return read_to_end(file.get(), path, bytes_max);
 }
+
+std::string read_password_file(const std::string& path) { return bare_password(read_file(path, kInputBytesMax)); }
 
 std::string prompt_password(std::string_view prompt) {
   const std::unique_ptr<std::FILE, CloseStream> terminal(std::fopen("/dev/tty", "r+e"));

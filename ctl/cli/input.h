@@ -1,4 +1,4 @@
-// Reads standard input and passwords. Errors throw Failure.
+// Reads standard input, files and passwords. Errors throw Failure.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +13,7 @@ namespace ctl {
 inline constexpr std::size_t kInputBytesMax = std::size_t{256} << 20U;
 
 std::string read_standard_input();  // all of it, unchanged
+std::string read_file(const std::string& path, std::size_t bytes_max);
 
 // The next line without its LF or CRLF, or nothing at the end of the input.
 std::optional<std::string> read_line(std::FILE* file = stdin);

@@ -1,0 +1,169 @@
+// Declares `config` and its subcommands.
+#include "ctl/commands/config.h"
+
+#include "ctl/output/failure.h"
+
+namespace ctl {
+
+conclave::ConfigReleases open_releases(Context& context, const Arguments& arguments) {
+  auto releases = conclave::ConfigReleases::open(context.client(), arguments.positional[0]);
+  if (!releases) throw Failure(Exit::kBadArguments, releases.error().message);
+  return std::move(*releases);
+}
+
+namespace {
+
+std::vector<Option> with_wait_options(std::vector<Option> options) {
+  options.push_back({.name = "wait", .help = "Wait until the reporting instances have applied the release"});
+  options.push_back({.name = "wait-timeout", .value = "DURATION", .help = "Time limit of --wait", .fallback = "30s"});
+  return options;
+}
+
+std::vector<Option> with_release_options(std::vector<Option> options) {
+  options.insert(
+      options.end(),
+      {{.name = "message", .letter = 'm', .value = "TEXT", .help = "Why the release is made"},
+       {.name = "author", .value = "NAME", .help = "The author, if not --user or the local user"},
+       {.name = "dry-run", .help = "Run the checks and print the differences, but write nothing"},
+       {.name = "based-on", .value = "RELEASE", .help = "Fail unless this release is live, without drift; 0 for none"},
+       {.name = "canary", .value = "PERCENT", .help = "Release only to this share of the instances, until promote"},
+       {.name = "canary-label",
+        .value = "KEY=VALUE",
+        .help = "Release only to the instances with this label, until promote; repeatable"}});
+  return with_wait_options(std::move(options));
+}
+
+Command config_schema_command() {
+  return {.name = "schema",
+          .summary = "Manage the JSON Schema that releases must satisfy",
+          .subcommands = {
+              {.name = "set",
+               .usage = "PREFIX FILE",
+               .min_arguments = 2,
+               .max_arguments = 2,
+               .summary = "Store the schema of a prefix",
+               .details = "Without --document, the schema describes the keys below PREFIX as one object.",
+               .example = "conclavectl config schema set config/orders/ schema.json --document app.yaml",
+               .options = {{.name = "document", .value = "NAME", .help = "The document that the schema describes"},
+                           {.name = "force", .help = "Store it even if the live keys or the canary violate it"}},
+               .output = Output::kFixed,
+               .run = run_config_schema_set},
+              {.name = "get",
+               .usage = "PREFIX",
+               .min_arguments = 1,
+               .max_arguments = 1,
+               .summary = "Print the schema of a prefix",
+               .example = "conclavectl config schema get config/orders/",
+               .run = run_config_schema_get},
+              {.name = "remove",
+               .usage = "PREFIX",
+               .min_arguments = 1,
+               .max_arguments = 1,
+               .summary = "Remove the schema of a prefix",
+               .example = "conclavectl config schema remove config/orders/",
+               .output = Output::kFixed,
+               .run = run_config_schema_remove}}};
+}
+
+std::vector<Command> config_commands() {
+  Command config{.name = "config", .summary = "Publish, inspect and roll back releases of a configuration"};
+  config.subcommands = {
+      {.name = "publish",
+       .usage = "PREFIX [FILE...]",
+       .min_arguments = 1,
+       .max_arguments = kAnyNumber,
+       .summary = "Validate changes and publish them as a new release",
+       .details = "Each FILE becomes the key PREFIX + its name, without the directory. Other keys keep their values. "
+                  "Names that end in .json, .yaml, .yml, .toml, .properties or .env are checked for syntax. A release "
+                  "has at most 100 keys and 512 KiB.\n"
+                  "With --wait, a canary is aborted if an instance rejects it or stops reporting.",
+       .example = "conclavectl config publish config/orders/ app.yaml -m 'Raise the pool size' --wait\n"
+                  "conclavectl config publish config/orders/ --set workers=16 --canary 10 --wait",
+       .options =
+           with_release_options({{.name = "set", .value = "KEY=VALUE", .help = "Set the key PREFIX + KEY; repeatable"},
+                                 {.name = "remove", .value = "KEY", .help = "Remove the key PREFIX + KEY; repeatable"},
+                                 {.name = "replace", .help = "Remove all keys that are not given"}}),
+       .run = run_config_publish},
+      {.name = "rollback",
+       .usage = "PREFIX NUMBER",
+       .min_arguments = 2,
+       .max_arguments = 2,
+       .summary = "Publish the content of an earlier release as a new one",
+       .example = "conclavectl config rollback config/orders/ 6 --wait",
+       .options = with_release_options({}),
+       .run = run_config_rollback},
+      {.name = "promote",
+       .usage = "PREFIX [NUMBER]",
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .summary = "Make the canary the live release",
+       .details = "With NUMBER, the command fails unless that release is the canary.",
+       .example = "conclavectl config promote config/orders/ --wait",
+       .options = with_wait_options({{.name = "force", .help = "Overwrite direct writes made during the canary"}}),
+       .run = run_config_promote},
+      {.name = "abort",
+       .usage = "PREFIX [NUMBER]",
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .summary = "End the canary and return its instances to the live keys",
+       .details = "With NUMBER, the command fails unless that release is the canary.",
+       .example = "conclavectl config abort config/orders/ -m 'Latency rose'",
+       .options = {{.name = "message", .letter = 'm', .value = "TEXT", .help = "The reason, for the history"}},
+       .run = run_config_abort},
+      {.name = "status",
+       .usage = "PREFIX",
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .summary = "Show the live release, the canary, drift and adoption",
+       .example = "conclavectl config status config/orders/",
+       .options = {{.name = "all", .help = "List every instance, not only the first 20 that need attention"}},
+       .run = run_config_status},
+      {.name = "get",
+       .usage = "PREFIX [NAME]",
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .summary = "Print the live keys or the content of a release",
+       .details = "With NAME, the command prints exactly that key's value.",
+       .example = "conclavectl config get config/orders/ app.yaml --release 6 > app.yaml",
+       .options = {{.name = "release", .value = "NUMBER", .help = "Read this release, or \"canary\""}},
+       .run = run_config_get},
+      {.name = "history",
+       .usage = "PREFIX",
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .summary = "List the retained releases, newest first",
+       .example = "conclavectl config history config/orders/ -w table",
+       .output = Output::kJsonAndTable,
+       .run = run_config_history},
+      {.name = "diff",
+       .usage = "PREFIX [FROM [TO]]",
+       .min_arguments = 1,
+       .max_arguments = 3,
+       .summary = "Print the differences between two releases",
+       .details = "FROM and TO are release numbers, \"canary\", or \"live\" for the live keys. TO defaults to the live "
+                  "keys and FROM to the live release, so without both the command prints the drift.",
+       .example = "conclavectl config diff config/orders/ 6 7\nconclavectl config diff config/orders/ live canary",
+       .run = run_config_diff},
+      {.name = "list",
+       .summary = "List the prefixes that have release data",
+       .example = "conclavectl config list -w table",
+       .output = Output::kJsonAndTable,
+       .run = run_config_list},
+      {.name = "retention",
+       .usage = "PREFIX COUNT",
+       .min_arguments = 2,
+       .max_arguments = 2,
+       .summary = "Set how many releases are retained, and delete older ones",
+       .details = "COUNT is 1 to 1000; the default is 50. The live release, the one that was live before it and the "
+                  "canary are always retained.",
+       .example = "conclavectl config retention config/orders/ 200",
+       .output = Output::kFixed,
+       .run = run_config_retention},
+      config_schema_command()};
+  return {config};
+}
+
+const Registrar config_registrar(config_commands);
+
+}  // namespace
+}  // namespace ctl

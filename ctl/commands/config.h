@@ -1,0 +1,29 @@
+// The subcommands of `config`. config.cc declares them.
+#pragma once
+
+#include "conclave/config_releases.h"
+#include "ctl/cli/context.h"
+
+namespace ctl {
+
+// The releases of the prefix in the first argument.
+conclave::ConfigReleases open_releases(Context& context, const Arguments& arguments);
+
+// config_change.cc
+void run_config_publish(Context& context, const Arguments& arguments);
+void run_config_rollback(Context& context, const Arguments& arguments);
+void run_config_promote(Context& context, const Arguments& arguments);
+void run_config_abort(Context& context, const Arguments& arguments);
+void run_config_schema_set(Context& context, const Arguments& arguments);
+void run_config_schema_remove(Context& context, const Arguments& arguments);
+void run_config_retention(Context& context, const Arguments& arguments);
+
+// config_inspect.cc
+void run_config_list(Context& context, const Arguments& arguments);
+void run_config_status(Context& context, const Arguments& arguments);
+void run_config_get(Context& context, const Arguments& arguments);
+void run_config_history(Context& context, const Arguments& arguments);
+void run_config_diff(Context& context, const Arguments& arguments);
+void run_config_schema_get(Context& context, const Arguments& arguments);
+
+}  // namespace ctl

@@ -1,0 +1,127 @@
+#include "ctl/commands/config_output.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <ctime>
+#include <optional>
+
+#include "ctl/output/text.h"
+#include "ctl/output/unified_diff.h"
+
+namespace ctl {
+namespace {
+
+bool is_config_text(const std::string& value) {
+  // The two error handlers give the same result only for valid UTF-8.
+  const Json json = value;
+  return value.find('\0') == std::string::npos && json.dump(-1, ' ', false, Json::error_handler_t::replace) ==
+                                                      json.dump(-1, ' ', false, Json::error_handler_t::ignore);
+}
+
+std::string escape_diff(std::string_view diff) {
+  std::string escaped;
+  for (std::size_t end = 0; (end = diff.find_first_of("\t\n")) != std::string_view::npos; diff.remove_prefix(end + 1))
+    escaped.append(escape(diff.substr(0, end))).append(1, diff[end]);
+  return escaped;
+}
+
+}  // namespace
+
+std::string release_time(const conclave::Release& release) {
+  const std::time_t seconds = release.time_ms / 1000;
+  std::tm fields{};
+  gmtime_r(&seconds, &fields);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &fields)};
+}
+
+std::string selector_text(const conclave::CanarySelector& selector) {
+  std::vector<std::string> labels;
+  for (const auto& [name, value] : selector.labels) labels.emplace_back(name).append("=").append(value);
+  return (selector.percent ? std::to_string(*selector.percent) + "% of " : "") + "the instances" +
+         (labels.empty() ? "" : " with " + join(labels, ", "));
+}
+
+std::string adoption_text(const conclave::InstanceAdoption& instance) {
+  std::string text = instance.id + ": " + std::string(to_string(instance.state));
+  if (!instance.reason.empty()) return text + ": " + instance.reason;
+  if (!instance.running) return text;
+  return text + (instance.running == instance.target ? " release " : "; runs release ") +
+         std::to_string(*instance.running);
+}
+
+std::string config_command_line(const std::string& command, const std::string& prefix, const std::string& rest) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("/._-:").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  std::string word = prefix;
+  if (!std::ranges::all_of(prefix, is_plain)) {
+    word = '\'';
+    for (const char c : prefix) word.append(c == '\'' ? "'\\''" : std::string(1, c));
+    word += '\'';
+  }
+  return "conclavectl config " + command + " " + word + (rest.empty() ? "" : " " + rest);
+}
+
+void print_config_changes(const std::vector<conclave::ConfigChange>& changes) {
+  for (const conclave::ConfigChange& change : changes) {
+    const std::string before = change.before.value_or("");
+    const std::string after = change.after.value_or("");
+    const std::string name = escape(change.name);
+    print_line("--- " + (change.before ? "a/" + name : "/dev/null"));
+    print_line("+++ " + (change.after ? "b/" + name : "/dev/null"));
+    if (is_config_text(before) && is_config_text(after)) {
+      const std::string diff = unified_diff(before, after);
+      print(::isatty(STDOUT_FILENO) == 1 ? escape_diff(diff) : diff);
+    } else {
+      print_line("Binary values differ: " + std::to_string(before.size()) + " and " + std::to_string(after.size()) +
+                 " bytes");
+    }
+  }
+}
+
+Json config_value_json(const std::string& value) {
+  return is_config_text(value) ? Json{{"text", value}} : Json{{"base64", to_base64(value)}};
+}
+
+Json config_changes_json(const std::vector<conclave::ConfigChange>& changes) {
+  Json list = Json::array();
+  for (const conclave::ConfigChange& change : changes) {
+    list.push_back({{"name", change.name},
+                    {"kind", to_string(change.kind)},
+                    {"before", change.before ? config_value_json(*change.before) : Json()},
+                    {"after", change.after ? config_value_json(*change.after) : Json()}});
+  }
+  return list;
+}
+
+Json release_json(const conclave::Release& release) {
+  return {{"number", release.number},   {"state", to_string(release.state)},
+          {"author", release.author},   {"time_ms", release.time_ms},
+          {"message", release.message}, {"rollback_of", release.rollback_of ? Json(*release.rollback_of) : Json()},
+          {"note", release.note}};
+}
+
+Json adoption_json(const conclave::AdoptionCounts& counts) {
+  return {{"total", counts.total},       {"applied", counts.applied}, {"pending", counts.pending},
+          {"rejected", counts.rejected}, {"drifted", counts.drifted}, {"gone", counts.gone}};
+}
+
+Json adoption_json(const std::vector<conclave::InstanceAdoption>& instances) {
+  Json list = Json::array();
+  for (const conclave::InstanceAdoption& instance : instances) {
+    list.push_back({{"id", instance.id},
+                    {"state", to_string(instance.state)},
+                    {"running", instance.running ? Json(*instance.running) : Json()},
+                    {"target", instance.target ? Json(*instance.target) : Json()},
+                    {"canary", instance.canary},
+                    {"reason", instance.reason},
+                    {"labels", instance.labels}});
+  }
+  return list;
+}
+
+}  // namespace ctl
