@@ -1,6 +1,7 @@
 // Declares `config` and its subcommands.
 #include "ctl/commands/config.h"
 
+#include "ctl/commands/config_sync.h"
 #include "ctl/output/failure.h"
 
 namespace ctl {
@@ -159,7 +160,8 @@ std::vector<Command> config_commands() {
        .example = "conclavectl config retention config/orders/ 200",
        .output = Output::kFixed,
        .run = run_config_retention},
-      config_schema_command()};
+      config_schema_command(),
+      config_sync_command()};
   return {config};
 }
 
