@@ -1,0 +1,60 @@
+// Runs reloaders that report adoption, each with its own client, until stdin is closed. rollout.py starts it.
+//
+//   adoption_worker PREFIX COUNT TTL_SECONDS ENDPOINT...
+//
+// Prints "ID applied|rejected VERSION" for every set, where VERSION is the key "version". Versions that begin with
+// "bad" are rejected.
+#include <algorithm>
+#include <cstdio>
+#include <string>
+#include <vector>
+
+#include "conclave/config.h"
+
+namespace {
+
+using Reloader = conclave::ConfigReloader<std::string>;
+
+void print_event(const std::string& id, const char* event, const std::string& version) {
+  std::printf("%s %s %s\n", id.c_str(), event, version.c_str());
+}
+
+Reloader open_instance(const std::string& id, const std::string& prefix, std::chrono::seconds ttl,
+                       const std::vector<std::string>& endpoints) {
+  conclave::ConfigOptions<std::string> options;
+  options.prefix = prefix;
+  options.bind = [id](const conclave::ConfigSet& set) -> conclave::Result<std::string> {
+    const std::string* version = set.find("version");
+    if (version != nullptr && !version->starts_with("bad")) return *version;
+    print_event(id, "rejected", version != nullptr ? *version : "none");
+    return conclave::fail(conclave::Code::kInvalidArgument, "version: not supported");
+  };
+  options.on_change = [id](const auto&, const auto& now) { print_event(id, "applied", now->value); };
+  options.call.timeout = std::chrono::seconds(60);
+  options.adoption = {.id = id, .ttl = ttl};
+  Reloader reloader = Reloader::open(conclave::Client::open({.endpoints = endpoints}).or_throw(), options).or_throw();
+  print_event(id, "applied", reloader.snapshot()->value);
+  return reloader;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  if (argc < 5) {
+    std::fputs("usage: adoption_worker PREFIX COUNT TTL_SECONDS ENDPOINT...\n", stderr);
+    return 2;
+  }
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
+  std::vector<std::string> endpoints(argv + 4, argv + argc);
+  std::vector<Reloader> instances;
+  for (int i = 0; i < std::stoi(argv[2]); ++i) {
+    std::rotate(endpoints.begin(), endpoints.begin() + 1, endpoints.end());
+    instances.push_back(
+        open_instance("instance-" + std::to_string(i), argv[1], std::chrono::seconds(std::stoi(argv[3])), endpoints));
+  }
+  while (std::getchar() != EOF) {
+  }
+} catch (const std::exception& error) {
+  std::fprintf(stderr, "adoption_worker: %s\n", error.what());
+  return 1;
+}
