@@ -22,3 +22,6 @@ foreach(script ${scripts})
     set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED client_go)
   endif()
 endforeach()
+
+conclave_long_test(long_released_reloader ${CMAKE_CURRENT_SOURCE_DIR}/released_reloader.sh $<TARGET_FILE:conclave>
+  $<TARGET_FILE:conclavectl> ${PROJECT_BINARY_DIR}/reloader-0.1.0)

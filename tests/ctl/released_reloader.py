@@ -1,0 +1,46 @@
+"""released_reloader.py CONFIG_RELOAD: a reloader of release 0.1.0 follows live releases and never sees a canary."""
+import re
+import sys
+import time
+import unittest
+
+from ctl_harness import ClusterTest, Ctl, read_until, url
+
+PREFIX = "config/orders/"
+SETTLE_MAX = 1.0  # seconds; a reloader takes over a change within this time
+
+
+class ReleasedReloader(ClusterTest):
+    size = 3
+
+    def publish(self, workers: int, *options: str) -> None:
+        self.ctl("config", "publish", PREFIX, "--set", f"workers={workers}", "--set", "banks=north", "-m", "test", *options)
+
+    def test_follows_promoted_releases_only(self) -> None:
+        self.publish(1)
+        sample = Ctl(program=sys.argv[1], env={"CONCLAVE_ENDPOINTS": ",".join(map(url, self.members))}).start(self)
+        assert sample.stdout
+        output = sample.stdout.fileno()
+        seen = read_until(output, b"started: 1 workers")
+        self.publish(2)
+        seen = read_until(output, b"changed: 2 workers", seen)
+
+        self.publish(3, "--canary", "100")
+        time.sleep(SETTLE_MAX)  # otherwise debouncing could hide a canary that reached the live keys
+        self.ctl("config", "abort", PREFIX)
+        self.publish(4, "--canary", "100")
+        time.sleep(SETTLE_MAX)
+        before_promotion = self.ctl.json("get", PREFIX)["header"]["revision"]
+        self.ctl("config", "promote", PREFIX)
+        seen = read_until(output, b"changed: 4 workers", seen)
+
+        self.ctl("compaction", before_promotion)
+        self.ctl("config", "rollback", PREFIX, 1)
+        seen = read_until(output, b"changed: 1 workers", seen)
+        self.assertEqual(re.findall(rb"(\d+) workers", seen), [b"1", b"2", b"4", b"1"])
+        revisions = re.findall(rb"revision (\d+)", seen)
+        self.assertGreater(int(revisions[2]), int(before_promotion))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
