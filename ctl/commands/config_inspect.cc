@@ -54,6 +54,7 @@ std::string release_description(const conclave::Release& release) {
 }
 
 std::string counts_description(const conclave::AdoptionCounts& counts) {
+  if (counts.total == 0) return "none reports adoption";
   std::string text = std::to_string(counts.applied) + " of " + std::to_string(counts.total) + " applied";
   if (counts.rejected != 0) text += ", " + std::to_string(counts.rejected) + " rejected";
   if (counts.pending != 0) text += ", " + std::to_string(counts.pending) + " pending";
@@ -109,7 +110,7 @@ void explain_status(const conclave::ReleaseStatus& status) {
 
 void print_status_instances(const conclave::ReleaseStatus& status, bool all) {
   print_status_row("Instances:",
-                   status.instances.empty() ? "none reports adoption" : counts_description(status.adoption));
+                   counts_description(status.adoption));
   std::size_t count = 0;
   for (const conclave::InstanceAdoption& instance : status.instances) {
     if (!all && (instance.state == conclave::AdoptionState::kApplied || ++count > kStatusInstancesMax)) continue;

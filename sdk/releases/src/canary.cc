@@ -49,7 +49,9 @@ Result<Released> ConfigReleases::promote(std::optional<std::int64_t> number, con
   if (!record) return fail(record.error());
   const auto values = store.content(canary->number, canary->digest);
   if (!values) return fail(values.error());
-  if (const auto problems = find_problems(prefix_, *values, snapshot->schema); !problems.empty())
+  auto problems = find_problems(prefix_, *values, snapshot->schema);
+  if (auto problem = change_count_problem(store, *snapshot, *values)) problems.push_back(std::move(*problem));
+  if (!problems.empty())
     return store.refuse(Code::kInvalidArgument, name + ": " + join_problems(problems) + "; nothing was written");
 
   StateRecord state = snapshot->state;

@@ -76,6 +76,8 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit) {
 
   std::vector<ConfigProblem>& problems = draft.check.problems;
   problems = find_problems(store.prefix(), draft.values, draft.snapshot.schema);
+  if (auto problem = change_count_problem(store, draft.snapshot, draft.values); problem && problems.empty())
+    problems.push_back(std::move(*problem));
   for (const std::string& name : edit.remove) {
     if (edit.set.contains(name)) {
       problems.push_back({.name = name, .message = "cannot be both set and removed"});

@@ -16,10 +16,22 @@
 namespace conclave::inline v1::internal::releases {
 namespace {
 
-// A rollback can put 100 keys and delete 100 others, so these operations go into nested transactions. A server allows a
-// nested one the 128 operations less the longest list of the outer one, which is its 100 + 5 compares.
-constexpr std::size_t kOperationsPerGroup = 16;
-static_assert(kReleaseKeysMax + 5 + kOperationsPerGroup <= 128);
+// Servers allow 128 operations. A release also writes three records, and retention deletes up to six ranges. Nested
+// transactions would allow more, but etcd 3.4 does not check permissions inside them.
+static_assert(kReleaseChangesMax + 3 + 6 <= 128);
+
+std::vector<Op> live_key_operations(const Store& store, const Snapshot& snapshot, const Values& values) {
+  std::vector<Op> operations;
+  for (const auto& [name, value] : values) {
+    const auto live = snapshot.values.find(name);
+    if (live == snapshot.values.end() || live->second != value || snapshot.leased.contains(name))
+      operations.push_back(op::put(store.prefix() + name, value));
+  }
+  for (const auto& live : snapshot.values) {
+    if (!values.contains(live.first)) operations.push_back(op::del(store.prefix() + live.first));
+  }
+  return operations;
+}
 
 }  // namespace
 
@@ -41,22 +53,16 @@ void require_live_keys(Txn& txn, const Store& store, const Snapshot& snapshot) {
   for (const auto& value : snapshot.values) txn.when(compare::exists(store.prefix() + value.first));
 }
 
+std::optional<ConfigProblem> change_count_problem(const Store& store, const Snapshot& snapshot, const Values& values) {
+  const std::size_t count = live_key_operations(store, snapshot, values).size();
+  if (count <= kReleaseChangesMax) return std::nullopt;
+  return ConfigProblem{.message = "the release would add, change or remove " + std::to_string(count) +
+                                  " keys; the limit is " + std::to_string(kReleaseChangesMax) +
+                                  ", so remove some in a release of their own first"};
+}
+
 void write_live_keys(Txn& txn, const Store& store, const Snapshot& snapshot, const Values& values) {
-  std::vector<Op> operations;
-  for (const auto& [name, value] : values) {
-    const auto live = snapshot.values.find(name);
-    if (live == snapshot.values.end() || live->second != value || snapshot.leased.contains(name))
-      operations.push_back(op::put(store.prefix() + name, value));
-  }
-  for (const auto& live : snapshot.values) {
-    if (!values.contains(live.first)) operations.push_back(op::del(store.prefix() + live.first));
-  }
-  for (std::size_t next = 0; next < operations.size();) {
-    Txn group;
-    while (next < operations.size() && group.then_ops().size() < kOperationsPerGroup)
-      group.then(std::move(operations[next++]));
-    txn.then(op::txn(std::move(group)));
-  }
+  for (Op& operation : live_key_operations(store, snapshot, values)) txn.then(std::move(operation));
 }
 
 void write_state(Txn& txn, const Store& store, const StateRecord& state) {

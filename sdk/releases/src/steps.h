@@ -1,6 +1,7 @@
 // The parts from which the transactions of publish, promote, abort and the settings are built.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "store.h"
@@ -16,6 +17,8 @@ Status check_live_key_count(const Store& store, const Snapshot& snapshot);
 
 // Turns the live keys into `values`. Keys that already have their value, and no lease, are not written.
 void write_live_keys(Txn& txn, const Store& store, const Snapshot& snapshot, const Values& values);
+// Set if those writes do not fit one transaction.
+std::optional<ConfigProblem> change_count_problem(const Store& store, const Snapshot& snapshot, const Values& values);
 
 // Stores the state, and deletes the releases that it does not retain.
 void write_state(Txn& txn, const Store& store, const StateRecord& state);
