@@ -109,8 +109,7 @@ void explain_status(const conclave::ReleaseStatus& status) {
 }
 
 void print_status_instances(const conclave::ReleaseStatus& status, bool all) {
-  print_status_row("Instances:",
-                   counts_description(status.adoption));
+  print_status_row("Instances:", counts_description(status.adoption));
   std::size_t count = 0;
   for (const conclave::InstanceAdoption& instance : status.instances) {
     if (!all && (instance.state == conclave::AdoptionState::kApplied || ++count > kStatusInstancesMax)) continue;

@@ -198,7 +198,7 @@ class LossyHandler(http.server.BaseHTTPRequestHandler):
         status, content = self.forward(body)
         self.wfile.write(b"HTTP/1.1 %d Forwarded\r\nContent-Length: %d\r\n\r\n%s" % (status, len(content), content))
 
-    do_GET = do_POST = relay  # noqa: N815
+    do_GET = do_POST = relay
 
     def log_message(self, *_):
         pass

@@ -45,5 +45,6 @@ set_tests_properties(sdk_api_refused PROPERTIES LABELS checks TIMEOUT 120)
 add_test(NAME sdk_guide COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${PROJECT_SOURCE_DIR}/docs/sdk.md
                                 ${CMAKE_CXX_COMPILER} -std=c++20 -Wall -Wextra -Wpedantic -Werror
                                 -I${PROJECT_SOURCE_DIR}/sdk/cpp/include -I${PROJECT_SOURCE_DIR}/sdk/schema/include
-                                -I${PROJECT_SOURCE_DIR}/sdk/yaml/include -I${PROJECT_SOURCE_DIR}/sdk/toml/include)
+                                -I${PROJECT_SOURCE_DIR}/sdk/yaml/include -I${PROJECT_SOURCE_DIR}/sdk/toml/include
+                                -I${PROJECT_SOURCE_DIR}/sdk/releases/include)
 set_tests_properties(sdk_guide PROPERTIES LABELS checks TIMEOUT 120)

@@ -127,7 +127,8 @@ TEST_F(Releases, TheLimitsFitTheServer) {
   expect_refusal(Code::kInvalidArgument, "101 keys; the limit is 100", [&] {
     return large.publish({.set = {{"x", ""}}});
   });
-  expect_refusal(Code::kInvalidArgument, "120 keys; the limit is 119", [&] { return large.publish({.set = largest('d', 20), .replace = true}); });
+  expect_refusal(Code::kInvalidArgument, "120 keys; the limit is 119",
+                 [&] { return large.publish({.set = largest('d', 20), .replace = true}); });
   ConfigMap too_large = largest('b');
   too_large.begin()->second += 'x';
   expect_refusal(Code::kInvalidArgument, "524289 bytes", [&] { return large.publish({.set = too_large}); });

@@ -39,7 +39,7 @@ inline namespace v1 {
 
 // With these limits, every step fits the default request size and operation limit of Conclave and etcd.
 constexpr std::size_t kReleaseKeysMax = 100;
-constexpr std::size_t kReleaseChangesMax = 119;  // live keys that one release adds, changes or removes
+constexpr std::size_t kReleaseChangesMax = 119;                   // live keys that one release adds, changes or removes
 constexpr std::size_t kReleaseBytesMax = std::size_t{512} << 10;  // all names and values; also the limit of a schema
 constexpr std::size_t kReleaseNameBytesMax = 256;
 constexpr std::size_t kReleaseMessageBytesMax = 4096;
