@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { get } from "../api/client";
 import type { Session } from "../api/types";
 import { usePoll } from "../api/use_poll";
 import { ConfigPage } from "../pages/config/config_page";
@@ -49,7 +50,21 @@ function NotFound() {
   );
 }
 
+/** Tabs share the session cookie, so another user may have logged in while this tab was in the background. */
+function useSessionRefresh(): void {
+  useEffect(() => {
+    const refresh = async () => {
+      // The page's own requests report failures and a missing login.
+      const next = await get<Session>("/api/session").catch(() => null);
+      if (next?.user) startSession(next);
+    };
+    addEventListener("focus", refresh);
+    return () => removeEventListener("focus", refresh);
+  }, []);
+}
+
 function Shell({ current }: { current: Session }) {
+  useSessionRefresh();
   const path = usePathname().replace(/(.)\/$/, "$1");
   const query = useQuery();
   const Content = PAGES[path] ?? NotFound;
@@ -106,5 +121,5 @@ function Connecting() {
 export function App() {
   const current = useStore(session);
   if (useStore(loginNeeded)) return <Login />;
-  return current ? <Shell current={current} /> : <Connecting />;
+  return current ? <Shell key={current.user} current={current} /> : <Connecting />;
 }

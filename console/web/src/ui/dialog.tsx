@@ -29,15 +29,13 @@ export function Dialog({ title, confirm, danger, wide, disabled, onConfirm, onCl
   const submit = async () => {
     if (!disabled && (await action.run(async () => onConfirm()))) onClose();
   };
-  // Closing during a request would hide its outcome.
-  const cancel = (event: Event) => {
-    if (action.busy) event.preventDefault();
-  };
+  // Closing during a request would hide its outcome, and browsers do not always let a page refuse Escape.
   const closed = () => {
-    if (element.current) onClose();
+    if (action.busy) element.current?.showModal();
+    else if (element.current) onClose();
   };
   return (
-    <dialog ref={element} class={wide ? "wide" : undefined} aria-labelledby={id} onCancel={cancel} onClose={closed}>
+    <dialog ref={element} class={wide ? "wide" : undefined} aria-labelledby={id} onClose={closed}>
       <Form onSubmit={submit}>
         <h2 id={id}>{title}</h2>
         <div class="dialog-body stack">{children}</div>

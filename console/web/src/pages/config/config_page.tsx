@@ -57,7 +57,7 @@ export function ConfigPage() {
   }));
   const number = query.number("number");
   return (
-    <Page title={prefix} crumbs={[{ label: "Config", href: "/config" }]}>
+    <Page title={polled.data?.prefix ?? prefix} crumbs={[{ label: "Config", href: "/config" }]}>
       <Loaded from={polled}>
         {(status) => (
           <>
@@ -67,7 +67,7 @@ export function ConfigPage() {
               <Values status={status} selected={query.has("name") ? query.text("name") : undefined} />
             )}
             {view === "instances" && <Instances status={status} />}
-            {view === "history" && <History prefix={prefix} />}
+            {view === "history" && <History prefix={status.prefix} />}
             {view === "release" && <ReleaseView key={number} status={status} number={number} />}
             {view === "schema" && <Schema status={status} />}
           </>
