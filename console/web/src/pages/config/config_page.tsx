@@ -20,7 +20,11 @@ const TABS = { values: "Values", instances: "Instances", history: "History", sch
 function Schema({ status: { schema, prefix } }: { status: ConfigStatus }) {
   if (!schema) {
     return (
-      <Empty icon="file" title="This prefix has no schema" command={`config schema ${shellWord(prefix)} --help`}>
+      <Empty
+        icon="file"
+        title="This prefix has no schema"
+        command={`config schema set ${shellWord(prefix)} schema.json --document app.yaml`}
+      >
         With a JSON Schema, invalid values are refused before they are published. Syntax is checked in any case.
       </Empty>
     );
