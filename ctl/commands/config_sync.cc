@@ -154,9 +154,6 @@ void run_config_sync(Context& context, const Arguments& arguments) {
     const bool slow_command = line.text.find(": callback took ") != std::string::npos;
     if (line.level != conclave::LogLevel::kInfo && !slow_command) print_diagnostic("conclavectl: " + line.text);
   };
-  options.on_state = [](conclave::ConnectionState state, const std::string& why) {
-    if (state == conclave::ConnectionState::kConnecting) print_diagnostic("conclavectl: not connected: " + why);
-  };
   conclave::Client client = conclave::Client::open(options).or_throw();
   {
     const auto reloader = conclave::ConfigReloader<bool>::open(
