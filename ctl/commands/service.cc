@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "conclave/discovery.h"
+#include "conclave/service_admin.h"
 #include "ctl/cli/context.h"
 #include "ctl/commands/service_register.h"
 #include "ctl/output/failure.h"
@@ -12,17 +13,20 @@
 namespace ctl {
 namespace {
 
+void warn_of_unreadable(const std::string& service, std::size_t count) {
+  if (count != 0) warn("service \"" + service + "\" has unreadable records: " + std::to_string(count));
+}
+
 // Expiry protection is off, so the view shows what the cluster stores.
-conclave::Discovery open_service(Context& context, const std::string& name, Wakeup* changed = nullptr) {
+conclave::Discovery open_service(Context& context, const std::string& name, Wakeup& changed) {
   conclave::DiscoveryOptions options{.service = name, .protection = {.share = 1}};
-  if (changed != nullptr) options.on_change = [changed](const auto&) { changed->notify(); };
+  options.on_change = [&changed](const auto&) { changed.notify(); };
   auto discovery = conclave::Discovery::open(context.client(), std::move(options)).or_throw();
   // A plain read reports a missing permission or a wrong password, which the view would only retry.
   for (const char* root : {"/services/", "/service-overrides/"})
     context.client().range({.key = root + name + "/", .prefix = true, .count_only = true}).or_throw();
   discovery.wait_ready({.timeout = context.options().call_timeout}).or_throw();
-  if (const std::size_t count = discovery.snapshot()->unreadable; count != 0)
-    warn("service \"" + name + "\" has unreadable records: " + std::to_string(count));
+  warn_of_unreadable(name, discovery.snapshot()->unreadable);
   return discovery;
 }
 
@@ -60,23 +64,24 @@ std::vector<std::string> instance_row(const conclave::Instance& instance) {
 void run_service_list(Context& context, const Arguments& /*arguments*/) {
   Table table{.header = {"service", "instances", "usable"}, .align_left = true};
   Json list = Json::array();
-  for (const std::string& name : conclave::list_services(context.client()).or_throw()) {
-    const auto now = open_service(context, name).snapshot();
-    const auto usable = std::ranges::count_if(now->instances, &conclave::Instance::usable);
-    table.rows.push_back({name, std::to_string(now->instances.size()), std::to_string(usable)});
-    list.push_back({{"service", name}, {"instances", now->instances.size()}, {"usable", usable}});
+  for (const auto& service : conclave::ServiceAdmin(context.client()).services().or_throw()) {
+    warn_of_unreadable(service.name, service.unreadable);
+    const auto usable = std::ranges::count_if(service.instances, &conclave::Instance::usable);
+    table.rows.push_back({service.name, std::to_string(service.instances.size()), std::to_string(usable)});
+    list.push_back({{"service", service.name}, {"instances", service.instances.size()}, {"usable", usable}});
   }
   context.json() ? print_json(list) : context.show_with_header(table);
 }
 
 void run_service_show(Context& context, const Arguments& arguments) {
-  const auto now = open_service(context, arguments.positional[0]).snapshot();
-  if (now->instances.empty())
+  const auto service = conclave::ServiceAdmin(context.client()).service(arguments.positional[0]).or_throw();
+  warn_of_unreadable(service.name, service.unreadable);
+  if (service.instances.empty())
     throw Failure(Exit::kError, "service \"" + arguments.positional[0] + "\" has no instances");
   Table table{.header = {"id", "address", "health", "state", "weight", "version", "zone", "metadata"},
               .align_left = true};
   Json list = Json::array();
-  for (const conclave::Instance& instance : now->instances) {
+  for (const conclave::Instance& instance : service.instances) {
     table.rows.push_back(instance_row(instance));
     list.push_back(instance_json(instance));
   }
@@ -90,7 +95,7 @@ void print_instance_event(const Context& context, const std::string& event, cons
 
 void run_service_watch(Context& context, const Arguments& arguments) {
   Wakeup changed(context.stop());
-  const conclave::Discovery discovery = open_service(context, arguments.positional[0], &changed);
+  const conclave::Discovery discovery = open_service(context, arguments.positional[0], changed);
   std::map<std::string, conclave::Instance> known;
   do {
     auto previous = std::exchange(known, {});
@@ -106,40 +111,28 @@ void run_service_watch(Context& context, const Arguments& arguments) {
   } while (changed.wait());
 }
 
-// Sets one field of the operator's override of an instance, or removes the field if `value` is null.
-void override_field(Context& context, const Arguments& arguments, const std::string& field, const Json& value) {
-  const std::string instance = arguments.positional[0] + "/" + arguments.positional[1];
-  const std::string key = "/service-overrides/" + instance;
-  const conclave::Client& client = context.client();
-  const auto stored = client.get(key).or_throw();
-  // An override outlives its instance, and can still be removed then.
-  if (!client.get("/services/" + instance).or_throw() && !(stored && value.is_null()))
-    throw Failure(Exit::kError, "instance " + instance + " is not registered; see \"conclavectl service show\"");
-  Json fields = stored ? Json::parse(stored->value, nullptr, false) : Json::object();
-  if (!fields.is_object()) throw Failure(Exit::kError, key + " is not a JSON object; correct or delete it");
-  fields.erase(field);
-  if (!value.is_null()) fields[field] = value;
-  conclave::Txn change;
-  change.when(conclave::compare::mod_revision(key) == (stored ? stored->mod_revision : conclave::Revision{}));
-  change.then(fields.empty() ? conclave::op::del(key) : conclave::op::put(key, fields.dump()));
-  if (!client.commit(change).or_throw().succeeded)
-    throw Failure(Exit::kError, "another client changed " + key + " at the same time; run the command again");
+void set_draining(Context& context, const Arguments& arguments, bool draining) {
+  conclave::ServiceAdmin(context.client())
+      .set_draining(arguments.positional[0], arguments.positional[1], draining)
+      .or_throw();
   print_line("OK");
 }
 
-void run_service_drain(Context& context, const Arguments& arguments) {
-  override_field(context, arguments, "draining", true);
-}
+void run_service_drain(Context& context, const Arguments& arguments) { set_draining(context, arguments, true); }
 
-void run_service_undrain(Context& context, const Arguments& arguments) {
-  override_field(context, arguments, "draining", nullptr);
-}
+void run_service_undrain(Context& context, const Arguments& arguments) { set_draining(context, arguments, false); }
 
 void run_service_weight(Context& context, const Arguments& arguments) {
-  if (lower_case(arguments.positional[2]) == "reset") return override_field(context, arguments, "weight", nullptr);
-  const std::int64_t weight = parse_number(arguments.positional[2], "WEIGHT");
-  if (weight > 65535) throw Failure(Exit::kBadArguments, "WEIGHT must be from 0 to 65535");
-  override_field(context, arguments, "weight", weight);
+  std::optional<int> weight;
+  if (lower_case(arguments.positional[2]) != "reset") {
+    const std::int64_t given = parse_number(arguments.positional[2], "WEIGHT");
+    if (given > 65535) throw Failure(Exit::kBadArguments, "WEIGHT must be from 0 to 65535");
+    weight = static_cast<int>(given);
+  }
+  conclave::ServiceAdmin(context.client())
+      .set_weight(arguments.positional[0], arguments.positional[1], weight)
+      .or_throw();
+  print_line("OK");
 }
 
 std::vector<Command> service_commands() {

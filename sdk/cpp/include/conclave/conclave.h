@@ -25,6 +25,7 @@
 #include "conclave/registry.h"
 #include "conclave/result.h"
 #include "conclave/semaphore.h"
+#include "conclave/service_admin.h"
 #include "conclave/session.h"
 #include "conclave/shared_mutex.h"
 #include "conclave/shutdown.h"

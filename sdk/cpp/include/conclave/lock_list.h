@@ -21,6 +21,7 @@ struct LockQueue {
   std::string name = {};
   LockKind kind = LockKind::kMutex;
   std::vector<Contender> contenders = {};  // in the order of arrival
+  std::string leader_value = {};           // what the leader of an Election proclaimed; empty for a lock
 };
 
 // Returns the locks whose names begin with `prefix`, sorted by name, at one revision. The kind is inferred from the

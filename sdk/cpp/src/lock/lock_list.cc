@@ -15,7 +15,13 @@ namespace {
 
 constexpr std::int64_t kLockKeysPerPage = 1000;
 
-using QueuesByName = std::map<std::pair<std::string, LockKind>, std::vector<Contender>>;
+struct FoundQueue {
+  std::vector<Contender> contenders = {};
+  Token first{};                 // the lowest token
+  std::string first_value = {};  // unless it is the owner record of a lock
+};
+
+using QueuesByName = std::map<std::pair<std::string, LockKind>, FoundQueue>;
 
 void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
   const std::size_t slash = kv.key.rfind('/');
@@ -27,7 +33,12 @@ void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
   if (contender.shared || name.ends_with("/write")) kind = LockKind::kSharedMutex;
   if (name.ends_with("/holders")) kind = LockKind::kSemaphore;
   if (kind != LockKind::kMutex) name.resize(name.rfind('/'));
-  queues[{std::move(name), kind}].push_back(std::move(contender));
+  FoundQueue& queue = queues[{std::move(name), kind}];
+  if (kind == LockKind::kMutex && (queue.contenders.empty() || contender.token < queue.first)) {
+    queue.first = contender.token;
+    queue.first_value = contender.since ? "" : kv.value;
+  }
+  queue.contenders.push_back(std::move(contender));
 }
 
 }  // namespace
@@ -47,7 +58,8 @@ Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view
     if (page.revision == Revision{}) page.revision = found->revision;
   }
   std::vector<LockQueue> locks;
-  for (auto& [lock, contenders] : queues) {
+  for (auto& [lock, queue] : queues) {
+    std::vector<Contender>& contenders = queue.contenders;
     // A prefix that reaches into the keys of a lock selects only a part of its queue.
     if (!(lock.first + '/').starts_with(prefix)) continue;
     std::ranges::sort(contenders, {}, &Contender::token);
@@ -59,7 +71,10 @@ Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view
       std::from_chars(text.data(), text.data() + text.size(), limit);  // leaves it unchanged if there is no number
     }
     internal::mark_holders(contenders, limit);
-    locks.push_back({.name = lock.first, .kind = lock.second, .contenders = std::move(contenders)});
+    locks.push_back({.name = lock.first,
+                     .kind = lock.second,
+                     .contenders = std::move(contenders),
+                     .leader_value = std::move(queue.first_value)});
   }
   return locks;
 }

@@ -1,0 +1,48 @@
+// Reads the registered services once, and overrides the state of single instances, as an operator would.
+//
+//   const ServiceAdmin admin(client);
+//   admin.set_draining("orders", "orders-1", true);
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "conclave/call.h"
+#include "conclave/client.h"
+#include "conclave/discovery.h"
+#include "conclave/result.h"
+
+namespace conclave {
+inline namespace v1 {
+
+struct ServiceInstances {
+  std::string name = {};
+  std::vector<Instance> instances = {};  // by ID, with overrides applied
+  std::size_t unreadable = 0;            // records that cannot be read
+};
+
+// Thread-safe and cheap to copy. A timeout applies to each request.
+class ServiceAdmin {
+ public:
+  explicit ServiceAdmin(const Client& client) : client_(client) {}
+
+  // Both read one revision, and need read permission on the keys below /services/ and /service-overrides/.
+  Result<std::vector<ServiceInstances>> services(const CallOptions& call = {}) const;  // by name
+  Result<ServiceInstances> service(std::string_view name, const CallOptions& call = {}) const;
+
+  // An override stays until it is removed, even if the instance registers again. kNotFound: the instance is not
+  // registered. kAborted: another client changed the override at the same time.
+  Status set_draining(std::string_view service, std::string_view id, bool draining, const CallOptions& call = {}) const;
+  // `weight` is 0 to 65535. Without it, the weight that the instance registered applies again.
+  Status set_weight(std::string_view service, std::string_view id, std::optional<int> weight,
+                    const CallOptions& call = {}) const;
+
+ private:
+  Client client_;
+};
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,121 @@
+#include "conclave/service_admin.h"
+
+#include <map>
+#include <utility>
+
+#include "codec/json.h"
+#include "codec/key_space.h"
+#include "discovery/instance_table.h"
+#include "discovery/record.h"
+
+namespace conclave {
+inline namespace v1 {
+
+namespace {
+
+constexpr std::int64_t kServiceKeysPerPage = 5000;
+constexpr std::string_view kOverridesRoot = "/service-overrides/";
+
+using KeysByService = std::map<std::string, std::vector<KeyValue>>;
+
+// Reads the keys below `root + scope` at `revision`, which the first response sets if it is zero.
+Result<KeysByService> read_by_service(const Client& client, std::string_view root, const std::string& scope,
+                                      Revision& revision, const CallOptions& call) {
+  RangeOptions page{.key = std::string(root) + scope, .limit = kServiceKeysPerPage, .call = call};
+  page.range_end = internal::prefix_end(page.key);
+  KeysByService keys;
+  for (bool more = true; more;) {
+    page.revision = revision;
+    auto found = client.range(page);
+    if (!found) return fail(std::move(found.error()));
+    if (revision == Revision{}) revision = found->revision;
+    more = found->more && !found->kvs.empty();
+    if (more) page.key = found->kvs.back().key + '\0';
+    for (KeyValue& kv : found->kvs) {
+      const std::size_t slash = kv.key.find('/', root.size());
+      const std::string service = kv.key.substr(root.size(), slash - root.size());
+      if (slash != std::string::npos && internal::valid_name(service)) keys[service].push_back(std::move(kv));
+    }
+  }
+  return keys;
+}
+
+Result<std::vector<ServiceInstances>> read_service_scope(const Client& client, const std::string& scope,
+                                                         const CallOptions& call) {
+  Revision revision{};
+  auto records = read_by_service(client, internal::kServicesPrefix, scope, revision, call);
+  if (!records) return fail(std::move(records.error()));
+  auto overrides = read_by_service(client, kOverridesRoot, scope, revision, call);
+  if (!overrides) return fail(std::move(overrides.error()));
+  std::vector<ServiceInstances> services;
+  for (const auto& [name, keys] : *records) {
+    internal::InstanceTable table(name, {.share = 1});
+    table.set_records(keys, {});
+    table.set_overrides((*overrides)[name]);
+    services.push_back({.name = name, .instances = table.visible({}), .unreadable = table.unreadable()});
+  }
+  return services;
+}
+
+Status check_service_name(std::string_view name) {
+  if (internal::valid_name(name)) return {};
+  return fail(
+      Code::kInvalidArgument,
+      "a service name has 1 to 128 letters, digits, dots, dashes or underscores, and starts with a letter or digit");
+}
+
+// Sets one field of an instance's override, or removes the field if `value` is null.
+Status set_override_field(const Client& client, std::string_view service, std::string_view id, const std::string& field,
+                          const internal::Json& value, const CallOptions& call) {
+  if (auto valid = check_service_name(service); !valid) return valid;
+  const std::string key = internal::override_prefix(service) + std::string(id);
+  const auto record = client.get(internal::service_prefix(service) + std::string(id), {.call = call});
+  if (!record) return fail(record.error());
+  const auto read = client.get(key, {.call = call});
+  if (!read) return fail(read.error());
+  // An override outlives its instance, and can still be removed then.
+  if (!*record && !(*read && value.is_null()))
+    return fail(Code::kNotFound, "instance " + std::string(service) + "/" + std::string(id) + " is not registered");
+  const KeyValue stored = read->value_or(KeyValue{.value = "{}"});
+  const auto before = internal::Json::parse(stored.value);
+  if (!before || !before->is_object())
+    return fail(Code::kFailedPrecondition, key + " is not a JSON object; correct or delete it");
+  internal::Json::Object fields = before->members();
+  std::erase_if(fields, [&](const auto& member) { return member.first == field; });
+  if (!value.is_null()) fields.emplace_back(field, value);
+  Txn change;
+  change.when(compare::mod_revision(key) == stored.mod_revision);
+  change.then(fields.empty() ? op::del(key) : op::put(key, internal::Json(fields).dump()));
+  const auto result = client.commit(change, call);
+  if (!result) return fail(result.error());
+  if (result->succeeded) return {};
+  return fail(Code::kAborted, "another client changed " + key + " at the same time; try again");
+}
+
+}  // namespace
+
+Result<std::vector<ServiceInstances>> ServiceAdmin::services(const CallOptions& call) const {
+  return read_service_scope(client_, "", call);
+}
+
+Result<ServiceInstances> ServiceAdmin::service(std::string_view name, const CallOptions& call) const {
+  if (auto valid = check_service_name(name); !valid) return fail(std::move(valid.error()));
+  auto found = read_service_scope(client_, std::string(name) + "/", call);
+  if (!found) return fail(std::move(found.error()));
+  return found->empty() ? ServiceInstances{.name = std::string(name)} : std::move(found->front());
+}
+
+Status ServiceAdmin::set_draining(std::string_view service, std::string_view id, bool draining,
+                                  const CallOptions& call) const {
+  return set_override_field(client_, service, id, "draining", draining ? internal::Json(true) : internal::Json(), call);
+}
+
+Status ServiceAdmin::set_weight(std::string_view service, std::string_view id, std::optional<int> weight,
+                                const CallOptions& call) const {
+  if (weight && (*weight < 0 || *weight > internal::kWeightMax))
+    return fail(Code::kInvalidArgument, "the weight must be from 0 to " + std::to_string(internal::kWeightMax));
+  return set_override_field(client_, service, id, "weight", weight ? internal::Json(*weight) : internal::Json(), call);
+}
+
+}  // namespace v1
+}  // namespace conclave
