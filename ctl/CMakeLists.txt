@@ -1,4 +1,4 @@
-# conclavectl, the command-line client. It uses only the SDK's public headers.
+# conclavectl, the command-line client. It uses only the SDK's public headers and the console's backend.
 find_package(CLI11 2.1 REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
@@ -8,8 +8,8 @@ if(NOT TARGET conclave_releases)
   message(FATAL_ERROR "conclavectl needs conclave::releases; install PCRE2 (libpcre2-dev)")
 endif()
 
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc process/*.cc sync/*.cc transfer/*.cc)
-conclave_program(conclavectl SOURCES main.cc ${sources} DEPS sdk releases
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc)
+conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console sdk releases
   LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")

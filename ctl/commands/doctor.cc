@@ -1,6 +1,5 @@
 // doctor: runs the checks and prints their findings.
 #include <algorithm>
-#include <array>
 
 #include "ctl/cli/context.h"
 #include "ctl/doctor/checks.h"
@@ -11,17 +10,6 @@
 namespace ctl {
 namespace {
 
-constexpr std::pair<const char*, Findings (*)(const Survey&)> kDoctorChecks[] = {{"quorum", check_quorum},
-                                                                                 {"alarms", check_alarms},
-                                                                                 {"lag", check_lag},
-                                                                                 {"disk", check_disk_latency},
-                                                                                 {"space", check_space},
-                                                                                 {"versions", check_versions},
-                                                                                 {"certificates", check_certificates},
-                                                                                 {"access", check_access},
-                                                                                 {"backups", check_backups}};
-constexpr std::array kSeverityNames = {"ok", "unknown", "warning", "critical"};
-
 void print_finding(const char* severity, const char* check, const Finding& finding) {
   const std::string columns = pad_right(severity, 10) + pad_right(check, 14);
   print_line(columns + escape(finding.message));
@@ -30,17 +18,14 @@ void print_finding(const char* severity, const char* check, const Finding& findi
 
 void run_doctor(Context& context, const Arguments& arguments) {
   const Severity failing = arguments.flag("strict") ? Severity::kWarning : Severity::kCritical;
-  const Survey survey = survey_cluster(context.options());
+  MemberConnections connections(context.options());
   Severity worst = Severity::kOk;
   Json list = Json::array();
-  for (const auto& [check, run] : kDoctorChecks) {
-    for (const Finding& finding : run(survey)) {
-      worst = std::max(worst, finding.severity);
-      const char* severity = kSeverityNames.at(static_cast<std::size_t>(finding.severity));
-      if (!context.json()) print_finding(severity, check, finding);
-      list.push_back(
-          {{"result", severity}, {"check", check}, {"finding", finding.message}, {"advice", finding.advice}});
-    }
+  for (const auto& [check, finding] : run_checks(survey_cluster(connections))) {
+    worst = std::max(worst, finding.severity);
+    const char* severity = severity_name(finding.severity);
+    if (!context.json()) print_finding(severity, check, finding);
+    list.push_back({{"result", severity}, {"check", check}, {"finding", finding.message}, {"advice", finding.advice}});
   }
   if (context.json()) print_json(list);
   flush_output();

@@ -20,9 +20,19 @@ struct Finding {
 // Every check returns at least one finding.
 using Findings = std::vector<Finding>;
 
+struct CheckedFinding {
+  const char* check;
+  Finding finding;
+};
+
+// checks.cc
+std::vector<CheckedFinding> run_checks(const Survey& survey);
+const char* severity_name(Severity severity);
+
 // cluster_checks.cc: from the members' status.
 Findings check_quorum(const Survey& survey);
 Findings check_lag(const Survey& survey);
+std::uint64_t lag_of(const conclave::MemberStatus& status, const Survey& survey);  // in entries
 Findings check_alarms(const Survey& survey);
 Findings check_versions(const Survey& survey);
 

@@ -95,16 +95,20 @@ Findings check_quorum(const Survey& survey) {
   return findings;
 }
 
-Findings check_lag(const Survey& survey) {
+std::uint64_t lag_of(const conclave::MemberStatus& status, const Survey& survey) {
   std::uint64_t committed = 0;
   for (const MemberSurvey& found : survey.members) {
     if (found.status) committed = std::max(committed, found.status->raft_index);
   }
+  return committed - std::min(committed, status.raft_applied_index);
+}
+
+Findings check_lag(const Survey& survey) {
   Findings findings;
   std::uint64_t largest = 0;
   for (const MemberSurvey& found : survey.members) {
     if (!found.status) continue;
-    const std::uint64_t lag = committed - std::min(committed, found.status->raft_applied_index);
+    const std::uint64_t lag = lag_of(*found.status, survey);
     largest = std::max(largest, lag);
     if (lag <= kLagEntriesMax) continue;
     findings.push_back({Severity::kWarning, found.name() + " is " + std::to_string(lag) + " entries behind",

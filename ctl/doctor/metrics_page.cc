@@ -14,6 +14,11 @@ std::string MetricsPage::Sample::label(const std::string& name) const {
   return labels.substr(begin, labels.find('"', begin) - begin);
 }
 
+double MetricsPage::Sample::upper_bound() const {
+  const double bound = std::strtod(label("le").c_str(), nullptr);
+  return std::isnan(bound) ? 0 : bound;
+}
+
 MetricsPage::MetricsPage(std::string_view text) {
   std::istringstream lines{std::string(text)};
   for (std::string line; std::getline(lines, line);) {
@@ -42,17 +47,21 @@ std::optional<double> MetricsPage::value(const std::string& name) const {
 }
 
 std::optional<double> MetricsPage::quantile(const std::string& histogram, double rank) const {
-  const std::vector<Sample>& buckets = samples(histogram + "_bucket");
-  if (buckets.empty() || buckets.back().value <= 0) return std::nullopt;
-  const double wanted = rank * buckets.back().value;
+  Buckets buckets;
+  for (const Sample& bucket : samples(histogram + "_bucket")) buckets[bucket.upper_bound()] += bucket.value;
+  return bucket_quantile(buckets, rank);
+}
+
+std::optional<double> bucket_quantile(const Buckets& buckets, double rank) {
+  if (buckets.empty() || buckets.rbegin()->second <= 0) return std::nullopt;
+  const double wanted = rank * buckets.rbegin()->second;
   double lower = 0;
   double below = 0;
-  for (const Sample& bucket : buckets) {
-    const double upper = std::strtod(bucket.label("le").c_str(), nullptr);
+  for (const auto& [upper, count] : buckets) {
     if (!std::isfinite(upper)) break;
-    if (bucket.value >= wanted) return lower + (upper - lower) * (wanted - below) / (bucket.value - below);
+    if (count >= wanted) return lower + (upper - lower) * (wanted - below) / (count - below);
     lower = upper;
-    below = bucket.value;
+    below = count;
   }
   return lower;
 }

@@ -15,9 +15,9 @@ struct EndpointProbe {
   std::optional<bool> auth_enabled = std::nullopt;
 };
 
-EndpointProbe probe_endpoint(const conclave::ClientOptions& options, const std::string& endpoint) {
+EndpointProbe probe_endpoint(MemberConnections& connections, const std::string& endpoint) {
   EndpointProbe probe{.found = {.endpoint = endpoint}};
-  const auto member = conclave::Maintenance::open(options, endpoint);
+  const auto member = connections.connect(endpoint);
   const auto status = member ? member->status() : conclave::fail(member.error());
   if (!status) {
     probe.found.error = status.error().message;
@@ -44,13 +44,12 @@ EndpointProbe probe_endpoint(const conclave::ClientOptions& options, const std::
   return probe;
 }
 
-std::vector<EndpointProbe> probe_endpoints(const conclave::ClientOptions& options,
-                                           const std::vector<std::string>& endpoints) {
+std::vector<EndpointProbe> probe_endpoints(MemberConnections& connections, const std::vector<std::string>& endpoints) {
   constexpr std::size_t kProbesAtOnce = 16;
   std::vector<std::future<EndpointProbe>> running;
   std::vector<EndpointProbe> probes;
   for (const std::string& endpoint : endpoints) {
-    running.push_back(std::async(std::launch::async, probe_endpoint, std::cref(options), endpoint));
+    running.push_back(std::async(std::launch::async, probe_endpoint, std::ref(connections), endpoint));
     if (running.size() - probes.size() == kProbesAtOnce) probes.push_back(running[probes.size()].get());
   }
   while (probes.size() < running.size()) probes.push_back(running[probes.size()].get());
@@ -106,8 +105,18 @@ MemberSurvey survey_of(const conclave::ClusterMember& member, std::uint64_t clus
 
 std::string MemberSurvey::name() const { return member.name.empty() ? hex_id(member.id) : member.name; }
 
-Survey survey_cluster(const conclave::ClientOptions& options) {
-  std::vector<EndpointProbe> probes = probe_endpoints(options, options.endpoints);
+conclave::Result<conclave::Maintenance> MemberConnections::connect(const std::string& endpoint) {
+  constexpr std::size_t kConnectionsKept = 32;
+  const absl::MutexLock lock(&mutex_);
+  if (const auto known = connections_.find(endpoint); known != connections_.end()) return known->second;
+  if (connections_.size() == kConnectionsKept) connections_.clear();  // forgets removed members
+  auto opened = conclave::Maintenance::open(options_, endpoint);
+  if (opened) connections_.emplace(endpoint, *opened);
+  return opened;
+}
+
+Survey survey_cluster(MemberConnections& connections) {
+  std::vector<EndpointProbe> probes = probe_endpoints(connections, connections.given_endpoints());
   const std::vector<conclave::ClusterMember> members = *best_informed(probes).members;
   const std::uint64_t cluster_id =
       best_informed(probes).found.status.value_or(conclave::MemberStatus{}).header.cluster_id;
@@ -125,7 +134,7 @@ Survey survey_cluster(const conclave::ClientOptions& options) {
     if (const MemberSurvey known = survey_of(member, cluster_id, probes); known.endpoint.empty())
       remaining.insert(remaining.end(), member.client_urls.begin(), member.client_urls.end());
   }
-  std::ranges::move(probe_endpoints(options, remaining), std::back_inserter(probes));
+  std::ranges::move(probe_endpoints(connections, remaining), std::back_inserter(probes));
 
   for (const conclave::ClusterMember& member : members) {
     survey.members.push_back(survey_of(member, cluster_id, probes));

@@ -1,8 +1,12 @@
 // Collects what the members of a cluster report about themselves. It changes nothing, and needs no quorum.
 #pragma once
 
+#include <absl/synchronization/mutex.h>
+
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "conclave/cluster_admin.h"
@@ -29,8 +33,22 @@ struct Survey {
   std::optional<bool> auth_enabled;  // unset: unknown
 };
 
-// Tries the endpoints of `options` first, and reaches the remaining members by their advertised client URLs.
+// Keeps one connection per endpoint, so that repeated surveys need no new login. Thread-safe.
+class MemberConnections {
+ public:
+  explicit MemberConnections(conclave::ClientOptions options) : options_(std::move(options)) {}
+
+  const std::vector<std::string>& given_endpoints() const { return options_.endpoints; }
+  conclave::Result<conclave::Maintenance> connect(const std::string& endpoint);
+
+ private:
+  const conclave::ClientOptions options_;
+  absl::Mutex mutex_;
+  std::map<std::string, conclave::Maintenance> connections_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Tries the given endpoints first, and reaches the remaining members by their advertised client URLs.
 // Throws conclave::Exception if no endpoint returns its status and the member list.
-Survey survey_cluster(const conclave::ClientOptions& options);
+Survey survey_cluster(MemberConnections& connections);
 
 }  // namespace ctl

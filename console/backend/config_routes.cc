@@ -1,0 +1,197 @@
+// Config releases. conclave::ConfigReleases does the work; these routes only translate.
+#include <algorithm>
+#include <limits>
+
+#include "conclave/config_releases.h"
+#include "console/backend/api.h"
+
+namespace console {
+namespace {
+
+constexpr std::size_t kReportsShownMax = 500;
+
+template <class T>
+Json or_null(const std::optional<T>& value) {
+  return value ? Json(*value) : Json();
+}
+
+template <class Items, class Convert>
+Json array_of(const Items& items, Convert convert) {
+  Json array = Json::array();
+  for (const auto& item : items) array.push_back(convert(item));
+  return array;
+}
+
+// Null unless the bytes are UTF-8, which is when neither way of repairing them changes anything.
+Json editable_text(const std::optional<std::string>& bytes) {
+  Json text = or_null(bytes);
+  const auto repaired = [&](Json::error_handler_t how) { return text.dump(-1, ' ', false, how).size(); };
+  return repaired(Json::error_handler_t::ignore) == repaired(Json::error_handler_t::replace) ? text : Json();
+}
+
+Json release_json(const std::optional<conclave::Release>& release) {
+  if (!release) return {};
+  return {
+      {"number", release->number},         {"author", release->author}, {"time_ms", release->time_ms},
+      {"message", release->message},       {"note", release->note},     {"rollback_of", or_null(release->rollback_of)},
+      {"state", to_string(release->state)}};
+}
+
+Json values_json(const conclave::ConfigMap& values) {
+  return array_of(values, [](const auto& value) {
+    return Json{{"name", value.first}, {"text", editable_text(value.second)}, {"bytes", value.second.size()}};
+  });
+}
+
+Json changes_json(const std::vector<conclave::ConfigChange>& changes) {
+  return array_of(changes, [](const conclave::ConfigChange& change) {
+    return Json{{"name", change.name},
+                {"kind", to_string(change.kind)},
+                {"before", editable_text(change.before)},
+                {"after", editable_text(change.after)}};
+  });
+}
+
+Json adoption_json(const conclave::InstanceAdoption& instance) {
+  return {{"id", instance.id},
+          {"labels", instance.labels},
+          {"running", or_null(instance.running)},
+          {"target", or_null(instance.target)},
+          {"state", to_string(instance.state)},
+          {"reason", instance.reason},
+          {"canary", instance.canary}};
+}
+
+Json counts_json(const conclave::AdoptionCounts& counts) {
+  return {{"total", counts.total},
+          {"applied", counts.applied},
+          {"pending", counts.pending},
+          {"rejected", counts.rejected},
+          {"drifted", counts.drifted}};
+}
+
+Json canary_json(const std::optional<conclave::CanaryRelease>& canary) {
+  if (!canary) return {};
+  return {{"release", release_json(canary->release)},
+          {"selector", {{"percent", or_null(canary->selector.percent)}, {"labels", canary->selector.labels}}}};
+}
+
+conclave::ConfigReleases releases_of(const Call& call) {
+  return conclave::ConfigReleases::open(call.client, call.parameters.text("prefix")).or_throw();
+}
+
+conclave::EditBase base_of(const Parameters& given) {
+  conclave::EditBase base{.revision = conclave::Revision{given.integer("based_on")}};
+  if (given.has("key_count")) base.key_count = static_cast<std::size_t>(given.integer("key_count"));
+  return base;
+}
+
+conclave::ConfigEdit edit_of(const Parameters& given) {
+  return {.set = given.json("set").get<conclave::ConfigMap>(),
+          .remove = given.json("remove").get<std::set<std::string>>(),
+          .based_on = base_of(given)};
+}
+
+conclave::ReleaseOptions release_options_of(const Call& call) {
+  conclave::ReleaseOptions options{.message = call.parameters.text("message"),
+                                   .author = call.user.empty() ? "console" : call.user};
+  if (!call.parameters.has("canary")) return options;
+  const Parameters given = Parameters::of_body(call.parameters.json("canary").dump());
+  conclave::CanarySelector& selector = options.canary.emplace();
+  given.json("labels").get_to(selector.labels);
+  if (given.has("percent"))
+    selector.percent =
+        static_cast<int>(std::min<std::int64_t>(given.integer("percent"), std::numeric_limits<int>::max()));
+  return options;
+}
+
+Json get_configs(const Call& call) {
+  return {{"configs", array_of(conclave::ConfigReleases::list(call.client).or_throw(), [](const auto& config) {
+             return Json{{"prefix", config.prefix},
+                         {"live", release_json(config.live)},
+                         {"canary", release_json(config.canary)},
+                         {"problem", config.problem}};
+           })}};
+}
+
+Json get_config(const Call& call) {
+  conclave::ReleaseStatus status = releases_of(call).status().or_throw();
+  status.instances.resize(std::min(status.instances.size(), kReportsShownMax));
+  const auto& schema = status.schema;
+  return {{"prefix", status.prefix},
+          {"revision", number(status.revision)},
+          {"values", values_json(status.values)},
+          {"live", release_json(status.live)},
+          {"canary", canary_json(status.canary)},
+          {"drift", changes_json(status.drift)},
+          {"schema", schema ? Json{{"document", schema->document}, {"text", schema->text}} : Json()},
+          {"instances", array_of(status.instances, adoption_json)},
+          {"adoption", counts_json(status.adoption)},
+          {"canary_adoption", counts_json(status.canary_adoption)}};
+}
+
+Json get_config_history(const Call& call) {
+  return {{"releases", array_of(releases_of(call).history().or_throw(), release_json)}};
+}
+
+Json get_release(const Call& call) {
+  const conclave::ConfigReleases releases = releases_of(call);
+  const conclave::ReleaseContent content = releases.get(call.parameters.integer("number")).or_throw();
+  const auto history = releases.history().or_throw();
+  const auto earlier = std::ranges::find_if(history, [&](const conclave::Release& release) {
+    return release.number < content.release.number && release.state != conclave::ReleaseState::kAborted;
+  });
+  const auto before =
+      earlier == history.end() ? conclave::ConfigMap{} : releases.get(earlier->number).or_throw().values;
+  const conclave::ReleaseStatus status = releases.status().or_throw();
+  return {{"release", release_json(content.release)},
+          {"values", values_json(content.values)},
+          {"changes", changes_json(conclave::diff_config(before, content.values))},
+          {"from_live", changes_json(conclave::diff_config(status.values, content.values))},
+          {"revision", number(status.revision)}};
+}
+
+Json check_config(const Call& call) {
+  const conclave::EditCheck check = releases_of(call).check(edit_of(call.parameters)).or_throw();
+  const auto problem_json = [](const conclave::ConfigProblem& problem) {
+    return Json{{"name", problem.name}, {"line", or_null(problem.line)}, {"message", problem.message}};
+  };
+  return {{"problems", array_of(check.problems, problem_json)}, {"changes", changes_json(check.changes)}};
+}
+
+Json publish_config(const Call& call) {
+  return release_json(releases_of(call).publish(edit_of(call.parameters), release_options_of(call)).or_throw().release);
+}
+
+Json roll_back_config(const Call& call) {
+  const Parameters& given = call.parameters;
+  return release_json(
+      releases_of(call).rollback(given.integer("number"), release_options_of(call), base_of(given)).or_throw().release);
+}
+
+Json promote_canary(const Call& call) {
+  releases_of(call).promote(call.parameters.integer("number")).or_throw();
+  return Json::object();
+}
+
+Json abort_canary(const Call& call) {
+  const std::string reason = "aborted in the console" + (call.user.empty() ? "" : " by " + call.user);
+  releases_of(call).abort(call.parameters.integer("number"), reason).or_throw();
+  return Json::object();
+}
+
+}  // namespace
+
+std::vector<Route> config_routes() {
+  return {{"/api/configs", RouteKind::kRead, get_configs},
+          {"/api/config", RouteKind::kRead, get_config},
+          {"/api/config/history", RouteKind::kRead, get_config_history},
+          {"/api/config/release", RouteKind::kRead, get_release},
+          {"/api/config/check", RouteKind::kCheck, check_config},
+          {"/api/config/publish", RouteKind::kWrite, publish_config},
+          {"/api/config/rollback", RouteKind::kWrite, roll_back_config},
+          {"/api/config/promote", RouteKind::kWrite, promote_canary},
+          {"/api/config/abort", RouteKind::kWrite, abort_canary}};
+}
+
+}  // namespace console

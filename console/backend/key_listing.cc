@@ -1,0 +1,76 @@
+#include "console/backend/key_listing.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "conclave/auth.h"
+
+namespace console {
+namespace {
+
+constexpr std::size_t kEntriesPerPage = 100;
+constexpr std::chrono::milliseconds kListingTimeMax{300};
+
+// A prefix as a key range. The end is one zero byte if the range has no upper bound.
+conclave::AuthRange range_below(const std::string& prefix) { return conclave::AuthRange::prefix(prefix); }
+
+KeyEntry entry_of(const conclave::KeyValue& kv, std::size_t prefix_size, bool flat) {
+  const std::size_t slash = flat ? std::string::npos : kv.key.find('/', prefix_size);
+  if (slash == std::string::npos) return {.key = kv.key, .mod_revision = kv.mod_revision};
+  return {.key = kv.key.substr(0, slash + 1), .directory = true};
+}
+
+std::string first_key_after(const KeyEntry& entry) {
+  return entry.directory ? range_below(entry.key).range_end : entry.key + '\0';
+}
+
+// The beginning that the last two entries share, and the next one probably does.
+std::string shared_beginning(const std::vector<KeyEntry>& entries, const std::string& prefix) {
+  if (entries.size() < 2) return prefix;
+  const std::string& last = entries.back().key;
+  return {last.begin(), std::ranges::mismatch(last, entries[entries.size() - 2].key).in1};
+}
+
+}  // namespace
+
+std::int64_t count_keys(const conclave::Client& client, const std::string& prefix) {
+  const conclave::AuthRange range = range_below(prefix);
+  return client.range({.key = range.key, .range_end = range.range_end, .count_only = true}).or_throw().count;
+}
+
+// Each large subdirectory costs one request, and a server counts all keys of a requested range whatever the limit. So
+// requests cover only a window around the cursor, which widens when it is exhausted.
+KeyPage list_keys(const conclave::Client& client, const std::string& prefix, const std::string& from, bool flat) {
+  const auto deadline = std::chrono::steady_clock::now() + kListingTimeMax;
+  const conclave::AuthRange whole = range_below(prefix);
+  std::string cursor = std::max(from, whole.key);
+  std::string window = prefix;
+  KeyPage page;
+  if (cursor != whole.key) page.count = count_keys(client, prefix);
+  while (true) {
+    const std::string end = range_below(window).range_end;
+    const auto found =
+        client.range({.key = cursor, .range_end = end, .limit = kEntriesPerPage + 1, .keys_only = true}).or_throw();
+    if (cursor == whole.key) page.count = found.count;
+    for (const conclave::KeyValue& kv : found.kvs) {
+      if (kv.key < cursor) continue;  // inside the latest subdirectory
+      if (page.entries.size() == kEntriesPerPage ||
+          (!page.entries.empty() && &kv == found.kvs.data() && std::chrono::steady_clock::now() > deadline)) {
+        page.next = cursor;
+        return page;
+      }
+      page.entries.push_back(entry_of(kv, prefix.size(), flat));
+      cursor = first_key_after(page.entries.back());
+    }
+    if (found.more) {
+      window = shared_beginning(page.entries, prefix);
+    } else if (end == whole.range_end) {
+      return page;
+    } else {
+      cursor = std::max(cursor, end);
+      window.resize(prefix.size() + (window.size() - prefix.size()) * 7 / 8);
+    }
+  }
+}
+
+}  // namespace console

@@ -1,0 +1,19 @@
+// Keeps other web sites from using the console through a user's browser.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "console/backend/http_server.h"
+
+namespace console {
+
+// Both throw ApiError.
+
+// Prevents DNS rebinding: the Host header must be an IP address, "localhost" or one of `allowed_hosts`.
+void check_host(const HttpRequest& request, const std::vector<std::string>& allowed_hosts);
+
+// For API requests. A POST must name the console itself as its origin, and carry JSON.
+void check_origin(const HttpRequest& request, bool uses_tls);
+
+}  // namespace console
