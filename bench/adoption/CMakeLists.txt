@@ -5,8 +5,12 @@ add_executable(adoption_worker worker.cc)
 target_link_libraries(adoption_worker PRIVATE conclave_options conclave::sdk)
 if(CONCLAVE_TESTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME process_rollout COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rollout.py
-           $<TARGET_FILE:conclave> $<TARGET_FILE:conclavectl> $<TARGET_FILE:adoption_worker> --instances 50 --rounds 1)
-  set_tests_properties(process_rollout PROPERTIES LABELS process TIMEOUT 300 ${CONCLAVE_EXCLUSIVE}
+  find_program(ETCD etcd)
+  set(script ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rollout.py --instances 50 --rounds 1)
+  set(clients $<TARGET_FILE:conclavectl> $<TARGET_FILE:adoption_worker>)
+  add_test(NAME process_rollout COMMAND ${script} $<TARGET_FILE:conclave> ${clients})
+  # Unlike Conclave, etcd fails the reads that are in flight when the leader changes.
+  add_test(NAME process_rollout_etcd COMMAND ${script} ${ETCD} ${clients})
+  set_tests_properties(process_rollout process_rollout_etcd PROPERTIES LABELS process TIMEOUT 300 ${CONCLAVE_EXCLUSIVE}
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endif()

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "codec/codec.h"
 #include "config/text.h"
 #include "runtime/retry.h"
 
@@ -27,6 +28,14 @@ Result<TxnResult> with_ranges(Result<TxnResult> result, std::size_t count) {
   const auto is_range = [](const OpResult& one) { return one.range() != nullptr; };
   if (result->results.size() == count && std::ranges::all_of(result->results, is_range)) return result;
   return fail(Code::kInternal, "the response to a transaction does not match its operations");
+}
+
+// Runs a transaction of ranges. Unlike Client::commit, it is retried after a leader change or a lost response.
+Result<TxnResult> read_ranges(const Client& client, const Txn& txn, const CallOptions& call) {
+  Core& core = Access::core(client);
+  const auto reply = core.call(path::kTxn, encode_txn(txn, core.keys()), Effect::kNone, call);
+  if (!reply) return fail(reply.error());
+  return with_ranges(decode_txn(reply->json, core.keys()), txn.then_ops().size());
 }
 
 }  // namespace
@@ -78,7 +87,7 @@ Result<Snapshot> Store::snapshot(bool with_reports) const {
   txn.then(op::get(keys_.state()), op::get(keys_.schema()),
            op::range({.key = prefix_, .prefix = true, .limit = kLiveKeysReadMax}));
   if (with_reports) txn.then(op::range({.key = keys_.instances(), .prefix = true}));
-  const auto read = with_ranges(client_.commit(txn, call()), txn.then_ops().size());
+  const auto read = read_ranges(client_, txn, call());
   if (!read) return fail(read.error());
   auto state = state_from(*read->results[0].range());
   if (!state) return fail(state.error());
@@ -108,7 +117,7 @@ Result<Snapshot> Store::snapshot(bool with_reports) const {
 Result<std::vector<Release>> Store::history() const {
   Txn txn;
   txn.then(op::get(keys_.state()), op::range({.key = keys_.releases(), .prefix = true}));
-  const auto read = with_ranges(client_.commit(txn, call()), 2);
+  const auto read = read_ranges(client_, txn, call());
   if (!read) return fail(read.error());
   const auto state = state_from(*read->results[0].range());
   if (!state) return fail(state.error());
