@@ -11,8 +11,9 @@ COPY api api
 COPY base base
 COPY server server
 COPY sdk sdk
+COPY console console
 COPY ctl ctl
-RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCMAKE_UNITY_BUILD=ON \
+RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCONCLAVE_CONSOLE=ON -DCMAKE_UNITY_BUILD=ON \
  && cmake --build build --target conclave conclavectl --parallel "$(nproc)"
 COPY docker/runtime-packages docker/
 RUN cmake --install build --component server --strip --prefix /out \

@@ -1,6 +1,7 @@
 # A three-member cluster on one machine, with one volume per member:
 #   docker-compose up -d --build       # or: docker compose up -d --build
 #   docker-compose exec conclave1 conclavectl doctor
+# The web console is at http://localhost:8080 (override with CONCLAVE_CONSOLE_PORT).
 # Members may start in any order, and the cluster tolerates the failure of one.
 # Client ports are published on 127.0.0.1 only: 2379, 2381 and 2383 (override with CONCLAVE_PORT_1 to _3).
 # Containers on this network use the advertised URLs, such as http://conclave1:2379. Peer traffic uses port 2380.
@@ -14,6 +15,7 @@ x-environment: &environment
   ETCD_INITIAL_CLUSTER: conclave1=http://conclave1:2380,conclave2=http://conclave2:2380,conclave3=http://conclave3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
   ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
+  ETCD_METRICS: extensive  # request latency for the console's chart
 
 services:
   conclave1:
@@ -49,6 +51,16 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: http://conclave3:2379
     volumes: ["data3:/var/lib/conclave"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_3:-2383}:2379"]
+
+  console:
+    <<: *member
+    depends_on: [conclave1]  # which builds the image
+    entrypoint: [conclavectl, console, "--listen=0.0.0.0:8080"]
+    environment:
+      CONCLAVE_ENDPOINTS: http://conclave1:2379,http://conclave2:2379,http://conclave3:2379
+    healthcheck:
+      test: [CMD, conclave-healthcheck, "8080", /assets/icon.svg]
+    ports: ["127.0.0.1:${CONCLAVE_CONSOLE_PORT:-8080}:8080"]
 
 volumes:
   data1:

@@ -125,7 +125,8 @@ class Compose:
         self.project = "conclavetest" + uuid.uuid4().hex[:8]
         self.command += ["--file", file, "--project-name", self.project]
         self.ports = {name: reserve_port() for name in NAMES}
-        self.environment = dict(os.environ, CONCLAVE_IMAGE=image)
+        self.console_port = reserve_port()
+        self.environment = dict(os.environ, CONCLAVE_IMAGE=image, CONCLAVE_CONSOLE_PORT=str(self.console_port))
         for number, name in enumerate(NAMES, 1):
             self.environment[f"CONCLAVE_PORT_{number}"] = str(self.ports[name])
 
@@ -271,6 +272,10 @@ def three_members(image):
         cluster("up", "--detach", "--no-build")
         cluster.wait_healthy()
         print(f"three members: healthy {time.monotonic() - begin:.1f} s after `up`")
+        until(lambda: inspect(cluster.container("console"), ".State.Health.Status") == "healthy")
+        members = call(cluster.console_port, "/api/overview")[1]["members"]
+        assert sorted(member["role"] for member in members) == ["follower", "follower", "leader"], members
+        assert cluster("port", "console", "8080") == f"127.0.0.1:{cluster.console_port}"
         write(cluster, expected, "before", NAMES)
         check_keys(cluster, expected)
         kill_leader(cluster, expected)
