@@ -13,7 +13,7 @@ namespace {
 using namespace std::chrono_literals;
 using Releases = testing::ReleasesFixture;
 
-const std::string kWorkersSchema = R"({"properties": {"workers": {"type": "integer", "maximum": 64}}})";
+constexpr const char* kWorkersSchema = R"({"properties": {"workers": {"type": "integer", "maximum": 64}}})";
 
 TEST_F(Releases, RollsBackAfterACompaction) {
   const ConfigMap first = {{"a", "1"}, {"binary", std::string("\0\xff", 2)}, {"empty", ""}};

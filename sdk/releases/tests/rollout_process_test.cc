@@ -7,12 +7,12 @@ namespace {
 using namespace std::chrono_literals;
 namespace layout = internal::releases;
 
-const ConfigMap kOld = {{"a", "old"}};
-const ConfigMap kNew = {{"a", "new"}};
+const ConfigMap old_values = {{"a", "old"}};
+const ConfigMap new_values = {{"a", "new"}};
 
 class ReleaseRollout : public testing::ReleasesFixture {
  protected:
-  void SetUp() override { publish(kOld); }
+  void SetUp() override { publish(old_values); }
 
   // The instance has the label id=<id>.
   void report(const std::string& id, layout::ReportRecord record) const {
@@ -25,7 +25,7 @@ class ReleaseRollout : public testing::ReleasesFixture {
   }
   void rejects(const std::string& id, std::int64_t release, const ConfigMap& values) const {
     report(id, {.release = 1,
-                .digest = layout::digest_of(kOld),
+                .digest = layout::digest_of(old_values),
                 .rejected = layout::Rejection{release, layout::digest_of(values), "a: too new"}});
   }
   void exits(const std::string& id) const { (void)client.del(keys.instance(id)).or_throw(); }
@@ -48,23 +48,23 @@ class ReleaseRollout : public testing::ReleasesFixture {
 
 TEST_F(ReleaseRollout, OneCanaryAtATime) {
   expect_refusal(Code::kFailedPrecondition, "no canary", [&] { return releases.promote(); });
-  start_canary(kNew, {.percent = 10});
-  EXPECT_EQ(live(), kOld);
-  expect_refusal(Code::kFailedPrecondition, "promote or abort", [&] { return releases.publish({.set = kNew}); });
+  start_canary(new_values, {.percent = 10});
+  EXPECT_EQ(live(), old_values);
+  expect_refusal(Code::kFailedPrecondition, "promote or abort", [&] { return releases.publish({.set = new_values}); });
   expect_refusal(Code::kFailedPrecondition, "promote or abort", [&] { return releases.rollback(1); });
   expect_refusal(Code::kAborted, "the canary is release 2", [&] { return releases.promote(3); });
   expect_refusal(Code::kAborted, "it is live", [&] { return releases.abort(1); });
-  EXPECT_FALSE(start_canary(kNew, {.percent = 50}).created);
+  EXPECT_FALSE(start_canary(new_values, {.percent = 50}).created);
   EXPECT_EQ(status().canary.value_or(CanaryRelease{}).selector.percent, 50);
   EXPECT_EQ(releases.abort(2, "slow").or_throw().note, "slow");
-  start_canary(kNew);
+  start_canary(new_values);
   (void)releases.promote(3).or_throw();
-  EXPECT_EQ(live(), kNew);
+  EXPECT_EQ(live(), new_values);
   EXPECT_EQ(history(), "3 live, 2 aborted, 1 superseded");
 }
 
 TEST_F(ReleaseRollout, PromoteRespectsDirectWritesAndTheSchema) {
-  start_canary(kNew);
+  start_canary(new_values);
   const auto raced = interrupted_by([&] { put("hotfix", "1"); }).promote();
   ASSERT_FALSE(raced);
   EXPECT_EQ(raced.error().code, Code::kAborted);
@@ -77,14 +77,14 @@ TEST_F(ReleaseRollout, PromoteRespectsDirectWritesAndTheSchema) {
   expect_refusal(Code::kInvalidArgument, "release 2: a:", [&] { return releases.promote(2, {.force = true}); });
   (void)releases.remove_schema().or_throw();
   (void)releases.promote(2, {.force = true}).or_throw();
-  EXPECT_EQ(live(), kNew);
+  EXPECT_EQ(live(), new_values);
 }
 
 TEST_F(ReleaseRollout, StatusJudgesEachInstanceByItsTarget) {
-  for (const char* id : {"a", "b", "no-canary"}) runs(id, 1, kOld);
-  start_canary(kNew);
-  runs("b", 2, kNew);
-  rejects("c", 2, kNew);
+  for (const char* id : {"a", "b", "no-canary"}) runs(id, 1, old_values);
+  start_canary(new_values);
+  runs("b", 2, new_values);
+  rejects("c", 2, new_values);
   EXPECT_THAT(states(),
               ::testing::ElementsAre("c rejected canary", "a pending canary", "b applied canary", "no-canary applied"));
   EXPECT_EQ(status().canary_adoption, (AdoptionCounts{.total = 3, .applied = 1, .pending = 1, .rejected = 1}));
@@ -98,56 +98,56 @@ TEST_F(ReleaseRollout, StatusJudgesEachInstanceByItsTarget) {
 }
 
 TEST_F(ReleaseRollout, WaitsForEveryInstance) {
-  runs("a", 1, kOld);
-  runs("b", 1, kOld);
-  const Released released = publish(kNew);
-  runs("a", 2, kNew);
+  runs("a", 1, old_values);
+  runs("b", 1, old_values);
+  const Released released = publish(new_values);
+  runs("a", 2, new_values);
   const Rollout early = releases.wait(released, {.timeout = 0ms}).or_throw();
   EXPECT_EQ(early.outcome, RolloutOutcome::kTimedOut);
   EXPECT_EQ(early.summary, "timed out: 1 of 2 instances applied release 2, 1 pending");
-  const Rollout rollout = wait(released, [&] { runs("b", 2, kNew); });
+  const Rollout rollout = wait(released, [&] { runs("b", 2, new_values); });
   EXPECT_EQ(rollout.outcome, RolloutOutcome::kApplied);
   EXPECT_EQ(rollout.summary, "2 of 2 instances applied release 2");
 }
 
 TEST_F(ReleaseRollout, AFailedLiveReleaseNamesAllFailuresAndStays) {
-  for (const char* id : {"a", "b", "c"}) runs(id, 1, kOld);
-  const Released released = publish(kNew);
-  rejects("a", 2, kNew);
-  const Rollout rollout = wait(released, [&] { exits("b"), runs("c", 2, kNew); });
+  for (const char* id : {"a", "b", "c"}) runs(id, 1, old_values);
+  const Released released = publish(new_values);
+  rejects("a", 2, new_values);
+  const Rollout rollout = wait(released, [&] { exits("b"), runs("c", 2, new_values); });
   EXPECT_EQ(rollout.outcome, RolloutOutcome::kFailed);
   EXPECT_EQ(rollout.summary, "1 of 3 instances applied release 2, 1 rejected it, 1 stopped reporting");
   EXPECT_EQ(rollout.instances.at(0).reason, "a: too new");
-  EXPECT_EQ(live(), kNew);
+  EXPECT_EQ(live(), new_values);
 }
 
 TEST_F(ReleaseRollout, NoInstancesIsNoSuccess) {
-  const Rollout unreported = releases.wait(publish(kNew), {.timeout = 0ms}).or_throw();
+  const Rollout unreported = releases.wait(publish(new_values), {.timeout = 0ms}).or_throw();
   EXPECT_EQ(unreported.outcome, RolloutOutcome::kNoInstances);
-  runs("a", 2, kNew);
-  const Rollout unselected = wait(start_canary(kOld, {.labels = {{"id", "other"}}}));
+  runs("a", 2, new_values);
+  const Rollout unselected = wait(start_canary(old_values, {.labels = {{"id", "other"}}}));
   EXPECT_EQ(unselected.outcome, RolloutOutcome::kNoInstances);
   EXPECT_EQ(unselected.summary, "release 3 was not verified: none of the 1 reporting instances is selected for it");
 }
 
 TEST_F(ReleaseRollout, ARejectionAbortsTheCanaryAtOnce) {
-  runs("a", 1, kOld);
-  runs("silent", 1, kOld);
-  const Released released = start_canary(kNew);
-  rejects("a", 2, kNew);
+  runs("a", 1, old_values);
+  runs("silent", 1, old_values);
+  const Released released = start_canary(new_values);
+  rejects("a", 2, new_values);
   EXPECT_FALSE(releases.wait(released, {.abort_on_failure = false}).or_throw().aborted);
   EXPECT_TRUE(wait(released).aborted);
   EXPECT_EQ(releases.get(2).or_throw().release.note, "a rejected it: a: too new");
   // The report about release 2 says nothing about release 3.
-  EXPECT_EQ(releases.wait(start_canary(kNew), {.timeout = 0ms}).or_throw().outcome, RolloutOutcome::kTimedOut);
+  EXPECT_EQ(releases.wait(start_canary(new_values), {.timeout = 0ms}).or_throw().outcome, RolloutOutcome::kTimedOut);
   EXPECT_EQ(history(), "3 canary, 2 aborted, 1 live");
 }
 
 TEST_F(ReleaseRollout, ACanaryInstanceThatCrashesAbortsIt) {
   for (const bool before_first_poll : {true, false}) {
-    runs("crashes", 1, kOld);
-    const Released released = start_canary(kNew);
-    runs("survives", released.release.number, kNew);
+    runs("crashes", 1, old_values);
+    const Released released = start_canary(new_values);
+    runs("survives", released.release.number, new_values);
     if (before_first_poll) exits("crashes");
     const Rollout rollout = wait(released, [&] { exits("crashes"); });
     EXPECT_EQ(rollout.counts, (AdoptionCounts{.total = 2, .applied = 1, .gone = 1}));
@@ -156,12 +156,13 @@ TEST_F(ReleaseRollout, ACanaryInstanceThatCrashesAbortsIt) {
 }
 
 TEST_F(ReleaseRollout, AnotherPublisherEndsTheWait) {
-  runs("a", 1, kOld);
-  const Rollout replaced = wait(publish(kNew), [&] { publish({{"a", "newer"}}); });
+  runs("a", 1, old_values);
+  const Rollout replaced = wait(publish(new_values), [&] { publish({{"a", "newer"}}); });
   EXPECT_EQ(replaced.outcome, RolloutOutcome::kSuperseded);
-  const Rollout aborted = wait(start_canary(kOld), [&] { (void)releases.abort(4, "no").or_throw(); });
+  const Rollout aborted = wait(start_canary(old_values), [&] { (void)releases.abort(4, "no").or_throw(); });
   EXPECT_EQ(aborted.summary, "release 4 was aborted: no");
-  const Rollout promoted = wait(start_canary(kNew), [&] { (void)releases.promote().or_throw(), runs("a", 5, kNew); });
+  const Rollout promoted =
+      wait(start_canary(new_values), [&] { (void)releases.promote().or_throw(), runs("a", 5, new_values); });
   EXPECT_EQ(promoted.summary, "1 of 1 instances applied release 5");
 }
 
