@@ -140,6 +140,7 @@ class ThreeMembers(ConsoleTest):
             expect(canary).to_contain_text("1 of 1 instance")
             expect(self.row("east").get_by_role("link")).to_have_text([f"Release {number}"] * 2)
             expect(self.row("west").get_by_role("link")).to_have_text(["Release 2"] * 2)
+            expect(live).to_contain_text("1 of 1 instance")
             expect_files(east=third, west=second)
             self.button(decision).click()
             self.confirm(decision)
@@ -163,6 +164,7 @@ class ThreeMembers(ConsoleTest):
             contenders.append(self.ctl.start(self, "lock", "locks/billing", "--ttl", 60))
             expect(self.row(state)).to_contain_text(f"PID {contenders[-1].pid}")
         first, second, third = contenders
+        expect(self.button("Force release of locks/billing")).to_be_in_viewport(ratio=1)
 
         # A confirmation acts on the holder that it names, even after the lock has changed hands behind it.
         self.button("Force release of locks/billing").click()
@@ -199,6 +201,14 @@ class OneMember(ConsoleTest):
         self.review_and_publish("merged")
         self.assertEqual(self.value(prefix + "app.env"), "\ufeffA=1\r\nB=2\r\n")
         self.assertEqual(self.value(prefix + "a.txt"), "written directly")
+
+    def test_unreadable_release_records_are_reported(self):
+        self.ctl("put", "/config-releases/v1//config/damaged/#state", "not a record")
+        self.page.goto("/config")
+        expect(self.row("/config/damaged/")).to_contain_text("unreadable")
+        self.link("/config/damaged/").click()
+        expect(self.alert("The request failed")).to_be_visible()
+        self.expect_text("the state record is not")
 
     def test_key_conflict_keeps_the_text_and_shows_the_change(self):
         self.ctl("put", "conflict", "mixed\r\nendings\n")
@@ -266,7 +276,8 @@ class OneMember(ConsoleTest):
             expect(locator).to_contain_text(MARKUP)
             expect(self.page.locator("main img[src=x], main b")).to_have_count(0)
 
-        self.page.goto("/keys?prefix=markup/")
+        policy = self.page.goto("/keys?prefix=markup/").headers["content-security-policy"]
+        self.assertIn("require-trusted-types-for 'script'", policy)
         expect_only_text(self.page.get_by_role("table"))
         self.link(MARKUP + r"\u{202e}\n").click()
         expect_only_text(self.field("Stored value"))

@@ -162,6 +162,13 @@ export interface ConfigInstance {
   canary: boolean;
 }
 
+export interface ConfigSummary {
+  prefix: string;
+  live: Release | null;
+  canary: Release | null;
+  problem: string; // why the release records cannot be read
+}
+
 export interface ConfigStatus {
   prefix: string;
   revision: number; // pass it as based_on
@@ -172,7 +179,7 @@ export interface ConfigStatus {
   schema: { document: string; text: string } | null;
   instances: ConfigInstance[]; // the first 500; rejected ones come first, then pending ones
   adoption: { total: number; applied: number; pending: number; rejected: number; drifted: number };
-  canary_adoption: { total: number; applied: number; pending: number; rejected: number; drifted: number };
+  canary_adoption: ConfigStatus["adoption"]; // the part of `adoption` that the canary selects
 }
 
 /** Changes to the live keys as they were at `based_on`. */
@@ -214,7 +221,7 @@ export interface GetRoutes {
   // Up to 50 leases, by ID. `remaining` and `ttl` are in seconds.
   "/api/leases": [{ offset?: number }, { total: number; leases: { id: string; remaining: number; ttl: number }[] }];
   "/api/lease": [{ id: string }, { remaining: number; ttl: number; key_count: number; keys: EncodedKey[] }];
-  "/api/configs": [Done, { configs: { prefix: string; live: Release | null; canary: Release | null }[] }];
+  "/api/configs": [Done, { configs: ConfigSummary[] }];
   // Also succeeds for a prefix without keys or releases.
   "/api/config": [{ prefix: string }, ConfigStatus];
   "/api/config/history": [{ prefix: string }, { releases: Release[] }]; // newest first

@@ -48,10 +48,12 @@ const FAILURE_TITLES: Record<number, string> = {
 
 export function Failure({ error }: { error: ApiError | undefined }) {
   if (!error) return null;
+  // The cluster gives no details of a denial, and its message would only repeat the title.
+  const message = error.message === "permission denied" ? "Your roles do not allow this." : sentence(error.message);
   return (
     <Notice tone="bad" title={FAILURE_TITLES[error.status] ?? "The request failed"}>
       <p>
-        <Text value={sentence(error.message)} multiline />
+        <Text value={message} multiline />
       </p>
     </Notice>
   );

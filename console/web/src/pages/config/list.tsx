@@ -44,18 +44,22 @@ export function ConfigList() {
                   },
                   {
                     title: "Release",
-                    cell: ({ live, canary }) => (
+                    cell: ({ live, canary, problem }) => (
                       <span class="tags">
-                        {live && <Badge tone="good">{live.number} live</Badge>}
+                        {problem && <Badge tone="bad">unreadable</Badge>}
+                        {live && <Badge tone="good">Release {live.number}</Badge>}
                         {canary && (
                           <Badge tone="info" icon="flag">
-                            {canary.number} canary
+                            Canary of release {canary.number}
                           </Badge>
                         )}
                       </span>
                     ),
                   },
-                  { title: "Message", cell: ({ live }) => <Optional value={live?.message ?? ""} /> },
+                  {
+                    title: "Message",
+                    cell: ({ live, problem }) => <Optional value={problem || (live?.message ?? "")} />,
+                  },
                   { title: "Author", cell: ({ live }) => <Optional value={live?.author ?? ""} /> },
                   { title: "Published", cell: ({ live }) => <Ago ms={live?.time_ms ?? null} /> },
                 ]}

@@ -11,9 +11,9 @@ export function Problems({ problems }: { problems: ConfigProblem[] }) {
         {problems.map(({ name, line, message }) => (
           <li key={`${name} ${line} ${message}`}>
             {name && (
-              <code>
+              <strong>
                 <Text value={line === null ? `${name}: ` : `${name}, line ${line}: `} />
-              </code>
+              </strong>
             )}
             <Text value={message} multiline />
           </li>

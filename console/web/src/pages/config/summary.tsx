@@ -31,6 +31,17 @@ function Adoption({ counts, ifNone }: { counts: ConfigStatus["adoption"]; ifNone
   );
 }
 
+/** Counts the instances that should run the live release. */
+function outsideCanary({ adoption: all, canary_adoption: canary }: ConfigStatus): ConfigStatus["adoption"] {
+  return {
+    total: all.total - canary.total,
+    applied: all.applied - canary.applied,
+    pending: all.pending - canary.pending,
+    rejected: all.rejected - canary.rejected,
+    drifted: all.drifted - canary.drifted,
+  };
+}
+
 function Heading({ prefix, release }: { prefix: string; release: Release }) {
   return (
     <div>
@@ -73,7 +84,12 @@ export function Summary({ status, onDecide }: { status: ConfigStatus; onDecide: 
           {live && (
             <section class="card" aria-label="Live release">
               <Heading prefix={prefix} release={live} />
-              <Adoption counts={status.adoption} ifNone="No instances report their release." />
+              <Adoption
+                counts={outsideCanary(status)}
+                ifNone={
+                  status.adoption.total ? "The canary selects every instance." : "No instances report their release."
+                }
+              />
             </section>
           )}
           {canary && (

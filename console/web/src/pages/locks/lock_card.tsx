@@ -7,10 +7,11 @@ import { Button } from "../../ui/controls";
 import { Card } from "../../ui/layout";
 import { Badge } from "../../ui/status";
 import { Table } from "../../ui/table";
-import { Ago, KeyName, None, Text } from "../../ui/text";
+import { Ago, KeyName, None, Optional, Text } from "../../ui/text";
 
-export function clientOf({ host, pid }: Contender): string {
-  return (host || "unknown host") + (pid ? `, PID ${pid}` : "");
+/** Empty if the client recorded nothing about itself. The leader of an election is known by its value. */
+export function clientOf(lock: Lock, { host, pid, holds }: Contender): string {
+  return [host, pid && `PID ${pid}`].filter(Boolean).join(", ") || (holds ? lock.value : "");
 }
 
 function HeldFor({ contender: { holds, seen_holding_ms: seen } }: { contender: Contender }) {
@@ -72,7 +73,7 @@ export function LockCard({ lock, onRelease }: { lock: Lock; onRelease: (holder: 
           rowKey={(contender) => `${contender.key} ${contender.token}`}
           columns={[
             { title: "State", cell: state },
-            { title: "Client", cell: (contender) => <Text value={clientOf(contender)} /> },
+            { title: "Client", cell: (contender) => <Optional value={clientOf(lock, contender)} /> },
             { title: "Fencing token", kind: "number", cell: ({ token }) => token },
             { title: "Requested", cell: (contender) => <Ago ms={contender.requested_ms} /> },
             { title: "Held for", cell: (contender) => <HeldFor contender={contender} /> },

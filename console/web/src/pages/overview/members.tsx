@@ -18,25 +18,32 @@ function Size({ status }: Member) {
   return (
     <div class="nowrap">
       {formatBytes(size)}
-      <span class="muted">
-        {quota > 0 && ` of ${formatBytes(quota)}`}, {formatBytes(status.in_use_bytes)} in use
-      </span>
+      {quota > 0 && <span class="muted"> of {formatBytes(quota)}</span>}
+      <div class="detail">{formatBytes(status.in_use_bytes)} in use</div>
       {quota > 0 && <Bar total={Math.max(size, quota)} parts={{ [size > 0.8 * quota ? "bad" : "info"]: size }} />}
     </div>
   );
 }
 
-function Role({ role, status, error }: Member) {
+function Role({ role, status }: Member) {
+  return (
+    <span class="tags">
+      <Badge {...ROLES[role]}>{role}</Badge>
+      {status?.alarms.map((alarm) => (
+        <Badge key={alarm} tone="bad">
+          {alarm}
+        </Badge>
+      ))}
+    </span>
+  );
+}
+
+function Endpoint({ endpoint, error }: Member) {
   return (
     <>
-      <span class="tags">
-        <Badge {...ROLES[role]}>{role}</Badge>
-        {status?.alarms.map((alarm) => (
-          <Badge key={alarm} tone="bad">
-            {alarm}
-          </Badge>
-        ))}
-      </span>
+      <code>
+        <Optional value={endpoint} />
+      </code>
       {error && (
         <div class="detail">
           <Text value={error} />
@@ -66,14 +73,7 @@ export function Members({ members }: { members: Member[] }) {
             ),
           },
           { title: "Role", cell: (member) => <Role {...member} /> },
-          {
-            title: "Endpoint",
-            cell: ({ endpoint }) => (
-              <code>
-                <Optional value={endpoint} />
-              </code>
-            ),
-          },
+          { title: "Endpoint", cell: (member) => <Endpoint {...member} /> },
           { title: "Version", cell: ({ status }) => <Optional value={status?.version ?? ""} /> },
           {
             title: "Revision",

@@ -67,7 +67,7 @@ function Findings({ findings }: { findings: Finding[] }) {
                 <Badge tone={tone}>{severity}</Badge>
                 <strong>{check}</strong>
                 <div>
-                  <Text value={message} />
+                  <Text value={sentence(message)} />
                   {advice && (
                     <p class="muted">
                       <Text value={sentence(advice)} multiline />
