@@ -14,6 +14,21 @@ conclave::ConfigReleases open_releases(Context& context, const Arguments& argume
 
 namespace {
 
+// The server does not say which key it refused, and users rarely expect the second range.
+template <void (*Run)(Context&, const Arguments&)>
+void explain_denial(Context& context, const Arguments& arguments) {
+  try {
+    Run(context, arguments);
+  } catch (const conclave::Exception& error) {
+    if (error.error().code != conclave::Code::kPermissionDenied) throw;
+    const std::string prefix = arguments.positional.empty() ? "" : open_releases(context, arguments).prefix();
+    throw Failure(
+        Exit::kError,
+        describe(error.error()) + "; this command needs permission on the keys that begin with " +
+            (prefix.empty() ? "/config-releases/v1/" : prefix + " and with /config-releases/v1/" + prefix + "#"));
+  }
+}
+
 std::vector<Option> with_wait_options(std::vector<Option> options) {
   options.push_back({.name = "wait", .help = "Wait until the reporting instances have applied the release"});
   options.push_back({.name = "wait-timeout", .value = "DURATION", .help = "Time limit of --wait", .fallback = "30s"});
@@ -48,14 +63,14 @@ Command config_schema_command() {
                .options = {{.name = "document", .value = "NAME", .help = "The document that the schema describes"},
                            {.name = "force", .help = "Store it even if the live keys or the canary violate it"}},
                .output = Output::kFixed,
-               .run = run_config_schema_set},
+               .run = explain_denial<run_config_schema_set>},
               {.name = "get",
                .usage = "PREFIX",
                .min_arguments = 1,
                .max_arguments = 1,
                .summary = "Print the schema of a prefix",
                .example = "conclavectl config schema get config/orders/",
-               .run = run_config_schema_get},
+               .run = explain_denial<run_config_schema_get>},
               {.name = "remove",
                .usage = "PREFIX",
                .min_arguments = 1,
@@ -63,7 +78,7 @@ Command config_schema_command() {
                .summary = "Remove the schema of a prefix",
                .example = "conclavectl config schema remove config/orders/",
                .output = Output::kFixed,
-               .run = run_config_schema_remove}}};
+               .run = explain_denial<run_config_schema_remove>}}};
 }
 
 std::vector<Command> config_commands() {
@@ -84,7 +99,7 @@ std::vector<Command> config_commands() {
            with_release_options({{.name = "set", .value = "KEY=VALUE", .help = "Set the key PREFIX + KEY; repeatable"},
                                  {.name = "remove", .value = "KEY", .help = "Remove the key PREFIX + KEY; repeatable"},
                                  {.name = "replace", .help = "Remove all keys that are not given"}}),
-       .run = run_config_publish},
+       .run = explain_denial<run_config_publish>},
       {.name = "rollback",
        .usage = "PREFIX NUMBER",
        .min_arguments = 2,
@@ -92,7 +107,7 @@ std::vector<Command> config_commands() {
        .summary = "Publish the content of an earlier release as a new one",
        .example = "conclavectl config rollback config/orders/ 6 --wait",
        .options = with_release_options({}),
-       .run = run_config_rollback},
+       .run = explain_denial<run_config_rollback>},
       {.name = "promote",
        .usage = "PREFIX [NUMBER]",
        .min_arguments = 1,
@@ -101,7 +116,7 @@ std::vector<Command> config_commands() {
        .details = "With NUMBER, the command fails unless that release is the canary.",
        .example = "conclavectl config promote config/orders/ --wait",
        .options = with_wait_options({{.name = "force", .help = "Overwrite direct writes made during the canary"}}),
-       .run = run_config_promote},
+       .run = explain_denial<run_config_promote>},
       {.name = "abort",
        .usage = "PREFIX [NUMBER]",
        .min_arguments = 1,
@@ -110,7 +125,7 @@ std::vector<Command> config_commands() {
        .details = "With NUMBER, the command fails unless that release is the canary.",
        .example = "conclavectl config abort config/orders/ -m 'Latency rose'",
        .options = {{.name = "message", .letter = 'm', .value = "TEXT", .help = "The reason, for the history"}},
-       .run = run_config_abort},
+       .run = explain_denial<run_config_abort>},
       {.name = "status",
        .usage = "PREFIX",
        .min_arguments = 1,
@@ -118,7 +133,7 @@ std::vector<Command> config_commands() {
        .summary = "Show the live release, the canary, drift and adoption",
        .example = "conclavectl config status config/orders/",
        .options = {{.name = "all", .help = "List every instance, not only the first 20 that need attention"}},
-       .run = run_config_status},
+       .run = explain_denial<run_config_status>},
       {.name = "get",
        .usage = "PREFIX [NAME]",
        .min_arguments = 1,
@@ -127,7 +142,7 @@ std::vector<Command> config_commands() {
        .details = "With NAME, the command prints exactly that key's value.",
        .example = "conclavectl config get config/orders/ app.yaml --release 6 > app.yaml",
        .options = {{.name = "release", .value = "NUMBER", .help = "Read this release, or \"canary\""}},
-       .run = run_config_get},
+       .run = explain_denial<run_config_get>},
       {.name = "history",
        .usage = "PREFIX",
        .min_arguments = 1,
@@ -135,7 +150,7 @@ std::vector<Command> config_commands() {
        .summary = "List the retained releases, newest first",
        .example = "conclavectl config history config/orders/ -w table",
        .output = Output::kJsonAndTable,
-       .run = run_config_history},
+       .run = explain_denial<run_config_history>},
       {.name = "diff",
        .usage = "PREFIX [FROM [TO]]",
        .min_arguments = 1,
@@ -144,12 +159,12 @@ std::vector<Command> config_commands() {
        .details = "FROM and TO are release numbers, \"canary\", or \"live\" for the live keys. TO defaults to the live "
                   "keys and FROM to the live release, so without both the command prints the drift.",
        .example = "conclavectl config diff config/orders/ 6 7\nconclavectl config diff config/orders/ live canary",
-       .run = run_config_diff},
+       .run = explain_denial<run_config_diff>},
       {.name = "list",
        .summary = "List the prefixes that have release data",
        .example = "conclavectl config list -w table",
        .output = Output::kJsonAndTable,
-       .run = run_config_list},
+       .run = explain_denial<run_config_list>},
       {.name = "retention",
        .usage = "PREFIX COUNT",
        .min_arguments = 2,
@@ -159,7 +174,7 @@ std::vector<Command> config_commands() {
                   "canary are always retained.",
        .example = "conclavectl config retention config/orders/ 200",
        .output = Output::kFixed,
-       .run = run_config_retention},
+       .run = explain_denial<run_config_retention>},
       config_schema_command(),
       config_sync_command()};
   return {config};

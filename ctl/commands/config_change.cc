@@ -71,6 +71,11 @@ std::optional<std::int64_t> expected_number(const Arguments& arguments) {
 }
 
 conclave::ConfigEdit read_edit(const Arguments& arguments) {
+  const std::string& prefix = arguments.positional[0];
+  if (std::error_code ignored; std::filesystem::is_regular_file(prefix, ignored)) {
+    throw Failure(Exit::kBadArguments, "the first argument must be the key prefix, but \"" + prefix +
+                                           "\" is a file; if it is meant as the prefix, end it with \"/\"");
+  }
   conclave::ConfigEdit edit{.replace = arguments.flag("replace"), .based_on = edit_base(arguments)};
   const auto add = [&](const std::string& name, std::string value) {
     if (!edit.set.emplace(name, std::move(value)).second)
@@ -173,6 +178,15 @@ void finish_publication(Context& context, const conclave::ConfigReleases& releas
   finish_release(context, releases, released, publish_headline(releases.prefix(), released, options), timeout);
 }
 
+void warn_of_included_drift(const conclave::ReleaseStatus& before, const conclave::ConfigEdit& edit) {
+  std::vector<std::string> names;
+  for (const conclave::ConfigChange& change : before.drift) {
+    if (!edit.replace && !edit.set.contains(change.name) && !edit.remove.contains(change.name))
+      names.push_back(change.name);
+  }
+  if (!names.empty()) warn("the release includes direct changes to these keys: " + join(names, ", "));
+}
+
 }  // namespace
 
 void run_config_publish(Context& context, const Arguments& arguments) {
@@ -180,7 +194,10 @@ void run_config_publish(Context& context, const Arguments& arguments) {
   const auto timeout = wait_timeout(arguments);
   const conclave::ConfigEdit edit = read_edit(arguments);
   const conclave::ConfigReleases releases = open_releases(context, arguments);
-  finish_publication(context, releases, releases.publish(edit, options).or_throw(), options, timeout);
+  const conclave::ReleaseStatus before = releases.status().or_throw();
+  const conclave::Released released = releases.publish(edit, options).or_throw();
+  warn_of_included_drift(before, edit);
+  finish_publication(context, releases, released, options, timeout);
 }
 
 void run_config_rollback(Context& context, const Arguments& arguments) {

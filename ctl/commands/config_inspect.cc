@@ -188,7 +188,8 @@ void run_config_history(Context& context, const Arguments& arguments) {
   Json list = Json::array();
   for (const conclave::Release& release : releases.history().or_throw()) {
     std::string message = release.message;
-    if (release.rollback_of) message += " (content of release " + std::to_string(*release.rollback_of) + ")";
+    const std::string restored = "release " + std::to_string(release.rollback_of.value_or(0));
+    if (release.rollback_of && !message.ends_with(restored)) message += " (content of " + restored + ")";
     if (!release.note.empty()) message += " (" + release.note + ")";
     table.rows.push_back({std::to_string(release.number), std::string(to_string(release.state)), release_time(release),
                           release.author, std::string(trim(message))});

@@ -156,9 +156,15 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   };
   conclave::Client client = conclave::Client::open(options).or_throw();
   {
+    const auto bind = [&files](const conclave::ConfigSet& set) {
+      auto applied = files.apply(set);
+      // The reloader puts the prefix in front, and expects the name of a key to follow it.
+      if (!applied) applied.error().message.insert(0, ": ");
+      return applied;
+    };
     const auto reloader = conclave::ConfigReloader<bool>::open(
         client, {.prefix = prefix,
-                 .bind = [&files](const conclave::ConfigSet& set) { return files.apply(set); },
+                 .bind = bind,
                  .call = {.timeout = std::chrono::milliseconds::max(), .stop = stop},
                  .adoption = std::move(adoption)});
     if (!reloader && !stop.stop_requested()) throw Failure(Exit::kBadArguments, reloader.error().message);

@@ -181,7 +181,8 @@ class SyncTest(ClusterTest):
         self.assertEqual(self.files(), {"app": "2\n"})
         self.ctl("config", "abort", self.prefix)
         self.wait_for(lambda: self.files() == {"app": "1\n"}, "the live files")
-        self.assertRegex(publish("bad", "--canary-label", "zone=a", "--wait", code=1), "proxy-1.*status 3: app is bad")
+        self.assertRegex(publish("bad", "--canary-label", "zone=a", "--wait", code=1),
+                         f"proxy-1.*{self.prefix}: the command exited with status 3: app is bad")
         self.assertEqual(self.runs(), ["1", "2", "1", "bad", "1"])
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT), 0)

@@ -53,6 +53,17 @@ class ConfigTest(ClusterTest):
         read_until(process.stdout.fileno(), b"\n")
         return process
 
+    def test_a_forgotten_prefix_is_refused(self):
+        files = self.file("a.json", "{}"), self.file("b.json", "{}")
+        self.assertIn("must be the key prefix", self.ctl.fails(128, "config", "publish", *files))
+
+    def test_included_drift_is_named(self):
+        self.config("publish", "--set", "a=1", "--set", "b=1")
+        for name in ("a", "b"):
+            self.ctl("put", self.prefix + name, "direct")
+        self.assertEqual(self.ctl.run("config", "publish", self.prefix, "--set", "b=2").stderr,
+                         "Warning: the release includes direct changes to these keys: a\n")
+
     def test_publish_history_and_rollback(self):
         first = "\ufeffworkers: 4\r\n"
         self.assertEqual(self.config("publish", self.file("app.yaml", first), self.file("logo", "\0\udcff"),
@@ -67,7 +78,7 @@ class ConfigTest(ClusterTest):
         self.assertEqual(self.ctl.json("config", "get", self.prefix),
                          {"app.yaml": {"text": first}, "banks": {"text": "[a, b=c]"}, "logo": {"base64": "AP8="}})
         self.assertEqual(self.config("get", "app.yaml", "--release", 2), "workers: 8\n")
-        self.assertRegex(self.config("history"), r"\A3, live, .*Roll back to release 1.*\n2, superseded, .*\n"
+        self.assertRegex(self.config("history"), r"\A3, live, .*Roll back to release 1\n2, superseded, .*\n"
                                                  r"1, superseded, [-0-9]{10} [:0-9]{8} UTC, ada, \[first\]\\nline\n\Z")
         self.assertIn("(2 removed)", self.config("publish", "--set", "banks=[a, b=c]", "--replace", "--based-on", 3))
         self.config("retention", 1)

@@ -37,6 +37,11 @@ class Security(unittest.TestCase):
         Ctl(self.members, *self.tls[2:], "--user", "root:se:cret").fails(2, "get", "k", "--command-timeout=1s")
         self.assertIn("missing.pem", self.root.fails(128, "get", "k", "--cacert", self.folder / "missing.pem"))
 
+    def test_a_denied_config_command_names_the_permissions(self):
+        self.root("user", "add", "unprivileged:secret")
+        self.assertIn("begin with config/a/ and with /config-releases/v1/config/a/#",
+                      self.ctl.fails(1, "--user", "unprivileged:secret", "config", "publish", "config/a", "--set", "k=v"))
+
     def test_password_sources(self):
         for flags, env in ((["--user", "root", "--password", "se:cret"], {}),
                            (["--user", "root", "--password-file", self.file], {"ETCDCTL_PASSWORD": "wrong"}),
