@@ -55,6 +55,11 @@ void require_method(const HttpRequest& request, const std::string& method) {
   throw ApiError(HttpStatus::kMethodNotAllowed, "this path only accepts " + method);
 }
 
+std::string cause_of(const std::exception& error) {
+  const auto* from_sdk = dynamic_cast<const conclave::Exception*>(&error);
+  return from_sdk == nullptr ? error.what() : ApiError(from_sdk->error()).what();
+}
+
 // Names what a change applied to. Values stay out of the log.
 std::string describe_change(const Route& route, const Call& call) {
   std::string line = route.path + " by " + (call.user.empty() ? "an anonymous user" : json_text(call.user));
@@ -138,7 +143,7 @@ HttpResponse Console::run_route(const HttpRequest& request, const Route& route, 
     if (writes) options_.log(describe_change(route, call) + ": done");
     return json_response(result);
   } catch (const std::exception& error) {
-    if (writes) options_.log(describe_change(route, call) + ": " + error.what());
+    if (writes) options_.log(describe_change(route, call) + ": " + cause_of(error));
     throw;
   }
 }
@@ -153,7 +158,7 @@ HttpResponse Console::log_in(const HttpRequest& request, const Parameters& param
     options_.log(action + ": done");
     return with_cookie(describe_session(user, false), request, id);
   } catch (const std::exception& error) {
-    options_.log(action + ": " + error.what());
+    options_.log(action + ": " + cause_of(error));
     throw;
   }
 }

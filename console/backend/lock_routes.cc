@@ -15,7 +15,7 @@ namespace {
 constexpr std::int64_t kSearchedKeysMax = 20000;
 constexpr std::size_t kLocksMax = 200;
 constexpr std::size_t kContendersMax = 100;
-constexpr std::size_t kLeaderValueMax = 1024;
+constexpr std::size_t kCandidateValueMax = 1024;
 constexpr std::size_t kRememberedHoldersMax = 10000;
 
 // The cluster does not record when a lock was acquired, so this remembers when each holder was first listed.
@@ -41,7 +41,12 @@ class HolderTimes {
 const char* kind_text(const conclave::LockQueue& lock) {
   if (lock.kind == conclave::LockKind::kSharedMutex) return "shared mutex";
   if (lock.kind == conclave::LockKind::kSemaphore) return "semaphore";
-  return lock.leader_value.empty() ? "mutex" : "election";
+  return lock.values.empty() ? "mutex" : "election";
+}
+
+std::string candidate_value(const conclave::LockQueue& lock, const conclave::Contender& contender) {
+  const auto found = lock.values.find(contender.token);
+  return found == lock.values.end() ? "" : found->second.substr(0, kCandidateValueMax);
 }
 
 Json lock_json(const conclave::LockQueue& lock, HolderTimes& times) {
@@ -53,6 +58,7 @@ Json lock_json(const conclave::LockQueue& lock, HolderTimes& times) {
                           {"shared", contender.shared},
                           {"token", number(contender.token)},
                           {"lease", lease_text(contender.lease)},
+                          {"value", candidate_value(lock, contender)},
                           {"host", contender.host},
                           {"pid", contender.pid},
                           {"requested_ms", contender.since ? Json(unix_millis(*contender.since)) : Json()},
@@ -60,7 +66,7 @@ Json lock_json(const conclave::LockQueue& lock, HolderTimes& times) {
   }
   return {{"name", encode_key(lock.name)},
           {"kind", kind_text(lock)},
-          {"value", lock.leader_value.substr(0, kLeaderValueMax)},
+          {"value", candidate_value(lock, lock.contenders.front())},
           {"contenders", contenders},
           {"contender_count", lock.contenders.size()}};
 }

@@ -117,6 +117,7 @@ class Routes(ClusterTest):
             self.ctl("put", f"elections/e/{name.encode().hex()}", name, "--lease", self.ctl("lease", "grant", 600).split()[1])
         [election] = self.console.get("locks")["locks"]
         self.assertEqual((election["kind"], election["value"]), ("election", "first"))
+        self.assertEqual([one["value"] for one in election["contenders"]], ["first", "second"])
         holder = election["contenders"][0]
         self.console.post("lock/release", status=409, key=holder["key"], token=holder["token"] + 1)
         self.assertEqual(self.console.get("locks")["locks"], [election])

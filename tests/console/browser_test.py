@@ -133,7 +133,6 @@ class ThreeMembers(ConsoleTest):
             self.button("Review and publish").click()
             self.field("Message").fill("third")
             self.page.get_by_role("checkbox", name="canary").check()
-            self.field("Percentage").fill("")
             self.field("Labels").fill("zone=east")
             self.confirm("Start canary")
             self.link("Instances").click()
@@ -156,6 +155,11 @@ class ThreeMembers(ConsoleTest):
         self.confirm("Roll back")
         expect(self.row("Release 5")).to_contain_text("Restores release 1")
         expect_files(east=first, west=first)
+
+        self.page.goto(f"/keys/value?key={prefix}app.json")
+        self.expect_text("This key is part of a config release")
+        self.link(prefix).click()
+        expect(live).to_contain_text("Release 5")
 
     def test_lock_changes_hands_and_is_released_by_force(self):
         self.page.goto("/locks")

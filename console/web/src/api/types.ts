@@ -89,6 +89,7 @@ export interface Contender {
   shared: boolean;
   token: number;
   lease: string; // hexadecimal
+  value: string; // of a candidate in an election
   host: string;
   pid: number; // 0: unknown
   requested_ms: number | null; // as the client reported it

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,8 +21,8 @@ enum class LockKind : std::uint8_t { kMutex, kSharedMutex, kSemaphore };
 struct LockQueue {
   std::string name = {};
   LockKind kind = LockKind::kMutex;
-  std::vector<Contender> contenders = {};  // in the order of arrival
-  std::string leader_value = {};           // what the leader of an Election proclaimed; empty for a lock
+  std::vector<Contender> contenders = {};    // in the order of arrival
+  std::map<Token, std::string> values = {};  // of the candidates of an Election; empty for a lock
 };
 
 // Returns the locks whose names begin with `prefix`, sorted by name, at one revision. The kind is inferred from the

@@ -145,10 +145,12 @@ TEST_F(Contenders, AreListedByPrefixWithoutASession) {
   EXPECT_EQ(list_locks(client, "").or_throw().size(), 4U);
   EXPECT_EQ(list_locks(client, "l/m/").or_throw().size(), 1U);
   EXPECT_TRUE(list_locks(client, "l/rw/write").or_throw().empty());
-  EXPECT_EQ(locks[0].leader_value, "");
+  EXPECT_TRUE(locks[0].values.empty());
   client.put("e/b", "first", {.lease = two.lease()}).or_throw();
   client.put("e/a", "second", {.lease = one.lease()}).or_throw();
-  EXPECT_EQ(list_locks(client, "e/").or_throw().at(0).leader_value, "first");
+  const LockQueue election = list_locks(client, "e/").or_throw().at(0);
+  EXPECT_EQ(election.values.at(election.contenders.at(0).token), "first");
+  EXPECT_EQ(election.values.at(election.contenders.at(1).token), "second");
 }
 
 TEST_F(Contenders, ExcludeEtcdctlInBothDirections) {

@@ -15,13 +15,7 @@ namespace {
 
 constexpr std::int64_t kLockKeysPerPage = 1000;
 
-struct FoundQueue {
-  std::vector<Contender> contenders = {};
-  Token first{};                 // the lowest token
-  std::string first_value = {};  // unless it is the owner record of a lock
-};
-
-using QueuesByName = std::map<std::pair<std::string, LockKind>, FoundQueue>;
+using QueuesByName = std::map<std::pair<std::string, LockKind>, LockQueue>;
 
 void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
   const std::size_t slash = kv.key.rfind('/');
@@ -33,11 +27,9 @@ void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
   if (contender.shared || name.ends_with("/write")) kind = LockKind::kSharedMutex;
   if (name.ends_with("/holders")) kind = LockKind::kSemaphore;
   if (kind != LockKind::kMutex) name.resize(name.rfind('/'));
-  FoundQueue& queue = queues[{std::move(name), kind}];
-  if (kind == LockKind::kMutex && (queue.contenders.empty() || contender.token < queue.first)) {
-    queue.first = contender.token;
-    queue.first_value = contender.since ? "" : kv.value;
-  }
+  LockQueue& queue = queues[{std::move(name), kind}];
+  // The key of a lock has an owner record, or no value.
+  if (kind == LockKind::kMutex && !contender.since && !kv.value.empty()) queue.values[contender.token] = kv.value;
   queue.contenders.push_back(std::move(contender));
 }
 
@@ -74,7 +66,7 @@ Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view
     locks.push_back({.name = lock.first,
                      .kind = lock.second,
                      .contenders = std::move(contenders),
-                     .leader_value = std::move(queue.first_value)});
+                     .values = std::move(queue.values)});
   }
   return locks;
 }

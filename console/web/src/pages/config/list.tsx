@@ -23,9 +23,9 @@ export function ConfigList() {
             <Empty
               icon="config"
               title="Nothing has been published yet"
-              command='config publish /config/orders/ app.yaml -m "First release"'
+              command='config publish config/orders/ app.yaml -m "First release"'
             >
-              Enter a prefix such as /config/orders/ above, or publish files from the command line.
+              Enter a prefix such as config/orders/ above, or publish files from the command line.
             </Empty>
           ) : (
             <Card>

@@ -37,7 +37,7 @@ export function PublishDialog({ prefix, draft, onMessage, onPublished, onConflic
   const { result, error } = useCheck(prefix, draft, 0);
   const [message, setMessage] = useState(draft.message);
   const [canary, setCanary] = useState(false);
-  const [percent, setPercent] = useState("10");
+  const [percent, setPercent] = useState("");
   const [labels, setLabels] = useState("");
 
   const publish = async () => {
@@ -76,7 +76,7 @@ export function PublishDialog({ prefix, draft, onMessage, onPublished, onConflic
         <div class="field-row">
           <Field
             label="Percentage"
-            hint="Leave empty for all that have the labels."
+            hint="Among few instances, it may select none. Empty: all that have the labels."
             type="number"
             min={1}
             max={100}

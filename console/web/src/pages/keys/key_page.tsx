@@ -13,6 +13,7 @@ import { Loaded } from "../../ui/loaded";
 import { toast } from "../../ui/toast";
 import { draftOf, KeyEditor } from "./key_editor";
 import { KeyFrame } from "./key_frame";
+import { ReleaseNotice } from "./release_notice";
 import { ValueView } from "./value_view";
 
 function DeleteDialog({ name, version, onClose }: { name: EncodedKey; version: KeyVersion; onClose: () => void }) {
@@ -66,6 +67,7 @@ export function KeyPage() {
   );
   return (
     <KeyFrame name={key} tab="value" actions={actions}>
+      {writable && <ReleaseNotice name={key} />}
       <Loaded from={polled}>
         {({ current }) => (
           <>

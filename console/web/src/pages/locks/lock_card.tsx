@@ -9,9 +9,9 @@ import { Badge } from "../../ui/status";
 import { Table } from "../../ui/table";
 import { Ago, KeyName, None, Optional, Text } from "../../ui/text";
 
-/** Empty if the client recorded nothing about itself. The leader of an election is known by its value. */
-export function clientOf(lock: Lock, { host, pid, holds }: Contender): string {
-  return [host, pid && `PID ${pid}`].filter(Boolean).join(", ") || (holds ? lock.value : "");
+/** Empty if the client recorded nothing about itself. A candidate in an election is known by its value. */
+export function clientOf({ host, pid, value }: Contender): string {
+  return [host, pid && `PID ${pid}`].filter(Boolean).join(", ") || value;
 }
 
 function HeldFor({ contender: { holds, seen_holding_ms: seen } }: { contender: Contender }) {
@@ -73,7 +73,7 @@ export function LockCard({ lock, onRelease }: { lock: Lock; onRelease: (holder: 
           rowKey={(contender) => `${contender.key} ${contender.token}`}
           columns={[
             { title: "State", cell: state },
-            { title: "Client", cell: (contender) => <Optional value={clientOf(lock, contender)} /> },
+            { title: "Client", cell: (contender) => <Optional value={clientOf(contender)} /> },
             { title: "Fencing token", kind: "number", cell: ({ token }) => token },
             { title: "Requested", cell: (contender) => <Ago ms={contender.requested_ms} /> },
             { title: "Held for", cell: (contender) => <HeldFor contender={contender} /> },

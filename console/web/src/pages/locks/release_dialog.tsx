@@ -29,7 +29,7 @@ export function ReleaseDialog({ lock, holder, onClose }: Holding & { onClose: ()
       <p>
         The client{" "}
         <strong>
-          <Text value={clientOf(lock, holder)} />
+          <Text value={clientOf(holder)} />
         </strong>{" "}
         with fencing token <strong>{holder.token}</strong> loses{" "}
         {lock.kind === "election" ? "its leadership" : "the lock"}, and the next waiter takes over at once.
