@@ -114,7 +114,8 @@ Findings check_lag(const Survey& survey) {
     findings.push_back({Severity::kWarning, found.name() + " is " + std::to_string(lag) + " entries behind",
                         "If the lag does not shrink, check that member's disk, CPU and network."});
   }
-  if (findings.empty()) return {{Severity::kOk, "the largest lag is " + std::to_string(largest) + " entries"}};
+  if (findings.empty())
+    return {{Severity::kOk, "the largest lag is " + std::to_string(largest) + (largest == 1 ? " entry" : " entries")}};
   return findings;
 }
 
