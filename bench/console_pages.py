@@ -2,7 +2,7 @@
 
     console_pages.py [--build build] [--keys 1000000] [--instances 5000] [--rounds 3]
 
-Loads each page in a new browser context, at a hundredth of the size and at full size. The time runs from the start of the
+Loads each page by its URL in one browser tab, at a hundredth of the size and at full size. The time runs from the start of the
 navigation until the page's data is visible. Needs Playwright, which `scripts/test -R console_playwright` installs.
 """
 import argparse
@@ -73,17 +73,20 @@ def measure(keys: int, instances: int, rounds: int) -> dict[str, list[float]]:
     from console_harness import checked_page, running_browser, running_console
     from ctl_harness import SERVER, Ctl
 
+    print(f"storing {keys} keys and {instances} instances", file=sys.stderr)
     times: dict[str, list[float]] = {name: [] for name in PAGES}
     with Cluster(SERVER, 3) as cluster:
         members = list(cluster)
         populate(members[0], Ctl(members), keys, instances)
-        with running_console(members) as url, running_browser() as browser:
+        with running_console(members) as url, running_browser() as browser, checked_page(browser, url) as page:
+            page.goto("/assets/icon.svg")  # starts the tab's process
             for name, (path, text) in list(PAGES.items()) * rounds:
-                with checked_page(browser, url) as page:
-                    began = time.monotonic()
-                    page.goto(path, wait_until="commit")
-                    page.wait_for_function("text => document.querySelector('main')?.innerText.includes(text)", arg=text)
-                    times[name].append(time.monotonic() - began)
+                began = time.monotonic()
+                page.goto(path, wait_until="commit")
+                page.wait_for_function("text => document.querySelector('main')?.innerText.includes(text)", arg=text,
+                                       timeout=15000)
+                times[name].append(time.monotonic() - began)
+                print(f"{keys} keys: {name}: {times[name][-1]:.2f} s", file=sys.stderr)
     return times
 
 

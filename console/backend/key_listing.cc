@@ -8,7 +8,9 @@
 namespace console {
 namespace {
 
+constexpr unsigned kByteValues = 256;
 constexpr std::size_t kEntriesPerPage = 100;
+constexpr std::size_t kEntriesPerPageMin = 10;  // however long they take
 constexpr std::chrono::milliseconds kListingTimeMax{300};
 
 // A prefix as a key range. The end is one zero byte if the range has no upper bound.
@@ -31,6 +33,12 @@ std::string shared_beginning(const std::vector<KeyEntry>& entries, const std::st
   return {last.begin(), std::ranges::mismatch(last, entries[entries.size() - 2].key).in1};
 }
 
+// Ends the range `span` values after the cursor's first byte below the prefix.
+std::string end_of_span(const std::string& prefix, const std::string& cursor, unsigned span) {
+  const unsigned last = cursor.size() > prefix.size() ? static_cast<unsigned char>(cursor[prefix.size()]) + span : span;
+  return last < kByteValues ? prefix + static_cast<char>(last) : range_below(prefix).range_end;
+}
+
 }  // namespace
 
 std::int64_t count_keys(const conclave::Client& client, const std::string& prefix) {
@@ -45,17 +53,19 @@ KeyPage list_keys(const conclave::Client& client, const std::string& prefix, con
   const conclave::AuthRange whole = range_below(prefix);
   std::string cursor = std::max(from, whole.key);
   std::string window = prefix;
+  unsigned span = kByteValues;  // narrows a window that is the whole prefix
   KeyPage page;
   if (cursor != whole.key) page.count = count_keys(client, prefix);
   while (true) {
-    const std::string end = range_below(window).range_end;
+    const std::string end = window == prefix ? end_of_span(prefix, cursor, span) : range_below(window).range_end;
     const auto found =
         client.range({.key = cursor, .range_end = end, .limit = kEntriesPerPage + 1, .keys_only = true}).or_throw();
     if (cursor == whole.key) page.count = found.count;
     for (const conclave::KeyValue& kv : found.kvs) {
       if (kv.key < cursor) continue;  // inside the latest subdirectory
       if (page.entries.size() == kEntriesPerPage ||
-          (!page.entries.empty() && &kv == found.kvs.data() && std::chrono::steady_clock::now() > deadline)) {
+          (page.entries.size() >= kEntriesPerPageMin && &kv == found.kvs.data() &&
+           std::chrono::steady_clock::now() > deadline)) {
         page.next = cursor;
         return page;
       }
@@ -64,10 +74,12 @@ KeyPage list_keys(const conclave::Client& client, const std::string& prefix, con
     }
     if (found.more) {
       window = shared_beginning(page.entries, prefix);
+      span = 1;
     } else if (end == whole.range_end) {
       return page;
     } else {
       cursor = std::max(cursor, end);
+      if (window == prefix) span = std::min(2 * span, kByteValues);
       window.resize(prefix.size() + (window.size() - prefix.size()) * 7 / 8);
     }
   }
