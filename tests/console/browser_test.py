@@ -188,6 +188,16 @@ class ThreeMembers(ConsoleTest):
 
 
 class OneMember(ConsoleTest):
+    def test_many_locks_are_shown_in_steps(self):
+        lease = self.ctl("lease", "grant", 600).split()[1]
+        self.addCleanup(self.ctl, "lease", "revoke", lease)
+        for number in range(21):
+            self.members[0].post("/v3/kv/put", {"key": b64(f"many/{number}/1"), "lease": int(lease, 16)}, timeout=TIMEOUT)
+        self.page.goto("/locks?prefix=many/")
+        expect(self.row("holder")).to_have_count(20)
+        self.button("Show more of 21 locks").click()
+        expect(self.row("holder")).to_have_count(21)
+
     def test_config_conflict_keeps_the_draft_with_its_line_endings_and_bom(self):
         prefix, editor = "/config/conflict/", "Content of app.env"
         self.publish(prefix, "app.env", "\ufeffA=1\r\n")

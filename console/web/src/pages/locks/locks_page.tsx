@@ -5,7 +5,7 @@ import { links, navigate, useQuery } from "../../state/location";
 import { encodeKey } from "../../text/bytes";
 import { formatNumber } from "../../text/format";
 import { keyText, shellWord } from "../../text/visible";
-import { OpenForm } from "../../ui/controls";
+import { Button, OpenForm } from "../../ui/controls";
 import { Empty, Page } from "../../ui/layout";
 import { Loaded } from "../../ui/loaded";
 import { Notice } from "../../ui/status";
@@ -13,6 +13,7 @@ import { Tags } from "../../ui/text";
 import { LockCard } from "./lock_card";
 import { type Holding, ReleaseDialog } from "./release_dialog";
 
+const LOCKS_PER_STEP = 20;
 const ENTER_PREFIX = "To search a prefix that you may read, enter it above.";
 
 function Prefixes({ keys }: { keys: EncodedKey[] }) {
@@ -24,6 +25,7 @@ export function LocksPage() {
   const prefix = query.has("prefix") ? query.key("prefix") : undefined;
   const polled = usePoll("/api/locks", { prefix });
   const [releasing, setReleasing] = useState<Holding>();
+  const [shown, setShown] = useState(LOCKS_PER_STEP);
   const searched = polled.data?.searched ?? [];
   return (
     <Page
@@ -66,14 +68,21 @@ export function LocksPage() {
                 above.
               </Empty>
             )}
-            {locks.map((lock) => (
+            {locks.slice(0, shown).map((lock) => (
               <LockCard
                 key={`${lock.kind} ${lock.name}`}
                 lock={lock}
                 onRelease={(holder) => setReleasing({ lock, holder })}
               />
             ))}
-            {total > locks.length && (
+            {locks.length > shown && (
+              <div>
+                <Button onClick={() => setShown(shown + LOCKS_PER_STEP)}>
+                  Show more of {formatNumber(total)} locks
+                </Button>
+              </div>
+            )}
+            {locks.length <= shown && total > locks.length && (
               <p class="muted">
                 Showing {locks.length} of {formatNumber(total)}. Enter a longer prefix to see the others.
               </p>
