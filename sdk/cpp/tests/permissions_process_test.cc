@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "conclave/conclave.h"
+#include "conclave/config_releases.h"
 #include "conclave/testing.h"
 #include "support/test_auth.h"
 #include "support/test_wait.h"
@@ -166,6 +167,14 @@ void use_publisher(const Trial& run) {
   (void)publisher.restore(first).or_throw();
 }
 
+void use_releases(const Trial& run) {
+  // The first release of a prefix also looks for overlapping prefixes, and tolerates being refused there.
+  (void)ConfigReleases::open(run.root, run.name).or_throw().publish({.set = {{"a", "1"}}}).or_throw();
+  const ConfigReleases releases = ConfigReleases::open(run.user, run.name).or_throw();
+  (void)releases.publish({.set = {{"a", "2"}}}).or_throw();
+  (void)releases.rollback(1).or_throw();
+}
+
 void use_informer(const Trial& run) {
   const auto informer =
       Informer<std::string>::open(
@@ -239,6 +248,7 @@ std::map<std::string, std::function<void(const Trial&)>> scenarios() {
       {"`list_services`", [](const Trial& run) { (void)list_services(run.user).or_throw(); }},
       {"`ConfigReloader`", use_reloader},
       {"`ConfigPublisher`", use_publisher},
+      {"`ConfigReleases`", use_releases},
       {"`Informer`", use_informer},
       {"`Queue::push`", [](const Trial& run) { Queue(run.user, run.name).push("item").or_throw(); }},
       {"`PriorityQueue::push`", [](const Trial& run) { PriorityQueue(run.user, run.name).push("item", 1).or_throw(); }},
