@@ -7,9 +7,14 @@ import sys
 from http.client import HTTPException
 from pathlib import Path
 from subprocess import TimeoutExpired
+from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "cluster"))
-from workloads.catalog import WORKLOADS
+from workloads.catalog import SHARED_FILLS, WORKLOADS
+from workloads.measurements import Figures
+from workloads.servers import running_cluster
+
+FAILURES = (AssertionError, HTTPException, KeyError, OSError, RuntimeError, TimeoutExpired, ValueError)
 
 
 def parse_server(text: str) -> tuple[str, str]:
@@ -26,7 +31,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="for example etcd='etcd {flags}'; add {tls} or {auth} to enable them; "
                              "the first server is the baseline")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
-    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results of all rounds to FILE")
+    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results of all rounds to FILE, "
+                                                                  "after every workload")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD", help="default: all")
     args = parser.parse_args()
     if unknown := [name for name in args.workloads if name not in WORKLOADS]:
@@ -38,39 +44,65 @@ def parse_arguments() -> argparse.Namespace:
     return args
 
 
-def measure(workload: str, servers: dict[str, str], rounds: int) -> dict[str, list[float]]:
+def groups(names: list[str]) -> list[list[str]]:
+    """Puts the workloads that share a fill into one group, and every other workload into its own."""
+    found: dict[object, list[str]] = {}
+    for name in dict.fromkeys(names):
+        fill = WORKLOADS[name].prepare
+        found.setdefault(fill if fill in SHARED_FILLS else name, []).append(name)
+    return [sorted(group, key=list(WORKLOADS).index) for group in found.values()]
+
+
+def run(group: list[str], server: str, template: str) -> dict[str, tuple[float, str]]:
+    """Runs the workloads on one new cluster, up to the first failure. Returns each row's value and unit."""
+    rows, name = {}, group[0]
+    try:
+        with running_cluster(template, WORKLOADS[name].size) as members:
+            WORKLOADS[name].prepare(members)
+            for name in group:
+                result = WORKLOADS[name].measure(members)
+                figures = result if isinstance(result, Figures) else Figures(result)
+                rows[name] = (figures.value, WORKLOADS[name].unit)
+                rows.update({f"{name}:{extra}": figure for extra, figure in figures.extras.items()})
+    except FAILURES as error:
+        print(f"{name} failed on {server}: {type(error).__name__}: {error}", file=sys.stderr)
+    return rows
+
+
+def measure(group: list[str], servers: dict[str, str], rounds: int) -> dict[str, dict[str, Any]]:
     """Alternates between the servers, so that background load affects all of them."""
-    results: dict[str, list[float]] = {server: [] for server in servers}
+    def empty_row(unit: str) -> dict[str, Any]:
+        return {"unit": unit, "rounds": {server: [] for server in servers}}
+
+    table = {name: empty_row(WORKLOADS[name].unit) for name in group}
     for _ in range(rounds):
         for server, template in servers.items():
-            try:
-                results[server].append(WORKLOADS[workload].run(template))
-            except (AssertionError, HTTPException, OSError, RuntimeError, TimeoutExpired, ValueError) as error:
-                print(f"{workload} failed on {server}: {error}", file=sys.stderr)
-    return results
+            for name, (value, unit) in run(group, server, template).items():
+                table.setdefault(name, empty_row(unit))["rounds"][server].append(value)
+    for row in table.values():
+        row["median"] = {server: statistics.median(values) if len(values) == rounds else None
+                         for server, values in row["rounds"].items()}
+    return dict(sorted(table.items(), key=lambda item: group.index(item[0].partition(":")[0])))
 
 
 def describe(median: float | None, baseline: float | None) -> str:
     if median is None:
         return "failed"
-    return f"{median:,.0f}" + (f" ({median / baseline:.2f}x)" if baseline else "")
+    return f"{median:,.{0 if median >= 100 else 1}f}" + (f" ({median / baseline:.2f}x)" if baseline else "")
 
 
 def main() -> int:
     args = parse_arguments()
-    table, failed = {}, False
-    for workload in args.workloads or WORKLOADS:
-        results = measure(workload, dict(args.server), args.rounds)
-        medians = {server: statistics.median(values) if len(values) == args.rounds else None
-                   for server, values in results.items()}
-        failed |= None in medians.values()
-        baseline, unit = next(iter(medians.values())), WORKLOADS[workload].unit
-        cells = " | ".join(f"{server} {describe(median, baseline)}" for server, median in medians.items())
-        print(f"{workload:24} {cells}  [{unit}]", flush=True)
-        table[workload] = {"unit": unit, "median": medians, "rounds": results}
-    if args.json:
-        args.json.write_text(json.dumps(table, indent=1) + "\n")
-    return 1 if failed else 0
+    table: dict[str, dict[str, Any]] = {}
+    for group in groups(args.workloads or list(WORKLOADS)):
+        for name, row in measure(group, dict(args.server), args.rounds).items():
+            baseline = next(iter(row["median"].values()))
+            cells = " | ".join(f"{server} {describe(median, baseline)}" for server, median in row["median"].items())
+            print(f"{name:26} {cells}  [{row['unit']}]", flush=True)
+            table[name] = row
+        if args.json:
+            args.json.write_text(json.dumps(table, indent=1) + "\n")
+    return 1 if any(None in row["median"].values() for row in table.values()) else 0
 
 
 if __name__ == "__main__":

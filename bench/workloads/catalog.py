@@ -8,14 +8,14 @@ from dataclasses import dataclass
 
 from server import b64
 
-from . import measurements
-from .generators import go_benchmark, h2load, wrk
-from .servers import Member, follower, leader, running_cluster
+from . import large, measurements
+from .failover import failover_ms
+from .generators import go_benchmark, go_puts, h2load, wrk
+from .measurements import MIB, MS, Figures
+from .servers import Member, follower, leader
 
-Measure = Callable[[list[Member]], float]
+Measure = Callable[[list[Member]], float | Figures]
 Prepare = Callable[[list[Member]], object]
-MS = "ms, lower is better"
-MIB = "MiB, lower is better"
 VALUE = b"x" * 256
 
 # Encoded PutRequest and RangeRequest messages.
@@ -46,11 +46,6 @@ class Workload:
     prepare: Prepare = one_key
     size: int = 1
 
-    def run(self, template: str) -> float:
-        with running_cluster(template, self.size) as members:
-            self.prepare(members)
-            return self.measure(members)
-
 
 def keys(count: int, batch: int = 100) -> Prepare:
     def fill(members: list[Member]) -> None:
@@ -59,12 +54,13 @@ def keys(count: int, batch: int = 100) -> Prepare:
                                                for number in range(first, first + batch)])
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(put_batch, range(0, count, batch)))
+        members[0].keys = count
     return fill
 
 
 def under_writes(measure: Measure) -> Measure:
     """Measures while 16 JSON connections put at full speed."""
-    def measure_under_writes(members: list[Member]) -> float:
+    def measure_under_writes(members: list[Member]) -> float | Figures:
         stop = threading.Event()
 
         def write() -> None:
@@ -86,12 +82,13 @@ def json_put(members: list[Member]) -> float:
     return wrk(leader(members), "kv/put", PUT_LUA)
 
 
-def json_range(connections: int = 64, **request: object) -> Measure:
-    return lambda members: wrk(members[0], "kv/range", f"wrk.body = '{json.dumps(request)}'", connections=connections)
+def json_range(connections: int = 64, values: int = 1, **request: object) -> Measure:
+    return lambda members: wrk(members[0], "kv/range", f"wrk.body = '{json.dumps(request)}'", connections=connections,
+                               value_bytes=values * len(VALUE))
 
 
 def grpc_range(request: bytes) -> Measure:
-    return lambda members: h2load(members[0], "KV/Range", request, 100_000)
+    return lambda members: h2load(members[0], "KV/Range", request, 100_000, value_bytes=len(VALUE))
 
 
 def go(arguments: str) -> Measure:
@@ -99,44 +96,55 @@ def go(arguments: str) -> Measure:
 
 
 def go_put(key_size: int, value_size: int, total: int) -> Measure:
-    return go(f"put --key-size={key_size} --val-size={value_size} --total={total} --key-space-size=100000")
+    return lambda members: go_puts(members, key_size, value_size, total)
 
 
-TWO_GB = go("put --key-size=64 --val-size=102400 --total=20000 --key-space-size=1000000 --sequential-keys")
+def two_gb(members: list[Member]) -> None:
+    go_puts(members, 64, 102_400, 20_000, "--key-space-size=1000000 --sequential-keys")
+    members[0].keys = 20_000
+
+
+TWO_MILLION_KEYS = keys(2_000_000)
+
+# Workloads with one of these fills share a cluster, in the order of WORKLOADS. Each must leave the next one's
+# starting state as it would be without it.
+SHARED_FILLS = (TWO_MILLION_KEYS, two_gb)
 
 WORKLOADS = {
     "json-put": Workload(json_put),
     "json-put-3": Workload(json_put, size=3),
     "json-range": Workload(json_range(key=b64("foo"))),
     "json-range-under-writes": Workload(under_writes(json_range(key=b64("foo")))),
-    "json-range-10k": Workload(json_range(connections=4, key=b64("key/"), range_end=b64("key0"), limit=10_000),
-                               prepare=keys(20_000)),
-    "json-range-random-1m": Workload(lambda members: wrk(members[0], "kv/range", RANDOM_RANGE_LUA),
-                                     prepare=keys(1_000_000)),
+    "json-range-10k": Workload(json_range(connections=4, values=10_000, key=b64("key/"), range_end=b64("key0"),
+                                          limit=10_000), prepare=keys(20_000)),
+    "json-range-random-1m": Workload(
+        lambda members: wrk(members[0], "kv/range", RANDOM_RANGE_LUA, value_bytes=len(VALUE)), prepare=keys(1_000_000)),
     "grpc-put": Workload(lambda members: h2load(members[0], "KV/Put", PUT, 60_000)),
     "grpc-put-5s": Workload(lambda members: h2load(members[0], "KV/Put", PUT, seconds=5)),
     "grpc-put-serial-3": Workload(
         lambda members: h2load(leader(members), "KV/Put", PUT, 3_000, connections=1, streams=1), size=3),
     "grpc-range": Workload(grpc_range(RANGE)),
-    "grpc-range-5s": Workload(lambda members: h2load(members[0], "KV/Range", RANGE, seconds=5)),
+    "grpc-range-5s": Workload(lambda members: h2load(members[0], "KV/Range", RANGE, seconds=5, value_bytes=len(VALUE))),
     "grpc-range-under-writes": Workload(under_writes(grpc_range(RANGE))),
     "grpc-range-serializable": Workload(grpc_range(SERIALIZABLE_RANGE)),
-    "grpc-range-follower-3": Workload(lambda members: h2load(follower(members), "KV/Range", RANGE, 100_000), size=3),
+    "grpc-range-follower-3": Workload(
+        lambda members: h2load(follower(members), "KV/Range", RANGE, 100_000, value_bytes=len(VALUE)), size=3),
     "go-put": Workload(go_put(key_size=16, value_size=256, total=50_000)),
     "go-put-3": Workload(go_put(key_size=16, value_size=256, total=30_000), size=3),
     "go-put-8k-3": Workload(go_put(key_size=64, value_size=8192, total=10_000), size=3),
-    "go-put-100k": Workload(go_put(key_size=64, value_size=102_400, total=3_000)),
+    "go-put-100k": Workload(large.put_100k),
     "go-range": Workload(go("range foo --consistency=l --total=60000")),
     "go-lease-keepalive": Workload(go("lease-keepalive --total=50000")),
     "go-lock-3": Workload(go("stm --stm-locker=lock-client --keys=100 --total=1000"), size=3),
     "watch-fan-out": Workload(measurements.watch_fan_out, "events/s"),
-    "failover-3": Workload(measurements.failover_ms, MS, size=3),
+    "failover-3": Workload(failover_ms, MS, size=3),
     "list-200k-keys": Workload(measurements.list_ms, MS, keys(200_000)),
     "memory-200k-keys": Workload(measurements.resident_mib, MIB, keys(200_000)),
-    "memory-2m-keys": Workload(measurements.resident_mib, MIB, keys(2_000_000)),
+    "memory-2m-keys": Workload(measurements.resident_mib, MIB, TWO_MILLION_KEYS),
     "restart-200k-keys": Workload(measurements.restart_ms, MS, keys(200_000)),
-    "restart-2m-keys": Workload(measurements.restart_ms, MS, keys(2_000_000)),
-    "restart-2gb": Workload(measurements.restart_ms, MS, TWO_GB),
+    "restart-2m-keys": Workload(measurements.restart_ms, MS, TWO_MILLION_KEYS),
+    "restart-2gb": Workload(large.restart_with_memory, MS, two_gb),
+    "snapshot-2gb": Workload(lambda members: large.snapshot(members, 20_000 * 102_400), MS, two_gb),
     "delete-200k-keys": Workload(measurements.delete_ms, MS, keys(200_000)),
-    "delete-2gb-restarted": Workload(measurements.delete_after_restart_ms, MS, TWO_GB),
+    "delete-2gb-restarted": Workload(measurements.delete_after_restart_ms, MS, two_gb),
 }

@@ -3,18 +3,29 @@ import base64
 import json
 import selectors
 import socket
-import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, suppress
-from http.client import HTTPException
-from pathlib import Path
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, field
 
 from server import b64
 
-from .servers import Member, leader
+from .servers import Member
 
-FAILOVER_SECONDS = 60
+MS = "ms, lower is better"
+MIB = "MiB, lower is better"
+
+
+@dataclass(frozen=True)
+class Figures:
+    """A workload's result, and further results of the same run as name: (value, unit)."""
+    value: float
+    extras: dict[str, tuple[float, str]] = field(default_factory=dict)
+
+
+def expect(what: str, found: object, expected: object) -> None:
+    if found != expected:
+        raise RuntimeError(f"{what}: expected {expected}, found {found}")
 
 
 def ms_since(begin: float) -> float:
@@ -22,60 +33,55 @@ def ms_since(begin: float) -> float:
 
 
 def resident_mib(members: list[Member]) -> float:
-    status = Path(f"/proc/{members[0].process.pid}/status").read_text()
-    return int(status.split("VmRSS:")[1].split()[0]) / 1024
+    return members[0].proc_value("status", "VmRSS") / 1024
 
 
 def restart_ms(members: list[Member]) -> float:
     """Time from a start after SIGKILL to the first linearizable read."""
-    members[0].kill()
+    member = members[0]
+    revision = member.revision()
+    member.kill()
     begin = time.monotonic()
-    members[0].start()
-    return ms_since(begin)
+    member.start()
+    expect("revision after the restart", member.revision(), revision)
+    expect("keys after the restart", member.count(), member.keys)
+    return 1000 * (member.ready_at - begin)
 
 
 def list_ms(members: list[Member]) -> float:
     """Reads all keys at one revision in pages of 500, as Kubernetes does."""
     request = {"key": b64("key/"), "range_end": b64("key0"), "limit": 500}
+    counts, listed = [], 0
     begin = time.monotonic()
-    while (page := members[0].call("kv/range", **request)).get("more"):
+    while True:
+        page = members[0].call("kv/range", **request)
+        counts.append(listed + int(page["count"]))
+        listed += len(page["kvs"])
+        if not page.get("more"):
+            break
         request.setdefault("revision", page["header"]["revision"])
         request["key"] = b64(base64.b64decode(page["kvs"][-1]["key"]) + b"\0")
-    return ms_since(begin)
+    elapsed = ms_since(begin)
+    expect("keys listed", listed, members[0].keys)
+    expect("total according to each page's count", set(counts), {listed})
+    return elapsed
 
 
 def delete_ms(members: list[Member]) -> float:
+    member = members[0]
+    revision = member.revision()
     begin = time.monotonic()
-    members[0].call("kv/deleterange", key=b64("\0"), range_end=b64("\0"))
-    return ms_since(begin)
+    response = member.call("kv/deleterange", key=b64("\0"), range_end=b64("\0"))
+    elapsed = ms_since(begin)
+    expect("keys deleted", int(response.get("deleted", 0)), member.keys)
+    expect("revision after the delete", member.revision(), revision + 1)
+    expect("keys after the delete", member.count(), 0)
+    return elapsed
 
 
 def delete_after_restart_ms(members: list[Member]) -> float:
     restart_ms(members)
     return delete_ms(members)
-
-
-def accepts_write(members: list[Member]) -> bool:
-    put = {"key": b64("f"), "value": b64("v")}
-    with suppress(OSError, ValueError, HTTPException):
-        return any(member.post("/v3/kv/put", put, timeout=0.5)[0] == 200 for member in members)
-    return False
-
-
-def failover_ms(members: list[Member]) -> float:
-    """Time from killing the leader to the next successful write; the median of three."""
-    gaps = []
-    for _ in range(3):
-        killed = leader(members)
-        killed.kill()
-        begin = time.monotonic()
-        while not accepts_write([member for member in members if member is not killed]):
-            if time.monotonic() - begin > FAILOVER_SECONDS:
-                raise RuntimeError(f"no write succeeded within {FAILOVER_SECONDS} s")
-            time.sleep(0.01)
-        gaps.append(ms_since(begin))
-        killed.start()
-    return statistics.median(gaps)
 
 
 def receive_markers(streams: selectors.BaseSelector, marker: bytes, expected: int) -> None:

@@ -3,12 +3,14 @@ import re
 import shlex
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
+from http.client import HTTPException
+from pathlib import Path
 from typing import Any
 
 from accounts import act_as, add_user, enable_auth, span
 from certificates import Authority
-from server import Server
+from server import Server, b64
 
 QUOTA_BYTES = 8 << 30
 READY_SECONDS = 60
@@ -20,6 +22,9 @@ class Member(Server):
         super().__init__(template, ["--name", name, "--quota-backend-bytes", str(QUOTA_BYTES)])
         self.name = name
         self.ca_file = ""
+        self.keys = 0  # how many keys the workload has stored
+        self.starts = 0
+        self.ready_at = 0.0
 
     def use_tls(self, authority: Authority) -> None:
         """Clients need no certificate, because h2load and wrk cannot send one."""
@@ -39,17 +44,38 @@ class Member(Server):
         pattern = rf'^grpc_server_handled_total{{grpc_code="OK",grpc_method="{method}",.*}} (\S+)$'
         return sum(int(float(count)) for count in re.findall(pattern, metrics, re.MULTILINE))
 
+    def revision(self) -> int:
+        return int(self.call("kv/range", key=b64("ready"))["header"]["revision"])
+
+    def count(self) -> int:
+        """Returns the number of keys."""
+        return int(self.call("kv/range", key=b64("\0"), range_end=b64("\0"), count_only=True).get("count", 0))
+
+    def proc_value(self, file: str, field: str) -> int:
+        """Returns a number from /proc/PID/FILE."""
+        return int(Path(f"/proc/{self.process.pid}/{file}").read_text().split(f"\n{field}:")[1].split()[0])
+
     def command(self) -> list[str]:
         template, *flags = super().command()
         return shlex.split(template.replace("{tls}", "").replace("{auth}", "").replace("{flags}", shlex.join(flags)))
 
     def start(self, wait: bool = True) -> None:
+        self.starts += 1
         super().start(wait)
         if self.headers:  # tokens do not survive a restart
             act_as(USER, self)
 
     def wait_ready(self, seconds: float = READY_SECONDS) -> None:
-        super().wait_ready(seconds)
+        """Polls every millisecond, and sets ready_at to the time of the first linearizable read."""
+        deadline = time.monotonic() + seconds
+        while self.process.poll() is None and time.monotonic() < deadline:
+            with suppress(OSError, ValueError, HTTPException):
+                status, _ = self.post("/v3/kv/range", {"key": b64("ready")}, timeout=1)
+                if status == 200 or status in (400, 401) and self.is_healthy():  # refused if authentication is enabled
+                    self.ready_at = time.monotonic()
+                    return
+            time.sleep(0.001)
+        raise RuntimeError(f"{self.name} exited or was not ready within {seconds} s:\n{self.log()[-2000:]}")
 
     def call(self, method: str, timeout: float = 60, **request: Any) -> dict[str, Any]:
         status, response = self.post(f"/v3/{method}", request, timeout)
@@ -88,6 +114,17 @@ def leader(members: list[Member]) -> Member:
                 return member
         time.sleep(0.05)
     raise RuntimeError(f"no leader within {READY_SECONDS} s")
+
+
+def settle(members: list[Member]) -> None:
+    """Waits until all members have the same leader and have applied the same entries."""
+    deadline = time.monotonic() + READY_SECONDS
+    while time.monotonic() < deadline:
+        statuses = [member.call("maintenance/status") for member in members]
+        if len({(s.get("leader"), s.get("raftAppliedIndex")) for s in statuses}) == 1 and statuses[0].get("leader"):
+            return
+        time.sleep(0.05)
+    raise RuntimeError(f"the members did not agree within {READY_SECONDS} s")
 
 
 def follower(members: list[Member]) -> Member:
