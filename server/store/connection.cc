@@ -197,6 +197,16 @@ Status Connection::load_blobs(Meta* meta) {
   return {};
 }
 
+// SQLite takes length() of a blob from the record's header, without reading its overflow pages.
+Status Connection::scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit) {
+  TRY_ASSIGN(auto select, prepare("SELECT id, length(key) + length(value) FROM kv WHERE id>=?1 AND id<?2 ORDER BY id"));
+  select.bind(1, from).bind(2, to);
+  while (true) {
+    TRY_ASSIGN(const bool found, select.step());
+    if (!found || !visit(select.integer(0), static_cast<uint64_t>(select.integer(1)))) return {};
+  }
+}
+
 Result<std::vector<LeaseRow>> Connection::leases() {
   TRY_ASSIGN(auto select, prepare("SELECT id, ttl, remaining FROM lease ORDER BY id"));
   std::vector<LeaseRow> leases;

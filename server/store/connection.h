@@ -75,6 +75,7 @@ class Connection {
   Result<Meta> begin_view();  // without membership and alarms
   void end_view();
   Status load_blobs(Meta* meta);  // membership, alarms and auth; within a view, of that view
+  Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit);
   Result<std::vector<LeaseRow>> leases();
 
   Result<std::optional<Row>> row(RowId id);

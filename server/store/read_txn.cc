@@ -19,6 +19,9 @@ class SqliteStore::SqliteReadTxn final : public ReadTxn {
   Status scan(RowId from, RowId to, bool heads_only, const std::function<bool(const RowView&)>& visit) override {
     return connection_->scan(from, to, heads_only, visit);
   }
+  Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit) override {
+    return connection_->scan_sizes(from, to, visit);
+  }
   Result<Meta> whole_meta() override {
     Meta meta = meta_;
     TRY(connection_->load_blobs(&meta));

@@ -113,6 +113,10 @@ class ReadTxn {
   virtual Result<std::optional<Row>> row(RowId id) = 0;
   // Rows with from <= id < to in order, until the visitor returns false. `heads_only` leaves the values out.
   virtual Status scan(RowId from, RowId to, bool heads_only, const std::function<bool(const RowView&)>& visit) = 0;
+  // As scan(), but visits each row's ID and the size of its key and value together. Need not read large values.
+  virtual Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit) {
+    return scan(from, to, false, [&](const RowView& row) { return visit(row.id, row.key.size() + row.value.size()); });
+  }
   // What else makes up the state of this commit, for snapshots: all of meta, and the lease table.
   virtual Result<Meta> whole_meta() = 0;
   virtual Result<std::vector<LeaseRow>> leases() = 0;
