@@ -4,17 +4,13 @@ import argparse
 import json
 import statistics
 import sys
-from http.client import HTTPException
 from pathlib import Path
-from subprocess import TimeoutExpired
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "cluster"))
 from workloads.catalog import SHARED_FILLS, WORKLOADS
 from workloads.measurements import Figures
-from workloads.servers import running_cluster
-
-FAILURES = (AssertionError, HTTPException, KeyError, OSError, RuntimeError, TimeoutExpired, ValueError)
+from workloads.servers import FAILURES, running_cluster
 
 
 def parse_server(text: str) -> tuple[str, str]:

@@ -63,7 +63,7 @@ def wrk(member: Member, method: str, lua: str, seconds: int = 6, connections: in
 
 
 def h2load(member: Member, method: str, message: bytes, total: int = 0, seconds: int = 0, connections: int = 8,
-           streams: int = 50, value_bytes: int = 0) -> float:
+           streams: int = 50, value_bytes: int = 0, options: tuple[str, ...] = ()) -> float:
     """Runs for `total` requests or for `seconds`. h2load ignores the gRPC status, so the server's counters verify it.
     `value_bytes` is the size of the value that each range must return."""
     name = method.split("/")[1]
@@ -72,7 +72,7 @@ def h2load(member: Member, method: str, message: bytes, total: int = 0, seconds:
         body.write(struct.pack(">BI", 0, len(message)) + message)
         body.flush()
         rate, responses, received = run(
-            ["h2load", "-t1", f"-n{total}" if total else f"-D{seconds}", f"-c{connections}", f"-m{streams}",
+            ["h2load", "-t1", f"-n{total}" if total else f"-D{seconds}", f"-c{connections}", f"-m{streams}", *options,
              "-d", body.name, "-H", "content-type: application/grpc", "-H", "te: trailers", *header_options(member),
              "--npn-list=h2", f"{member.url}/etcdserverpb.{method}"],  # like gRPC clients, do not offer HTTP/1.1
             r"([\d.]+) req/s.*\nrequests: .* (\d+) succeeded.*\n.*\ntraffic: .*\((\d+)\) data",

@@ -6,12 +6,14 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from http.client import HTTPException
 from pathlib import Path
+from subprocess import TimeoutExpired
 from typing import Any
 
 from accounts import act_as, add_user, enable_auth, span
 from certificates import Authority
 from server import Server, b64
 
+FAILURES = (AssertionError, HTTPException, KeyError, OSError, RuntimeError, TimeoutExpired, ValueError)  # of a run
 QUOTA_BYTES = 8 << 30
 READY_SECONDS = 60
 USER = "bench"  # not root, whose requests skip the permission checks

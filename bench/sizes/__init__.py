@@ -1,0 +1,1 @@
+"""The benchmarks of full_size.py."""
