@@ -85,7 +85,7 @@ Status validate_branch(Context& context, const TxnRequest& request, Path::const_
         break;
     }
   }
-  if (tally->changes > kChangesMax) return ::fail(Code::kInvalidArgument, mvcc::kErrorTooManyOperations);
+  if (tally->changes > kChangesMax) return ::fail(Code::kInvalidArgument, mvcc::kErrorTooManyChanges);
   return {};
 }
 
@@ -176,7 +176,7 @@ Result<Reply> delete_range(Context& context, const DeleteRangeRequest& request) 
   if (Status fine = check_delete_range(request); !fine) return refuse(fine.error());
   Tally tally;
   validate_delete(context, request, &tally);
-  if (tally.changes > kChangesMax) return refuse(Code::kInvalidArgument, mvcc::kErrorTooManyOperations);
+  if (tally.changes > kChangesMax) return refuse(Code::kInvalidArgument, mvcc::kErrorTooManyChanges);
   auto response = std::make_unique<DeleteRangeResponse>();
   TRY(execute_delete(context, request, response.get()));
   return Reply{.response = std::move(response), .when_compacted = -1};

@@ -11,7 +11,7 @@
 
 namespace apply {
 
-// A revision has room for this many changes (more: mvcc::kErrorTooManyOperations, before the first one is made), and
+// A revision has room for this many changes (more: mvcc::kErrorTooManyChanges, before the first one is made), and
 // all keys of a lease go in one revision.
 inline constexpr int64_t kChangesMax = mvcc::kSubMax;
 inline constexpr const char* kErrorLeaseFull = "etcdserver: a lease can hold 1048575 keys at most";

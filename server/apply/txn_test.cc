@@ -423,7 +423,7 @@ TEST(Limits, ATxnThatCouldChangeTooMuchIsRefusedBeforeItsFirstWrite) {
   }
   machine.hub.heard.clear();
   EXPECT_EQ(machine.run(txn({}, {op(put("a", "1")), op(erase("0", "a")), op(erase("0", "a"))})),
-            "error 3: etcdserver: too many operations in txn request");
+            "error 3: etcdserver: one request can change 1048575 keys at most; delete larger ranges in batches");
   EXPECT_EQ(machine.mvcc->key_count(), kKeys);
   EXPECT_EQ(machine.hub.heard, "");
   EXPECT_EQ(machine.run(txn({}, {op(put("a", "1")), op(erase("0", "a"))})),

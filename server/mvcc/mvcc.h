@@ -42,7 +42,8 @@ struct Options {
 // Texts that clients match on.
 inline constexpr const char* kErrorCompacted = "etcdserver: mvcc: required revision has been compacted";
 inline constexpr const char* kErrorFutureRevision = "etcdserver: mvcc: required revision is a future revision";
-inline constexpr const char* kErrorTooManyOperations = "etcdserver: too many operations in txn request";
+inline constexpr const char* kErrorTooManyChanges =
+    "etcdserver: one request can change 1048575 keys at most; delete larger ranges in batches";
 inline constexpr const char* kErrorSortOption = "etcdserver: invalid sort option";
 
 // Reads for one io step (or one transaction). Opens its ReadTxn only when something is not in the cache; when a

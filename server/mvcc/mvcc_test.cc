@@ -59,13 +59,13 @@ TEST(Writer, RefusesMoreWritesThanARevisionHasRoomFor) {
     // One place is left; two keys do not fit, and then neither is gone.
     const auto two = writer.erase("x", "y", nullptr, [](std::string_view, int64_t) { FAIL(); });
     ASSERT_FALSE(two);
-    EXPECT_EQ(two.error(), (Error{Code::kInvalidArgument, kErrorTooManyOperations}));
+    EXPECT_EQ(two.error(), (Error{Code::kInvalidArgument, kErrorTooManyChanges}));
     EXPECT_EQ(writer.writes_in_revision(), kSubMax);
     EXPECT_EQ(writer.count("x", "y", 10), 2);
     EXPECT_EQ(writer.erase("x1", "", nullptr, nullptr).value(), 1);
     const auto put = writer.put("k", "", 0, false);
     ASSERT_FALSE(put);
-    EXPECT_EQ(put.error(), (Error{Code::kInvalidArgument, kErrorTooManyOperations}));
+    EXPECT_EQ(put.error(), (Error{Code::kInvalidArgument, kErrorTooManyChanges}));
     EXPECT_EQ(writer.erase("nothing", "", nullptr, nullptr).value(), 0);
   });
 }

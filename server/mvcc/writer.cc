@@ -100,7 +100,7 @@ void StagingWriter::set_compacted(int64_t revision) {
 
 Status StagingWriter::check_open(int64_t more_writes) const {
   CHECK(in_revision_);
-  if (writes_ + more_writes > kSubMax + 1) return fail(Code::kInvalidArgument, kErrorTooManyOperations);
+  if (writes_ + more_writes > kSubMax + 1) return fail(Code::kInvalidArgument, kErrorTooManyChanges);
   return {};
 }
 
