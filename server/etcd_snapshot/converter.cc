@@ -74,6 +74,7 @@ Status Converter::survey() {
   TRY(check_history());
   std::ranges::sort(lease_ids_);
   summary_.leases = lease_ids_.size();
+  lease_keys_.resize(lease_ids_.size());
   manifest_.auth = auth_.finish(summary_.warnings);
   manifest_.content_hash = mvcc::auth_hash_of(manifest_.auth);
   if (has_corrupt_alarm_) {
@@ -166,9 +167,21 @@ Status Converter::hash_live_keys(uint32_t rows_crc) {
   return {};
 }
 
+// Members could not apply the expiry of a larger lease, and would all stop at that entry.
+Status Converter::count_lease_key(int64_t lease) {
+  const auto position = std::ranges::lower_bound(lease_ids_, lease) - lease_ids_.begin();
+  if (++lease_keys_[static_cast<size_t>(position)] <= input_.lease_keys_max) return {};
+  return fail(Code::kFailedPrecondition,
+              "the lease with the decimal ID " + std::to_string(lease) + " has more than " +
+                  std::to_string(input_.lease_keys_max) +
+                  " keys, the limit for one lease; in etcd, revoke it or move keys to other leases, then save a new "
+                  "snapshot");
+}
+
 Status Converter::hash_partition(Pass& rows, uint64_t partition, uint64_t partitions) {
   struct Latest {
     uint64_t hash = 0;
+    int64_t lease = 0;
     int64_t orphan = 0;  // the row's ID if its lease does not exist
   };
   std::unordered_map<Bytes, Latest> live;
@@ -185,12 +198,14 @@ Status Converter::hash_partition(Pass& rows, uint64_t partition, uint64_t partit
     live[storage_.key()] = {
         .hash = mvcc::content_hash_of(row.key, row.value, row.create_revision, storage_.mod_revision(), row.version,
                                       is_orphan ? 0 : row.lease),
+        .lease = is_orphan ? 0 : row.lease,
         .orphan = is_orphan ? row.id : 0};
   }
   summary_.keys += live.size();
   for (const auto& [key, latest] : live) {
     manifest_.content_hash += latest.hash;
     if (latest.orphan != 0) orphans_.push_back(latest.orphan);
+    if (latest.lease != 0) TRY(count_lease_key(latest.lease));
   }
   return {};
 }

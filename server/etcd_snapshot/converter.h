@@ -23,6 +23,7 @@ struct Input {
   bool is_verified = false;  // by that trailer
   // The memory for finding each key's latest change. More keys than fit take additional passes over the file.
   uint64_t index_bytes_max = uint64_t{192} << 20;
+  int64_t lease_keys_max = mvcc::kSubMax;  // a revocation deletes all keys of the lease in one revision
 };
 
 struct Summary {
@@ -59,6 +60,7 @@ class Converter final : public snapshot::Source {
   Status survey_alarm(std::string_view key);
   Status check_history();
   Status hash_live_keys(uint32_t rows_crc);
+  Status count_lease_key(int64_t lease);
   Status hash_partition(Pass& rows, uint64_t partition, uint64_t partitions);
   Result<Pass> begin_pass(std::string_view bucket, uint32_t expected_crc) const;
   Result<bool> next_entry(Chunk& chunk);
@@ -76,6 +78,7 @@ class Converter final : public snapshot::Source {
   bool has_corrupt_alarm_ = false;
   bool has_nospace_alarm_ = false;
   std::vector<int64_t> lease_ids_;  // sorted
+  std::vector<int64_t> lease_keys_;  // live keys of each of those leases
   std::vector<int64_t> orphans_;    // sorted IDs of the rows of live keys whose lease does not exist
 
   std::optional<Pass> leases_;  // for next(); empty when finished

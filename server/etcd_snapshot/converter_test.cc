@@ -74,6 +74,19 @@ TEST(EtcdSnapshot, OnlyLiveKeysLoseAMissingLease) {
   EXPECT_THAT(converted.summary.warnings, ElementsAre(HasSubstr("lease that does not exist: 1;")));
 }
 
+TEST(EtcdSnapshot, RefusesALeaseThatCouldNotBeRevokedInOneRevision) {
+  Database database = sample_database();  // "c" has lease 7
+  database.put({6, 0}, "d", "", 7);
+  database.put({7, 0}, "d", "", 7);
+  database.put({8, 0}, "e", "", 7);
+  for (const uint64_t index_bytes_max : {1 << 20, 200}) {
+    EXPECT_TRUE(convert(database.file(), false, index_bytes_max, 3));
+    const auto refused = convert(database.file(), false, index_bytes_max, 2);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message, HasSubstr("ID 7 has more than 2 keys"));
+  }
+}
+
 TEST(EtcdSnapshot, DuplicatePermissionsMergeAndForeignHashesAreDropped) {
   Database database;
   const auto permission = [](int type, const Bytes& end) {

@@ -175,12 +175,13 @@ struct Converted {
 };
 
 // A file that open() accepts must convert completely, to a state that a member can load.
-inline Result<Converted> convert(const Bytes& file, bool is_verified = false, uint64_t index_bytes_max = 1 << 20) {
+inline Result<Converted> convert(const Bytes& file, bool is_verified = false, uint64_t index_bytes_max = 1 << 20,
+                                 int64_t lease_keys_max = mvcc::kSubMax) {
   MemoryDisk disk;
   disk.put("/db", as_bytes(file));
   TRY_ASSIGN(auto opened, disk.open("/db", OpenMode::kRead));
   TRY_ASSIGN(const auto converter,
-             Converter::open({"/db", std::move(opened), file.size(), is_verified, index_bytes_max}));
+             Converter::open({"/db", std::move(opened), file.size(), is_verified, index_bytes_max, lease_keys_max}));
   Converted out{converter->summary(), converter->manifest(), {}, {}};
   std::set<int64_t> leases = {0};
   std::map<Bytes, store::Row> live;
