@@ -7,11 +7,13 @@
 #include "ctl/cli/input.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
+#include "ctl/transfer/batch_delete.h"
 
 namespace ctl {
 namespace {
 
 constexpr std::chrono::seconds kRangeDeleteDelay{2};
+constexpr std::int64_t kDeleteBatchKeysMax = 1'000'000;  // below the server's limit for one revision
 
 conclave::RangeOptions selected_keys(const Arguments& arguments) {
   arguments.forbid_together("prefix", "from-key");
@@ -127,15 +129,42 @@ void run_get(Context& context, const Arguments& arguments) {
   }
 }
 
+// 0 without --batch-size.
+std::int64_t delete_batch_keys(const Arguments& arguments, const conclave::Op::Delete& del) {
+  if (!arguments.given("batch-size")) return 0;
+  const std::int64_t keys = arguments.integer("batch-size");
+  if (keys < 1 || keys > kDeleteBatchKeysMax)
+    throw Failure(Exit::kBadArguments, "--batch-size must be from 1 to " + std::to_string(kDeleteBatchKeysMax));
+  if (!del.options.prefix && del.options.range_end.empty())
+    throw Failure(Exit::kBadArguments, "--batch-size needs --prefix, --from-key or RANGE_END");
+  if (del.options.prev_kv)
+    throw Failure(Exit::kBadArguments,
+                  "--batch-size cannot be combined with --prev-kv; run \"conclavectl export\" first");
+  return keys;
+}
+
+// The second text is that of release 0.1.0.
+bool exceeds_one_revision(const conclave::Error& error) {
+  return error.message.starts_with("etcdserver: one request can change ") ||
+         error.message == "etcdserver: too many operations in txn request";
+}
+
 void run_del(Context& context, const Arguments& arguments) {
   const conclave::Op::Delete del = del_request(arguments);
+  const std::int64_t batch_keys = delete_batch_keys(arguments, del);
   const conclave::Client& client = context.client();
   if (arguments.positional.size() > 1 && !arguments.flag("range")) {
     warn("all keys from \"" + del.key + "\" up to \"" + del.options.range_end +
          "\" will be deleted in 2 seconds. Interrupt the command to cancel, or pass --range to skip this delay.");
     std::this_thread::sleep_for(kRangeDeleteDelay);
   }
-  show_kv_result(context, {client.del(del.key, del.options).or_throw()});
+  if (batch_keys > 0) return show_kv_result(context, {delete_in_batches(client, del, batch_keys, context.stop())});
+  auto deleted = client.del(del.key, del.options);
+  if (!deleted && exceeds_one_revision(deleted.error())) {
+    throw Failure(Exit::kError, deleted.error().message +
+                                    ". Nothing was deleted; pass --batch-size 10000 to delete in several revisions");
+  }
+  show_kv_result(context, {std::move(deleted).or_throw()});
 }
 
 void run_compaction(Context& context, const Arguments& arguments) {
@@ -202,10 +231,13 @@ std::vector<Command> kv_commands() {
            .min_arguments = 1,
            .max_arguments = 2,
            .summary = "Delete a key or a range of keys",
-           .example = "conclavectl del app/ --prefix",
+           .details = "A range is deleted atomically, in one revision, unless --batch-size is given. One revision can "
+                      "change 1048575 keys at most.",
+           .example = "conclavectl del app/ --prefix\nconclavectl del events/ --prefix --batch-size 10000",
            .options = {{.name = "prefix", .help = "Delete the keys that start with KEY"},
                        {.name = "from-key", .help = "Delete KEY and all keys after it"},
                        {.name = "prev-kv", .help = "Print the deleted keys and values"},
+                       {.name = "batch-size", .value = "COUNT", .help = "Delete COUNT keys per revision; not atomic"},
                        {.name = "range", .help = "Delete up to RANGE_END without the warning and its 2 s delay"}},
            .run = run_del},
           {.name = "compaction",
@@ -225,6 +257,8 @@ conclave::Op kv_operation(const std::string& command, const Arguments& arguments
   if (command == "get" && arguments.flag("print-value-only"))
     throw Failure(Exit::kInvalidInput, "--print-value-only is not supported in a transaction");
   if (command == "get") return {get_request(arguments)};
+  if (command == "del" && arguments.given("batch-size"))
+    throw Failure(Exit::kInvalidInput, "--batch-size is not supported in a transaction");
   if (command == "del") return {del_request(arguments)};
   throw Failure(Exit::kInvalidInput, "a transaction can contain only put, get and del");
 }

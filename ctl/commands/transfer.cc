@@ -12,6 +12,7 @@
 #include "ctl/output/text.h"
 #include "ctl/transfer/export_format.h"
 #include "ctl/transfer/importer.h"
+#include "ctl/transfer/prefix_end.h"
 
 namespace ctl {
 namespace {
@@ -55,10 +56,8 @@ class ExportPages {
     for (const conclave::KeyValue& kv : kvs) bytes += kv.key.size() + kv.value.size();
     const auto fitting = static_cast<std::int64_t>(kPageBytes * kvs.size() / std::max<std::size_t>(bytes, 1));
     request_.limit = std::clamp<std::int64_t>(fitting, 1, std::min(4 * request_.limit, kPageKeysMax));
-    std::string end = prefix_.substr(0, prefix_.find_last_not_of('\xff') + 1);
-    if (!end.empty()) ++end.back();
     request_.key = kvs.back().key + '\0';
-    request_.range_end = end.empty() ? std::string(1, '\0') : end;
+    request_.range_end = range_end_of_prefix(prefix_);
     request_.prefix = false;
   }
 

@@ -1,4 +1,7 @@
 """put, get, del, txn, watch and lease. etcdctl_test.py compares their ordinary output with etcdctl's."""
+import http.server
+import json
+import threading
 import unittest
 
 from ctl_harness import TIMEOUT, ClusterTest, Ctl, read_until
@@ -44,6 +47,71 @@ class KeyValue(ClusterTest):
         Ctl(self.members, env={"CONCLAVE_KEY_PREFIX": "team/"})("put", "k", "v")
         self.assertEqual(self.ctl("get", "team/k"), "team/k\nv\n")
         self.assertEqual(self.ctl("--key-prefix", "team/", "get", "", "--from-key"), "k\nv\n")
+
+
+class BatchDelete(ClusterTest):
+    def fill(self, prefix, count):
+        self.ctl("txn", stdin="\n" + "".join(f"put {prefix}{n:02} v\n" for n in range(count)) + "\n\n")
+        return self.ctl.json("get", "x")["header"]["revision"]
+
+    def refusing(self, deletes_allowed, message):
+        """A client of a proxy that rejects deletes after the first few."""
+        member, allowed = self.members[0], iter(range(deletes_allowed))
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                refused = self.path.endswith("/deleterange") and next(allowed, None) is None
+                code, answer = (400, {"code": 3, "message": message}) if refused else member.post(self.path, body)
+                data = json.dumps(answer).encode()
+                self.send_response(code)
+                self.send_header("Content-Length", str(len(data)))
+                self.end_headers()
+                self.wfile.write(data)
+
+        proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=proxy.serve_forever, args=(0.01,)).start()
+        self.addCleanup(proxy.shutdown)
+        return Ctl((), f"--endpoints=http://127.0.0.1:{proxy.server_port}", "--command-timeout=30s")
+
+    def test_takes_one_revision_per_batch_and_stays_in_the_range(self):
+        self.ctl("put", "b", "before")
+        self.ctl("put", "b0", "after")
+        for count, batches in ((10, 3), (8, 2), (1, 1), (0, 0)):
+            revision = self.fill("b/", count)
+            done = self.ctl.json("del", "b/", "--prefix", "--batch-size", 4)
+            self.assertEqual((done.get("deleted", 0), done["header"]["revision"]), (count, revision + batches))
+            self.assertEqual(self.ctl("get", "b", "--prefix"), "b\nbefore\nb0\nafter\n")
+
+    def test_other_ranges(self):
+        self.fill("r/", 9)
+        self.ctl("put", "r/", "v")
+        self.ctl("put", "r0", "after")
+        inside = Ctl(self.members, "--key-prefix=r/")
+        self.assertEqual(inside("del", "", "03", "--range", "--batch-size", 1), "4\n")
+        self.assertEqual(inside("del", "05", "--from-key", "--batch-size", 3), "4\n")
+        self.assertEqual(inside("del", "", "--prefix", "--batch-size", 1), "2\n")
+        self.assertEqual(self.ctl("get", "r", "--prefix"), "r0\nafter\n")
+
+    def test_failure_reports_the_progress(self):
+        self.fill("f/", 10)
+        message = self.refusing(2, "refused").fails(1, "del", "f/", "--prefix", "--batch-size", 3)
+        self.assertIn("Deleted 6 of 10 keys", message)
+        self.assertEqual(self.ctl("del", "f/", "--prefix", "--batch-size", 3), "4\n")
+
+    def test_an_oversized_delete_names_the_option(self):
+        for text in ("one request can change 1048575 keys at most; delete larger ranges in batches",
+                     "too many operations in txn request"):
+            self.assertIn("pass --batch-size", self.refusing(0, f"etcdserver: {text}").fails(1, "del", "o/", "--prefix"))
+
+    def test_bad_options_delete_nothing(self):
+        self.ctl("put", "kept", "v")
+        for *options, message in (("--prefix", "--batch-size=0", "from 1 to"), ("--batch-size=5", "needs --prefix"),
+                                  ("--prefix", "--batch-size=1000001", "from 1 to"),
+                                  ("--prefix", "--batch-size=5", "--prev-kv", "--prev-kv")):
+            self.assertIn(message, self.ctl.fails(128, "del", "kept", *options))
+        self.assertIn("--batch-size", self.ctl.fails(3, "txn", stdin="\ndel kept --prefix --batch-size 5\n\n\n"))
+        self.assertEqual(self.ctl("get", "kept"), "kept\nv\n")
 
 
 class Txn(ClusterTest):
