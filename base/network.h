@@ -45,6 +45,9 @@ class Network {
     virtual void on_frame(uint64_t from, Lane lane, Bytes frame) = 0;
     // A send failed or a connection broke: what was sent since may be lost.
     virtual void on_unreachable(uint64_t peer) = 0;
+    // The last control connection with `peer`, in either direction, has ended: its process may have exited. Called
+    // after that connection's frames. A power loss or a partition closes no connection and goes unnoticed here.
+    virtual void on_disconnected(uint64_t peer) = 0;
     // `peer` refuses this member as removed from the cluster.
     virtual void on_removed(uint64_t peer) = 0;
     // Peers remember another data folder of this member: it has forgotten what it promised and must not go on.

@@ -38,6 +38,8 @@ void MemberOf::on_unreachable(uint64_t peer) {
   receiver_->unreachable(peer);
 }
 
+void MemberOf::on_disconnected(uint64_t peer) { loop_->disconnected(peer); }
+
 void MemberOf::on_removed(uint64_t peer) { loop_->refused_as_removed(peer); }
 
 void MemberOf::on_other_folder() { failure_.stop({Code::kFailedPrecondition, other_folder(member_id())}); }

@@ -102,6 +102,7 @@ class MemberOf final : public Member, private Network::Receiver {
   // member_network.cc
   void on_frame(uint64_t from, Network::Lane lane, Bytes frame) override;
   void on_unreachable(uint64_t peer) override;
+  void on_disconnected(uint64_t peer) override;
   void on_removed(uint64_t peer) override;
   void on_other_folder() override;
   void describe_cluster(Network::Question question, std::function<void(Bytes)> answer) override;

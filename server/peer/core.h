@@ -80,6 +80,7 @@ struct Core {
   bool told_other_folder = false;
   std::function<void(uint64_t peer)> on_life;     // it has just connected: dial it without waiting
   std::function<void(uint64_t peer)> on_silence;  // its control connection is dead: so are the others
+  std::function<void(uint64_t peer)> on_control_closed;  // in either direction
   // A stranger that knows the cluster and this member says where it is reached. True: it counts as a peer from now on.
   std::function<bool(const Hello& hello)> on_stranger;
   std::function<void(const Hello& hello)> on_peer;  // it was let in, and says where it is reached

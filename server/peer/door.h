@@ -29,6 +29,7 @@ class Door {
   void let_in(Inbound& inbound);
   void forget(Inbound& inbound);
   bool has(uint64_t peer) const;  // some connection of it
+  bool has_control(uint64_t peer) const { return known_.contains({peer, Network::Lane::kControl}); }
 
  private:
   struct Acceptor {

@@ -305,9 +305,12 @@ void Inbound::broken(const std::string& why) {
 
 void Inbound::close() {
   if (phase_ == Phase::kClosed) return;
+  const bool control = admitted() && lane() == Network::Lane::kControl;
+  const auto self = shared_from_this();
   phase_ = Phase::kClosed;
   stream_->close();
   door_.forget(*this);
+  if (control) core_.on_control_closed(peer());
 }
 
 }  // namespace peer

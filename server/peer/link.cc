@@ -210,6 +210,7 @@ void Link::on_broken(const std::string& why, bool silent) {
              {{"peer", id_text(peer_)}, {"lane", lane_name(lane_)}, {"frames_lost", lost}, {"reason", why}});
   state_ = State::kWaiting;
   core_.receiver->on_unreachable(peer_);
+  if (control) core_.on_control_closed(peer_);
   if (control && silent) core_.on_silence(peer_);
   if (urls_.empty()) {
     state_ = State::kIdle;

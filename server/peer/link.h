@@ -30,6 +30,7 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   // it leads, is the only one to tell.
   void set_told(std::vector<std::string> urls);
   void dial_now();  // the peer is there: no use in waiting for the end of the back-off
+  bool is_up() const { return state_ == State::kUp; }
   void tick(TimePoint now);
   void forgive(TimePoint now);
   void break_off(const std::string& why);  // if connected; dials anew

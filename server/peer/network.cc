@@ -32,6 +32,7 @@ class TcpNetwork final : public Network {
       for (const auto& link : lanes(hello.sender)) link->set_told(hello.urls);
     };
     core_.on_stranger = [this](const Hello& hello) { return introduce(hello); };
+    core_.on_control_closed = [this](uint64_t peer) { report_if_disconnected(peer); };
     core_.on_silence = [this](uint64_t peer) {
       for (const auto& link : lanes(peer)) link->break_off("the peer's control connection is unresponsive");
     };
@@ -170,6 +171,13 @@ class TcpNetwork final : public Network {
       if (!peer || id == *peer) found.insert(found.end(), lanes.begin(), lanes.end());
     }
     return found;
+  }
+
+  // A connection that remains in either direction, such as the replacement of a renewed one, shows that the peer runs.
+  void report_if_disconnected(uint64_t peer) EXCLUDES(mutex_) {
+    if (closed_ || door_.has_control(peer)) return;
+    const auto links = lanes(peer);
+    if (!links.empty() && !links[static_cast<size_t>(Lane::kControl)]->is_up()) core_.receiver->on_disconnected(peer);
   }
 
   // One that has introduced itself and went away again.

@@ -99,6 +99,29 @@ TEST(Network, ReachesAPeerThatComesLater) {
   late->stop();
 }
 
+TEST(Network, ReportsAPeerAsDisconnectedOnlyWhenBothControlConnectionsHaveEnded) {
+  Node a(1);
+  Node b(2);
+  std::optional<Proxy> to_a(a.url());
+  a.know({b.as_peer()});
+  b.know({{.id = 1, .urls = {to_a->url()}}});
+  ASSERT_TRUE(a.deliver(2, Lane::kControl, "from a"));
+  ASSERT_TRUE(b.deliver(1, Lane::kControl, "from b"));
+  Stranger(a.url()).say("not a hello");
+  to_a.reset();
+  ASSERT_TRUE(eventually([&] { return b.got().unreachable(1) > 0; }));
+  b.know({a.as_peer()});
+  ASSERT_TRUE(eventually([&] {
+    b.network().send(1, Lane::kControl, "again");
+    const auto frames = a.got().frames(2, Lane::kControl);
+    return !frames.empty() && frames.back() == "again";
+  }));
+  EXPECT_EQ(a.got().disconnected(2), 0);
+  EXPECT_EQ(b.got().disconnected(1), 0);
+  b.stop();
+  EXPECT_TRUE(eventually([&] { return a.got().disconnected(2) == 1; }));
+}
+
 TEST(Network, ReachesAPeerThatRestarts) {
   Node a(1);
   Node b(2);

@@ -69,6 +69,14 @@ void Recorder::on_unreachable(uint64_t peer) {
   MutexLock lock(mutex_);
   unreachable_.push_back(peer);
 }
+void Recorder::on_disconnected(uint64_t peer) {
+  MutexLock lock(mutex_);
+  disconnected_.push_back(peer);
+}
+int Recorder::disconnected(uint64_t peer) {
+  MutexLock lock(mutex_);
+  return static_cast<int>(std::count(disconnected_.begin(), disconnected_.end(), peer));
+}
 void Recorder::on_removed(uint64_t) {
   MutexLock lock(mutex_);
   ++removed_;

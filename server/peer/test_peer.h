@@ -39,6 +39,7 @@ class Recorder final : public Network::Receiver {
   };
   void on_frame(uint64_t from, Lane lane, Bytes frame) override;
   void on_unreachable(uint64_t peer) override;
+  void on_disconnected(uint64_t peer) override;
   void on_removed(uint64_t) override;
   void on_other_folder() override;
   void describe_cluster(Network::Question, std::function<void(Bytes)> answer) override { describe(std::move(answer)); }
@@ -50,6 +51,7 @@ class Recorder final : public Network::Receiver {
   std::vector<Bytes> frames(uint64_t from, Lane lane);
   size_t count(uint64_t from, Lane lane);
   int unreachable(uint64_t peer);
+  int disconnected(uint64_t peer);
   int removed();
   int other_folder();
   int calls();  // of any kind
@@ -58,6 +60,7 @@ class Recorder final : public Network::Receiver {
   Mutex mutex_;
   std::vector<Got> got_ GUARDED_BY(mutex_);
   std::vector<uint64_t> unreachable_ GUARDED_BY(mutex_);
+  std::vector<uint64_t> disconnected_ GUARDED_BY(mutex_);
   int removed_ GUARDED_BY(mutex_) = 0;
   int other_folder_ GUARDED_BY(mutex_) = 0;
 };

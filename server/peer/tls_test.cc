@@ -225,6 +225,7 @@ TEST_F(PeerTls, RenewalLosesNoFrame) {
   const std::vector<Bytes> frames = b.got.frames(1, Lane::kForward);
   EXPECT_EQ(std::set<Bytes>(frames.begin(), frames.end()).size(), sent);
   EXPECT_EQ(a.got.unreachable(2), 0);
+  EXPECT_EQ(a.got.disconnected(2) + b.got.disconnected(1), 0);
 }
 
 }  // namespace

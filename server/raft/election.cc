@@ -14,6 +14,7 @@ void Node::reset_election_timer() {
 
 void Node::election_timed_out() {
   ++timeouts_without_leader_;
+  early_.reset();
   reset_election_timer();
   if (!may_campaign()) {
     if (role_ == Role::kFollower) set_leader(kNobody);  // it is gone all the same
@@ -40,7 +41,7 @@ bool Node::may_campaign() const {
 
 // Within the minimum election timeout of hearing from a leader nobody helps to replace it.
 bool Node::hears_of_leader() const {
-  if (leader_ == kNobody) return false;
+  if (leader_ == kNobody || early_) return false;
   return role_ == Role::kLeader || now_ - leader_heard_ < config_.election_ticks;
 }
 
@@ -63,6 +64,7 @@ void Node::campaign(bool forced) {
   role_ = Role::kCandidate;
   set_leader(kNobody);
   votes_.clear();
+  await_result();
   reset_election_timer();
   ask_for_votes(MessageType::kVote, forced);  // its own vote counts when it is durable: persisted()
 }
@@ -75,16 +77,19 @@ void Node::ask_again_for_pre_votes() {
 }
 
 void Node::ask_for_votes(MessageType type, bool forced) {
-  const bool pre_vote = type == MessageType::kPreVote;
   for (const uint64_t voter : membership_.voters) {
-    if (voter == config_.id || votes_.contains(voter)) continue;
-    Message message = message_to(voter, type);
-    if (pre_vote) ++message.term;
-    message.log_index = log_.last_index();
-    message.log_term = log_.last_term();
-    message.forced = forced;
-    (pre_vote ? messages_now_ : messages_after_sync_).push_back(std::move(message));
+    if (voter != config_.id && !votes_.contains(voter)) ask_for_vote(voter, type, forced);
   }
+}
+
+void Node::ask_for_vote(uint64_t voter, MessageType type, bool forced) {
+  const bool pre_vote = type == MessageType::kPreVote;
+  Message message = message_to(voter, type);
+  if (pre_vote) ++message.term;
+  message.log_index = log_.last_index();
+  message.log_term = log_.last_term();
+  message.forced = forced;
+  (pre_vote ? messages_now_ : messages_after_sync_).push_back(std::move(message));
 }
 
 // Learners and strangers vote as well: the candidate knows whose votes count, and this member may not have heard yet
@@ -93,21 +98,29 @@ void Node::on_vote(const Message& message) {
   const bool free_to_vote = vote_ == message.from || (vote_ == kNobody && leader_ == kNobody);
   Message reply = reply_to(message, MessageType::kVoteResponse);
   reply.reject = !free_to_vote || !log_.is_outdated_by(message.log_index, message.log_term);
-  if (!reply.reject) {
+  if (early_ && early_->granted_term > term_) {
+    reply.reject = true;
+  } else if (!reply.reject) {
     // Others have voted for themselves.
     CHECK(role_ == Role::kFollower || role_ == Role::kPreCandidate, name(role_), term_);
     vote_ = message.from;
     reset_election_timer();
+    await_result();
+  } else if (free_to_vote) {
+    outranked(message);
   }
   messages_after_sync_.push_back(std::move(reply));
 }
 
 void Node::on_pre_vote(const Message& message) {
+  if (ignores_poll(message)) return;
   const bool could_vote = message.term > term_ || vote_ == message.from || (vote_ == kNobody && leader_ == kNobody);
   Message reply = reply_to(message, MessageType::kPreVoteResponse);
-  reply.reject = !could_vote || !log_.is_outdated_by(message.log_index, message.log_term);
+  reply.reject = !could_vote || !log_.is_outdated_by(message.log_index, message.log_term) || wins_tie_against(message);
   if (!reply.reject) reply.term = message.term;  // so that the asking member does not take it for an old one
+  const bool granted = !reply.reject;
   messages_now_.push_back(std::move(reply));
+  answered_poll(message, granted);
 }
 
 void Node::on_vote_response(const Message& message) {
@@ -117,7 +130,7 @@ void Node::on_vote_response(const Message& message) {
 }
 
 void Node::on_pre_vote_response(const Message& message) {
-  if (role_ != Role::kPreCandidate) return;
+  if (role_ != Role::kPreCandidate) return on_poll_response(message);
   if (!message.reject && message.term != term_ + 1) return;
   votes_.try_emplace(message.from, !message.reject);
   count_votes();
@@ -129,6 +142,7 @@ void Node::count_votes() {
   for (const auto& [voter, vote] : votes_) {
     if (membership_.is_voter(voter)) ++(vote ? yes : no);
   }
+  if (early_ && membership_.is_voter(early_->suspect) && !votes_.contains(early_->suspect)) ++no;
   switch (tally(membership_.voters.size(), yes, no)) {
     case Tally::kOpen:
       return;
@@ -141,7 +155,7 @@ void Node::count_votes() {
       }
       return;
     case Tally::kLost:
-      become_follower(term_, kNobody);
+      withdraw();
       return;
   }
 }
@@ -151,6 +165,7 @@ void Node::set_leader(uint64_t leader) {
   if (leader != leader_) {
     drop_reads(forwarded_.drop_all());
     acknowledged_ = 0;
+    if (leader != kNobody) early_.reset();
   }
   if (leader != kNobody) timeouts_without_leader_ = 0;
   leader_ = leader;
@@ -163,6 +178,7 @@ void Node::become_follower(uint64_t term, uint64_t leader) {
     term_ = term;
     vote_ = kNobody;
     set_leader(kNobody);
+    support(kNobody);  // another member is campaigning
   }
   if (role_ == Role::kLeader) {
     drop_reads(reads_.drop_all());

@@ -10,6 +10,7 @@ namespace raft {
 Status Node::on_heartbeat(const Message& message) {
   TRY(check_sender(message));
   become_follower(term_, message.from);
+  early_.reset();
   if (message.commit > log_.last_index()) {
     // The leader says so only because this member acknowledged that index.
     return fail(Code::kDataLoss, "raft: heartbeat from member " + std::to_string(message.from) + ": entry " +

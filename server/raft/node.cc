@@ -81,6 +81,7 @@ void Node::tick() {
     return;
   }
   ask_leader_again();
+  tick_early_election();
   if (ticks_ >= election_timeout_ticks_) {
     election_timed_out();
   } else {

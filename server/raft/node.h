@@ -24,7 +24,8 @@
 // timeout ignores (pre-)votes, unless the leader itself asked for the election; in return a leader that hears of no
 // quorum for an election timeout steps down. So neither a member that was cut off nor a removed one disturbs a cluster
 // that works. A leader whose own log makes no progress on disk for an election timeout hands over; a member in that
-// state does not campaign.
+// state does not campaign. A majority that has lost its connections to the leader does not wait for the timeout
+// (early_election.cc).
 //
 // Snapshot, on the leader: `snapshots_needed` names a member that needs entries which are not in memory any more, once,
 // when that member is reachable. From then on the log in memory is kept for it (within kept_for_catching_up). The
@@ -43,6 +44,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -115,6 +117,9 @@ class Node {
   // Messages on the way to this member were lost (its connection broke): what is not acknowledged is sent again.
   // Without this call it is noticed after some heartbeats.
   void messages_lost(uint64_t to);
+  // The connections with `peer` were closed, as happens when its process ends. Call it in order with the peer's
+  // heartbeats. True if this member now suspects that its leader has crashed.
+  bool disconnected(uint64_t peer);
 
   std::optional<Ready> take_ready();  // empty when idle
   void persisted(BatchNumber batch);  // this hand-over, and all before it, are durable
@@ -156,6 +161,17 @@ class Node {
     uint64_t tick;  // when
   };
 
+  struct EarlyElection {
+    uint64_t until = 0;            // tick
+    uint64_t suspect = kNobody;    // the former leader, whose vote is not expected
+    uint64_t supported = kNobody;  // the member that should campaign
+    uint64_t last_index = 0;       // of this member's log when it chose that member
+    uint64_t granted_term = 0;     // the highest for which this member granted a pre-vote
+    bool awaits_result = false;    // this member voted for `supported` in the current term
+    bool poll_due = false;
+    std::set<uint64_t> grants = {};  // of the current poll, including this member's; empty if it is not polling
+  };
+
   // node.cc
   void check_invariants() const;
   bool is_alone() const { return membership_.voters.size() == 1 && membership_.voters[0] == config_.id; }
@@ -183,6 +199,7 @@ class Node {
   void campaign_if_alone();
   void ask_again_for_pre_votes();
   void ask_for_votes(MessageType type, bool forced);
+  void ask_for_vote(uint64_t voter, MessageType type, bool forced);
   void count_votes();
   void become_follower(uint64_t term, uint64_t leader);
   void become_leader();
@@ -191,6 +208,18 @@ class Node {
   void on_pre_vote(const Message& message);
   void on_vote_response(const Message& message);
   void on_pre_vote_response(const Message& message);
+
+  // early_election.cc
+  void support(uint64_t member);
+  void await_result();
+  void withdraw();
+  void tick_early_election();
+  void poll_if_due();
+  bool ignores_poll(const Message& request) const;
+  bool wins_tie_against(const Message& request) const;
+  void answered_poll(const Message& request, bool granted);
+  void outranked(const Message& request);  // this member rejected the request because it is the better candidate
+  void on_poll_response(const Message& response);
 
   // replication.cc
   Status check_sender(const Message& message) const;
@@ -259,6 +288,8 @@ class Node {
   std::map<uint64_t, Progress> progress_;  // leader: every member
   uint64_t uncommitted_bytes_ = 0;         // leader: of entries above commit
   uint64_t last_membership_ = 0;           // leader: index of the last membership entry that was not applied, or lower
+
+  std::optional<EarlyElection> early_;  // from a suspected crash until a leader is heard from
 
   uint64_t removed_at_ = 0;  // leader: not 0: it is no voter any more, since this index
 

@@ -12,6 +12,7 @@ std::optional<Ready> Node::take_ready() {
     send_appends();
   } else {
     ask_leader_for_reads();
+    poll_if_due();
   }
   check_invariants();
   Ready ready;

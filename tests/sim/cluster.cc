@@ -81,6 +81,7 @@ void Cluster::crash(size_t index, MemoryDisk::Loss loss) {
   before_down(index);
   Machine& machine = *nodes_[index]->machine;
   if (!machine.disk().power_cut()) machine.disk().cut_power();
+  network.power_off(static_cast<SimulatedNetwork::Node>(index));
   if (machine.is_open()) machine.kill();
   machine.disk().crash(random, loss);
   down(index, kRestartAfter);

@@ -20,7 +20,8 @@ Faults::Kinds Faults::some(SeededRandom& random) {
           .slow_disk = maybe(),
           .failing_disk = random.below(4) == 0,
           .full_disk = random.below(4) == 0,
-          .slow_link = maybe()};
+          .slow_link = maybe(),
+          .reset = maybe()};
 }
 
 void Faults::act() {
@@ -28,6 +29,7 @@ void Faults::act() {
   SeededRandom& random = cluster_.random;
   const size_t node = random.below(cluster_.size());
   const bool open = cluster_.node(node).is_open();
+  if (kinds_.reset && random.below(3) == 0) reset_links(random.below(cluster_.size()));
   const uint64_t kind = random.below(10);
   const auto count = [this](bool is) {
     injected_ += is;
@@ -131,6 +133,17 @@ void Faults::slow_link(size_t node) {
   if (cluster_.random.below(2) == 0) cluster_.network.lift_bandwidth_limits();
   cluster_.network.limit_bandwidth(static_cast<SimulatedNetwork::Node>(node),
                                    uint64_t{10'000} << cluster_.random.below(5));
+}
+
+// Usually one link. If all links of a leader are reset, it is replaced while it still runs.
+void Faults::reset_links(size_t node) {
+  const bool all = cluster_.random.below(4) == 0;
+  const size_t chosen = cluster_.random.below(cluster_.size());
+  for (size_t other = 0; other < cluster_.size(); ++other) {
+    if (other == node || (!all && other != chosen)) continue;
+    cluster_.network.reset(static_cast<SimulatedNetwork::Node>(node), static_cast<SimulatedNetwork::Node>(other));
+    ++injected_;
+  }
 }
 
 void Faults::slow_disk(size_t node) {

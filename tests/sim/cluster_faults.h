@@ -1,6 +1,6 @@
 // What goes wrong in a simulated cluster: power cuts at any disk call, killed and paused processes, slow, failing and
-// full disks, partitions in one or both directions, bad networks, slow links. As the seed decides, and all healed on
-// demand.
+// full disks, partitions in one or both directions, bad networks, slow links, connection resets. As the seed decides,
+// and all healed on demand.
 #pragma once
 
 #include <chrono>
@@ -24,6 +24,7 @@ class Faults {
     bool failing_disk = true;
     bool full_disk = true;
     bool slow_link = true;
+    bool reset = true;
   };
   static Kinds some(SeededRandom& random);
 
@@ -43,6 +44,7 @@ class Faults {
   void partition(size_t node);
   void bad_network();
   void slow_link(size_t node);
+  void reset_links(size_t node);
   void slow_disk(size_t node);
   void failing_disk(size_t node);
   void full_disk(size_t node);

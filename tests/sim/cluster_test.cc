@@ -132,7 +132,7 @@ TEST(Cluster, WithoutFaultsEverythingIsAnswered) {
   const RunOptions options{
       .seed = 1,
       .nodes = 3,
-      .faults = Faults::Kinds{false, false, false, false, false, false, false, false, false, false}};
+      .faults = Faults::Kinds{false, false, false, false, false, false, false, false, false, false, false}};
   const RunResult result = run_cluster(options);
   expect_sound(options, result);
   EXPECT_EQ(result.faults_injected, 0U);

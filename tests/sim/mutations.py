@@ -47,6 +47,7 @@ SUITES = {
     "store": ("store_fault_tests", "StoreFaults.*", None),
     "record": ("sim_scenario_tests", "EtcdRecord.WhoHearsNobody*", None),
     "links": ("sim_scenario_tests", "SlowLink.*", None),
+    "failover": ("sim_scenario_tests", "Failover.*", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),
 }
 RAFT_SEEDS = 6000  # some take less than the start of a process: all in one, and alone only the one that fails

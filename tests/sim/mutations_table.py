@@ -15,6 +15,7 @@ CLUSTER = ("cluster",)
 RECORD = ("record",)
 LINKS = ("links",)
 QUORUM = ("quorum",)
+FAILOVER = ("failover",)
 MEMBERS = ("members", "cluster")  # with members that come and go, and so with more snapshots
 
 TABLE = [
@@ -37,6 +38,13 @@ TABLE = [
              "campaigns with a membership change between applied and committed", RAFT_AND_CLUSTER, [
         ("server/raft/election.cc", "if (log_.at(index).type == EntryType::kMembership) return false;",
          "if (log_.at(index).index == 0) return false;"),
+    ]),
+    Mutation("suspicion_without_majority", "one closed connection to the leader starts an election", FAILOVER, [
+        ("server/raft/early_election.cc", "  support(config_.id);\n  return true;",
+         "  if (may_campaign()) campaign(false);\n  return true;"),
+    ]),
+    Mutation("reset_fails_writes", "a broken connection fails the writes that the leader has accepted", FAILOVER, [
+        ("server/member/runtime/waiters.cc", "sent->connection_lost && sent->term < applied_term_", "sent->connection_lost"),
     ]),
     # --- The log
     Mutation("answer_before_sync", "votes and acknowledgements leave before what they promise is durable",

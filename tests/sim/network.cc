@@ -30,7 +30,9 @@ class SimulatedNetwork::EndpointOf final : public Endpoint {
     greet_peers();
     return {};
   }
-  void stop() override { receiver_ = nullptr; }
+  void stop() override {
+    if (std::exchange(receiver_, nullptr) != nullptr && powered_) network_.close_connections(*this);
+  }
   void set_peers(std::vector<Peer> peers, std::vector<uint64_t> removed) override {
     peers_.clear();
     for (Peer& peer : peers) {
@@ -80,6 +82,7 @@ class SimulatedNetwork::EndpointOf final : public Endpoint {
   mutable std::map<uint64_t, uint16_t> peer_formats_;
   uint64_t id_ = 0;
   uint64_t folder_ = 0;
+  bool powered_ = true;
   Receiver* receiver_ = nullptr;  // listens while there is one
   std::map<uint64_t, Peer> peers_;
   std::map<uint64_t, Peer> introduced_;  // that came by themselves
@@ -173,6 +176,43 @@ void SimulatedNetwork::heal(Node from, Node to) {
   for (int lane = 0; lane < Network::kLanes; ++lane) cuts_.erase({from, to, static_cast<Lane>(lane)});
 }
 
+void SimulatedNetwork::reset(Node one, Node other) {
+  resets_[std::minmax(one, other)] = {.first_event = next_event_,
+                                      .reconnected_at = clock_.monotonic() + kReconnectAfter};
+  for (const auto& [first_number, first] : endpoints_) {
+    for (const auto& [second_number, second] : endpoints_) {
+      if (first->node_ != one || second->node_ != other) continue;
+      tell_closed(*first, *second);
+      tell_closed(*second, *first);
+    }
+  }
+}
+
+SimulatedNetwork::Reset SimulatedNetwork::last_reset(Node one, Node other) const {
+  const auto found = resets_.find(std::minmax(one, other));
+  return found == resets_.end() ? Reset{} : found->second;
+}
+
+void SimulatedNetwork::power_off(Node node) {
+  for (const auto& [number, endpoint] : endpoints_) {
+    if (endpoint->node_ == node) endpoint->powered_ = false;
+  }
+}
+
+void SimulatedNetwork::close_connections(const EndpointOf& endpoint) {
+  for (const auto& [number, other] : endpoints_) tell_closed(endpoint, *other);
+}
+
+// The end of a connection follows its frames, but not those of the other lanes.
+void SimulatedNetwork::tell_closed(const EndpointOf& from, const EndpointOf& to) {
+  if (to.receiver_ == nullptr || !to.peers_.contains(from.id_)) return;
+  const Quality& quality = quality_of(Lane::kControl);
+  const Time jitter{static_cast<int64_t>(random_.below(static_cast<uint64_t>(quality.jitter.count()) + 1))};
+  const Time last_frame = links_[{from.node_, to.node_, Lane::kControl}].last_arrival;
+  post({.kind = Kind::kClosed, .endpoint = to.number_, .from = from.node_, .to = to.node_, .from_id = from.id_},
+       std::max(last_frame, clock_.monotonic() + quality.delay + jitter));
+}
+
 void SimulatedNetwork::pause(Node node) { paused_.insert(node); }
 
 void SimulatedNetwork::resume(Node node) {
@@ -197,7 +237,8 @@ void SimulatedNetwork::tell_unreachable(EndpointOf& endpoint, uint64_t peer, Tim
 
 bool SimulatedNetwork::send(EndpointOf& from, const Network::Peer& to, Lane lane, Bytes frame) {
   EndpointOf* target = listening_at(to.urls);
-  if (target == nullptr || !from.is_compatible(*target)) {  // refused
+  if (target == nullptr || !from.is_compatible(*target) ||
+      clock_.monotonic() < last_reset(from.node_, target->node_).reconnected_at) {  // refused
     ++stats_.refused;
     tell_unreachable(from, to.id, std::chrono::milliseconds(1));
     return false;
@@ -288,8 +329,17 @@ void SimulatedNetwork::deliver(const Event& event) {
     if (endpoint == nullptr) return;
     if (event.kind == Kind::kRemoved) return endpoint->receiver_->on_removed(event.from_id);
     if (event.kind == Kind::kOtherFolder) return endpoint->receiver_->on_other_folder();
+    if (event.kind == Kind::kClosed) {
+      if (is_cut(event.from, event.to, Lane::kControl)) return;
+      endpoint->receiver_->on_unreachable(event.from_id);
+      return endpoint->receiver_->on_disconnected(event.from_id);
+    }
     endpoint->telling_.erase(event.from_id);
     return endpoint->receiver_->on_unreachable(event.from_id);
+  }
+  if (event.number < last_reset(event.from, event.to).first_event) {
+    ++stats_.lost;
+    return note(event, 1);
   }
   EndpointOf* sender = find(event.sender);
   if (endpoint == nullptr || is_cut(event.from, event.to, event.lane)) {  // it ended, or the cut came meanwhile

@@ -59,6 +59,7 @@ class SimulatedNetwork {
   SimulatedNetwork(Clock& clock, uint64_t seed) : clock_(clock), random_(seed) {}
 
   // What is on its way to an endpoint that is destroyed is lost; what it has sent goes on. Outlived by this object.
+  // Stopping or destroying it closes its connections, which its peers notice unless the link is cut.
   std::unique_ptr<Endpoint> open(Node node, std::vector<std::string> urls);
 
   // As a machine that is no member yet asks. Nobody may wait here: kUnavailable until there is an answer, ask again
@@ -91,6 +92,10 @@ class SimulatedNetwork {
   void heal(Node from, Node to);
   void heal_all() { cuts_.clear(); }
   bool is_cut(Node from, Node to, Lane lane) const { return cuts_.contains({from, to, lane}); }
+  // Closes all connections between the two. Frames in flight are lost, and sending fails for kReconnectAfter.
+  void reset(Node one, Node other);
+  // The machine's current endpoints will end without closing their connections.
+  void power_off(Node node);
   // The machine stands still: what arrives waits until it goes on.
   void pause(Node node);
   void resume(Node node);
@@ -103,10 +108,11 @@ class SimulatedNetwork {
   uint64_t trace() const { return trace_; }
 
   static constexpr Time kUnreachableAfter = std::chrono::milliseconds(500);
+  static constexpr Time kReconnectAfter = std::chrono::milliseconds(10);
 
  private:
   class EndpointOf;
-  enum class Kind : uint8_t { kFrame, kUnreachable, kRemoved, kOtherFolder };
+  enum class Kind : uint8_t { kFrame, kUnreachable, kRemoved, kOtherFolder, kClosed };
   struct Event {
     Time at{};
     uint64_t number = 0;
@@ -115,7 +121,7 @@ class SimulatedNetwork {
     uint64_t sender = 0;    // endpoint of a frame
     Node from = 0;
     Node to = 0;
-    uint64_t from_id = 0;  // kFrame: the sender's; kUnreachable, kRemoved: the peer's
+    uint64_t from_id = 0;  // kFrame: the sender's; otherwise the peer's
     uint64_t to_id = 0;    // kFrame: for whom it is
     Lane lane = Lane::kControl;
     std::shared_ptr<const Bytes> frame = {};
@@ -130,7 +136,15 @@ class SimulatedNetwork {
     Time last_arrival{};
   };
 
+  struct Reset {
+    uint64_t first_event = 0;  // earlier frames are lost
+    Time reconnected_at{};
+  };
+
   void post(Event event, Time at);
+  void close_connections(const EndpointOf& endpoint);
+  void tell_closed(const EndpointOf& from, const EndpointOf& to);
+  Reset last_reset(Node one, Node other) const;
   bool send(EndpointOf& from, const Network::Peer& to, Lane lane, Bytes frame);
   void carry(Event event, const Quality& quality, Link& link);
   void deliver(const Event& event);
@@ -155,6 +169,7 @@ class SimulatedNetwork {
   std::map<Node, std::shared_ptr<Asked>> asked_;
   std::map<Node, std::map<uint64_t, std::shared_ptr<Bytes>>> views_;  // by requester and responding endpoint
   std::set<std::tuple<Node, Node, Lane>> cuts_;
+  std::map<std::pair<Node, Node>, Reset> resets_;  // the lower node first
   std::set<Node> paused_;
   std::map<Node, std::vector<Event>> held_;
   std::map<Node, size_t> held_bytes_;

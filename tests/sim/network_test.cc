@@ -21,6 +21,7 @@ struct Heard : Network::Receiver {
     if (answer) answer(from);
   }
   void on_unreachable(uint64_t peer) override { unreachable.push_back(peer); }
+  void on_disconnected(uint64_t peer) override { disconnected.push_back(peer); }
   void on_removed(uint64_t) override { ++removed; }
   void on_other_folder() override { ++removed; }
   void describe_cluster(Network::Question, std::function<void(Bytes)> tell) override {
@@ -33,6 +34,7 @@ struct Heard : Network::Receiver {
 
   std::vector<std::string> frames;
   std::vector<uint64_t> unreachable;
+  std::vector<uint64_t> disconnected;
   int removed = 0;
   std::function<void(uint64_t)> answer;
   bool later = false;
@@ -98,6 +100,30 @@ TEST_F(SimNetwork, ReportsFormatsAndRefusesOlderOnes) {
   EXPECT_EQ(endpoints[2]->peer_format(id(0)), 0);
   network.heal_all();
   EXPECT_EQ(endpoints[2]->peer_format(id(0)), 2);
+}
+
+TEST_F(SimNetwork, AnEndingProcessClosesItsConnectionsUnlessTheLinkIsCutOrThePowerIsOff) {
+  network.cut(0, 2);
+  endpoints[0].reset();
+  network.power_off(2);
+  run();
+  EXPECT_THAT(heard[2].disconnected, IsEmpty());
+  endpoints[2].reset();
+  run();
+  EXPECT_THAT(heard[1].disconnected, ElementsAre(id(0)));
+}
+
+TEST_F(SimNetwork, AResetLosesFramesInFlightAndIsReportedToBothEnds) {
+  EXPECT_TRUE(send(0, 1, "in flight"));
+  network.reset(1, 0);
+  EXPECT_FALSE(send(0, 1, "while reconnecting"));
+  run();
+  EXPECT_TRUE(send(0, 1, "later"));
+  run();
+  EXPECT_THAT(heard[1].frames, ElementsAre("100:later"));
+  EXPECT_THAT(heard[0].disconnected, ElementsAre(id(1)));
+  EXPECT_THAT(heard[1].disconnected, ElementsAre(id(0)));
+  EXPECT_THAT(heard[2].disconnected, IsEmpty());
 }
 
 TEST_F(SimNetwork, FramesArriveInOrderAndLater) {

@@ -54,6 +54,7 @@ class Stranger final : public Network::Receiver {
     for (const auto& call : parsed.calls()) refused.push_back(call.refusal().message());
   }
   void on_unreachable(uint64_t) override {}
+  void on_disconnected(uint64_t) override {}
   void on_removed(uint64_t) override {}
   void on_other_folder() override {}
   void describe_cluster(Network::Question, std::function<void(Bytes)>) override {}

@@ -63,7 +63,10 @@ void Loop::receive_forwarded(uint64_t from, Bytes frame) {
 }
 
 void Loop::unreachable(uint64_t peer) {
-  call([this, peer](Time) { node_.messages_lost(peer); });
+  call([this, peer](Time) {
+    node_.messages_lost(peer);
+    parts_.waiters.connection_lost(peer);
+  });
 }
 
 // One refusal proves nothing: a member started with --force-new-cluster refuses all others. After a real removal, any
@@ -154,7 +157,15 @@ Time Loop::step() {
 
 void Loop::take_messages() {
   messages_in_.drain(messages_);
-  for (raft::Message& message : messages_) {
+  for (FromPeer& received : messages_) {
+    if (const auto* closed = std::get_if<Disconnected>(&received)) {
+      if (node_.disconnected(closed->peer)) {
+        log_info("lost the connections to the leader; an election starts if a majority has lost them",
+                 {{"leader", closed->peer}});
+      }
+      continue;
+    }
+    auto& message = std::get<raft::Message>(received);
     const uint64_t from = message.from;
     if (log_enabled(LogLevel::kDebug) && !is_routine(message.type)) {
       log_debug("raft message", {{"type", raft::name(message.type)}, {"from", from}, {"term", message.term}});

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <unordered_map>
+#include <variant>
 #include <vector>
 
 #include "base/check.h"
@@ -98,6 +99,7 @@ class Loop final : public Stage {
   void receive_forwarded(uint64_t from, Bytes frame);
   size_t forwarded_bytes() const { return forwarded_bytes_.load(std::memory_order_relaxed); }  // that wait; any thread
   void unreachable(uint64_t peer);
+  void disconnected(uint64_t peer) { (void)messages_in_.push(Disconnected{peer}); }
   // Stops this member once no quorum is possible without the peers that refuse it.
   void refused_as_removed(uint64_t peer);
   // Members with diverged data: they do not lead, and this one neither renews nor expires leases if it is among them.
@@ -119,6 +121,11 @@ class Loop final : public Stage {
 
  private:
   using Call = std::function<void(Time now)>;
+  // Shares the inbox of the messages: a heartbeat that it overtook would be taken for a sign of life.
+  struct Disconnected {
+    uint64_t peer = 0;
+  };
+  using FromPeer = std::variant<raft::Message, Disconnected>;
   struct Forwarded {
     uint64_t from = 0;
     Bytes frame;
@@ -176,7 +183,7 @@ class Loop final : public Stage {
   Inbox<Command> proposals_in_;
   Inbox<raft::BatchNumber> persisted_in_;
   Inbox<AppliedNote> applied_in_;
-  Inbox<raft::Message> messages_in_;
+  Inbox<FromPeer> messages_in_;
   Inbox<Forwarded> forwarded_in_;
   Inbox<Call> calls_in_;
   Inbox<Call> own_calls_in_;  // of this member's other stages: few, and none may be lost
@@ -184,7 +191,7 @@ class Loop final : public Stage {
   std::vector<Command> proposals_forwarded_;
   std::vector<raft::BatchNumber> persisted_;
   std::vector<AppliedNote> applied_;
-  std::vector<raft::Message> messages_;
+  std::vector<FromPeer> messages_;
   std::vector<Forwarded> forwarded_;
   std::deque<Forwarded> forwarded_later_;
   std::atomic<size_t> forwarded_bytes_{0};  // of both, and in the inbox

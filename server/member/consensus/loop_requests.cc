@@ -164,6 +164,7 @@ void Loop::take_proposals(Time now) {
   const bool can_forward = node_.leader() != raft::kNobody && parts_.network != nullptr;
   for (const Command& command : proposals_) {
     if (can_forward && command.from == 0) {
+      parts_.waiters.forwarded(command.request_id, node_.leader(), node_.term());
       forward_.propose(node_.leader(), command);
     } else {
       forward_.refuse(command, {Code::kUnavailable, kErrorNoLeader});

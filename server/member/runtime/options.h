@@ -83,6 +83,8 @@ inline constexpr const char* kErrorTooManyRequests = "etcdserver: too many reque
 inline constexpr const char* kErrorTooLarge = "etcdserver: request is too large";
 inline constexpr const char* kErrorStopped = "etcdserver: server stopped";
 inline constexpr const char* kErrorTimeout = "etcdserver: request timed out";
+inline constexpr const char* kErrorLeaderFailed =
+    "etcdserver: request timed out, possibly due to previous leader failure";
 inline constexpr const char* kErrorDeadline = "context deadline exceeded";  // Go's own two, as etcd hands them on
 inline constexpr const char* kErrorCancelled = "context canceled";
 inline constexpr const char* kErrorNoLeader = "etcdserver: no leader";

@@ -34,7 +34,8 @@ std::optional<Command> Waiters::untaken(uint64_t request_id, Time now) {
     MutexLock lock(mutex_);
     const auto found = waiters_.find(request_id);
     if (found == waiters_.end()) return std::nullopt;
-    const Waiter& waiter = found->second;
+    Waiter& waiter = found->second;
+    waiter.forwarded.reset();
     late = waiter.deadline <= now;
     const bool given_up = waiter.wanted && !waiter.wanted();
     if (!late && !given_up) return waiter.command;
@@ -59,6 +60,43 @@ void Waiters::expire(Time now) {
     }
   }
   for (Done& done : late) done(::fail(Code::kUnavailable, kErrorTimeout));
+}
+
+void Waiters::forwarded(uint64_t request_id, uint64_t leader, uint64_t term) {
+  MutexLock lock(mutex_);
+  const auto found = waiters_.find(request_id);
+  if (found != waiters_.end()) found->second.forwarded = Waiter::Forwarded{.leader = leader, .term = term};
+}
+
+void Waiters::connection_lost(uint64_t peer) {
+  {
+    MutexLock lock(mutex_);
+    for (auto& [id, waiter] : waiters_) {
+      if (waiter.forwarded && waiter.forwarded->leader == peer) waiter.forwarded->connection_lost = true;
+    }
+  }
+  fail_orphans();
+}
+
+void Waiters::applied(uint64_t term) {
+  {
+    MutexLock lock(mutex_);
+    if (term <= applied_term_) return;
+    applied_term_ = term;
+  }
+  fail_orphans();
+}
+
+void Waiters::fail_orphans() {
+  std::vector<uint64_t> orphans;
+  {
+    MutexLock lock(mutex_);
+    for (const auto& [id, waiter] : waiters_) {
+      const auto& sent = waiter.forwarded;
+      if (sent && sent->connection_lost && sent->term < applied_term_) orphans.push_back(id);
+    }
+  }
+  for (const uint64_t id : orphans) complete(id, ::fail(Code::kUnavailable, kErrorLeaderFailed));
 }
 
 void Waiters::fail_waiting(const Error& error) {

@@ -34,6 +34,12 @@ struct Waiter {
   Time deadline{};
   Done done;
   Wanted wanted = {};  // none: it is
+  struct Forwarded {
+    uint64_t leader = 0;
+    uint64_t term = 0;
+    bool connection_lost = false;
+  };
+  std::optional<Forwarded> forwarded = {};
 };
 
 class Waiters {
@@ -44,14 +50,23 @@ class Waiters {
   // up or its client gave up; that was told then.
   std::optional<Command> untaken(uint64_t request_id, Time now);
   void expire(Time now);  // fails what waits too long: it may still happen
+  // A forwarded command fails before its deadline once the connection to its leader was lost and an entry of a later
+  // term is applied: neither its entry nor a refusal is likely to arrive. Its outcome is unknown, because that member
+  // could still receive it and lead again.
+  void forwarded(uint64_t request_id, uint64_t leader, uint64_t term);
+  void connection_lost(uint64_t peer);
+  void applied(uint64_t term);  // call after completing the applied entries
   void fail_waiting(const Error& error);
   void fail_all(const Error& error);  // and everything that comes after
   size_t size() const;
 
  private:
+  void fail_orphans() EXCLUDES(mutex_);
+
   mutable Mutex mutex_;
   std::unordered_map<uint64_t, Waiter> waiters_ GUARDED_BY(mutex_);
   std::optional<Error> ended_ GUARDED_BY(mutex_);
+  uint64_t applied_term_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace member

@@ -111,9 +111,11 @@ Time ApplyStage::apply_batch() {
                                    [](const LogEntry& entry) { return entry.type == EntryType::kMembership; });
   parts_.applied({batch_.back().index, batch_.back().term, change == batch_.rend() ? 0 : change->index,
                   std::move(applied->leases), std::move(applied->revocations_refused), applied->attributes});
+  const uint64_t term = batch_.back().term;
   batch_.clear();
   more_slices_ = true;  // an entry may have begun a compaction
   answer(std::move(applied->outcomes));
+  parts_.waiters.applied(term);
   return kNow;
 }
 
