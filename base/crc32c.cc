@@ -23,13 +23,50 @@ uint32_t by_table(const uint8_t* data, size_t size, uint32_t crc) {
 }
 
 #if defined(__x86_64__)
+// The instruction has a latency of three cycles, so three stripes are computed side by side. A store page holds three.
+constexpr size_t kStripeBytes = 1360;
+
+// Advances a CRC over kStripeBytes zeros. That is linear, so each of its four bytes is looked up separately.
+class StripeShift {
+ public:
+  StripeShift() {
+    static constexpr std::array<uint8_t, kStripeBytes> kZeros{};
+    for (uint32_t bit = 0; bit < 32; ++bit) {
+      const uint32_t shifted = by_table(kZeros.data(), kZeros.size(), 1U << bit);
+      for (uint32_t byte = 0; byte < 256; ++byte) {
+        if (((byte >> (bit % 8)) & 1) != 0) tables_[bit / 8][byte] ^= shifted;
+      }
+    }
+  }
+  uint64_t operator()(uint64_t crc) const {
+    return tables_[0][crc & 0xff] ^ tables_[1][(crc >> 8) & 0xff] ^ tables_[2][(crc >> 16) & 0xff] ^
+           tables_[3][(crc >> 24) & 0xff];
+  }
+
+ private:
+  std::array<std::array<uint32_t, 256>, 4> tables_{};
+};
+
+__attribute__((target("sse4.2"))) uint64_t add_word(uint64_t crc, const uint8_t* data) {
+  uint64_t word;
+  __builtin_memcpy(&word, data, 8);
+  return __builtin_ia32_crc32di(crc, word);
+}
+
 __attribute__((target("sse4.2"))) uint32_t by_instruction(const uint8_t* data, size_t size, uint32_t crc) {
   uint64_t wide = crc;
-  for (; size >= 8; data += 8, size -= 8) {
-    uint64_t word;
-    __builtin_memcpy(&word, data, 8);
-    wide = __builtin_ia32_crc32di(wide, word);
+  for (; size >= 3 * kStripeBytes; data += 3 * kStripeBytes, size -= 3 * kStripeBytes) {
+    static const StripeShift shift;
+    uint64_t second = 0;
+    uint64_t third = 0;
+    for (size_t at = 0; at < kStripeBytes; at += 8) {
+      wide = add_word(wide, data + at);
+      second = add_word(second, data + kStripeBytes + at);
+      third = add_word(third, data + 2 * kStripeBytes + at);
+    }
+    wide = shift(shift(wide) ^ second) ^ third;
   }
+  for (; size >= 8; data += 8, size -= 8) wide = add_word(wide, data);
   crc = static_cast<uint32_t>(wide);
   for (; size > 0; ++data, --size) crc = __builtin_ia32_crc32qi(crc, *data);
   return crc;
