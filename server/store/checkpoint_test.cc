@@ -68,6 +68,38 @@ TEST_F(CheckpointTest, TheMarkNamesTheLastCommitAndItsFrame) {
   store_->end_checkpoint();
 }
 
+TEST_F(CheckpointTest, ConsecutivePagesShareAWrite) {
+  commit_to(10);
+  const uint64_t writes_before = disk_.calls(MemoryDisk::Operation::kWrite);
+  ASSERT_TRUE(run());
+  ASSERT_GT(disk_.content(kDatabase)->size(), 10 * kPageBytes);
+  EXPECT_LE(disk_.calls(MemoryDisk::Operation::kWrite) - writes_before, 3u);
+}
+
+// SQLite has advanced its count of copied frames by the time that the last write of a partial checkpoint fails.
+TEST_F(CheckpointTest, PagesThatDidNotFitOnTheDiskAreReadAndWrittenLater) {
+  commit_to(8);
+  ASSERT_TRUE(*store_->begin_checkpoint());
+  commit_to(9);
+  disk_.set_hook([this](const MemoryDisk::Call& call) {
+    const bool grows = call.operation == MemoryDisk::Operation::kWrite && call.path == kDatabase &&
+                       call.offset + call.bytes > 5 * kPageBytes;
+    if (grows) disk_.inject({.operation = call.operation, .code = Code::kResourceExhausted});
+  });
+  const auto copied = store_->run_checkpoint();
+  store_->end_checkpoint();
+  ASSERT_FALSE(copied);
+  EXPECT_EQ(copied.error().code, Code::kResourceExhausted);
+  EXPECT_EQ(read_all(*store_), content_of(9));
+  disk_.set_hook({});
+  ASSERT_TRUE(run());
+  ASSERT_TRUE(mark_->done);
+  store_.reset();
+  ASSERT_TRUE(disk_.remove(kWal));
+  reopen(mark_);
+  EXPECT_EQ(read_all(*store_), content_of(9));
+}
+
 TEST_F(CheckpointTest, TheWalIsOnTheMediumBeforeTheMarkIsHandedOut) {
   commit_to(5);
   ASSERT_TRUE(*store_->begin_checkpoint());

@@ -119,6 +119,7 @@ Vfs::~Vfs() { sqlite3_vfs_unregister(&methods_); }
 Status Vfs::open_for_sync() {
   TRY_ASSIGN(database_, disk_.open(path(kDatabaseName), OpenMode::kReadWrite));
   TRY_ASSIGN(wal_, disk_.open(path(kWalName), OpenMode::kReadWrite));
+  pages_ = std::make_unique<PageWriter>(*database_);
   return {};
 }
 
@@ -149,7 +150,15 @@ Status Vfs::write_wal_again(uint64_t bytes) {
   return {};
 }
 
+Status Vfs::flush_pages() {
+  TRY(failure_.check());
+  Status flushed = pages_ ? pages_->flush() : Status();
+  if (!flushed && flushed.error().code != Code::kResourceExhausted) failure_.set(flushed.error());
+  return flushed;
+}
+
 Status Vfs::sync_database() {
+  TRY(flush_pages());
   if (!database_dirty_.exchange(false)) return {};
   return sync(*database_);
 }

@@ -16,6 +16,7 @@
 #include "base/thread.h"
 #include "store/failure.h"
 #include "store/frame_table.h"
+#include "store/page_writer.h"
 #include "store/shared_memory.h"
 
 namespace store {
@@ -52,6 +53,8 @@ class Vfs {
 
   // For the files (vfs_file.cc).
   Status sync(File& file);
+  PageWriter* pages() { return pages_.get(); }  // null before open_for_sync(): pages are written directly
+  Status flush_pages();
   void count_written(uint64_t bytes) { bytes_written_.fetch_add(bytes, std::memory_order_relaxed); }
   std::atomic<bool>& database_dirty() { return database_dirty_; }
 
@@ -75,6 +78,7 @@ class Vfs {
   std::optional<Bytes> first_page_;
   std::unique_ptr<File> database_;
   std::unique_ptr<File> wal_;
+  std::unique_ptr<PageWriter> pages_;
   std::atomic<bool> database_dirty_{false};
   std::atomic<uint64_t> syncs_{0};
   std::atomic<uint64_t> bytes_written_{0};

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "store/format.h"
+#include "store/frame_writer.h"
 #include "store/page_checksum.h"
 #include "store/vfs.h"
 
@@ -17,6 +18,9 @@ namespace {
 
 constexpr uint64_t kWriteOutBytes = 256 << 10;
 constexpr uint64_t kDatabaseHeaderBytes = 100;
+
+struct VfsFile;
+int write_to_disk(VfsFile& file, uint64_t offset, BytesView from);
 
 struct VfsFile : sqlite3_file {
   VfsFile(Vfs& owner, std::string name, std::unique_ptr<File> handle, bool is_wal)
@@ -30,6 +34,7 @@ struct VfsFile : sqlite3_file {
   uint64_t begin = UINT64_MAX;  // of what was written since the last write_out()
   uint64_t end = 0;
   uint64_t amount = 0;
+  FrameWriter frames{[this](uint64_t offset, BytesView from) { return write_to_disk(*this, offset, from); }};
 };
 
 VfsFile& self(sqlite3_file* file) { return *static_cast<VfsFile*>(file); }
@@ -58,7 +63,9 @@ int read_short(std::span<std::byte> into, size_t got) {
 std::string page_text(uint64_t number) { return "page " + std::to_string(number); }
 
 int read_page(VfsFile& file, uint32_t number, std::span<std::byte> into) {
-  const auto got = file.file->read(uint64_t{number - 1} * kPageBytes, into);
+  const uint64_t offset = uint64_t{number - 1} * kPageBytes;
+  const bool buffered = file.vfs.pages() != nullptr && file.vfs.pages()->read(offset, into);
+  const auto got = buffered ? Result<size_t>(into.size()) : file.file->read(offset, into);
   if (!got) return refuse(file, got.error(), SQLITE_IOERR_READ);
   if (*got == 0 && number == 1) return read_short(into, 0);  // a database that is being made
   if (*got < into.size()) return refuse_damage(file, "ends before " + page_text(number), SQLITE_IOERR_READ);
@@ -109,6 +116,7 @@ int verify_frame(VfsFile& file, uint64_t frame, uint64_t offset, std::span<std::
 }
 
 int read_wal(VfsFile& file, uint64_t offset, std::span<std::byte> into) {
+  if (const int code = file.frames.flush(offset, offset + into.size()); code != SQLITE_OK) return code;
   const auto got = file.file->read(offset, into);
   if (!got) return refuse(file, got.error(), SQLITE_IOERR_READ);
   const uint64_t first = offset < kWalHeaderBytes ? 1 : (offset - kWalHeaderBytes) / kFrameBytes + 1;
@@ -141,7 +149,8 @@ int write_page(VfsFile& file, uint64_t offset, BytesView from) {
   std::memcpy(page, from.data(), kPageBytes);
   seal_page(static_cast<uint32_t>(offset / kPageBytes + 1), page);
   file.vfs.database_dirty().store(true);
-  const Status written = file.file->write(offset, page);
+  if (file.vfs.pages() == nullptr) return write_to_disk(file, offset, page);
+  const Status written = file.vfs.pages()->write(offset, page);
   return written ? SQLITE_OK : refuse_change(file, written.error(), SQLITE_IOERR_WRITE);
 }
 
@@ -155,22 +164,25 @@ int write_wal(VfsFile& file, uint64_t offset, BytesView from) {
       CHECK(within == 0 && from.size() == kFrameHeaderBytes, offset, from.size());
     }
   }
-  const Status written = file.file->write(offset, from);
-  return written ? SQLITE_OK : refuse_change(file, written.error(), SQLITE_IOERR_WRITE);
+  return file.frames.write(offset, from);
 }
 
 // What is written goes to the disk in pieces: 20 MiB at once, in a sync, would hold up the Raft log's syncs by 10 ms
-// and more. Only a checkpoint writes to the database; it waits for each piece. The -wal's writer is the apply thread,
-// which does not.
+// and more. The -wal's writer is the apply thread, which does not wait for them. PageWriter paces the database.
 int write_out(VfsFile& file, uint64_t offset, uint64_t bytes) {
   file.begin = std::min(file.begin, offset);
   file.end = std::max(file.end, offset + bytes);
   file.amount += bytes;
   if (file.amount < kWriteOutBytes) return SQLITE_OK;
-  const Status done = file.file->write_out(file.begin, file.end - file.begin, !file.wal);
+  const Status done = file.file->write_out(file.begin, file.end - file.begin, /*wait=*/false);
   file.begin = UINT64_MAX;
   file.end = file.amount = 0;
   return done ? SQLITE_OK : refuse(file, {Code::kDataLoss, done.error().message}, SQLITE_IOERR_FSYNC);
+}
+
+int write_to_disk(VfsFile& file, uint64_t offset, BytesView from) {
+  const Status written = file.file->write(offset, from);
+  return written ? write_out(file, offset, from.size()) : refuse_change(file, written.error(), SQLITE_IOERR_WRITE);
 }
 
 int write(sqlite3_file* handle, const void* from, int amount, sqlite3_int64 offset) {
@@ -179,13 +191,19 @@ int write(sqlite3_file* handle, const void* from, int amount, sqlite3_int64 offs
   const auto count = static_cast<uint64_t>(amount);
   file.vfs.count_written(count);
   const BytesView bytes(static_cast<const std::byte*>(from), count);
-  const int code = (file.wal ? write_wal : write_page)(file, static_cast<uint64_t>(offset), bytes);
-  return code == SQLITE_OK ? write_out(file, static_cast<uint64_t>(offset), count) : code;
+  return (file.wal ? write_wal : write_page)(file, static_cast<uint64_t>(offset), bytes);
+}
+
+int flush_buffered(VfsFile& file) {
+  if (file.wal) return file.frames.flush();
+  const Status flushed = file.vfs.flush_pages();
+  return flushed ? SQLITE_OK : refuse_change(file, flushed.error(), SQLITE_IOERR_WRITE);
 }
 
 int truncate(sqlite3_file* handle, sqlite3_int64 size) {
   VfsFile& file = self(handle);
   if (file.vfs.failure().failed()) return SQLITE_IOERR_TRUNCATE;
+  if (const int code = flush_buffered(file); code != SQLITE_OK) return code;
   if (!file.wal) file.vfs.database_dirty().store(true);
   const Status done = file.file->truncate(static_cast<uint64_t>(size));
   return done ? SQLITE_OK : refuse_change(file, done.error(), SQLITE_IOERR_TRUNCATE);
@@ -193,6 +211,7 @@ int truncate(sqlite3_file* handle, sqlite3_int64 size) {
 
 int sync(sqlite3_file* handle, int) {
   VfsFile& file = self(handle);
+  if (const int code = flush_buffered(file); code != SQLITE_OK) return code;
   if (!file.wal) file.vfs.database_dirty().store(false);
   return file.vfs.sync(*file.file) ? SQLITE_OK : SQLITE_IOERR_FSYNC;
 }
@@ -200,9 +219,10 @@ int sync(sqlite3_file* handle, int) {
 int file_size(sqlite3_file* handle, sqlite3_int64* size) {
   VfsFile& file = self(handle);
   if (file.vfs.failure().failed()) return SQLITE_IOERR_FSTAT;
+  const uint64_t buffered_end = file.wal || file.vfs.pages() == nullptr ? 0 : file.vfs.pages()->end();
   const auto answer = file.file->size();
   if (!answer) return refuse(file, answer.error(), SQLITE_IOERR_FSTAT);
-  *size = static_cast<sqlite3_int64>(*answer);
+  *size = static_cast<sqlite3_int64>(std::max(*answer, buffered_end));
   return SQLITE_OK;
 }
 
