@@ -222,7 +222,7 @@ std::vector<Flag> make_flags_supported() {
             "Milliseconds without a leader before an election; at least five heartbeats.",
             "whole milliseconds from 1 to 50000", store_milliseconds(&Options::election_timeout, 50'000)),
       works(kClustering, "snapshot-count", Kind::kNumber, "10000",
-            "Number of log entries retained on disk behind the last checkpoint (0: the default).",
+            "Number of log entries retained on disk behind the last checkpoint, up to about 16 MiB (0: the default).",
             "a whole number from 0", store_snapshot_count),
       works(kClustering, "feature-gates", Kind::kText, "",
             "etcd's experimental features, each NAME=true or NAME=false.",

@@ -224,6 +224,7 @@ void MemberOf::build_stages() {
       .from_bytes = options_.checkpoint_from_bytes,
       .pause_below_bytes = options_.checkpoint_pause_below_bytes,
       .entries_kept = options_.snapshot_count,
+      .bytes_kept = options_.log_bytes_kept,
   });
   watch_.emplace(world_.clock, *hub_, [this](Time now) { return housekeeping(now); });
   reads_.emplace();

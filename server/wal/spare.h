@@ -25,13 +25,14 @@ class Spare {
   File& file() { return *file_; }
 
   // One step towards `bytes`. After kResourceExhausted the file is gone and its space free again.
-  Status step(uint64_t bytes);
+  // Without `write_zeros`, the blocks are only reserved, in a single step.
+  Status step(uint64_t bytes, bool write_zeros);
   void release() { forget(); }  // it was renamed: a segment now
   void discard();               // best effort
 
  private:
   void forget();
-  Status try_step(uint64_t bytes);
+  Status try_step(uint64_t bytes, bool write_zeros);
 
   Disk& disk_;
   const std::string path_;

@@ -65,6 +65,7 @@ struct Wal::State {
   void check_follows(const WalBatch& batch) const;
   void remember(const WalBatch& batch);
   Status make_room(uint64_t bytes);
+  Status step_spare(uint64_t bytes);
   Status fill_spare_for(uint64_t position);
   Status begin_segment(uint64_t bytes);
   Status finish_segment();
@@ -228,12 +229,19 @@ Status Wal::State::make_room(uint64_t bytes) {
   return begin_segment(bytes);
 }
 
+// Zeros save a metadata update per sync, but double the bytes written. That pays off only for small batches.
+Status Wal::State::step_spare(uint64_t bytes) {
+  const uint64_t batches = segments.empty() ? 0 : next_batch - segments.back().header.first_batch;
+  const bool large_batches = batches > 0 && tail / batches >= options.large_batch_bytes;
+  return spare.step(bytes, /*write_zeros=*/!large_batches);
+}
+
 // In the second half of a segment the next one is filled twice as fast as this one is written.
 Status Wal::State::fill_spare_for(uint64_t position) {
   const uint64_t half = segments.back().header.bytes / 2;
   if (position <= half) return {};
   const uint64_t due = std::min(options.segment_bytes, 2 * (position - half));
-  while (spare.filled() < due) TRY(spare.step(options.segment_bytes));
+  while (spare.filled() < due) TRY(step_spare(options.segment_bytes));
   return {};
 }
 
@@ -256,7 +264,7 @@ Status Wal::State::begin_segment(uint64_t bytes) {
   start.replace(0, kSegmentHeaderBytes, encoded);
 
   const auto build = [&]() -> Status {
-    while (!spare.is_ready(header.bytes)) TRY(spare.step(header.bytes));
+    while (!spare.is_ready(header.bytes)) TRY(step_spare(header.bytes));
     TRY(spare.file().write(0, as_bytes(start)));
     return spare.file().sync();
   };
@@ -297,7 +305,7 @@ Result<bool> Wal::prepare() {
   if (state.failed) return fail(*state.failed);
   const uint64_t bytes = state.options.segment_bytes;
   if (state.tail <= state.segments.back().header.bytes / 2 || state.spare.is_ready(bytes)) return false;
-  if (Status status = state.spare.step(bytes); !status) {
+  if (Status status = state.step_spare(bytes); !status) {
     if (status.error().code != Code::kResourceExhausted) state.failed = status.error();
     return fail(std::move(status.error()));
   }
@@ -325,6 +333,18 @@ Status Wal::drop_before(uint64_t index) {
   }
   state.terms.forget_before(state.base().index);
   return {};
+}
+
+uint64_t Wal::first_retained(const Retention& retention) const {
+  const std::vector<Segment>& segments = state_->segments;
+  const uint64_t by_entries = retention.store_index - std::min(retention.store_index, retention.entries);
+  uint64_t bytes = 0;
+  for (size_t next = segments.size() - 1; next > 0; --next) {
+    if (segments[next].base.index >= retention.store_index) continue;
+    if (bytes >= retention.bytes) return std::max(by_entries, segments[next].base.index + 1);
+    bytes += segments[next - 1].header.bytes;
+  }
+  return by_entries;
 }
 
 Identity Wal::identity() const { return state_->identity; }

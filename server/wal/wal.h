@@ -86,6 +86,14 @@ struct WalContents {
 struct Options {
   std::string folder;
   uint64_t segment_bytes = kSegmentBytesDefault;  // of a new segment; one batch that is larger gets a larger segment
+  uint64_t large_batch_bytes = 64 << 10;  // from this average size on, the next segment is not filled with zeros
+};
+
+// How much of the log to keep before the last entry that is durable in the store. The smaller limit applies.
+struct Retention {
+  uint64_t store_index = 0;
+  uint64_t entries = 0;
+  uint64_t bytes = 0;  // rounded up to whole segments
 };
 
 class Wal {
@@ -131,6 +139,7 @@ class Wal {
   // caller promises: `index` is not above the commit index, nor above the applied index that the last StoreMark made
   // durable. kResourceExhausted: no free descriptor; it may be called again. Any other error is final.
   Status drop_before(uint64_t index);
+  uint64_t first_retained(const Retention& retention) const;  // the argument for drop_before()
 
   Identity identity() const;
   uint64_t base_index() const;  // of the oldest segment that is left

@@ -14,10 +14,12 @@ struct Work {
   std::optional<Model> perhaps;
   uint64_t droppable = 0;
   bool created = false;
+  Options options = small_segments();
 
   Status run(Disk& disk, uint64_t seed, int batches) {
     SeededRandom random(seed);
-    auto wal = create_small(disk);
+    SeededRandom salt(99);
+    auto wal = Wal::create(disk, options, kIdentity, salt);
     if (!wal) return fail(wal.error());
     created = true;
     return go_on(**wal, random, batches);
@@ -66,10 +68,12 @@ void reopen_and_go_on(MemoryDisk& disk, Work& work, SeededRandom& random) {
   }
 }
 
-TEST(WalCrash, APowerCutAtEveryCallLosesNothingAcknowledged) {
+void cut_power_at_every_call(const Options& options) {
   constexpr int kBatches = 60;
   MemoryDisk whole;
-  ASSERT_TRUE(Work().run(whole, 1, kBatches));
+  Work uncut;
+  uncut.options = options;
+  ASSERT_TRUE(uncut.run(whole, 1, kBatches));
   ASSERT_GT(whole.changes(), 150u);
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     for (uint64_t change = 0; change < whole.changes(); ++change) {
@@ -78,12 +82,21 @@ TEST(WalCrash, APowerCutAtEveryCallLosesNothingAcknowledged) {
       MemoryDisk disk;
       disk.cut_power_at(change);
       Work work;
+      work.options = options;
       ASSERT_FALSE(work.run(disk, 1, kBatches));
       disk.crash(random);
       reopen_and_go_on(disk, work, random);
       if (testing::Test::HasFatalFailure()) return;
     }
   }
+}
+
+TEST(WalCrash, APowerCutAtEveryCallLosesNothingAcknowledged) { cut_power_at_every_call(small_segments()); }
+
+TEST(WalCrash, APowerCutLosesNothingInSegmentsThatWereOnlyReserved) {
+  Options options = small_segments();
+  options.large_batch_bytes = 1;
+  cut_power_at_every_call(options);
 }
 
 // The start itself may be cut short as well, again and again.

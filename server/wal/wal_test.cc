@@ -188,7 +188,8 @@ TEST(Wal, RandomWorkWithManyReopensMatchesTheModel) {
 
 TEST(Wal, PreparingAheadLeavesNothingToDoForTheCut) {
   MemoryDisk disk;
-  const Options options = small_segments(8 * kSpareStepBytes);
+  Options options = small_segments(8 * kSpareStepBytes);
+  options.large_batch_bytes = kSpareStepBytes;
   SeededRandom random(1);
   auto wal = *Wal::create(disk, options, kIdentity, random);
   EXPECT_FALSE(*wal->prepare());  // less than half full
@@ -207,6 +208,42 @@ TEST(Wal, PreparingAheadLeavesNothingToDoForTheCut) {
   while (*wal->prepare()) ++steps;
   EXPECT_GE(steps, 3);
   EXPECT_FALSE(*wal->prepare());
+}
+
+// Returns the bytes written per byte of entry data, after the first segment.
+double write_amplification(uint64_t entry_bytes) {
+  MemoryDisk disk;
+  SeededRandom random(1);
+  auto wal = *Wal::create(disk, small_segments(kSpareStepBytes), kIdentity, random);
+  uint64_t written = 0;
+  disk.set_hook([&](const MemoryDisk::Call& call) {
+    if (call.operation == MemoryDisk::Operation::kWrite) written += call.bytes;
+  });
+  const uint64_t entries = 4 * kSpareStepBytes / entry_bytes;
+  for (uint64_t index = 1; index <= entries; ++index) EXPECT_TRUE(wal->append(one(index, 1, Bytes(entry_bytes, 'x'))));
+  disk.set_hook({});
+  return static_cast<double>(written) / static_cast<double>(entries * entry_bytes);
+}
+
+TEST(Wal, SegmentsAreFilledWithZerosForSmallBatchesOnly) {
+  EXPECT_NEAR(write_amplification(16 << 10), 2.0, 0.1);
+  EXPECT_NEAR(write_amplification(100 << 10), 1.0, 0.01);
+}
+
+TEST(Wal, RetentionIsLimitedByEntriesAndByBytes) {
+  MemoryDisk disk;
+  auto wal = *create_small(disk);
+  // The segments hold entries 1-6, 7-9, 10-12 ... 28-30.
+  for (uint64_t index = 1; index <= 30; ++index) ASSERT_TRUE(wal->append(one(index, 1, Bytes(1100, 'x'))));
+  ASSERT_EQ(wal->segment_count(), 9u);
+  constexpr uint64_t kAll = UINT64_MAX;
+  EXPECT_EQ(wal->first_retained({.store_index = 20, .entries = kAll, .bytes = kAll}), 0u);
+  EXPECT_EQ(wal->first_retained({.store_index = 20, .entries = 5, .bytes = kAll}), 15u);
+  EXPECT_EQ(wal->first_retained({.store_index = 20, .entries = kAll, .bytes = 0}), 19u);
+  EXPECT_EQ(wal->first_retained({.store_index = 20, .entries = kAll, .bytes = 1}), 16u);
+  EXPECT_EQ(wal->first_retained({.store_index = 21, .entries = kAll, .bytes = 2 * kSegmentBytesMin}), 13u);
+  EXPECT_EQ(wal->first_retained({.store_index = 21, .entries = 2, .bytes = 2 * kSegmentBytesMin}), 19u);
+  EXPECT_EQ(wal->first_retained({.store_index = 0, .entries = 0, .bytes = 0}), 0u);
 }
 
 // --- what is refused

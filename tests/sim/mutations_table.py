@@ -197,8 +197,8 @@ TABLE = [
         ("server/wal/wal.cc", "if (Status status = file->sync(); !status) return stop_at(std::move(status.error()));", ""),
     ]),
     Mutation("log_dropped_early", "the log forgets what the store has not got durably", MEMBER, [
-        ("server/member/stages/checkpoint_stage.cc", "job.drop_before = mark_.applied - parts_.entries_kept;",
-         "job.drop_before = mark_.applied + 40;"),
+        ("server/member/stages/checkpoint_stage.cc", ".store_index = mark_.applied,",
+         ".store_index = mark_.applied + 40 + parts_.entries_kept,"),
     ]),
     Mutation("failed_sync_ignored", "a failed sync of the log is taken for done", MEMBER, [
         ("server/wal/wal.cc", "if (Status status = file->sync(); !status) return stop_at(std::move(status.error()));",

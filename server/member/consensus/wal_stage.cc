@@ -47,13 +47,13 @@ Time WalStage::step() {
   if (something) {
     if (const Time retry = append(); retry != kNow) return retry;
   }
-  if (drop_before_ > 0) {
-    if (auto dropped = wal_->drop_before(drop_before_); !dropped) {
+  if (retention_) {
+    if (auto dropped = wal_->drop_before(wal_->first_retained(*retention_)); !dropped) {
       if (dropped.error().code == Code::kResourceExhausted) return clock_.monotonic() + kSpaceRetry;
       failure_.report(dropped.error());
       return kWhenWoken;
     }
-    drop_before_ = 0;
+    retention_.reset();
   }
   if (something || !waiting_.empty()) return kNow;
   auto more = wal_->prepare();
@@ -82,7 +82,7 @@ void WalStage::collect() {
     std::move(job.messages.begin(), job.messages.end(), std::back_inserter(messages_));
     if (job.mark && job.mark->applied >= snapshot_index_) batch_.mark = job.mark;
     if (job.durable) durable_.push_back(std::move(job.durable));
-    drop_before_ = std::max(drop_before_, job.drop_before);
+    if (job.retention) retention_ = job.retention;
     waiting_.pop_front();
   }
 }

@@ -36,8 +36,8 @@ class WalStage final : public Stage {
     // a mark of the store's; `durable` is called when it is, or
     std::optional<wal::StoreMark> mark;
     std::function<void()> durable;
-    // the wish to forget what lies below.
-    uint64_t drop_before = 0;
+    // a request to remove the segments that need not be retained.
+    std::optional<wal::Retention> retention;
   };
 
   // `persisted` hears the last hand-over that is durable; before that `send` gets what such hand-overs promise others.
@@ -77,7 +77,7 @@ class WalStage final : public Stage {
   std::optional<raft::BatchNumber> last_;
   std::vector<std::function<void()>> durable_;
   std::vector<raft::Message> messages_;
-  uint64_t drop_before_ = 0;
+  std::optional<wal::Retention> retention_;
   uint64_t snapshot_index_ = 0;  // a mark below it belongs to a replaced store and must not be logged
   bool full_told_ = false;
 };

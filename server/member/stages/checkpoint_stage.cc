@@ -74,11 +74,9 @@ Time CheckpointStage::copy() {
 Time CheckpointStage::end() {
   std::exchange(store_, nullptr)->end_checkpoint();
   at_ = At::kIdle;
-  if (mark_.applied > parts_.entries_kept) {
-    WalStage::Job job;
-    job.drop_before = mark_.applied - parts_.entries_kept;
-    parts_.log(std::move(job));
-  }
+  WalStage::Job job;
+  job.retention = {.store_index = mark_.applied, .entries = parts_.entries_kept, .bytes = parts_.bytes_kept};
+  parts_.log(std::move(job));
   if (paused_pass_) {
     passes_ = 0;
     resume();

@@ -35,6 +35,7 @@ class CheckpointStage final : public Stage {
     uint64_t from_bytes = 0;  // options.h: checkpoint_from_bytes, checkpoint_pause_below_bytes
     uint64_t pause_below_bytes = 0;
     uint64_t entries_kept = 0;  // below the mark, for members that lag
+    uint64_t bytes_kept = 0;
   };
   explicit CheckpointStage(Parts parts);
 
