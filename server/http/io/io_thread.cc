@@ -15,6 +15,9 @@ namespace asio = boost::asio;
 // Handlers of one pass; a few more than calls, as timers and letters are among them.
 constexpr size_t kHandlersMax = 2 * kBatchCallsMax;
 
+// Connections that streams may give output to before sockets and responses are looked at again.
+constexpr size_t kStreamConnectionsPerPass = 16;
+
 // A method has an endpoint for each of its paths.
 const void* key_of(const Router::Endpoint& method) {
   return method.unary != nullptr ? static_cast<const void*>(method.unary) : method.stream;
@@ -76,7 +79,7 @@ void IoThread::join() {
     asio::post(context_, [this, close_all] {
       // Writes the responses that were queued before this call, however late the thread is.
       read_letters();
-      settle();
+      for (size_t passes = woken_.size() / kStreamConnectionsPerPass + 1; passes > 0; --passes) settle();
       close_all();
     });
     thread_.join();
@@ -126,19 +129,31 @@ void IoThread::next_pass(std::shared_ptr<Connection> connection) {
 
 // Rounds of calls, streams and writes that feed each other. One call of each connection a round.
 void IoThread::settle() {
+  bool streams_left = false;
   for (int round = 0; !ready_.empty() || !woken_.empty() || !unsettled_.empty(); ++round) {
-    if (round == kPassCallsMax) {
+    if (round == kPassCallsMax || streams_left) {
       asio::post(context_, [] {});  // the next pass begins at once
       return;
     }
     run_calls();
-    pulling_.swap(woken_);
-    for (const auto& stream : pulling_) stream->pump();
-    pulling_.clear();
+    streams_left = !pump_streams();
     settling_.swap(unsettled_);
     for (const auto& connection : settling_) connection->settle();
     settling_.clear();
   }
+}
+
+// An event for thousands of watchers takes as many writes, and other requests must not wait for all of them. Streams
+// that wait for a later pass collect further events meanwhile, which then share a write. Returns false if some wait.
+bool IoThread::pump_streams() {
+  const size_t connections_max = unsettled_.size() + kStreamConnectionsPerPass;
+  for (size_t left = woken_.size(); left > 0; --left) {
+    if (unsettled_.size() >= connections_max) return false;
+    const std::shared_ptr<Stream> stream = std::move(woken_.front());
+    woken_.pop_front();
+    stream->pump();
+  }
+  return true;
 }
 
 void IoThread::run_calls() {

@@ -8,6 +8,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
+#include <deque>
 #include <memory>
 #include <string>
 #include <thread>
@@ -111,6 +112,7 @@ class IoThread {
   void read_letters();
   void settle();
   void run_calls();
+  bool pump_streams();
   void sweep();
   void look_for_leader(Clock::time_point now);
   void arm_sweep();
@@ -125,11 +127,10 @@ class IoThread {
   std::vector<Letter> letters_;
   std::vector<std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> ready_;      // with a complete call
-  std::vector<std::shared_ptr<Stream>> woken_;          // to be pulled
+  std::deque<std::shared_ptr<Stream>> woken_;           // to be pulled
   std::vector<std::shared_ptr<Connection>> unsettled_;  // to be written and read on
-  std::vector<std::shared_ptr<Stream>> pulling_;        // the two above, while a round works on them
-  std::vector<std::shared_ptr<Connection>> settling_;
-  std::vector<std::shared_ptr<Connection>> later_;  // for the next pass
+  std::vector<std::shared_ptr<Connection>> settling_;   // the same, while a round works on them
+  std::vector<std::shared_ptr<Connection>> later_;      // for the next pass
   uint64_t pass_ = 0;
   std::unique_ptr<char[]> read_buffer_;
   std::string scratch_;
