@@ -115,6 +115,7 @@ void Http2Connection::on_input(std::string_view data) {
 }
 
 GrpcCall* Http2Connection::find(int32_t id) {
+  if (newest_call_ != nullptr && newest_call_->id() == id) return newest_call_;
   const auto at = calls_.find(id);
   return at == calls_.end() ? nullptr : at->second.get();
 }
@@ -123,7 +124,7 @@ GrpcCall* Http2Connection::find(int32_t id) {
 // until the GOAWAY is written, and closes them then.
 int Http2Connection::on_begin(int32_t id) {
   if (refusing_) return 0;
-  calls_.emplace(id, std::make_shared<GrpcCall>(*this, id));
+  newest_call_ = calls_.emplace(id, std::make_shared<GrpcCall>(*this, id)).first->second.get();
   return 0;
 }
 
@@ -181,7 +182,9 @@ void Http2Connection::on_data(int32_t id, std::string_view data) {
 
 void Http2Connection::on_closed(int32_t id) {
   const auto node = calls_.extract(id);
-  if (!node.empty()) node.mapped()->on_closed();
+  if (node.empty()) return;
+  if (node.mapped().get() == newest_call_) newest_call_ = nullptr;
+  node.mapped()->on_closed();
 }
 
 // --- Calls
@@ -339,6 +342,7 @@ void Http2Connection::on_abort() {
   ready_.clear();
   auto calls = std::move(calls_);
   calls_.clear();
+  newest_call_ = nullptr;
   for (const auto& [id, call] : calls) call->on_closed();
 }
 

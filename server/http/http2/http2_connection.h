@@ -78,6 +78,7 @@ class Http2Connection final : public Connection {
   nghttp2_session* session_ = nullptr;
   Keepalive keepalive_{io_.shared().options.keepalive};
   std::unordered_map<int32_t, std::shared_ptr<GrpcCall>> calls_;
+  GrpcCall* newest_call_ = nullptr;               // of `calls_`; saves a lookup for each of its headers
   std::vector<std::shared_ptr<GrpcCall>> ready_;  // to be run
   bool ready_told_ = false;
   bool has_streams_ = false;
