@@ -1,12 +1,10 @@
 // The server from its ports to its end.
 #include "cmd/run.h"
 
-#include <malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <future>
@@ -89,39 +87,6 @@ void log_end(int signal, const MemberEnd& end) {
   }
 }
 
-// malloc keeps what is freed for the thread that had it: after a flood of large requests or answers that may be
-// hundreds of megabytes. They are given back when no more is in use; that stops an arena for some ten milliseconds, so
-// it has to be worth it.
-class FreedMemory {
- public:
-  void look(size_t buffered) {
-    const size_t resident = resident_bytes();
-    base_ = std::min(base_, resident);
-    if (buffered > kBufferedMax || (resident < base_ + kWorthBytes && !again_)) return;
-    malloc_trim(0);
-    base_ = resident_bytes();
-    again_ = base_ + kWorthBytes / 4 < resident;  // the flood may still be draining
-  }
-
- private:
-  static constexpr size_t kBufferedMax = 1 << 20;
-  static constexpr size_t kWorthBytes = 32 << 20;
-
-  // 0 when /proc is not to be had.
-  static size_t resident_bytes() {
-    unsigned long total = 0;
-    unsigned long resident = 0;
-    if (FILE* file = std::fopen("/proc/self/statm", "re")) {
-      if (std::fscanf(file, "%lu %lu", &total, &resident) != 2) resident = 0;
-      std::fclose(file);
-    }
-    return resident * static_cast<size_t>(sysconf(_SC_PAGESIZE));
-  }
-
-  size_t base_ = resident_bytes();  // what there is at least
-  bool again_ = false;
-};
-
 // The others need no election timeout to find out that a leader is gone which hands over before. Clients are still
 // served meanwhile: by its successor, at the end.
 void hand_over(member::Member& member) {
@@ -183,11 +148,7 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
     if (member.serving()) log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
     access.warn_about_open_listeners(*member.auth().state());
     notify_service_manager("READY=1");
-    FreedMemory freed;
-    while (!is_over()) {
-      wait(kServingPoll);
-      freed.look(clients.counters().requests_bytes + context.large->stats().bytes);
-    }
+    while (!is_over()) wait(kServingPoll);
   }
   log_end(signal, end);
   notify_service_manager("STOPPING=1");
