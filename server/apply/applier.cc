@@ -174,6 +174,10 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
   applied.leases = std::move(batch.lease_changes);
   applied.revocations_refused = std::move(batch.revocations_refused);
   applied.attributes = batch.attributes;
+  const auto changes_members = [](const LogEntry& entry) { return entry.type == EntryType::kMembership; };
+  if (batch.attributes || std::ranges::any_of(entries, changes_members)) {
+    batch.meta.membership = batch.members.serialize();
+  }
   return applied;
 }
 
@@ -190,7 +194,6 @@ Status Applier::State::commit(Batch& batch) {
   batch.meta.content_hash =
       parts.mvcc.content_hash() + (auth_changed ? mvcc::auth_hash_of(batch.meta.auth.view()) : auth_hash);
   batch.meta.alarms = batch.alarms.serialize();
-  batch.meta.membership = batch.members.serialize();
   TRY(batch.txn.set_meta(batch.meta));
   return batch.txn.commit();
 }
