@@ -59,7 +59,7 @@ void Loop::refuse(const Error& error) {
 void Loop::receive_forwarded(uint64_t from, Bytes frame) {
   const size_t bytes = frame.size();
   const bool fits = forwarded_bytes_.fetch_add(bytes) + bytes <= kForwardedBytesMax;
-  if (!fits || !forwarded_in_.push({from, std::move(frame)})) forwarded_bytes_.fetch_sub(bytes);
+  if (!fits || !forwarded_in_.push_and_run({from, std::move(frame)})) forwarded_bytes_.fetch_sub(bytes);
 }
 
 void Loop::unreachable(uint64_t peer) {

@@ -92,10 +92,10 @@ class Loop final : public Stage {
   // This member is the whole quorum and leads, and has applied an entry of its own term. Then nobody else can have
   // acknowledged anything, and what is acknowledged is published before: a linearizable read needs to ask nobody.
   bool is_whole_quorum() const { return whole_quorum_.load(std::memory_order_acquire); }
-  void persisted(raft::BatchNumber batch) { CHECK(persisted_in_.push(std::move(batch)), "persisted"); }
-  void applied(AppliedNote note) { CHECK(applied_in_.push(std::move(note)), "applied"); }
+  void persisted(raft::BatchNumber batch) { CHECK(persisted_in_.push_and_run(std::move(batch)), "persisted"); }
+  void applied(AppliedNote note) { CHECK(applied_in_.push_and_run(std::move(note)), "applied"); }
   // From other members. What is too much is dropped; they repeat it.
-  void receive(raft::Message message) { (void)messages_in_.push(std::move(message)); }
+  void receive(raft::Message message) { (void)messages_in_.push_and_run(std::move(message)); }
   void receive_forwarded(uint64_t from, Bytes frame);
   size_t forwarded_bytes() const { return forwarded_bytes_.load(std::memory_order_relaxed); }  // that wait; any thread
   void unreachable(uint64_t peer);

@@ -52,10 +52,15 @@ class Stage {
     if (WakeBatch* batch = WakeBatch::current()) return batch->add(*this);
     waker_();
   }
+  void set_runner(std::function<void()> runner) { runner_ = std::move(runner); }
+  // Like wake(), but an idle stage runs its step on the calling thread, which saves two context switches. Only for a
+  // stage whose step never blocks. The caller must be an urgent thread and hold no lock.
+  void run_or_wake() const { runner_ ? runner_() : wake(); }
 
  private:
   friend class WakeBatch;
   std::function<void()> waker_ = [] {};
+  std::function<void()> runner_;
 };
 
 inline void WakeBatch::add(const Stage& stage) {
@@ -83,17 +88,8 @@ class Inbox {
   Inbox(Stage& owner, size_t items_max) : owner_(owner), items_max_(items_max) {}
 
   // False: full, the item is untouched.
-  bool push(Item&& item) {
-    bool was_empty = false;
-    {
-      MutexLock lock(mutex_);
-      if (items_.size() >= items_max_) return false;
-      was_empty = items_.empty();
-      items_.push_back(std::move(item));
-    }
-    if (was_empty) owner_.wake();
-    return true;
-  }
+  bool push(Item&& item) { return add(std::move(item), &Stage::wake); }
+  bool push_and_run(Item&& item) { return add(std::move(item), &Stage::run_or_wake); }
   void drain(std::vector<Item>& into) {
     into.clear();
     if (into.capacity() * sizeof(Item) > kBytesKept) into.shrink_to_fit();  // after a flood
@@ -103,6 +99,18 @@ class Inbox {
 
  private:
   static constexpr size_t kBytesKept = 1 << 20;
+
+  bool add(Item&& item, void (Stage::*notify)() const) {
+    bool was_empty = false;
+    {
+      MutexLock lock(mutex_);
+      if (items_.size() >= items_max_) return false;
+      was_empty = items_.empty();
+      items_.push_back(std::move(item));
+    }
+    if (was_empty) (owner_.*notify)();
+    return true;
+  }
 
   Stage& owner_;
   const size_t items_max_;

@@ -1,6 +1,7 @@
 #include "member/runtime/stage_thread.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/thread.h"
 
@@ -8,6 +9,7 @@ namespace member {
 
 StageThread::StageThread(Stage& stage, Clock& clock) : stage_(stage), clock_(clock) {
   stage_.set_waker([this] { wake(); });
+  stage_.set_runner([this] { run_on_caller(); });
 }
 
 StageThread::~StageThread() { stop(); }
@@ -28,8 +30,7 @@ void StageThread::stop() {
 void StageThread::wake() {
   {
     const std::lock_guard lock(mutex_);
-    if (woken_) return;
-    woken_ = true;
+    if (std::exchange(woken_, true) || stepping_) return;
   }
   condition_.notify_one();
 }
@@ -37,26 +38,50 @@ void StageThread::wake() {
 void StageThread::run() {
   begin_thread(stage_.name());
   if (stage_.is_urgent()) hurry_thread();
-  while (true) {
-    {
-      const std::lock_guard lock(mutex_);
-      if (stopping_) return;
-      woken_ = false;
-    }
+  while (wait_for_turn()) {
     const Time next = stage_.step();
-    if (next != kNow) wait(next);
+    const std::lock_guard lock(mutex_);
+    stepping_ = false;
+    due_ = next;
   }
 }
 
-void StageThread::wait(Time until) {
-  std::unique_lock lock(mutex_);
-  const auto stirred = [this] { return woken_ || stopping_; };
-  if (until == kWhenWoken) {
-    condition_.wait(lock, stirred);
-    return;
+// Runs one step only, so the caller is not kept from its own work.
+void StageThread::run_on_caller() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (stepping_ || woken_ || stopping_ || due_ == kNow) {
+      woken_ = true;  // the stage's own thread is on its way, or is notified when the step in flight ends
+      return;
+    }
+    stepping_ = true;
   }
-  const Time now = clock_.monotonic();
-  if (until > now) condition_.wait_for(lock, std::min(until - now, Time(std::chrono::hours(1))), stirred);
+  const Time next = stage_.step();
+  {
+    const std::lock_guard lock(mutex_);
+    stepping_ = false;
+    due_ = next;
+    if (!woken_ && !stopping_ && next >= alarm_ && alarm_ != kWhenWoken) return;
+  }
+  condition_.notify_one();
+}
+
+// Returns false if the thread must stop.
+bool StageThread::wait_for_turn() {
+  std::unique_lock lock(mutex_);
+  while (stepping_ || (!stopping_ && !woken_ && due_ != kNow)) {
+    alarm_ = stepping_ ? kWhenWoken : due_;
+    if (alarm_ == kWhenWoken) {
+      condition_.wait(lock);
+      continue;
+    }
+    const Time now = clock_.monotonic();
+    if (alarm_ <= now) break;
+    condition_.wait_for(lock, std::min(alarm_ - now, Time(std::chrono::hours(1))));
+  }
+  woken_ = false;
+  stepping_ = !stopping_;
+  return stepping_;
 }
 
 }  // namespace member

@@ -1,4 +1,4 @@
-// Runs one stage in a thread of its own.
+// Runs one stage in a thread of its own. Another thread may run a step while this one is idle (Stage::run_or_wake).
 #pragma once
 
 #include <condition_variable>
@@ -20,7 +20,8 @@ class StageThread {
  private:
   void run();
   void wake();
-  void wait(Time until);
+  void run_on_caller();
+  bool wait_for_turn();
 
   Stage& stage_;
   Clock& clock_;
@@ -28,6 +29,9 @@ class StageThread {
   std::condition_variable condition_;
   bool woken_ = false;     // under mutex_
   bool stopping_ = false;  // under mutex_
+  bool stepping_ = false;  // under mutex_; some thread is in step()
+  Time due_ = kNow;        // under mutex_; the result of the last step
+  Time alarm_ = kNow;      // under mutex_; when the stage's own thread stops waiting
   std::thread thread_;
 };
 
