@@ -200,6 +200,7 @@ void Http2Connection::receive(Letter& letter) {
 
 void Http2Connection::call_ready(std::shared_ptr<GrpcCall> call) {
   ready_.push_back(std::move(call));
+  io_.count_multiplexed_call();
   tell_ready();
 }
 

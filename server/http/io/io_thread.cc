@@ -15,6 +15,10 @@ namespace asio = boost::asio;
 // Handlers of one pass; a few more than calls, as timers and letters are among them.
 constexpr size_t kHandlersMax = 2 * kBatchCallsMax;
 
+// A pass stops reading at this many HTTP/2 calls. All calls in flight would otherwise move through the stages as one
+// batch, with only one thread busy at a time.
+constexpr size_t kMultiplexedCallsPerPass = 64;
+
 // Connections that streams may give output to before sockets and responses are looked at again.
 constexpr size_t kStreamConnectionsPerPass = 16;
 
@@ -96,11 +100,13 @@ void IoThread::run() {
 // Calls that are left from the pass before do not keep sockets from being looked at: all wait in one line.
 bool IoThread::run_pass(bool wait) {
   IoThread* const outer = std::exchange(current_, this);
+  multiplexed_calls_ = 0;
   const bool any = wait ? context_.run_one() > 0 : context_.poll_one() > 0;
   ++pass_;
   now_ = Clock::now();
   const size_t calls_max = ready_.size() + kBatchCallsMax;
-  for (size_t i = 1; i < kHandlersMax && ready_.size() < calls_max && context_.poll_one() > 0; ++i) {
+  const auto has_room = [&] { return ready_.size() < calls_max && multiplexed_calls_ < kMultiplexedCallsPerPass; };
+  for (size_t i = 1; i < kHandlersMax && has_room() && context_.poll_one() > 0; ++i) {
   }
   std::vector<std::shared_ptr<Connection>> again;
   again.swap(later_);

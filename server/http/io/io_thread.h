@@ -85,6 +85,7 @@ class IoThread {
   void replace(Connection& connection, std::shared_ptr<Connection> by);  // `by` goes on with its client
   void forget(Connection& connection);
   void call_ready(std::shared_ptr<Connection> connection) { ready_.push_back(std::move(connection)); }
+  void count_multiplexed_call() { ++multiplexed_calls_; }  // one of several that a ready connection may have
   void woken(std::shared_ptr<Stream> stream) { woken_.push_back(std::move(stream)); }
   void unsettled(std::shared_ptr<Connection> connection) { unsettled_.push_back(std::move(connection)); }
   // It has had its share of this pass: settled again in the next one, which looks at all sockets before.
@@ -132,6 +133,7 @@ class IoThread {
   std::vector<std::shared_ptr<Connection>> settling_;   // the same, while a round works on them
   std::vector<std::shared_ptr<Connection>> later_;      // for the next pass
   uint64_t pass_ = 0;
+  size_t multiplexed_calls_ = 0;  // read in this pass
   std::unique_ptr<char[]> read_buffer_;
   std::string scratch_;
   Responses responses_;
