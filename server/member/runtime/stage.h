@@ -45,6 +45,8 @@ class Stage {
   virtual const char* name() const = 0;  // 15 characters at most
   // What every write, and leadership, wait for: goes before readers where the system lets a thread do so.
   virtual bool is_urgent() const { return false; }
+  // True if step() is short and waits for nothing, so that other threads may run it.
+  virtual bool never_blocks() const { return false; }
 
   // Set before anything runs. Any thread may wake.
   void set_waker(std::function<void()> waker) { waker_ = std::move(waker); }
@@ -53,9 +55,9 @@ class Stage {
     waker_();
   }
   void set_runner(std::function<void()> runner) { runner_ = std::move(runner); }
-  // Like wake(), but an idle stage runs its step on the calling thread, which saves two context switches. Only for a
-  // stage whose step never blocks. The caller must be an urgent thread and hold no lock.
-  void run_or_wake() const { runner_ ? runner_() : wake(); }
+  // Like wake(), but an idle stage that never blocks runs its step on the calling thread, which saves two context
+  // switches. The caller must hold no lock.
+  void run_or_wake() const { runner_&& never_blocks() ? runner_() : wake(); }
 
  private:
   friend class WakeBatch;
@@ -77,7 +79,7 @@ inline void WakeBatch::add(const Stage& stage) {
 inline void WakeBatch::end() {
   current() = nullptr;
   for (const Stage*& stage : woken_) {
-    if (stage != nullptr) std::exchange(stage, nullptr)->waker_();
+    if (stage != nullptr) std::exchange(stage, nullptr)->run_or_wake();
   }
 }
 

@@ -28,6 +28,7 @@ class SummingStage final : public Stage {
     return due_;
   }
   const char* name() const override { return "summing"; }
+  bool never_blocks() const override { return true; }
   void wait_for(int expected) const {
     for (int seen = sum.load(); seen != expected; seen = sum.load()) sum.wait(seen);
   }
