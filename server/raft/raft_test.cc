@@ -139,6 +139,31 @@ TEST(Raft, AnAcknowledgementWaitsForAllPortionsOfItsEntries) {
   EXPECT_EQ(handed, 9u);
 }
 
+// Member 1 leads and hears only from the reader. Returns whether the read gets its index without any heartbeat.
+bool is_read_confirmed_by_its_request(const std::string& membership, uint64_t size, uint64_t reader) {
+  TestCluster cluster(membership_of(membership), size, 1);
+  cluster.elect(1);
+  cluster.tick_all(2);
+  EXPECT_TRUE(cluster.read(reader, {7}));
+  cluster.take(reader);
+  while (!cluster.network.empty()) {
+    if (cluster.network.front().type == MessageType::kHeartbeat) {
+      cluster.network.pop_front();
+      continue;
+    }
+    const uint64_t to = cluster.network.front().to;
+    cluster.deliver(0);
+    cluster.take(to);
+  }
+  return cluster.answered_reads.contains(7);
+}
+
+TEST(Raft, AFollowerThatFormsAQuorumWithTheLeaderConfirmsItsOwnReads) {
+  EXPECT_TRUE(is_read_confirmed_by_its_request("1,2,3", 3, 2));
+  EXPECT_FALSE(is_read_confirmed_by_its_request("1,2,3 4", 4, 4));
+  EXPECT_FALSE(is_read_confirmed_by_its_request("1,2,3,4", 4, 2));
+}
+
 TEST(Raft, AReadIsConfirmedByAMajority) {
   TestCluster cluster(3, 1);
   cluster.elect(1);

@@ -45,7 +45,18 @@ void Node::start_and_answer_reads() {
 }
 
 void Node::on_read_index(const Message& message) {
-  if (role_ == Role::kLeader && progress_.contains(message.from)) reads_.add_batch(message.from, message.read_round);
+  if (role_ != Role::kLeader || !progress_.contains(message.from)) return;
+  // The sender was still in this term after its reads arrived, and so is this leader. If the two form a quorum, no
+  // later leader can have committed anything before those reads, and a round of heartbeats would prove no more.
+  std::vector<uint64_t> in_term;
+  for (const uint64_t voter : membership_.voters)
+    in_term.push_back(voter == config_.id || voter == message.from ? 1 : 0);
+  const bool confirmed = majority_value(std::move(in_term)) == 1;
+  if (!confirmed || !committed_in_term()) return reads_.add_batch(message.from, message.read_round);
+  Message response = message_to(message.from, MessageType::kReadIndexResponse);
+  response.read_round = message.read_round;
+  response.log_index = commit_;
+  messages_now_.push_back(std::move(response));
 }
 
 void Node::on_read_index_response(const Message& message) {

@@ -115,6 +115,12 @@ TABLE = [
     Mutation("read_without_quorum", "ReadIndex without asking whether this member still leads", RAFT_AND_CLUSTER, [
         ("server/raft/reads.cc", "      majority_value(std::move(rounds)),", "      reads_.round(),"),
     ]),
+    Mutation("read_confirmed_by_minority", "a follower's own request confirms its read without a quorum", RAFT_AND_CLUSTER, [
+        ("server/raft/reads.cc", "majority_value(std::move(in_term)) == 1;", "!in_term.empty();"),
+    ]),
+    Mutation("follower_read_before_commit", "a follower's read is confirmed before the term's first commit", RAFT_AND_CLUSTER, [
+        ("server/raft/reads.cc", "if (!confirmed || !committed_in_term())", "if (!confirmed)"),
+    ]),
     Mutation("read_before_first_commit", "ReadIndex before an entry of the own term is committed", RAFT_AND_CLUSTER, [
         ("server/raft/reads.cc", "if (reads_.has_arrived() && committed_in_term()) {", "if (reads_.has_arrived()) {"),
     ]),
