@@ -83,8 +83,8 @@ TEST_P(CrashTest, APowerCutAtEveryChangeLosesNothingThatWasMarked) {
   History all;
   ASSERT_TRUE(run(whole, all));
   const uint64_t changes = whole.changes();
-  ASSERT_GT(changes, 700u);
-  for (uint64_t cut = first + fault_offset(GetParam()); cut < changes; cut += fault_stride()) {
+  ASSERT_GT(changes, 3u * kCommits);
+  for (uint64_t cut = first; cut < changes; ++cut) {
     const std::string where = "cut at change " + std::to_string(cut) + " of run " + std::to_string(GetParam());
     SeededRandom random(cut * 1000 + static_cast<uint64_t>(GetParam()));
     MemoryDisk disk;
@@ -183,7 +183,7 @@ TEST(StoreFaults, AFullDiskAtEveryWriteIsSurvivedInPlace) {
   History all;
   ASSERT_TRUE(run(whole, all));
   const uint64_t writes = whole.calls(Operation::kWrite);
-  for (uint64_t n = 1; n <= writes; n += fault_stride()) {
+  for (uint64_t n = 1; n <= writes; ++n) {
     const std::string where = "full at write " + std::to_string(n);
     MemoryDisk disk;
     disk.inject(

@@ -250,7 +250,7 @@ TEST_F(StoreTest, AnyOtherErrorIsFinal) {
   const auto store = open();
   for (int c = 1; c <= 5; ++c) ASSERT_TRUE(commit(*store, c));
   auto read = *store->read();
-  disk_.inject({.operation = MemoryDisk::Operation::kWrite, .nth = 3});
+  disk_.inject({.operation = MemoryDisk::Operation::kWrite});
   const Error error = commit(*store, 6).error();
   EXPECT_EQ(error, (Error{Code::kDataLoss, kWal + ": write: Input/output error"}));
   EXPECT_EQ(commit(*store, 6).error(), error);
