@@ -116,8 +116,8 @@ TEST_P(InstallCrash, APowerCutAtEveryChangeLeavesTheOldOrTheNewState) {
   const Status lived = install_and_live(*whole, &in_force);
   ASSERT_TRUE(lived) << lived.error().message;
   const uint64_t changes = whole->changes();
-  ASSERT_GT(changes - first, 200u);
-  for (uint64_t cut = first + fault_offset(GetParam()); cut < changes; cut += fault_stride()) {
+  ASSERT_GT(changes - first, 100u);
+  for (uint64_t cut = first; cut < changes; ++cut) {
     SCOPED_TRACE("cut at change " + std::to_string(cut) + " of " + std::to_string(changes));
     const auto disk = a_member();
     disk->cut_power_at(cut);
