@@ -77,9 +77,9 @@ class Converter final : public snapshot::Source {
   uint64_t index_bytes_ = 0;      // needed if every row had its own key
   bool has_corrupt_alarm_ = false;
   bool has_nospace_alarm_ = false;
-  std::vector<int64_t> lease_ids_;  // sorted
+  std::vector<int64_t> lease_ids_;   // sorted
   std::vector<int64_t> lease_keys_;  // live keys of each of those leases
-  std::vector<int64_t> orphans_;    // sorted IDs of the rows of live keys whose lease does not exist
+  std::vector<int64_t> orphans_;     // sorted IDs of the rows of live keys whose lease does not exist
 
   std::optional<Pass> leases_;  // for next(); empty when finished
   std::optional<Pass> rows_;

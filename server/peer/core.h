@@ -78,8 +78,8 @@ struct Core {
   Network::Receiver* receiver = nullptr;
   std::set<uint64_t> removed_by;  // peers already reported to on_removed()
   bool told_other_folder = false;
-  std::function<void(uint64_t peer)> on_life;     // it has just connected: dial it without waiting
-  std::function<void(uint64_t peer)> on_silence;  // its control connection is dead: so are the others
+  std::function<void(uint64_t peer)> on_life;            // it has just connected: dial it without waiting
+  std::function<void(uint64_t peer)> on_silence;         // its control connection is dead: so are the others
   std::function<void(uint64_t peer)> on_control_closed;  // in either direction
   // A stranger that knows the cluster and this member says where it is reached. True: it counts as a peer from now on.
   std::function<bool(const Hello& hello)> on_stranger;
