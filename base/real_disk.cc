@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <filesystem>
 #include <system_error>
 
@@ -71,9 +72,27 @@ int open_descriptor(const std::string& path, int flags) {
   return uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
 }
 
+constexpr off_t kReleaseStepBytes = 16 << 20;
+constexpr off_t kReleaseAtOnceBytesMax = 64 << 20;
+
+// Frees the blocks of a large unlinked file in steps. Freeing gigabytes at once, above all with `discard`, stalls the
+// Raft log's syncs on the same disk for seconds. Best effort: closing the file frees whatever is left.
+void release_gradually(int fd) {
+  struct stat status {};
+  if (::fstat(fd, &status) < 0 || status.st_nlink != 0 || status.st_size <= kReleaseAtOnceBytesMax) return;
+  // A write lease is granted only if nobody else has the file open, such as an operator who is copying a backup.
+  // Breaking a lease raises a signal, so it is set to one that is ignored by default.
+  if (::fcntl(fd, F_SETSIG, SIGURG) < 0 || ::fcntl(fd, F_SETLEASE, F_WRLCK) < 0) return;
+  ::fcntl(fd, F_SETLEASE, F_UNLCK);
+  for (off_t size = status.st_size - kReleaseStepBytes; size > 0; size -= kReleaseStepBytes) {
+    if (::ftruncate(fd, size) < 0 || ::fdatasync(fd) < 0) return;  // the sync keeps a journal from batching the steps
+  }
+}
+
 class RealFile : public File {
  public:
   RealFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
+  ~RealFile() override { release_gradually(fd_.get()); }
 
   Result<size_t> read(uint64_t offset, std::span<std::byte> into) override {
     size_t done = 0;
@@ -172,7 +191,14 @@ class RealDisk : public Disk {
   }
 
   Status remove(const std::string& path) override {
+    struct stat status {};
+    const bool large = ::lstat(path.c_str(), &status) == 0 && status.st_size > kReleaseAtOnceBytesMax;
+    const Descriptor fd(large ? open_descriptor(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK) : -1);
     if (::unlink(path.c_str()) < 0) return failed("remove", path);
+    if (fd.get() < 0) return {};
+    // Otherwise a crash could bring the name back with a truncated file.
+    TRY(sync_directory((std::filesystem::path(path).parent_path() / ".").string()));
+    release_gradually(fd.get());
     return {};
   }
 
@@ -198,6 +224,10 @@ class RealDisk : public Disk {
 
   Status remove_directory(const std::string& path) override {
     std::error_code error;
+    if (!std::filesystem::is_symlink(path, error)) {
+      // Only remove() frees a large file gradually. It fails for a subdirectory, which is left to remove_all().
+      for (const std::string& name : list(path).value_or(std::vector<std::string>())) (void)remove(path + "/" + name);
+    }
     const auto removed = std::filesystem::remove_all(path, error);
     if (error) return failed("remove directory", path, error.value());
     if (removed == 0) return failed("remove directory", path, ENOENT);

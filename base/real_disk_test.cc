@@ -186,4 +186,23 @@ TEST_F(RealDiskTest, FreeSpaceIsKnown) {
   EXPECT_EQ(disk_.free_bytes(path("gone")).error().code, Code::kNotFound);
 }
 
+TEST_F(RealDiskTest, RemovingALargeFileLeavesItIntactForItsOtherUsers) {
+  constexpr uint64_t kEnd = 100 << 20;
+  ASSERT_TRUE(disk_.create_directory(path("d/below")));
+  for (const char* name : {"d/unused", "d/open", "d/linked", "target"}) {
+    ASSERT_TRUE(disk_.open(path(name), OpenMode::kCreateNew).value()->write(kEnd, as_bytes("end")));
+  }
+  std::filesystem::create_hard_link(path("d/linked"), path("link"));
+  std::filesystem::create_symlink(path("target"), path("d/symlink"));
+  const auto reader = disk_.open(path("d/open"), OpenMode::kRead).value();
+  auto writer = disk_.open(path("d/open"), OpenMode::kReadWrite).value();
+  ASSERT_TRUE(disk_.remove_directory(path("d")));
+  writer.reset();
+  EXPECT_FALSE(disk_.exists(path("d")).value());
+  EXPECT_EQ(content(*reader, kEnd), "end");
+  for (const char* name : {"link", "target"}) {
+    EXPECT_EQ(content(*disk_.open(path(name), OpenMode::kRead).value(), kEnd), "end");
+  }
+}
+
 }  // namespace
