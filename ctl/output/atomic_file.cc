@@ -10,6 +10,11 @@
 #include "ctl/output/failure.h"
 
 namespace ctl {
+namespace {
+
+constexpr std::size_t kAtomicFileSyncBytes = 8 << 20;
+
+}  // namespace
 
 AtomicFile::AtomicFile(std::string path) : path_(std::move(path)), temporary_(path_ + ".part-XXXXXX") {
   struct stat existing {};
@@ -27,6 +32,11 @@ AtomicFile::~AtomicFile() {
 
 void AtomicFile::write(std::string_view bytes) {
   if (std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) throw io_failure("cannot write " + path_);
+  // One large sync at the end would delay the writes of a member that uses the same disk.
+  unflushed_ += bytes.size();
+  if (unflushed_ < kAtomicFileSyncBytes) return;
+  unflushed_ = 0;
+  if (std::fflush(file_) != 0 || ::fdatasync(::fileno(file_)) != 0) throw io_failure("cannot write " + path_);
 }
 
 void AtomicFile::commit() {

@@ -22,6 +22,7 @@ class AtomicFile {
   const std::string path_;
   std::string temporary_;
   std::FILE* file_ = nullptr;
+  std::size_t unflushed_ = 0;
 };
 
 }  // namespace ctl
