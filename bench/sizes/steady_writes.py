@@ -9,7 +9,7 @@ from workloads.servers import Member
 
 from server import b64
 
-WRITERS = 4
+WRITERS = 50  # enough that a put does not queue behind its own writer's previous one unless that is slow
 
 
 class SteadyWrites:
