@@ -16,6 +16,7 @@ namespace apply::fake {
 // What survives a restart.
 struct Content {
   std::map<store::RowId, store::Row> rows;
+  std::map<store::RowId, uint64_t> hashes;
   std::map<int64_t, store::LeaseRow> leases;
   store::Meta meta;
 };
@@ -70,9 +71,16 @@ class Store final : public store::Store {
       for (auto at = content_.rows.lower_bound(from); at != content_.rows.end() && at->first < to; ++at) {
         const store::Row& row = at->second;
         const std::string_view value = heads_only ? std::string_view() : std::string_view(row.value);
-        if (!visit({row.id, row.key, row.create_revision, row.version, row.lease, value})) break;
+        if (!visit({row.id, row.key, row.create_revision, row.version, row.lease, value, row.value.size()})) break;
       }
       return {};
+    }
+    Result<std::vector<store::RowHash>> row_hashes(store::RowId from, store::RowId to) override {
+      std::vector<store::RowHash> hashes;
+      for (auto at = content_.hashes.lower_bound(from); at != content_.hashes.end() && at->first < to; ++at) {
+        hashes.push_back({at->first, at->second});
+      }
+      return hashes;
     }
     Result<store::Meta> whole_meta() override { return content_.meta; }
     Result<std::vector<store::LeaseRow>> leases() override {
@@ -98,9 +106,15 @@ class Store final : public store::Store {
              store::Row{row.id, Bytes(row.key), row.create_revision, row.version, row.lease, Bytes(row.value)});
       return {};
     }
+    Status put_row_hash(const store::RowHash& hash) override {
+      TRY(store_.may_write());
+      change(content_.hashes, hash.id, hash.hash);
+      return {};
+    }
     Status delete_row(store::RowId id) override {
       TRY(store_.may_write());
       change(content_.rows, id, std::nullopt);
+      change(content_.hashes, id, std::nullopt);
       return {};
     }
     Result<std::optional<store::Row>> row(store::RowId id) override { return View(content_).row(id); }

@@ -17,11 +17,13 @@ class FakeStore final : public store::Store {
   using Rows = std::map<store::RowId, store::Row>;
   struct State {
     Rows rows;
+    std::map<store::RowId, uint64_t> hashes;
     store::Meta meta;
   };
 
   int fail_put_after = -1;  // that many puts are fine first
   bool keep_rows = true;    // false: rows are only counted as written, for tests with a million of them
+  bool keep_hashes = true;  // false: row hashes are neither written nor deleted, as in release 0.1.0
   // Rows read, for tests that say what needs none.
   int64_t rows_read = 0;
   int64_t values_read = 0;
@@ -68,9 +70,16 @@ class FakeStore final : public store::Store {
         const store::Row& row = at->second;
         count(heads_only);
         const std::string_view value = heads_only ? std::string_view() : row.value;
-        if (!visit({row.id, row.key, row.create_revision, row.version, row.lease, value})) break;
+        if (!visit({row.id, row.key, row.create_revision, row.version, row.lease, value, row.value.size()})) break;
       }
       return {};
+    }
+    Result<std::vector<store::RowHash>> row_hashes(store::RowId from, store::RowId to) override {
+      std::vector<store::RowHash> hashes;
+      for (auto at = state_->hashes.lower_bound(from); at != state_->hashes.end() && at->first < to; ++at) {
+        hashes.push_back({at->first, at->second});
+      }
+      return hashes;
     }
     Result<store::Meta> whole_meta() override { return state_->meta; }
     Result<std::vector<store::LeaseRow>> leases() override { return store_.load_leases(); }
@@ -89,13 +98,18 @@ class FakeStore final : public store::Store {
    public:
     explicit Write(FakeStore& store) : store_(store), state_(*store.state()) {}
     Status put_row(const store::RowView& row) override {
-      if (store_.fail_put_after == 0) return fail(Code::kResourceExhausted, "no space");
-      if (store_.fail_put_after > 0) --store_.fail_put_after;
+      TRY(count_put());
       if (!store_.keep_rows) return {};
       state_.rows[row.id] = {row.id, Bytes(row.key), row.create_revision, row.version, row.lease, Bytes(row.value)};
       return {};
     }
+    Status put_row_hash(const store::RowHash& hash) override {
+      TRY(count_put());
+      if (store_.keep_hashes) state_.hashes[hash.id] = hash.hash;
+      return {};
+    }
     Status delete_row(store::RowId id) override {
+      if (store_.keep_hashes) state_.hashes.erase(id);
       state_.rows.erase(id);
       return {};
     }
@@ -120,6 +134,11 @@ class FakeStore final : public store::Store {
     }
 
    private:
+    Status count_put() {
+      if (store_.fail_put_after == 0) return fail(Code::kResourceExhausted, "no space");
+      if (store_.fail_put_after > 0) --store_.fail_put_after;
+      return {};
+    }
     FakeStore& store_;
     State state_;
   };

@@ -11,13 +11,18 @@ namespace {
 
 constexpr int kBusyMilliseconds = 5000;  // waits for locks that others hold for some microseconds
 
-RowView view_of(const Statement& statement, bool heads_only) {
-  return {.id = statement.integer(0),
-          .key = statement.bytes(1),
-          .create_revision = statement.integer(2),
-          .version = statement.integer(3),
-          .lease = statement.integer(4),
-          .value = heads_only ? std::string_view() : statement.bytes(5)};
+constexpr int kRowColumns = 6;
+
+std::string_view blob_of(sqlite3_value* value) {
+  const void* data = sqlite3_value_blob(value);
+  return {static_cast<const char*>(data), static_cast<size_t>(sqlite3_value_bytes(value))};
+}
+
+// A scan passes each row to the function `visit`, and yields a result only when the visitor stops. This costs far less
+// than returning every row from sqlite3_step.
+std::string scan_sql(const std::string& value) {
+  return "SELECT 1 FROM kv WHERE id>=?1 AND id<?2 AND NOT visit(id, key, create_revision, version, lease, " + value +
+         ") ORDER BY id";
 }
 
 }  // namespace
@@ -98,10 +103,10 @@ Status Connection::configure(Role role, uint64_t cache_bytes) {
   if (role == Role::kCheckpointer) return {};
   TRY_ASSIGN(row_, prepare("SELECT id, key, create_revision, version, lease, value FROM kv WHERE id=?1"));
   if (role == Role::kWriter) return {};
-  TRY_ASSIGN(scan_, prepare("SELECT id, key, create_revision, version, lease, value FROM kv "
-                            "WHERE id>=?1 AND id<?2 ORDER BY id"));
-  TRY_ASSIGN(scan_heads_, prepare("SELECT id, key, create_revision, version, lease FROM kv "
-                                  "WHERE id>=?1 AND id<?2 ORDER BY id"));
+  TRY(status_of(sqlite3_create_function(handle_, "visit", kRowColumns, SQLITE_UTF8 | SQLITE_DIRECTONLY, this, visit_row,
+                                        nullptr, nullptr)));
+  TRY_ASSIGN(scan_, prepare(scan_sql("value").c_str()));
+  TRY_ASSIGN(scan_heads_, prepare(scan_sql("length(value)").c_str()));
   return {};
 }
 
@@ -187,8 +192,7 @@ Status Connection::load_blobs(Meta* meta) {
   CHECK(found);
   meta->membership = blobs.bytes(0);
   meta->alarms = blobs.bytes(1);
-  TRY_ASSIGN(auto table, prepare("SELECT 1 FROM sqlite_schema WHERE name='auth'"));
-  TRY_ASSIGN(const bool has_auth, table.step());
+  TRY_ASSIGN(const bool has_auth, has_table("auth"));
   if (!has_auth) return {};
   TRY_ASSIGN(auto auth, prepare("SELECT state FROM auth WHERE id=1"));
   TRY_ASSIGN(const bool has_state, auth.step());
@@ -217,30 +221,60 @@ Result<std::vector<LeaseRow>> Connection::leases() {
   }
 }
 
+Result<bool> Connection::has_table(const std::string& name) {
+  TRY_ASSIGN(auto select, prepare(("SELECT 1 FROM sqlite_schema WHERE name='" + name + "'").c_str()));
+  return select.step();
+}
+
+Result<std::vector<RowHash>> Connection::row_hashes(RowId from, RowId to) {
+  std::vector<RowHash> hashes;
+  TRY_ASSIGN(const bool exists, has_table("row_hash"));
+  if (!exists) return hashes;
+  TRY_ASSIGN(auto select, prepare("SELECT id, hash FROM row_hash WHERE id>=?1 AND id<?2 ORDER BY id"));
+  select.bind(1, from).bind(2, to);
+  while (true) {
+    TRY_ASSIGN(const bool found, select.step());
+    if (!found) return hashes;
+    hashes.push_back({.id = select.integer(0), .hash = static_cast<uint64_t>(select.integer(1))});
+  }
+}
+
 Result<std::optional<Row>> Connection::row(RowId id) {
   StatementUse use(row_);
   TRY_ASSIGN(const bool found, use->bind(1, id).step());
   if (!found) return std::optional<Row>();
-  const RowView view = view_of(row_, false);
-  return Row{.id = view.id,
-             .key = Bytes(view.key),
-             .create_revision = view.create_revision,
-             .version = view.version,
-             .lease = view.lease,
-             .value = Bytes(view.value)};
+  return Row{.id = id,
+             .key = Bytes(row_.bytes(1)),
+             .create_revision = row_.integer(2),
+             .version = row_.integer(3),
+             .lease = row_.integer(4),
+             .value = Bytes(row_.bytes(5))};
+}
+
+void Connection::visit_row(sqlite3_context* context, int, sqlite3_value** columns) {
+  RowView row{.id = sqlite3_value_int64(columns[0]),
+              .key = blob_of(columns[1]),
+              .create_revision = sqlite3_value_int64(columns[2]),
+              .version = sqlite3_value_int64(columns[3]),
+              .lease = sqlite3_value_int64(columns[4]),
+              .value = {}};
+  if (sqlite3_value_type(columns[5]) == SQLITE_BLOB) {
+    row.value = blob_of(columns[5]);
+  } else {
+    row.value_size = static_cast<size_t>(sqlite3_value_int64(columns[5]));
+  }
+  const auto& connection = *static_cast<const Connection*>(sqlite3_user_data(context));
+  sqlite3_result_int(context, (*connection.visitor_)(row) ? 1 : 0);
 }
 
 Status Connection::scan(RowId from, RowId to, bool heads_only, const std::function<bool(const RowView&)>& visit) {
-  CHECK(!scanning_, from, to);  // the statement is in use: a visitor must not scan
-  Statement& statement = heads_only ? scan_heads_ : scan_;
-  StatementUse use(statement);
-  scanning_ = true;
-  use->bind(1, from).bind(2, to);
-  Result<bool> more = statement.step();
-  while (more && *more && visit(view_of(statement, heads_only))) more = statement.step();
-  scanning_ = false;
-  if (!more) return fail(more.error());
-  return {};
+  CHECK(visitor_ == nullptr, from, to);  // the statement is in use: a visitor must not scan
+  StatementUse use(heads_only ? scan_heads_ : scan_);
+  visitor_ = &visit;
+  const Result<bool> stopped = use->bind(1, from).bind(2, to).step();
+  visitor_ = nullptr;
+  if (!stopped) return fail(stopped.error());
+  return usable();  // another connection may have found the store corrupt meanwhile
 }
 
 }  // namespace store

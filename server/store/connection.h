@@ -77,6 +77,8 @@ class Connection {
   Status load_blobs(Meta* meta);  // membership, alarms and auth; within a view, of that view
   Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit);
   Result<std::vector<LeaseRow>> leases();
+  Result<bool> has_table(const std::string& name);
+  Result<std::vector<RowHash>> row_hashes(RowId from, RowId to);
 
   Result<std::optional<Row>> row(RowId id);
   Status scan(RowId from, RowId to, bool heads_only, const std::function<bool(const RowView&)>& visit);
@@ -84,6 +86,7 @@ class Connection {
  private:
   Connection(Vfs& vfs, std::string path) : vfs_(vfs), path_(std::move(path)) {}
   Status configure(Role role, uint64_t cache_bytes);
+  static void visit_row(sqlite3_context* context, int count, sqlite3_value** columns);
   Vfs& vfs_;
   const std::string path_;
   sqlite3* handle_ = nullptr;
@@ -91,7 +94,7 @@ class Connection {
   Statement row_;
   Statement scan_;
   Statement scan_heads_;
-  bool scanning_ = false;
+  const std::function<bool(const RowView&)>* visitor_ = nullptr;  // of the scan in progress
 };
 
 }  // namespace store

@@ -33,7 +33,7 @@ Status fill(Vfs& vfs, const std::string& path) {
   TRY(connection->run("PRAGMA auto_vacuum=INCREMENTAL"));
   TRY(connection->run("BEGIN"));
   TRY(connection->run("PRAGMA application_id=" + std::to_string(kApplicationId)));
-  TRY(connection->run("PRAGMA user_version=" + std::to_string(kUserVersion)));
+  TRY(connection->run("PRAGMA user_version=" + std::to_string(OptionalTables().user_version())));
   for (const char* sql : kSchema) TRY(connection->run(sql));
   TRY(connection->run("COMMIT"));
   return connection->run("PRAGMA journal_mode=WAL");

@@ -20,10 +20,18 @@ inline constexpr size_t kChecksumOffset = kPageBytes - kReservedBytes;
 inline constexpr uint32_t kApplicationId = 0x436f6e63;  // "Conc"
 // In the database header's user_version: the oldest format whose programs can read the files in the upper half, the
 // format in the lower.
-inline constexpr uint32_t kFormat = 2;                 // the newest that this build reads
-inline constexpr uint32_t kUserVersion = 1 << 16 | 1;  // of a new store
-// With the `auth` table. A release that ignored it would serve the data without authentication.
-inline constexpr uint32_t kAuthUserVersion = 2 << 16 | 2;
+inline constexpr uint32_t kFormat = 3;  // the newest that this build reads
+
+// The tables that a store gets with their first row.
+struct OptionalTables {
+  bool auth = false;      // format 2. A release that ignored it would serve the data without authentication
+  bool row_hash = false;  // format 3. Derived data, which any release may ignore
+
+  constexpr uint32_t user_version() const {
+    const uint32_t oldest_reader = auth ? 2 : 1;
+    return oldest_reader << 16 | (row_hash ? 3 : oldest_reader);
+  }
+};
 
 // Of SQLite's database header (https://sqlite.org/fileformat2.html, 1.3).
 inline constexpr size_t kUserVersionOffset = 60;

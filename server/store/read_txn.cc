@@ -22,6 +22,7 @@ class SqliteStore::SqliteReadTxn final : public ReadTxn {
   Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit) override {
     return connection_->scan_sizes(from, to, visit);
   }
+  Result<std::vector<RowHash>> row_hashes(RowId from, RowId to) override { return connection_->row_hashes(from, to); }
   Result<Meta> whole_meta() override {
     Meta meta = meta_;
     TRY(connection_->load_blobs(&meta));

@@ -45,6 +45,9 @@ Status SqliteStore::load_meta() {
   TRY_ASSIGN(meta_, writer_->begin_view());
   writer_->end_view();
   TRY(writer_->load_blobs(&meta_));
+  TRY_ASSIGN(tables_.auth, writer_->has_table("auth"));
+  TRY_ASSIGN(tables_.row_hash, writer_->has_table("row_hash"));
+  if (tables_.row_hash) TRY(statements_.prepare_for_row_hashes(*writer_));
   const auto counted = statements_.free_pages.step();
   if (!counted) return fail(counted.error());
   free_pages_.store(static_cast<uint32_t>(statements_.free_pages.integer(0)));

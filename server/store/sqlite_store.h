@@ -9,6 +9,7 @@
 
 #include "base/thread.h"
 #include "store/connection.h"
+#include "store/format.h"
 #include "store/store.h"
 #include "store/vfs.h"
 
@@ -17,11 +18,14 @@ namespace store {
 // The writer's statements.
 struct WriterStatements {
   static Result<WriterStatements> prepare(Connection& connection);
+  Status prepare_for_row_hashes(Connection& connection);  // once their table exists
   Statement begin;
   Statement commit;
   Statement rollback;
   Statement put_row;
   Statement delete_row;
+  Statement put_row_hash;
+  Statement delete_row_hash;
   Statement put_lease;
   Statement delete_lease;
   Statement set_meta;  // without the two blobs, which seldom change
@@ -74,6 +78,7 @@ class SqliteStore final : public Store {
   std::unique_ptr<Connection> writer_;
   WriterStatements statements_;
   Meta meta_;
+  OptionalTables tables_;
   bool write_txn_alive_ = false;
 
   Mutex pool_mutex_;

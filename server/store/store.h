@@ -39,6 +39,14 @@ struct RowView {
   int64_t version = 0;
   int64_t lease = 0;
   std::string_view value;  // empty where a scan was asked for heads only
+  size_t value_size = 0;   // set by such a scan
+};
+
+// A hash that `mvcc` derived from a row. Older releases ignore these, so a row may lack its hash or a hash its row.
+struct RowHash {
+  RowId id = 0;
+  uint64_t hash = 0;
+  friend bool operator==(const RowHash&, const RowHash&) = default;
 };
 
 struct LeaseRow {
@@ -117,6 +125,7 @@ class ReadTxn {
   virtual Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit) {
     return scan(from, to, false, [&](const RowView& row) { return visit(row.id, row.key.size() + row.value.size()); });
   }
+  virtual Result<std::vector<RowHash>> row_hashes(RowId from, RowId to) = 0;  // from <= id < to, in order
   // What else makes up the state of this commit, for snapshots: all of meta, and the lease table.
   virtual Result<Meta> whole_meta() = 0;
   virtual Result<std::vector<LeaseRow>> leases() = 0;
@@ -128,7 +137,8 @@ class WriteTxn {
  public:
   virtual ~WriteTxn() = default;  // rolls back unless committed
   virtual Status put_row(const RowView& row) = 0;
-  virtual Status delete_row(RowId id) = 0;
+  virtual Status put_row_hash(const RowHash& hash) = 0;  // the first one raises the store to format 3
+  virtual Status delete_row(RowId id) = 0;               // and its hash; either may be absent
   // Sees this transaction's own writes.
   virtual Result<std::optional<Row>> row(RowId id) = 0;
   virtual Status put_lease(const LeaseRow& lease) = 0;

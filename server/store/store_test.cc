@@ -328,6 +328,44 @@ TEST_F(StoreTest, TheFirstAuthStateMigratesToFormat2WithinAnyTransaction) {
   }
 }
 
+TEST_F(StoreTest, TheFirstRowHashMigratesToFormat3AndKeepsTheMinimumReader) {
+  for (int variant = 0; variant < 16; ++variant) {
+    SCOPED_TRACE(variant);
+    MemoryDisk disk;
+    test::make_folder(disk);
+    auto store = *open_store(disk);
+    const Bytes large(20'000, 'v');
+    const bool auth_before = (variant & 4) != 0;
+    const bool auth_after = (variant & 8) != 0;
+    Meta meta;
+    meta.auth = SharedBytes(Bytes(10'000, 'a'));
+    if ((variant & 1) != 0) {  // leaves free pages that were never written
+      auto txn = *store->begin();
+      ASSERT_TRUE(txn->put_row({.id = 1, .key = "k", .value = large}) && txn->delete_row(1) && txn->commit());
+    }
+    for (const bool commits : {false, true}) {
+      EXPECT_EQ((*store->read())->row_hashes(0, 9), std::vector<RowHash>());
+      auto txn = *store->begin();
+      ASSERT_TRUE(txn->delete_row(1));
+      ASSERT_TRUE(!auth_before || txn->set_meta(meta));
+      ASSERT_TRUE((variant & 2) == 0 || txn->put_row({.id = 2, .key = "k", .value = large}));
+      for (const RowId id : {2, 3, 4, 9}) ASSERT_TRUE(txn->put_row_hash(test::hash_of(id)));
+      ASSERT_TRUE(!auth_after || txn->set_meta(meta));
+      ASSERT_TRUE(!commits || txn->commit());
+    }
+    store.reset();
+    store = *open_store(disk);
+    {
+      auto txn = *store->begin();
+      ASSERT_TRUE(txn->delete_row(3) && txn->commit());
+    }
+    EXPECT_EQ((*store->read())->row_hashes(2, 9), (std::vector{test::hash_of(2), test::hash_of(4)}));
+    ASSERT_TRUE(test::checkpoint(*store, [](const Mark&) {}));
+    EXPECT_EQ(load_big32(disk.content(kDatabase)->data() + kUserVersionOffset),
+              auth_before || auth_after ? 0x20003u : 0x10003u);
+  }
+}
+
 TEST_F(StoreTest, AnotherSqliteDatabaseIsRefused) {
   { open(); }
   Bytes file = *disk_.content(kDatabase);

@@ -37,6 +37,7 @@ inline Result<std::unique_ptr<Store>> open_store(Disk& disk, std::optional<Mark>
 struct Content {
   Meta meta;
   std::map<RowId, std::tuple<Bytes, int64_t, int64_t, int64_t, Bytes>> rows;
+  std::vector<RowHash> hashes;
   std::vector<LeaseRow> leases;
   friend bool operator==(const Content&, const Content&) = default;
 };
@@ -45,9 +46,12 @@ constexpr int kRowsPerCommit = 4;
 constexpr int kRowsKept = 40;  // older ones are deleted
 
 inline RowId row_id(int commit, int n) { return commit * 16 + n; }
+// The first such row is in commit 5, which therefore migrates the store to format 3.
+inline bool is_large(RowId id) { return id % 11 == 3; }
+inline RowHash hash_of(RowId id) { return {id, ~static_cast<uint64_t>(id)}; }
 inline Bytes value_of(RowId id) {
   // Mostly small, some over several pages.
-  const size_t bytes = id % 11 == 3 ? 9000 + static_cast<size_t>(id % 1000) : static_cast<size_t>(id * 37 % 400);
+  const size_t bytes = is_large(id) ? 9000 + static_cast<size_t>(id % 1000) : static_cast<size_t>(id * 37 % 400);
   SeededRandom random(static_cast<uint64_t>(id));
   Bytes value;
   while (value.size() < bytes) append_integer(value, random.next());
@@ -92,6 +96,7 @@ inline Content content_of(int commit) {
     for (int n = 0; n < kRowsPerCommit; ++n) {
       const Row row = row_of(row_id(c, n));
       content.rows[row.id] = {row.key, row.create_revision, row.version, row.lease, row.value};
+      if (is_large(row.id)) content.hashes.push_back(hash_of(row.id));
     }
   }
   if (commit > 0) content.leases.push_back({.id = 7, .ttl = commit, .remaining = 0});
@@ -102,7 +107,10 @@ inline Content content_of(int commit) {
 // Commit number `commit` on a store that is at `commit` - 1.
 inline Status commit(Store& store, int commit) {
   TRY_ASSIGN(auto txn, store.begin());
-  for (int n = 0; n < kRowsPerCommit; ++n) TRY(txn->put_row(view_of(row_of(row_id(commit, n)))));
+  for (RowId id = row_id(commit, 0); id < row_id(commit, kRowsPerCommit); ++id) {
+    TRY(txn->put_row(view_of(row_of(id))));
+    if (is_large(id)) TRY(txn->put_row_hash(hash_of(id)));
+  }
   for (int c = deleted_up_to(commit - 1) + 1; c <= deleted_up_to(commit); ++c) {
     for (int n = 0; n < kRowsPerCommit; ++n) TRY(txn->delete_row(row_id(c, n)));
   }
@@ -130,6 +138,7 @@ inline Result<Content> read_all(Store& store) {
     content.rows[row.id] = {Bytes(row.key), row.create_revision, row.version, row.lease, Bytes(row.value)};
     return true;
   }));
+  TRY_ASSIGN(content.hashes, txn->row_hashes(0, std::numeric_limits<RowId>::max()));
   txn.reset();
   TRY(static_cast<SqliteStore&>(store).check_integrity());
   return content;

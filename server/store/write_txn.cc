@@ -21,7 +21,14 @@ Result<WriterStatements> WriterStatements::prepare(Connection& connection) {
   return made;
 }
 
-SqliteStore::SqliteWriteTxn::SqliteWriteTxn(SqliteStore& store) : store_(store), meta_(store.meta_) {
+Status WriterStatements::prepare_for_row_hashes(Connection& connection) {
+  TRY_ASSIGN(put_row_hash, connection.prepare("INSERT INTO row_hash VALUES(?1, ?2)"));
+  TRY_ASSIGN(delete_row_hash, connection.prepare("DELETE FROM row_hash WHERE id=?1"));
+  return {};
+}
+
+SqliteStore::SqliteWriteTxn::SqliteWriteTxn(SqliteStore& store)
+    : store_(store), meta_(store.meta_), tables_(store.tables_) {
   store_.write_txn_alive_ = true;
 }
 
@@ -52,7 +59,21 @@ Status SqliteStore::SqliteWriteTxn::put_row(const RowView& row) {
                  .bind(6, row.value));
 }
 
-Status SqliteStore::SqliteWriteTxn::delete_row(RowId id) { return run(store_.statements_.delete_row.bind(1, id)); }
+Status SqliteStore::SqliteWriteTxn::put_row_hash(const RowHash& hash) {
+  TRY(state_);
+  if (!tables_.row_hash) {
+    state_ =
+        create_table("CREATE TABLE row_hash(id INTEGER PRIMARY KEY, hash INTEGER NOT NULL) STRICT", &tables_.row_hash);
+    if (state_) state_ = store_.statements_.prepare_for_row_hashes(*store_.writer_);
+    TRY(state_);
+  }
+  return run(store_.statements_.put_row_hash.bind(1, hash.id).bind(2, static_cast<int64_t>(hash.hash)));
+}
+
+Status SqliteStore::SqliteWriteTxn::delete_row(RowId id) {
+  TRY(run(store_.statements_.delete_row.bind(1, id)));
+  return tables_.row_hash ? run(store_.statements_.delete_row_hash.bind(1, id)) : Status();
+}
 
 Result<std::optional<Row>> SqliteStore::SqliteWriteTxn::row(RowId id) {
   TRY(state_);
@@ -86,17 +107,23 @@ Status SqliteStore::SqliteWriteTxn::set_meta(const Meta& meta) {
   return {};
 }
 
-// The migration to format 2 is part of the transaction, so a crash leaves either format whole.
-Status SqliteStore::SqliteWriteTxn::put_auth(std::string_view state) {
+// The migration is part of the transaction, so a crash leaves either format whole. `exists` is a member of tables_.
+Status SqliteStore::SqliteWriteTxn::create_table(const char* sql, bool* exists) {
   Connection& writer = *store_.writer_;
-  if (meta_.auth.view().empty()) {
-    // The table's root displaces another page, whose old position SQLite then reads. If this transaction allocated it,
-    // it must be in the -wal first: the VFS takes a page that was never written for corruption.
-    TRY(writer.status_of(sqlite3_db_cacheflush(writer.handle())));
-    TRY(writer.run("CREATE TABLE auth(id INTEGER PRIMARY KEY CHECK(id=1), state BLOB NOT NULL) STRICT"));
-    TRY(writer.run("PRAGMA user_version=" + std::to_string(kAuthUserVersion)));
+  // The table's root displaces another page, whose old position SQLite then reads. If this transaction allocated it,
+  // it must be in the -wal first: the VFS takes a page that was never written for corruption.
+  TRY(writer.status_of(sqlite3_db_cacheflush(writer.handle())));
+  TRY(writer.run(sql));
+  *exists = true;
+  return writer.run("PRAGMA user_version=" + std::to_string(tables_.user_version()));
+}
+
+Status SqliteStore::SqliteWriteTxn::put_auth(std::string_view state) {
+  if (!tables_.auth) {
+    TRY(create_table("CREATE TABLE auth(id INTEGER PRIMARY KEY CHECK(id=1), state BLOB NOT NULL) STRICT",
+                     &tables_.auth));
   }
-  TRY_ASSIGN(auto insert, writer.prepare("INSERT OR REPLACE INTO auth VALUES(1, ?1)"));
+  TRY_ASSIGN(auto insert, store_.writer_->prepare("INSERT OR REPLACE INTO auth VALUES(1, ?1)"));
   return insert.bind(1, state).run();
 }
 
@@ -113,6 +140,7 @@ Status SqliteStore::SqliteWriteTxn::commit() {
   store_.write_txn_alive_ = false;
   store_.free_pages_.store(free);
   store_.meta_ = std::move(meta_);
+  store_.tables_ = tables_;
   return {};
 }
 

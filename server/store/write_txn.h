@@ -9,6 +9,7 @@ class SqliteStore::SqliteWriteTxn final : public WriteTxn {
   explicit SqliteWriteTxn(SqliteStore& store);
   ~SqliteWriteTxn() override;
   Status put_row(const RowView& row) override;
+  Status put_row_hash(const RowHash& hash) override;
   Status delete_row(RowId id) override;
   Result<std::optional<Row>> row(RowId id) override;
   Status put_lease(const LeaseRow& lease) override;
@@ -19,9 +20,11 @@ class SqliteStore::SqliteWriteTxn final : public WriteTxn {
  private:
   Status run(Statement& statement);
   Status put_auth(std::string_view state);
+  Status create_table(const char* sql, bool* exists);
   void rollback();
   SqliteStore& store_;
   Meta meta_;
+  OptionalTables tables_;
   // After an error SQLite may have rolled back by itself, and a statement after that would be a transaction of its own.
   Status state_;
   bool committed_ = false;
