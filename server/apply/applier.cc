@@ -272,6 +272,8 @@ Result<Applier::Slice> Applier::step() {
     return slice;
   }
   TRY_ASSIGN(slice.more, state.vacuum());
+  if (slice.more) return slice;
+  TRY_ASSIGN(slice.more, state.parts.mvcc.repair_hashes());
   return slice;
 }
 

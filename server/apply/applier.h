@@ -83,7 +83,7 @@ class Applier {
   void replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc);
   store::Store& store() const;
 
-  // A slice (about 2 ms at most) of compaction and vacuum; outcomes of physical compactions that are finished now.
+  // A slice (about 2 ms at most) of compaction, vacuum or hash repair; outcomes of finished physical compactions.
   // `more`: there is more to do. kResourceExhausted (disk full): nothing was done, may be called again.
   struct Slice {
     bool more = false;

@@ -210,6 +210,19 @@ TEST(Vacuum, GivesPagesBackOnlyWhenManyAreFree) {
   EXPECT_EQ(machine.settle(), "error: full");
 }
 
+TEST(HashRepair, RunsBetweenBatchesAndIsRetriedOnAFullDisk) {
+  Machine machine;
+  for (const char* key : {"a", "b"}) machine.run(put(key, std::string(600'000, 'v')));
+  const auto hashes = std::exchange(machine.content->hashes, {});
+  ASSERT_EQ(hashes.size(), 2u);
+  machine.open();
+  machine.store().fail(3, {Code::kResourceExhausted, "full"});
+  EXPECT_EQ(machine.settle(), "error: full");
+  EXPECT_TRUE(machine.content->hashes.empty());
+  EXPECT_EQ(machine.settle(), "");
+  EXPECT_EQ(machine.content->hashes, hashes);
+}
+
 TEST(Alarm, NoSpaceRefusesWhatGrows) {
   Machine machine;
   machine.run(put("a", "1"));

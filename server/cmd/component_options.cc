@@ -47,6 +47,7 @@ member::Options member_options(const config::Options& from) {
   to.snapshot_count = from.snapshot_count;
   to.quota_bytes = from.quota_backend_bytes < 0 ? std::numeric_limits<int64_t>::max() : from.quota_backend_bytes;
   to.cache_bytes = from.cache_bytes;
+  to.index_load_threads = 3;  // more would only wait for the thread that builds the index
   to.auth_token_ttl = from.auth_token_ttl;
   to.auto_compaction = {static_cast<member::AutoCompaction::Mode>(from.auto_compaction.mode),
                         from.auto_compaction.period, from.auto_compaction.revisions};

@@ -29,6 +29,13 @@ std::span<const Stamp> KeyIndex::Entry::older() const {
   return std::span<const Stamp>(older_->stamps).subspan(older_->first);
 }
 
+void KeyIndex::Entry::set(const Newest& newest) {
+  create_revision_ = newest.create_revision;
+  version_ = newest.version;
+  lease_ = newest.lease;
+  hash_ = newest.hash;
+}
+
 void KeyIndex::Entry::push(Stamp stamp) {
   CHECK(stamp.id() > head_.id(), stamp.id(), head_.id());
   if (!older_) older_ = std::make_unique<History>();
@@ -72,8 +79,10 @@ Found KeyIndex::Entry::at(int64_t revision) const {
 }
 
 KeyIndex::~KeyIndex() {
-  WriteLock lock(lock_);
-  for (Entry* entry : tree_) Entry::destroy(entry);
+  each({.from = {}, .to = {}, .single = false, .unbounded = true}, [](Entry& entry) {
+    Entry::destroy(&entry);
+    return true;
+  });
 }
 
 bool KeyIndex::find_at(std::string_view key, int64_t revision, Found* found) const {
@@ -83,6 +92,20 @@ bool KeyIndex::find_at(std::string_view key, int64_t revision, Found* found) con
   const Entry* entry = table_.find(key, hash);
   *found = entry == nullptr ? Found{} : entry->at(revision);
   return true;
+}
+
+bool KeyIndex::count(const Interval& interval, int64_t revision, int64_t* count) const {
+  *count = 0;
+  if (interval.single) return walk(interval, revision, false, [&](std::string_view, const Found&) { return ++*count; });
+  const auto add_unchanged = [&](int64_t live, int64_t changed) {
+    if (changed > revision) return false;
+    *count += live;
+    return true;
+  };
+  return scan(interval, revision, false, add_unchanged, [&](const Entry& entry) {
+    if (entry.at(revision).id != 0) ++*count;
+    return true;
+  });
 }
 
 KeyIndex::Entry* KeyIndex::find(std::string_view key) const { return table_.find(key, KeyTable<Entry>::hash(key)); }
@@ -95,12 +118,8 @@ void KeyIndex::stage_put(std::string_view key, Entry* entry, store::RowId id, co
   }
   entry = Entry::make(key);
   entry->head_ = Stamp(id, false);
-  entry->create_revision_ = newest.create_revision;
-  entry->version_ = newest.version;
-  entry->lease_ = newest.lease;
-  entry->hash_ = newest.hash;
+  entry->set(newest);
   undo_.push_back({entry, {}, {}, true});
-  ++live_;
   const uint64_t hash = KeyTable<Entry>::hash(key);
   WriteLock lock(lock_);
   tree_.insert(entry);
@@ -108,7 +127,7 @@ void KeyIndex::stage_put(std::string_view key, Entry* entry, store::RowId id, co
 }
 
 void KeyIndex::remove(Entry* entry) {
-  tree_.erase(tree_.find(entry->key()));
+  tree_.erase(entry);
   table_.erase(entry, KeyTable<Entry>::hash(entry->key()));
   Entry::destroy(entry);
 }
@@ -122,12 +141,10 @@ void KeyIndex::stage_erase(Entry& entry, store::RowId id) {
 void KeyIndex::stage(Entry* entry, Stamp stamp, const Newest& newest) {
   undo_.push_back(
       {entry, entry->head_, {entry->create_revision_, entry->version_, entry->lease_, entry->hash_}, false});
-  live_ += (stamp.tombstone() ? 0 : 1) - (entry->alive() ? 1 : 0);
+  const bool was_alive = entry->alive();
   entry->push(stamp);
-  entry->create_revision_ = newest.create_revision;
-  entry->version_ = newest.version;
-  entry->lease_ = newest.lease;
-  entry->hash_ = newest.hash;
+  entry->set(newest);
+  if (entry->alive() != was_alive) tree_.toggled(*entry);
 }
 
 std::vector<Stamp> KeyIndex::droppable(const Entry& entry, int64_t compacted, store::RowId above, size_t max) {
@@ -159,65 +176,25 @@ void KeyIndex::forget(std::span<const Trim> trims, int64_t compacted) {
   }
 }
 
-namespace {
-
-// Big-endian, so that it compares as the bytes do.
-uint64_t first_bytes(std::string_view bytes) {
-  char raw[8] = {};
-  std::memcpy(raw, bytes.data(), std::min<size_t>(bytes.size(), 8));
-  uint64_t value;
-  std::memcpy(&value, raw, sizeof value);
-  return __builtin_bswap64(value);
-}
-
-size_t common_prefix(std::string_view a, std::string_view b) {
-  return static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
-}
-
-}  // namespace
-
-void KeyIndex::load_row(const store::RowView& row, std::vector<Sortable>* entries) {
-  const Stamp stamp(row.id, row.version == 0);
-  const uint64_t hash = KeyTable<Entry>::hash(row.key);
-  Entry* entry = table_.find(row.key, hash);
-  if (entry != nullptr) {
-    entry->push(stamp);
-  } else {
-    entry = Entry::make(row.key);
+std::pair<KeyIndex::Entry*, bool> KeyIndex::load_row(std::string_view key, uint64_t key_hash, Stamp stamp,
+                                                     const Newest& newest) {
+  Entry* entry = table_.find(key, key_hash);
+  const bool is_new = entry == nullptr;
+  if (is_new) {
+    entry = Entry::make(key);
     entry->head_ = stamp;
-    table_.insert(entry, hash);
-    entries->emplace_back(0, entry);
+    table_.insert(entry, key_hash);
+  } else {
+    entry->push(stamp);
   }
-  entry->create_revision_ = row.create_revision;
-  entry->version_ = row.version;
-  entry->lease_ = row.lease;
+  entry->set(newest);
+  return {entry, is_new};
 }
 
-Status KeyIndex::load(store::ReadTxn& txn) {
-  CHECK(tree_.empty());
-  // Rows come in the order of revisions; the table finds the earlier rows of a key.
-  std::vector<Sortable> entries;
-  const Status scanned = txn.scan(0, std::numeric_limits<store::RowId>::max(), true, [&](const store::RowView& row) {
-    load_row(row, &entries);
-    return true;
-  });
-
-  // The tree is built from sorted entries, which takes a third of the time of inserting one by one and leaves its nodes
-  // full. The 8 bytes behind the prefix of all keys decide nearly every comparison without touching the entries.
-  size_t prefix = entries.empty() ? 0 : entries.front().second->key().size();
-  for (const auto& [first, entry] : entries) {
-    prefix = std::min(prefix, common_prefix(entry->key(), entries.front().second->key()));
-  }
-  for (auto& [first, entry] : entries) first = first_bytes(entry->key().substr(prefix));
-  std::sort(entries.begin(), entries.end(), [](const Sortable& a, const Sortable& b) {
-    return a.first != b.first ? a.first < b.first : a.second->key() < b.second->key();
-  });
-  for (const auto& [first, entry] : entries) {
-    tree_.insert(tree_.end(), entry);
-    if (entry->alive()) ++live_;
-  }
-  live_published_.store(live_, std::memory_order_relaxed);
-  return scanned;
+void KeyIndex::finish_load(std::span<Entry* const> sorted) {
+  WriteLock lock(lock_);
+  tree_.assign(sorted);
+  live_published_.store(tree_.live(), std::memory_order_relaxed);
 }
 
 }  // namespace mvcc

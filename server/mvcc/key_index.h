@@ -9,24 +9,22 @@
 // revisions.
 #pragma once
 
-// absl's headers define some of the same annotation macros (to the same meaning), which is fine in this order only.
-// clang-format off
-#include "base/thread.h"
-#include <absl/container/btree_set.h>
-// clang-format on
-
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/result.h"
+#include "base/thread.h"
 #include "mvcc/key_table.h"
+#include "mvcc/key_tree.h"
 #include "mvcc/revision.h"
 #include "store/store.h"
 
@@ -73,6 +71,13 @@ struct Found {
 
 class KeyIndex {
  public:
+  struct Newest {
+    int64_t create_revision = 0;
+    int64_t version = 0;
+    int64_t lease = 0;
+    uint64_t hash = 0;
+  };
+
   class Entry {
    public:
     std::string_view key() const { return {reinterpret_cast<const char*>(this) + kKeyOffset, key_size_}; }
@@ -85,7 +90,9 @@ class KeyIndex {
     bool may_drop(int64_t compacted) const {
       return older_ != nullptr || (head_.tombstone() && head_.revision() < compacted);
     }
-    uint64_t hash() const { return hash_; }  // content_hash_of() the newest; 0: not known (not written since the start)
+    // content_hash_of() the newest row; 0: not known. Apply thread only, so it changes without the lock.
+    uint64_t hash() const { return hash_; }
+    void set_hash(uint64_t hash) { hash_ = hash; }
 
    private:
     friend class KeyIndex;
@@ -107,6 +114,7 @@ class KeyIndex {
     static Entry* make(std::string_view key);
     static void destroy(Entry* entry);
     std::span<const Stamp> older() const;
+    void set(const Newest& newest);
     void push(Stamp stamp);           // the head becomes history
     void pop();                       // the reverse
     bool forget(store::RowId up_to);  // all revisions up to this one; true: nothing is left
@@ -118,16 +126,21 @@ class KeyIndex {
   KeyIndex(const KeyIndex&) = delete;
   KeyIndex& operator=(const KeyIndex&) = delete;
 
-  // Fills an empty index, which nobody else knows yet, from all rows.
-  Status load(store::ReadTxn& txn) NO_THREAD_SAFETY_ANALYSIS;
+  // --- loading (mvcc/index_loader.h), before the index is shared
+  void prefetch(uint64_t key_hash) const NO_THREAD_SAFETY_ANALYSIS { table_.prefetch(key_hash); }
+  // Rows come in the order of their IDs. Returns the key's entry, and whether this row created it.
+  std::pair<Entry*, bool> load_row(std::string_view key, uint64_t key_hash, Stamp stamp,
+                                   const Newest& newest) NO_THREAD_SAFETY_ANALYSIS;
+  void finish_load(std::span<Entry* const> sorted) EXCLUDES(lock_);  // all entries, in key order
 
   // --- any thread; false: `revision` is below what compaction left (see forget)
   bool find_at(std::string_view key, int64_t revision, Found* found) const EXCLUDES(lock_);
-  // One slice of the keys alive at `revision`, in order: visit(key, found). `resume` is the first key of the next
-  // slice, empty at the start; `done` tells the end.
+  // The keys alive at `revision`, in either order, until visit(key, found) returns false. It runs under the lock.
   template <class Visit>
-  bool walk(const Interval& interval, int64_t revision, std::string* resume, bool* done, Visit&& visit) const
-      EXCLUDES(lock_);
+  bool walk(const Interval& interval, int64_t revision, bool descending, Visit&& visit) const EXCLUDES(lock_);
+  // The number of keys alive at `revision`. Takes logarithmic time, plus a leaf for each key that was created or
+  // deleted after that revision.
+  bool count(const Interval& interval, int64_t revision, int64_t* count) const EXCLUDES(lock_);
   int64_t live_published() const { return live_published_.load(std::memory_order_relaxed); }
 
   // --- apply thread
@@ -136,19 +149,13 @@ class KeyIndex {
   template <class Visit>
   void each(const Interval& interval, Visit&& visit) const NO_THREAD_SAFETY_ANALYSIS;
 
-  struct Newest {
-    int64_t create_revision = 0;
-    int64_t version = 0;
-    int64_t lease = 0;
-    uint64_t hash = 0;
-  };
   // `entry`: what find(key) said.
   void stage_put(std::string_view key, Entry* entry, store::RowId id, const Newest& newest) EXCLUDES(lock_);
   void stage_erase(Entry& entry, store::RowId id) EXCLUDES(lock_);
   // Ends the batch: keeps what is staged, or takes it out again, newest first. Each staged write is told with the row
   // that it replaced (0: none) or with its own.
   template <class Visit>
-  void accept(Visit&& replaced) EXCLUDES(lock_);
+  void accept(Visit&& replaced) NO_THREAD_SAFETY_ANALYSIS;
   template <class Visit>
   void undo(Visit&& staged) EXCLUDES(lock_);
 
@@ -165,13 +172,6 @@ class KeyIndex {
  private:
   static constexpr size_t kUndoKept = 16384;  // capacity that a batch leaves to the next one
 
-  struct Less {
-    using is_transparent = void;
-    bool operator()(const Entry* a, const Entry* b) const { return a->key() < b->key(); }
-    bool operator()(const Entry* a, std::string_view b) const { return a->key() < b; }
-    bool operator()(std::string_view a, const Entry* b) const { return a < b->key(); }
-  };
-  using Tree = absl::btree_set<Entry*, Less>;
   // How an entry was before a staged write.
   struct Undo {
     Entry* entry;
@@ -180,43 +180,68 @@ class KeyIndex {
     bool fresh;  // there was no entry
   };
 
-  // An entry with the first bytes of its key that differ from others', to sort by.
-  using Sortable = std::pair<uint64_t, Entry*>;
-  void load_row(const store::RowView& row, std::vector<Sortable>* entries) NO_THREAD_SAFETY_ANALYSIS;
+  static TreeScan scan_of(const Interval& interval) {
+    return {.from = interval.from, .to = interval.unbounded ? std::nullopt : std::optional(interval.to)};
+  }
+  // KeyTree::scan in slices, each under the lock. The interval is not a single key.
+  template <class Skip, class Visit>
+  bool scan(const Interval& interval, int64_t revision, bool descending, Skip&& skip, Visit&& visit) const
+      EXCLUDES(lock_);
   void stage(Entry* entry, Stamp stamp, const Newest& newest) REQUIRES(lock_);
   void remove(Entry* entry) REQUIRES(lock_);
 
   mutable RwLock lock_;
-  Tree tree_ GUARDED_BY(lock_);              // for ranges
+  KeyTree<Entry> tree_ GUARDED_BY(lock_);    // for ranges
   KeyTable<Entry> table_ GUARDED_BY(lock_);  // for single keys
   int64_t floor_ GUARDED_BY(lock_) = -1;     // reads below it are refused
   std::vector<Undo> undo_;                   // apply thread
-  int64_t live_ = 0;                         // apply thread; staged included
   std::atomic<int64_t> live_published_ = 0;
 };
 
-template <class Visit>
-bool KeyIndex::walk(const Interval& interval, int64_t revision, std::string* resume, bool* done, Visit&& visit) const {
-  ReadLock lock(lock_);
-  if (revision < floor_) return false;
-  *done = true;
-  auto at = tree_.lower_bound(resume->empty() ? interval.from : std::string_view(*resume));
-  for (int seen = 0; at != tree_.end() && interval.reaches((*at)->key()); ++at, ++seen) {
-    if (seen == kSliceKeysMax) {
-      resume->assign((*at)->key());
-      *done = false;
-      break;
+template <class Skip, class Visit>
+bool KeyIndex::scan(const Interval& interval, int64_t revision, bool descending, Skip&& skip, Visit&& visit) const {
+  TreeScan slice = scan_of(interval);
+  slice.descending = descending;
+  for (std::string boundary;;) {
+    slice.budget = kSliceKeysMax;
+    ReadLock lock(lock_);
+    if (revision < floor_) return false;
+    tree_.scan(&slice, skip, visit);
+    if (!slice.resume) return true;
+    boundary = std::move(*slice.resume);
+    slice.resume.reset();
+    if (descending) {
+      slice.to = boundary;
+    } else {
+      slice.from = boundary;
     }
-    if (const Found found = (*at)->at(revision); found.id != 0) visit((*at)->key(), found);
   }
-  return true;
+}
+
+template <class Visit>
+bool KeyIndex::walk(const Interval& interval, int64_t revision, bool descending, Visit&& visit) const {
+  if (interval.single) {
+    Found found;
+    if (!find_at(interval.from, revision, &found)) return false;
+    if (found.id != 0) visit(interval.from, found);
+    return true;
+  }
+  const auto all_deleted = [revision](int64_t live, int64_t changed) { return live == 0 && changed <= revision; };
+  return scan(interval, revision, descending, all_deleted, [&](const Entry& entry) {
+    const Found found = entry.at(revision);
+    return found.id == 0 || visit(entry.key(), found);
+  });
 }
 
 template <class Visit>
 void KeyIndex::each(const Interval& interval, Visit&& visit) const {
-  for (auto at = tree_.lower_bound(interval.from); at != tree_.end() && interval.reaches((*at)->key()); ++at) {
-    if (!visit(**at)) return;
+  if (interval.single) {
+    if (Entry* entry = find(interval.from)) visit(*entry);
+    return;
   }
+  TreeScan all = scan_of(interval);
+  const auto never = [](int64_t, int64_t) { return false; };
+  tree_.scan(&all, never, visit);
 }
 
 template <class Visit>
@@ -224,7 +249,7 @@ void KeyIndex::accept(Visit&& replaced) {
   for (const Undo& undo : undo_) replaced(undo.fresh ? store::RowId{0} : undo.head.id());
   undo_.clear();
   if (undo_.capacity() > kUndoKept) undo_.shrink_to_fit();
-  live_published_.store(live_, std::memory_order_relaxed);
+  live_published_.store(tree_.live(), std::memory_order_relaxed);
 }
 
 template <class Visit>
@@ -236,17 +261,15 @@ void KeyIndex::undo(Visit&& staged) {
       undo_.pop_back();
       Entry& entry = *undo.entry;
       staged(entry.head().id());
-      live_ += (!undo.fresh && !undo.head.tombstone() ? 1 : 0) - (entry.alive() ? 1 : 0);
       if (undo.fresh) {
         remove(&entry);
         continue;
       }
+      const bool was_alive = entry.alive();
       entry.pop();
+      if (entry.alive() != was_alive) tree_.toggled(entry);
       CHECK(entry.head().id() == undo.head.id(), entry.head().id(), undo.head.id());
-      entry.create_revision_ = undo.newest.create_revision;
-      entry.version_ = undo.newest.version;
-      entry.lease_ = undo.newest.lease;
-      entry.hash_ = undo.newest.hash;
+      entry.set(undo.newest);
     }
   }
 }

@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <random>
+#include <set>
 
 #include "mvcc/key_table.h"
 
@@ -87,6 +88,99 @@ TEST(KeyIndex, UndoesALargeBatchAndIsEmptyAfter) {
   int left = 0;
   index.each(Interval::of("", std::string_view("\0", 1)), [&](KeyIndex::Entry&) { return ++left > 0; });
   EXPECT_EQ(left, 0);
+}
+
+// The live keys of each revision, next to an index with enough keys for several slices.
+class IndexAndModel {
+ public:
+  explicit IndexAndModel(uint64_t seed) : random_(seed), live_(2) {}
+
+  void stage_revision() {
+    std::set<std::string> live = live_.back();
+    Revision at{std::ssize(live_), 0};
+    for (uint64_t writes = random_() % 4 == 0 ? 900 : 3; writes > 0; --writes) {
+      const std::string key = any_key();
+      index_.stage_put(key, index_.find(key), row_id({at.main, at.sub++}), {});
+      live.insert(key);
+    }
+    auto key = live.lower_bound(any_key());
+    for (uint64_t deletes = random_() % 4 == 0 ? 500 : 2; deletes > 0 && key != live.end(); --deletes) {
+      index_.stage_erase(*index_.find(*key), row_id({at.main, at.sub++}));
+      key = live.erase(key);
+    }
+    live_.push_back(std::move(live));
+  }
+
+  void end_batch(bool commits) {
+    if (commits) {
+      index_.accept([](store::RowId) {});
+      published_ = live_.size();
+    } else {
+      index_.undo([](store::RowId) {});
+      live_.resize(published_);
+    }
+    EXPECT_EQ(index_.live_published(), std::ssize(live_.back()));
+  }
+
+  void compact() {
+    compacted_ = any_revision();
+    std::vector<KeyIndex::Trim> trims;
+    index_.each(Interval::of("", std::string_view("\0", 1)), [&](KeyIndex::Entry& entry) {
+      for (const Stamp stamp : KeyIndex::droppable(entry, compacted_, 0, SIZE_MAX))
+        trims.push_back({&entry, stamp.id()});
+      return true;
+    });
+    index_.forget(trims, compacted_);
+    int64_t count = 0;
+    EXPECT_TRUE(trims.empty() || !index_.count(Interval::of("0", "9"), compacted_ - 1, &count));
+  }
+
+  void check_a_range() {
+    const std::string from = any_key();
+    const std::string end = random_() % 3 == 0 ? std::string(1, '\0') : any_key();
+    const Interval interval = Interval::of(from, end);
+    const int64_t revision = any_revision();
+    const std::set<std::string>& live = live_[static_cast<size_t>(revision)];
+    std::vector<std::string> expected;
+    for (auto key = live.lower_bound(from); key != live.end() && interval.reaches(*key); ++key)
+      expected.push_back(*key);
+    int64_t count = -1;
+    ASSERT_TRUE(index_.count(interval, revision, &count));
+    ASSERT_EQ(count, std::ssize(expected));
+
+    const bool descending = random_() % 2 == 0;
+    std::vector<std::string> listed;
+    ASSERT_TRUE(index_.walk(interval, revision, descending, [&](std::string_view key, const Found&) {
+      listed.emplace_back(key);
+      return true;
+    }));
+    if (descending) std::ranges::reverse(listed);
+    ASSERT_EQ(listed, expected);
+  }
+
+ private:
+  std::string any_key() { return std::to_string(random_() % 3000); }
+  int64_t any_revision() { return std::uniform_int_distribution(compacted_, std::ssize(live_) - 1)(random_); }
+
+  std::mt19937_64 random_;
+  KeyIndex index_;
+  std::vector<std::set<std::string>> live_;  // by revision
+  size_t published_ = 2;
+  int64_t compacted_ = 1;
+};
+
+TEST(KeyIndex, CountsEveryRevisionThroughStagingRollbackAndCompaction) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    IndexAndModel both(seed);
+    for (int batch = 0; batch < 40; ++batch) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", batch " + std::to_string(batch));
+      for (int revision = 0; revision <= batch % 2; ++revision) both.stage_revision();
+      for (int i = 0; i < 4; ++i) ASSERT_NO_FATAL_FAILURE(both.check_a_range());
+      both.end_batch(batch % 3 != 1);
+      if (batch % 5 == 4) both.compact();
+      for (int i = 0; i < 4; ++i) ASSERT_NO_FATAL_FAILURE(both.check_a_range());
+    }
+  }
 }
 
 }  // namespace

@@ -30,6 +30,12 @@ class KeyTable {
     return nullptr;
   }
 
+  void prefetch(uint64_t hash) const {
+    const Part& part = parts_[hash >> kPartShift];
+    __builtin_prefetch(part.slots.get() + (tag_of(hash) & part.mask));
+    asm volatile("");  // GCC would find that this function has no effect, and drop its calls
+  }
+
   // The key must not be there yet.
   void insert(Entry* entry, uint64_t hash) {
     Part& part = parts_[hash >> kPartShift];

@@ -32,6 +32,7 @@ class Member {
 
   Mvcc& mvcc() { return *mvcc_; }
   store::Store& store() { return *store_; }
+  MemoryDisk& disk() { return disk_; }
   FakeStore& fake() { return dynamic_cast<FakeStore&>(*store_); }
   bool fail_commit = false;  // the transaction is given up instead
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "mvcc/content_hash.h"
+#include "mvcc/index_loader.h"
 #include "mvcc/parts.h"
 
 namespace mvcc {
@@ -15,15 +16,15 @@ class StoredMvcc final : public Mvcc {
         writer_(parts_, store.meta().content_hash - auth_hash_of(store.meta().auth.view())),
         compactor_(parts_, options, store.meta().compaction_finished) {}
 
-  Status load(const std::function<void(std::string_view key, int64_t lease)>& on_key) {
+  Status load(const Options& options, const std::function<void(std::string_view key, int64_t lease)>& on_key) {
     const store::Meta& meta = parts_.store.meta();
     {
       MutexLock lock(parts_.mutex);
       parts_.step = {meta.revision, meta.compacted, meta.applied_index, meta.applied_term};
     }
-    TRY_ASSIGN(const std::unique_ptr<store::ReadTxn> view, parts_.store.read());
-    TRY(parts_.index.load(*view));
-    if (!on_key) return {};
+    IndexLoader loader(parts_.store, options, parts_.index);
+    TRY_ASSIGN(repairs_, loader.load());
+    if (!on_key || !loader.saw_leases()) return {};
     parts_.index.each({.from = {}, .to = {}, .single = false, .unbounded = true}, [&](const KeyIndex::Entry& entry) {
       if (entry.alive() && entry.lease() != 0) on_key(entry.key(), entry.lease());
       return true;
@@ -51,12 +52,14 @@ class StoredMvcc final : public Mvcc {
   Result<bool> compact_step(store::WriteTxn& txn, int rows_max) override {
     return compactor_.step(txn, parts_.published().compacted, rows_max);
   }
+  Result<bool> repair_hashes() override { return repairs_.step(parts_.store, parts_.index); }
   uint64_t content_hash() const override { return writer_.content_hash(); }
 
  private:
   Parts parts_;
   StagingWriter writer_;
   Compactor compactor_;
+  HashRepairs repairs_;
 };
 
 }  // namespace
@@ -64,7 +67,7 @@ class StoredMvcc final : public Mvcc {
 Result<std::unique_ptr<Mvcc>> Mvcc::open(store::Store& store, const Options& options,
                                          const std::function<void(std::string_view key, int64_t lease)>& on_key) {
   auto mvcc = std::make_unique<StoredMvcc>(store, options);
-  TRY(mvcc->load(on_key));
+  TRY(mvcc->load(options, on_key));
   return mvcc;
 }
 

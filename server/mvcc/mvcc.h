@@ -37,6 +37,10 @@ struct Options {
   int compaction_visited_keys_max = 4096;
   size_t compaction_noted_rows_max = 4096;
   size_t compaction_heap_rows_max = 500'000;
+  // Loading the index: threads that read ahead (none in the simulator), and the share of the store each reads at a
+  // time.
+  int load_threads = 0;
+  int64_t load_part_bytes = 4 << 20;
 };
 
 // Texts that clients match on.
@@ -58,6 +62,10 @@ class Reader {
   // Fills all but the header. Errors: kOutOfRange with the two texts above; kDataLoss.
   // header.revision of a range is at().revision, whatever request.revision says.
   virtual Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) = 0;
+  // As range(), for a caller that does not need response.count, which may then stop just above the limit.
+  virtual Status range_uncounted(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) {
+    return range(request, response);
+  }
   // The key as it was at `revision` (0: latest); null: absent then.
   virtual Result<KeyValuePtr> get(std::string_view key, int64_t revision) = 0;
   // History for watchers: rows of revisions from..to (both included) in order, all rows of one revision in one batch;
@@ -131,6 +139,10 @@ class Mvcc {
   // the commit is known to be good: at the next publish(), begin() or compact_step(). If the commit failed: rollback(),
   // as for a batch.
   virtual Result<bool> compact_step(store::WriteTxn& txn, int rows_max) = 0;
+
+  // Adds and removes stored row hashes (mvcc/row_hashes.h) that another release left out of date, in one short
+  // transaction of its own. True: more remain. Apply thread, between batches.
+  virtual Result<bool> repair_hashes() = 0;
 
   // Sum (mod 2^64) of content_hash_of() over the latest live key-values: equal on members with equal content at an
   // equal revision, however far compaction got. The caller stores it in meta.content_hash, which open() starts from.

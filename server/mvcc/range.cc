@@ -40,13 +40,20 @@ bool limit_cuts_first(const RangeRequest& request) {
   return in_key_order && !has_filters(request);
 }
 
-// `keep_max` < 0: all. False: the revision is forgotten.
-bool collect(const KeyIndex& index, int64_t revision, const RangeRequest& request, int64_t keep_max, bool keep_keys,
+// The limit applies to the keys from the last one backwards.
+bool limit_cuts_from_the_end(const RangeRequest& request) {
+  return request.sort_target() == RangeRequest::KEY && request.sort_order() == RangeRequest::DESCEND &&
+         !has_filters(request);
+}
+
+// The keys that the response may contain, in ascending order, and the count of all. False: the revision is forgotten.
+bool collect(const KeyIndex& index, int64_t revision, const RangeRequest& request, Count count, bool keep_keys,
              Collected* out) {
   const Interval interval = Interval::of(request.key(), request.range_end());
-  const auto visit = [&](std::string_view key, const Found& found) {
-    ++out->count;
-    if (keep_max >= 0 && static_cast<int64_t>(out->items.size()) >= keep_max) return;
+  if (request.count_only()) return index.count(interval, revision, &out->count);
+  const bool backwards = limit_cuts_from_the_end(request);
+  const int64_t limit = request.limit() > 0 && (backwards || limit_cuts_first(request)) ? request.limit() : INT64_MAX;
+  const auto keep = [&](std::string_view key, const Found& found) {
     Item item{.found = found};
     if (keep_keys) {
       item.key_at = out->keys.size();
@@ -54,18 +61,11 @@ bool collect(const KeyIndex& index, int64_t revision, const RangeRequest& reques
       out->keys += key;
     }
     out->items.push_back(item);
+    return ++out->count <= limit;  // one key beyond the limit shows that there are more
   };
-  if (interval.single) {
-    Found found;
-    if (!index.find_at(interval.from, revision, &found)) return false;
-    if (found.id != 0) visit(interval.from, found);
-    return true;
-  }
-  std::string resume;
-  for (bool done = false; !done;) {
-    if (!index.walk(interval, revision, &resume, &done, visit)) return false;
-  }
-  return true;
+  if (!index.walk(interval, revision, backwards, keep)) return false;
+  if (backwards) std::reverse(out->items.begin(), out->items.end());
+  return out->count <= limit || count == Count::kUpToLimit || index.count(interval, revision, &out->count);
 }
 
 // Of rows that are not their key's newest the index knows no more than the id.
@@ -168,10 +168,12 @@ Result<bool> fill_values(const Source& source, int64_t revision, const std::vect
   std::vector<store::RowId> ids;
   ids.reserve(missing.size());
   for (const auto& [id, i] : missing) ids.push_back(id);
+  const bool single = items.size() == 1;
+  const ValueCache::Sample cached = single ? ValueCache::Sample() : source.cache.sample_of_range();
   return source.rows.load(revision, ids, false, [&](size_t i, const store::RowView& row) {
     const uint32_t place = missing[i].second;
     fill_row(row, response->mutable_kvs(static_cast<int>(place)));
-    if (items[place].found.newest) source.cache.put(row.id, make_key_value(row), items.size() == 1);
+    if (items[place].found.newest && cached.includes(i)) source.cache.put(row.id, make_key_value(row), single);
   });
 }
 
@@ -211,7 +213,7 @@ Result<bool> load_value(const Source& source, int64_t revision, const Found& fou
   return there;
 }
 
-Result<bool> execute_range(const Source& source, int64_t revision, const RangeRequest& request,
+Result<bool> execute_range(const Source& source, int64_t revision, const RangeRequest& request, Count count,
                            RangeResponse* response) {
   if (!RangeRequest::SortOrder_IsValid(request.sort_order()) ||
       !RangeRequest::SortTarget_IsValid(request.sort_target())) {
@@ -221,15 +223,8 @@ Result<bool> execute_range(const Source& source, int64_t revision, const RangeRe
   const bool by_value = request.sort_target() == RangeRequest::VALUE;
   const bool answer_from_index = request.keys_only() && !by_value;
 
-  // One more than the limit where that is enough to know whether there is more.
-  int64_t keep_max = -1;
-  if (request.count_only()) {
-    keep_max = 0;
-  } else if (limit > 0 && limit_cuts_first(request)) {
-    keep_max = limit < INT64_MAX ? limit + 1 : limit;
-  }
   Collected collected;
-  if (!collect(source.index, revision, request, keep_max, answer_from_index, &collected)) return false;
+  if (!collect(source.index, revision, request, count, answer_from_index, &collected)) return false;
   response->set_count(collected.count);
   if (request.count_only()) return true;
 

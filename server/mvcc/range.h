@@ -35,9 +35,11 @@ void fill(const KeyValue& from, mvccpb::KeyValue* to);
 // The key-value with this row id; see Rows::load for false.
 Result<bool> load_value(const Source& source, int64_t revision, const Found& found, KeyValuePtr* kv);
 
+enum class Count : uint8_t { kExact, kUpToLimit };
+
 // Answers the request at `revision` (> 0; request.revision is not looked at). False: as Rows::load; `response` is then
 // unfinished. kInvalidArgument: sort_order or sort_target is no value of its enum.
 Result<bool> execute_range(const Source& source, int64_t revision, const etcdserverpb::RangeRequest& request,
-                           etcdserverpb::RangeResponse* response);
+                           Count count, etcdserverpb::RangeResponse* response);
 
 }  // namespace mvcc

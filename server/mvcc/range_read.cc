@@ -9,6 +9,7 @@ namespace {
 
 constexpr int64_t kPageBytes = int64_t{256} * 1024;  // what a page aims at
 constexpr int64_t kPageGrowth = 4;                   // in keys, from one page to the next, at most
+constexpr int64_t kKeyValueBytes = 16;               // an encoded key-value without its key and value, roughly
 constexpr int64_t kBlockKeys =
     int64_t{16} * 1024;  // listed at once: some milliseconds, and less than a megabyte of keys
 
@@ -35,14 +36,17 @@ void RangeRead::restart() {
 Result<bool> RangeRead::next(mvcc::Reader& reader, int keys_max, Response* part) {
   CHECK(keys_max > 0);
   if (!begun_) return begin(reader, keys_max, part);
-  return request_->keys_only() ? read_keys(reader, part) : read_values(reader, keys_max, part);
+  TRY(in_key_order() ? read_page(reader, keys_max, part) : read_one_by_one(reader, part));
+  return took(part);
 }
 
 Result<bool> RangeRead::begin(mvcc::Reader& reader, int keys_max, Response* part) {
   Request list = *request_;
-  if (!request_->count_only() && !in_one_piece()) {
+  if (in_key_order()) {
+    const int64_t keys = request_->keys_only() ? kBlockKeys : keys_max;
+    if (list.limit() <= 0 || list.limit() > keys) list.set_limit(keys);
+  } else if (!request_->count_only() && !in_one_piece()) {
     list.set_keys_only(true);
-    if (in_key_order() && (list.limit() <= 0 || list.limit() > kBlockKeys)) list.set_limit(kBlockKeys);
   }
   const bool is_answer = list.keys_only() == request_->keys_only();
   Response listed;
@@ -52,7 +56,8 @@ Result<bool> RangeRead::begin(mvcc::Reader& reader, int keys_max, Response* part
   part->mutable_header()->set_revision(reader.at().revision);
   if (is_answer) return took(part);
   set_keys(listed);
-  return left_ == 0 ? took(part) : read_values(reader, keys_max, part);
+  TRY(read_one_by_one(reader, part));
+  return took(part);
 }
 
 void RangeRead::begun(const mvcc::Reader& reader, const Response& read) {
@@ -64,11 +69,10 @@ void RangeRead::begun(const mvcc::Reader& reader, const Response& read) {
   keys_.clear();
   ends_.clear();
   at_ = 0;
-  page_keys_ = 0;
   if (!in_key_order() || request_->count_only()) return;
   left_ = request_->limit() > 0 ? std::min(request_->limit(), count_) : count_;
   more_ = left_ < count_;
-  if (read.kvs_size() > 0) after_ = after(read.kvs(read.kvs_size() - 1).key());
+  if (read.kvs_size() < left_) note_page(read);
 }
 
 // What the whole answer ends with goes into its last piece.
@@ -83,56 +87,30 @@ Result<bool> RangeRead::took(Response* part) {
   return true;
 }
 
-Result<bool> RangeRead::read_keys(mvcc::Reader& reader, Response* part) {
-  TRY(list_block(reader, part));
-  return took(part);
-}
-
-Result<bool> RangeRead::read_values(mvcc::Reader& reader, int keys_max, Response* part) {
-  if (at_ == ends_.size()) {
-    Response listed;
-    TRY(list_block(reader, &listed));
-    set_keys(listed);
-  }
-  if (in_key_order()) {
-    TRY(read_page(reader, keys_max, part));
-  } else {
-    TRY(read_one_by_one(reader, part));
-  }
-  return took(part);
-}
-
-// The next keys in key order.
-Status RangeRead::list_block(mvcc::Reader& reader, Response* listed) {
-  Request list;
-  list.set_key(after_);
-  list.set_range_end(request_->range_end());
-  list.set_keys_only(true);
-  list.set_revision(revision_);
-  list.set_limit(std::min(kBlockKeys, left_));
-  TRY(reader.range(list, listed));
-  CHECK(listed->kvs_size() > 0, "the keys of a revision do not change", left_);
-  after_ = after(listed->kvs(listed->kvs_size() - 1).key());
-  return {};
-}
-
 Status RangeRead::read_page(mvcc::Reader& reader, int keys_max, Response* part) {
-  int64_t keys = keys_max;
-  if (page_keys_ > 0) {
+  int64_t keys = kBlockKeys;
+  if (!request_->keys_only()) {
     const int64_t each = std::max<int64_t>(page_bytes_ / page_keys_, 1);
     keys = std::clamp<int64_t>(kPageBytes / each, 1, std::min<int64_t>(page_keys_ * kPageGrowth, keys_max));
   }
-  const size_t end = std::min(at_ + static_cast<size_t>(keys), ends_.size());
   Request page;
-  page.set_key(std::string(key(at_)));
-  page.set_range_end(after(key(end - 1)));
+  page.set_key(after_);
+  page.set_range_end(request_->range_end());
+  page.set_keys_only(request_->keys_only());
   page.set_revision(revision_);
-  TRY(reader.range(page, part));
-  page_keys_ = part->kvs_size();
-  page_bytes_ = static_cast<int64_t>(part->ByteSizeLong());
-  CHECK(page_keys_ == static_cast<int64_t>(end - at_), "the keys of a revision do not change", page_keys_, end - at_);
-  at_ = end;
+  page.set_limit(std::min(keys, left_));
+  TRY(reader.range_uncounted(page, part));
+  CHECK(part->kvs_size() == page.limit(), "the keys of a revision do not change", part->kvs_size(), page.limit());
+  note_page(*part);
   return {};
+}
+
+void RangeRead::note_page(const Response& page) {
+  after_ = after(page.kvs().rbegin()->key());
+  page_keys_ = page.kvs_size();
+  page_bytes_ = 0;
+  for (const mvccpb::KeyValue& kv : page.kvs())
+    page_bytes_ += std::ssize(kv.key()) + std::ssize(kv.value()) + kKeyValueBytes;
 }
 
 Status RangeRead::read_one_by_one(mvcc::Reader& reader, Response* part) {

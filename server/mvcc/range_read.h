@@ -1,10 +1,9 @@
 // A range in pieces of bounded size, for answers of any size: each piece is read with a reader of its own, all at the
 // revision of the first one, which the key index keeps unless a compaction passes it.
 //
-// First the keys are listed, which the index alone can do: in key order a block at a time, for the answer may have any
-// number; sorted or filtered all that the answer has. Then their values are read: neighbours page by page, where the
-// size of a page follows the sizes of those before; keys in another order one by one. Sorted by value it is one piece:
-// there is no way to know the first one without reading all.
+// Keys in ascending order are read page by page, where the size of a page follows the sizes of those before. Keys that
+// are filtered or in another order are first listed from the index, and their values then read one by one. Sorted by
+// value it is one piece: there is no way to know the first one without reading all.
 #pragma once
 
 #include <cstdint>
@@ -40,11 +39,9 @@ class RangeRead {
   bool in_key_order() const;
   Result<bool> begin(mvcc::Reader& reader, int keys_max, Response* part);
   void begun(const mvcc::Reader& reader, const Response& read);
-  Result<bool> read_keys(mvcc::Reader& reader, Response* part);
-  Result<bool> read_values(mvcc::Reader& reader, int keys_max, Response* part);
   Status read_page(mvcc::Reader& reader, int keys_max, Response* part);
+  void note_page(const Response& page);
   Status read_one_by_one(mvcc::Reader& reader, Response* part);
-  Status list_block(mvcc::Reader& reader, Response* listed);
   Result<bool> took(Response* part);
   void set_keys(const Response& listed);
   std::string_view key(size_t i) const;
@@ -55,11 +52,11 @@ class RangeRead {
   int64_t count_ = 0;     // of all keys, whatever the limit
   bool more_ = false;
   int64_t left_ = 0;          // key-values that are still to come
-  std::string after_;         // in key order: what was listed so far is below
-  std::string keys_;          // listed, in a row
+  std::string after_;         // in key order: what was read so far is below
+  std::string keys_;          // in another order: the listed keys, in a row
   std::vector<size_t> ends_;  // of each, in keys_
   size_t at_ = 0;             // the next one to read
-  int64_t page_keys_ = 0;     // of the last page; 0: there was none
+  int64_t page_keys_ = 0;     // of the last page
   int64_t page_bytes_ = 0;
 };
 

@@ -200,5 +200,29 @@ TEST(Range, IsOneStateAcrossSlicesOfTheIndex) {
   EXPECT_TRUE(response.more());
 }
 
+TEST(RangeCache, AFullCacheAdmitsARangeOnlyAsItIsRepeated) {
+  Member member;
+  member.write([](Writer& writer) {
+    for (int i = 0; i < 8000; ++i) EXPECT_TRUE(writer.put(std::to_string(10'000 + i), std::string(200, 'v'), 0, false));
+  });
+  member.reopen();
+  const auto rows_read_by = [&](const char* from, const char* to) {
+    etcdserverpb::RangeRequest request;
+    etcdserverpb::RangeResponse response;
+    request.set_key(from);
+    request.set_range_end(to);
+    member.fake().rows_read = 0;
+    EXPECT_TRUE(member.mvcc().reader()->range(request, &response));
+    return member.fake().rows_read;
+  };
+  EXPECT_EQ(rows_read_by("10000", "10100"), 100);
+  EXPECT_EQ(rows_read_by("10000", "10100"), 0) << "there was room";
+  rows_read_by("11000", "18000");
+  EXPECT_EQ(rows_read_by("10200", "10300"), 100);
+  EXPECT_GT(rows_read_by("10200", "10300"), 90);
+  for (int i = 0; i < 200; ++i) rows_read_by("10200", "10300");
+  EXPECT_EQ(rows_read_by("10200", "10300"), 0);
+}
+
 }  // namespace
 }  // namespace mvcc

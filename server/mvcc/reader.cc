@@ -26,7 +26,12 @@ class StepReader final : public Reader, private Rows {
   explicit StepReader(Parts& parts) : parts_(parts), at_(parts.published()) {}
 
   const Published& at() const override { return at_; }
-  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override;
+  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
+    return read_range(request, Count::kExact, response);
+  }
+  Status range_uncounted(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
+    return read_range(request, Count::kUpToLimit, response);
+  }
   Result<KeyValuePtr> get(std::string_view key, int64_t revision) override;
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                  const std::function<bool(EventBatch)>& visit) override;
@@ -34,6 +39,7 @@ class StepReader final : public Reader, private Rows {
  private:
   template <class Attempt>
   Status attempt_at(int64_t asked, Attempt&& attempt);
+  Status read_range(const etcdserverpb::RangeRequest& request, Count count, etcdserverpb::RangeResponse* response);
   Status open_view();
   Result<bool> load(int64_t revision, std::span<const store::RowId> ids, bool heads_only,
                     const std::function<void(size_t, const store::RowView&)>& visit) override;
@@ -60,10 +66,11 @@ Status StepReader::attempt_at(int64_t asked, Attempt&& attempt) {
   return fail(Code::kUnavailable, "mvcc: every attempt to read was overtaken by a compaction");
 }
 
-Status StepReader::range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) {
+Status StepReader::read_range(const etcdserverpb::RangeRequest& request, Count count,
+                              etcdserverpb::RangeResponse* response) {
   return attempt_at(request.revision(), [&](int64_t revision) {
     response->clear_kvs();
-    return execute_range(source(), revision, request, response);
+    return execute_range(source(), revision, request, count, response);
   });
 }
 

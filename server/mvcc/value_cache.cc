@@ -95,6 +95,14 @@ void ValueCache::erase(store::RowId id) {
   if (const uint32_t slot = shard.find(id); slot != kNone) removed = shard.remove(slot);
 }
 
+ValueCache::Sample ValueCache::sample_of_range() {
+  const size_t number = samples_.fetch_add(1, std::memory_order_relaxed);
+  const Shard& shard = shards_[number % kShards];  // all shards fill alike
+  MutexLock lock(shard.mutex);
+  if (shard.bytes < shard_bytes_max_ / 8 * 7) return {};
+  return {.every = kSampleEvery, .offset = number};
+}
+
 uint64_t ValueCache::bytes() const {
   uint64_t sum = 0;
   for (const Shard& shard : shards_) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <vector>
 
@@ -23,6 +24,15 @@ class ValueCache {
   void put(store::RowId id, KeyValuePtr kv, bool hot);
   void erase(store::RowId id);
 
+  // Which of the rows that a range read from the store are to be put: all while there is room, then a few, different
+  // ones each time. Reading more than the cache holds then causes few evictions, and a repeated range still gets in.
+  struct Sample {
+    size_t every = 1;
+    size_t offset = 0;
+    bool includes(size_t row) const { return (row + offset) % every == 0; }
+  };
+  Sample sample_of_range();
+
   uint64_t bytes() const;  // as accounted: blocks of the heap, table and all
   size_t size() const;
   static uint64_t bytes_of(const KeyValue& kv);  // of one entry
@@ -32,6 +42,7 @@ class ValueCache {
   static constexpr uint32_t kNone = UINT32_MAX;
   // One entry may take this part of its shard; larger values are read from the store each time.
   static constexpr uint64_t kEntryShare = 4;
+  static constexpr size_t kSampleEvery = 16;
 
   struct Slot {
     store::RowId id = 0;  // 0: free
@@ -58,6 +69,7 @@ class ValueCache {
   Shard& shard_of(store::RowId id) { return shards_[spread(id) >> 60]; }
 
   const uint64_t shard_bytes_max_;
+  std::atomic<size_t> samples_ = 0;
   std::array<Shard, kShards> shards_;
 };
 

@@ -4,6 +4,7 @@
 
 #include "mvcc/content_hash.h"
 #include "mvcc/parts.h"
+#include "mvcc/row_hashes.h"
 
 namespace mvcc {
 namespace {
@@ -110,7 +111,7 @@ Status StagingWriter::range(const etcdserverpb::RangeRequest& request, etcdserve
   if (request.revision() > 0 && request.revision() < compacted_) return fail(Code::kOutOfRange, kErrorCompacted);
   TxnRows rows(*txn_);
   const int64_t at = request.revision() > 0 ? request.revision() : revision();
-  TRY_ASSIGN(const bool there, execute_range({parts_.index, parts_.cache, rows}, at, request, response));
+  TRY_ASSIGN(const bool there, execute_range({parts_.index, parts_.cache, rows}, at, request, Count::kExact, response));
   CHECK(there, at, compacted_);
   return {};
 }
@@ -131,11 +132,9 @@ Result<KeyValuePtr> StagingWriter::get(std::string_view key) {
 
 int64_t StagingWriter::count(std::string_view key, std::string_view end, int64_t limit) {
   int64_t count = 0;
-  parts_.index.each(Interval::of(key, end), [&](const KeyIndex::Entry& entry) {
-    if (entry.alive()) ++count;
-    return count <= limit;
-  });
-  return count;
+  const bool counted = parts_.index.count(Interval::of(key, end), kMainMax, &count);
+  CHECK(counted);
+  return count > limit ? limit + 1 : count;
 }
 
 void StagingWriter::heads(std::string_view key, std::string_view end, const std::function<bool(const Head&)>& visit) {
@@ -145,11 +144,16 @@ void StagingWriter::heads(std::string_view key, std::string_view end, const std:
   });
 }
 
-// Kept in the index since the key was last written; after a restart its value must be read once.
+// The index knows the hash of a row that is large or was written since the start. Any other row is read, but not
+// cached: it is about to be replaced.
 Result<uint64_t> StagingWriter::hash_of(const KeyIndex::Entry& entry) {
   if (entry.hash() != 0) return entry.hash();
-  TRY_ASSIGN(const KeyValuePtr kv, load_newest(entry));
-  return content_hash_of(*kv);
+  const store::RowId id = entry.head().id();
+  if (const KeyValuePtr kv = parts_.cache.get(id)) return content_hash_of(*kv);
+  uint64_t hash = 0;
+  TRY(TxnRows(*txn_).load(revision(), {&id, 1}, false,
+                          [&](size_t, const store::RowView& row) { hash = row_hash_of(row); }));
+  return hash;
 }
 
 Result<KeyValuePtr> StagingWriter::put(std::string_view key, std::string_view value, int64_t lease,
@@ -174,9 +178,9 @@ Result<KeyValuePtr> StagingWriter::put(std::string_view key, std::string_view va
                            .version = lives ? entry->version() + 1 : 1,
                            .lease = lease,
                            .value = value};
-  TRY(txn_->put_row(row));
+  const uint64_t hash = row_hash_of(row);
+  TRY(put_row_and_hash(*txn_, row, hash));
 
-  const uint64_t hash = content_hash_of(key, value, row.create_revision, main, row.version, lease);
   KeyValuePtr kv = make_key_value(row);
   parts_.index.stage_put(kv->key, entry, id, {row.create_revision, row.version, lease, hash});
   parts_.cache.put(id, kv, true);

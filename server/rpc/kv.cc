@@ -71,9 +71,10 @@ class LargeRange final : public LargeRead {
  public:
   LargeRange(Context& context, std::shared_ptr<const RangeRequest> request) : pages_(context, std::move(request)) {}
   Result<bool> next(mvcc::Reader& reader, http::PartsEncoder& to) override {
-    RangeResponse part;
-    TRY_ASSIGN(const bool last, pages_.next(reader, &part));
-    to.add(part);
+    google::protobuf::Arena arena;  // saves three allocations per key
+    auto* part = static_cast<RangeResponse*>(RangeResponse::default_instance().New(&arena));
+    TRY_ASSIGN(const bool last, pages_.next(reader, part));
+    to.add(*part);
     return last;
   }
   void restart() override { pages_.restart(); }

@@ -81,6 +81,7 @@ class FakeMvcc final : public mvcc::Mvcc {
   void publish(const mvcc::Published&) override { refuse(); }
   void rollback() override { refuse(); }
   Result<bool> compact_step(store::WriteTxn&, int) override { refuse(); }
+  Result<bool> repair_hashes() override { refuse(); }
   uint64_t content_hash() const override { return 0; }
 
  private:

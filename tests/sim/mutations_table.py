@@ -278,4 +278,7 @@ TABLE = [
         ("server/mvcc/key_index.cc", "if (next.revision() > compacted && !at->tombstone()) return drop;",
          "if (next.revision() > compacted + 1 && !at->tombstone()) return drop;"),
     ]),
+    Mutation("row_hash_wrong", "the stored hash of a large value differs from its share of the content hash", CLUSTER, [
+        ("server/mvcc/row_hashes.cc", "hash != 0 ? hash : row_hash_of(row)", "hash != 0 ? hash + 1 : row_hash_of(row)"),
+    ]),
 ]

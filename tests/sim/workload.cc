@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "mvcc/mvcc.h"
+#include "mvcc/row_hashes.h"
 
 namespace sim {
 namespace {
@@ -53,7 +54,9 @@ void Workload::write() {
   conclavepb::Entry command;
   const auto key = [this] { return "k" + std::to_string(sim_.random.below(kKeys)); };
   const auto value = [this, &write] {
-    std::string unique = "v" + std::to_string(next_value_++) + std::string(sim_.random.below(600), '.');
+    const uint64_t drawn = sim_.random.below(600);
+    const uint64_t padding = drawn < 20 ? mvcc::kHashedValueBytes : drawn;  // a few get a stored hash
+    std::string unique = "v" + std::to_string(next_value_++) + std::string(padding, '.');
     by_value_[unique] = write;
     return unique;
   };

@@ -14,6 +14,9 @@ class PinnedReader final : public mvcc::Reader {
   Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
     return reader_->range(request, response);
   }
+  Status range_uncounted(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
+    return reader_->range_uncounted(request, response);
+  }
   Result<mvcc::KeyValuePtr> get(std::string_view key, int64_t revision) override { return reader_->get(key, revision); }
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                  const std::function<bool(mvcc::EventBatch)>& visit) override {
@@ -34,7 +37,8 @@ Result<std::shared_ptr<IndexedStore>> IndexedStore::load(std::shared_ptr<store::
   TRY_ASSIGN(const auto rows, loaded->store->load_leases());
   leases.load(rows);
   const auto attach = [&leases](std::string_view key, int64_t lease) { leases.attach(lease, key); };
-  TRY_ASSIGN(loaded->mvcc, mvcc::Mvcc::open(*loaded->store, {.cache_bytes = options.cache_bytes / 3}, attach));
+  const mvcc::Options mvcc_options{.cache_bytes = options.cache_bytes / 3, .load_threads = options.index_load_threads};
+  TRY_ASSIGN(loaded->mvcc, mvcc::Mvcc::open(*loaded->store, mvcc_options, attach));
   leases.commit();
   return loaded;
 }

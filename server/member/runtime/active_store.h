@@ -35,6 +35,7 @@ class ActiveStore final : public mvcc::Mvcc {
   Result<bool> compact_step(store::WriteTxn& txn, int rows_max) override {
     return current()->mvcc->compact_step(txn, rows_max);
   }
+  Result<bool> repair_hashes() override { return current()->mvcc->repair_hashes(); }
   uint64_t content_hash() const override { return current()->mvcc->content_hash(); }
 
  private:

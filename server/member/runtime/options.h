@@ -51,6 +51,7 @@ struct Options {
   AutoCompaction auto_compaction;
   std::chrono::nanoseconds slow_apply_from = std::chrono::milliseconds(100);
   RowChecks row_checks;
+  int index_load_threads = 0;  // that read the store while the key index is built; the simulator allows none
   std::chrono::milliseconds watch_progress_interval{600'000};
   std::chrono::seconds auth_token_ttl{300};  // of simple tokens, since their last use
 

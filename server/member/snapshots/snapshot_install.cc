@@ -8,6 +8,7 @@
 #include "member/snapshots/live_hash.h"
 #include "mvcc/content_hash.h"
 #include "mvcc/revision.h"
+#include "mvcc/row_hashes.h"
 #include "store/format.h"
 
 namespace member {
@@ -109,7 +110,7 @@ Status SnapshotInstall::write(store::WriteTxn& txn) {
       if (row.id <= 0 || row.id >= end) {
         return ::fail(Code::kDataLoss, file_ + ": has a row beyond its revision");
       }
-      TRY(txn.put_row(view_of(row)));
+      TRY(mvcc::put_row_and_hash(txn, view_of(row)));
       if (hash_) hash_->add(row);
       bytes += kRowBytes + row.key.size() + row.value.size();
     } else {

@@ -66,6 +66,24 @@ class SnapshotInstallTest : public testing::Test {
   test::Machine member_{disk_};
 };
 
+TEST_F(SnapshotInstallTest, StoresTheHashesOfLargeValues) {
+  MemoryDisk disk;
+  test::Machine leader(disk);
+  ASSERT_TRUE(leader.open());
+  ASSERT_TRUE(leader.run_to(test::mixed_log(5), 40));
+  SnapshotMaker maker(leader.maker_parts());
+  const auto made = test::make_snapshot(maker, 1);
+  ASSERT_TRUE(made);
+  disk_.put(kFile, as_bytes(*disk.content(snapshot_path("data", made->at))));
+  ASSERT_TRUE(install());
+  open();
+  const auto hashes_of = [](test::Machine& machine) {
+    return machine.folder.store->read().value()->row_hashes(0, INT64_MAX).value();
+  };
+  EXPECT_FALSE(hashes_of(leader).empty());
+  EXPECT_EQ(hashes_of(member_), hashes_of(leader));
+}
+
 TEST_F(SnapshotInstallTest, TakesThePlaceOfAnOlderState) {
   ASSERT_TRUE(member_.run_to(log_, 100));
   ASSERT_TRUE(member_.checkpoint());
