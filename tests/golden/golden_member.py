@@ -87,6 +87,13 @@ class GoldenMember(Server):
             "leases": {lease["ID"]: [lease["grantedTTL"], *sorted(lease.get("keys", []))] for lease in leases},
         }
 
+    def save_snapshot(self, path: Path) -> None:
+        connection = self.connect(20)
+        connection.request("POST", "/v3/maintenance/snapshot", "{}", self.headers)
+        lines = connection.getresponse().read().splitlines()
+        connection.close()
+        path.write_bytes(b"".join(base64.b64decode(json.loads(line)["result"].get("blob", "")) for line in lines))
+
     def membership(self) -> Json:
         listed = self.call("cluster/member/list")
         return {"cluster_id": listed["header"]["cluster_id"],

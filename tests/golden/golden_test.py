@@ -9,8 +9,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import accounts
+from cluster import EVERYTHING, eventually
 from golden_member import GoldenMember
 from server import b64
+
+HASHES_UPDATED = "updated the stored hashes of large values"
 
 
 @contextmanager
@@ -52,9 +55,17 @@ def check(program, golden, kind, root):
         if "auth" not in expected:  # migrates the store to format 2
             accounts.add_user(members[0], "app")
             accounts.enable_auth(members[0])
+        lacks_hashes = golden.name in ("format-1", "format-2") and kind != "snapshot"
+        if lacks_hashes:
+            eventually(lambda: HASHES_UPDATED in members[0].log(), 30, "the migration to format 3")
     with running(members, True):
         for member in members:
             assert_equal(member.content(), written)
+        # The deletion subtracts the stored hashes from the content hash, which a restore validates against the rows.
+        members[0].call("kv/deleterange", **EVERYTHING)
+        members[0].save_snapshot(root / "emptied")
+    subprocess.run([program, "snapshot", "restore", root / "emptied", "--data-dir", root / "restored"], check=True)
+    assert_equal(members[0].log().count(HASHES_UPDATED), int(lacks_hashes))
 
 
 def main():
