@@ -23,6 +23,7 @@
 #include "member/integrity/integrity.h"
 #include "member/runtime/activity.h"
 #include "member/runtime/options.h"
+#include "member/runtime/saved_stream.h"
 #include "member/runtime/stage.h"
 #include "metrics/registry.h"
 #include "mvcc/mvcc.h"
@@ -117,12 +118,12 @@ class Member {
   virtual std::vector<etcdserverpb::AlarmMember> alarms() const = 0;  // see apply::public_kind()
   virtual const Options& options() const = 0;
 
-  // The whole state, at least as new as the call, as a file (docs/format-snapshot.md), and its pieces. Both `done` are
-  // called on a thread that reads the disk, or at once; not any more after stop(). kResourceExhausted: no space, or too
-  // many ask; kUnavailable: nobody has read of that snapshot for a minute, and it is gone.
-  virtual void save(std::function<void(Result<SnapshotInfo>)> done) = 0;
-  virtual void read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,
-                          std::function<void(Result<Bytes>)> done) = 0;
+  // The whole state, at least as new as the call (docs/format-snapshot.md). Its pieces are read in order, one at a
+  // time; `offset` is the size of the earlier ones. Both `done` are called on a thread that reads the disk, or at once;
+  // not any more after stop(). kResourceExhausted: too many readers, or no space to buffer for a slow one;
+  // kUnavailable: no piece was read for a minute.
+  virtual void save(std::function<void(Result<SavedStreamPtr>)> done) = 0;
+  virtual void read_saved(const SavedStream& stream, uint64_t offset, std::function<void(Result<Bytes>)> done) = 0;
 
   // Gives the store's free pages back to the file system, in slices beside the traffic; `done` when none is left.
   virtual void defragment(std::function<void(Status)> done) = 0;

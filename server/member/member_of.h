@@ -60,9 +60,8 @@ class MemberOf final : public Member, private Network::Receiver {
   void remaining(int64_t lease, Remaining done) override;
   const lease::Table& leases() const override { return leases_; }
   int64_t new_lease_id() override;
-  void save(std::function<void(Result<SnapshotInfo>)> done) override;
-  void read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,
-                  std::function<void(Result<Bytes>)> done) override;
+  void save(std::function<void(Result<SavedStreamPtr>)> done) override;
+  void read_saved(const SavedStream& stream, uint64_t offset, std::function<void(Result<Bytes>)> done) override;
   void defragment(std::function<void(Status)> done) override;
   void damaged(const Error& error) override { failure_.report(error); }
   watch::Hub& watches() override { return *hub_; }

@@ -107,24 +107,19 @@ int64_t MemberOf::new_lease_id() {
   }
 }
 
-void MemberOf::save(std::function<void(Result<SnapshotInfo>)> done) {
+void MemberOf::save(std::function<void(Result<SavedStreamPtr>)> done) {
   if (hash_check_->is_diverged()) return done(::fail(Code::kUnavailable, kErrorDiverged));
-  snapshots_->ask(active_.published().applied_index,
-                  [this, done = std::move(done), began = world_.clock.monotonic()](Result<SnapshotInfo> made) {
-                    if (made) meters_.snapshot_seconds.observe(metrics::to_seconds(world_.clock.monotonic() - began));
-                    done(std::move(made));
-                  });
+  snapshots_->exports().open(active_.published().applied_index, std::move(done));
 }
 
-void MemberOf::read_saved(const Generation& snapshot, uint64_t offset, uint32_t bytes,
-                          std::function<void(Result<Bytes>)> done) {
+void MemberOf::read_saved(const SavedStream& stream, uint64_t offset, std::function<void(Result<Bytes>)> done) {
   if (hash_check_->is_diverged()) return done(::fail(Code::kUnavailable, kErrorDiverged));
-  snapshots_->read({.snapshot = snapshot, .offset = offset, .bytes = bytes},
-                   [done = std::move(done)](Result<PieceAnswer> piece) {
-                     if (!piece) return done(::fail(std::move(piece.error())));
-                     if (piece->status == PieceAnswer::Status::kHere) return done(std::move(piece->bytes));
-                     done(::fail(Code::kUnavailable, "the snapshot expired because it was read too slowly"));
-                   });
+  snapshots_->exports().read(stream, [this, stream, offset, done = std::move(done)](Result<Bytes> piece) {
+    if (piece && offset + piece->size() == stream.bytes) {
+      meters_.snapshot_seconds.observe(metrics::to_seconds(world_.clock.monotonic() - stream.began));
+    }
+    done(std::move(piece));
+  });
 }
 
 Member::State MemberOf::state() const {

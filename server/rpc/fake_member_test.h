@@ -73,12 +73,11 @@ class FakeMember final : public member::Member {
   void remaining(int64_t, member::Remaining) override {}
   const lease::Table& leases() const override { return lease_table; }
   int64_t new_lease_id() override { return ++last_lease_; }
-  void save(std::function<void(Result<member::SnapshotInfo>)> done) override {
-    done(member::SnapshotInfo{.at = {3, 4}, .bytes = saved.size()});
+  void save(std::function<void(Result<member::SavedStreamPtr>)> done) override {
+    done(std::make_shared<const member::SavedStream>(member::SavedStream{.id = 1, .bytes = saved.size()}));
   }
-  void read_saved(const member::Generation&, uint64_t offset, uint32_t bytes,
-                  std::function<void(Result<Bytes>)> done) override {
-    done(saved.substr(offset, bytes));
+  void read_saved(const member::SavedStream&, uint64_t offset, std::function<void(Result<Bytes>)> done) override {
+    done(saved.substr(offset));
   }
   void defragment(std::function<void(Status)> done) override { done({}); }
   void damaged(const Error& error) override { damages.push_back(error); }

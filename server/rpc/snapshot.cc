@@ -14,13 +14,12 @@ namespace {
 
 using etcdserverpb::SnapshotResponse;
 
-constexpr uint32_t kBlobBytes = 256 * 1024;
 constexpr uint64_t kBlockBytes = 512;  // the file of a client is whole blocks and a hash
 
 // What the member's threads bring for one stream: one piece at a time is asked for.
 struct Arrived {
   Mutex mutex;
-  std::optional<Result<member::SnapshotInfo>> snapshot GUARDED_BY(mutex);
+  std::optional<Result<member::SavedStreamPtr>> snapshot GUARDED_BY(mutex);
   std::optional<Result<Bytes>> piece GUARDED_BY(mutex);
 };
 
@@ -30,7 +29,7 @@ class SnapshotStream final : public http::StreamHandler {
       : context_(context), stream_(std::move(stream)) {}
 
   void on_message(http::MessagePtr) override {
-    context_.member.save([arrived = arrived_, stream = stream_](Result<member::SnapshotInfo> saved) {
+    context_.member.save([arrived = arrived_, stream = stream_](Result<member::SavedStreamPtr> saved) {
       {
         MutexLock lock(arrived->mutex);
         arrived->snapshot = std::move(saved);
@@ -64,7 +63,7 @@ class SnapshotStream final : public http::StreamHandler {
     {
       MutexLock lock(arrived_->mutex);
       if (!arrived_->snapshot) return false;
-      if (*arrived_->snapshot) snapshot_ = **arrived_->snapshot;
+      if (*arrived_->snapshot) snapshot_ = std::move(**arrived_->snapshot);
       if (!snapshot_) {
         end(::fail(arrived_->snapshot->error()));
         return false;
@@ -75,14 +74,13 @@ class SnapshotStream final : public http::StreamHandler {
   }
 
   void ask() {
-    context_.member.read_saved(snapshot_->at, sent_, kBlobBytes,
-                               [arrived = arrived_, stream = stream_](Result<Bytes> piece) {
-                                 {
-                                   MutexLock lock(arrived->mutex);
-                                   arrived->piece = std::move(piece);
-                                 }
-                                 stream->wake();
-                               });
+    context_.member.read_saved(*snapshot_, sent_, [arrived = arrived_, stream = stream_](Result<Bytes> piece) {
+      {
+        MutexLock lock(arrived->mutex);
+        arrived->piece = std::move(piece);
+      }
+      stream->wake();
+    });
   }
 
   std::optional<Result<Bytes>> take_piece() {
@@ -102,13 +100,14 @@ class SnapshotStream final : public http::StreamHandler {
 
   void end(Status status) {
     over_ = true;
+    snapshot_.reset();
     stream_->finish(std::move(status));
   }
 
   Context& context_;
   const std::shared_ptr<http::ServerStream> stream_;
   const std::shared_ptr<Arrived> arrived_ = std::make_shared<Arrived>();
-  std::optional<member::SnapshotInfo> snapshot_;
+  member::SavedStreamPtr snapshot_;
   uint64_t sent_ = 0;  // of the file
   member::Sha256 hash_;
   bool over_ = false;

@@ -5,18 +5,29 @@
 
 namespace snapshot {
 
-Writer::Writer(std::unique_ptr<File> file) : file_(std::move(file)), chunk_(kChunkHeaderBytes, '\0') {}
+Writer::Writer(std::unique_ptr<File> file, Output output)
+    : file_(std::move(file)), output_(std::move(output)), chunk_(kChunkHeaderBytes, '\0') {}
 
 Result<std::unique_ptr<Writer>> Writer::create(Disk& disk, const std::string& path, const Manifest& manifest) {
   TRY_ASSIGN(auto file, disk.open(path, OpenMode::kCreate));
   TRY(file->truncate(0));
-  std::unique_ptr<Writer> writer(new Writer(std::move(file)));
+  std::unique_ptr<Writer> writer(new Writer(std::move(file), nullptr));
+  TRY(writer->begin(manifest));
+  return writer;
+}
+
+Result<std::unique_ptr<Writer>> Writer::stream(Output output, const Manifest& manifest) {
+  std::unique_ptr<Writer> writer(new Writer(nullptr, std::move(output)));
+  TRY(writer->begin(manifest));
+  return writer;
+}
+
+Status Writer::begin(const Manifest& manifest) {
   Bytes header;
   encode(manifest.auth.empty() ? Header{} : Header{.format = kAuthFormat, .oldest_reader = kAuthFormat}, header);
-  TRY(writer->write(as_bytes(header)));
-  encode(manifest, writer->chunk_);
-  TRY(writer->flush());
-  return writer;
+  TRY(write(as_bytes(header)));
+  encode(manifest, chunk_);
+  return flush();
 }
 
 void Writer::begin_entry(ChunkType type) {
@@ -50,25 +61,19 @@ Status Writer::flush() {
   return {};
 }
 
-Status Writer::write_out() {
-  TRY(file_->write_out(written_out_, offset_ - written_out_, true));
-  written_out_ = offset_;
-  return {};
-}
-
 Status Writer::finish() {
   TRY(flush());
   Bytes trailer;
   encode(Trailer{.file_bytes = offset_ + kTrailerBytes, .counts = counts_, .crc = crc_}, trailer);
   TRY(write(as_bytes(trailer)));
-  return file_->sync();
+  return file_ ? file_->sync() : Status();
 }
 
 Status Writer::write(BytesView bytes) {
-  TRY(file_->write(offset_, bytes));
+  TRY(file_ ? file_->write(offset_, bytes) : output_(bytes));
   crc_ = crc32c(bytes, crc_);
   offset_ += bytes.size();
-  return {};
+  return file_ ? write_behind_.advance(*file_, offset_) : Status();
 }
 
 }  // namespace snapshot

@@ -4,19 +4,38 @@
 // Errors are the disk's; after one the writer is of no use any more (the file is to be removed). One thread.
 #pragma once
 
+#include <functional>
 #include <limits>
 #include <memory>
 #include <string>
 
 #include "base/disk.h"
 #include "snapshot/format.h"
+#include "snapshot/write_behind.h"
 
 namespace snapshot {
+
+// Computes how many bytes a Writer will produce for a sequence of rows.
+class RowSizes {
+ public:
+  void add(uint64_t key_and_value_bytes) {
+    chunk_ = (chunk_ == 0 ? kChunkHeaderBytes : chunk_) + kRowHeaderBytes + key_and_value_bytes;
+    if (chunk_ >= kChunkBytes) flushed_ += std::exchange(chunk_, 0);
+  }
+  uint64_t bytes() const { return flushed_ + chunk_; }
+
+ private:
+  uint64_t flushed_ = 0;
+  uint64_t chunk_ = 0;
+};
 
 class Writer {
  public:
   // Replaces what is at `path`.
   static Result<std::unique_ptr<Writer>> create(Disk& disk, const std::string& path, const Manifest& manifest);
+  // Passes the same bytes to `output` instead of a file.
+  using Output = std::function<Status(BytesView)>;
+  static Result<std::unique_ptr<Writer>> stream(Output output, const Manifest& manifest);
 
   // Into memory only. Ids ascend; all leases come before the rows, with a flush() between. When full(), the next call
   // is flush().
@@ -25,9 +44,6 @@ class Writer {
   bool full() const { return chunk_.size() >= kChunkBytes; }
 
   Status flush();  // writes what was added as one chunk
-  // Has the system write out what it was given so far, and waits: the last sync finds little left, and nobody else's
-  // sync queues behind a gigabyte. Promises nothing about a crash.
-  Status write_out();
   // The rest, the trailer, and a sync: the content is durable, the name not yet.
   Status finish();
 
@@ -35,13 +51,15 @@ class Writer {
   const Counts& counts() const { return counts_; }
 
  private:
-  explicit Writer(std::unique_ptr<File> file);
+  Writer(std::unique_ptr<File> file, Output output);
+  Status begin(const Manifest& manifest);
   void begin_entry(ChunkType type);
   Status write(BytesView bytes);
 
-  std::unique_ptr<File> file_;
+  std::unique_ptr<File> file_;  // either this or output_
+  Output output_;
+  WriteBehind write_behind_;
   uint64_t offset_ = 0;
-  uint64_t written_out_ = 0;
   uint32_t crc_ = 0;  // of everything written
   Counts counts_;
   ChunkType type_ = ChunkType::kManifest;

@@ -177,12 +177,15 @@ TABLE = [
          "for (Command& command : asked->proposals) proposals_forwarded_.insert(proposals_forwarded_.end(), 2, command);"),
     ]),
     Mutation("snapshot_without_last_entry", "a snapshot says that it contains one entry more than it has", MEMBERS, [
-        ("server/member/snapshots/snapshot_make.cc", "TRY_ASSIGN(meta, txn->whole_meta());",
-         "TRY_ASSIGN(meta, txn->whole_meta());\n    ++meta.applied_index;"),
+        ("server/member/snapshots/store_copy.cc", "TRY_ASSIGN(store::Meta meta, txn->whole_meta());",
+         "TRY_ASSIGN(store::Meta meta, txn->whole_meta());\n  ++meta.applied_index;"),
     ]),
     Mutation("snapshot_without_leases", "the leases are left out of a snapshot", MEMBERS, [
-        ("server/member/snapshots/snapshot_make.cc", "for (const store::LeaseRow& lease : leases) {",
-         "leases.clear();\n  for (const store::LeaseRow& lease : leases) {"),
+        ("server/member/snapshots/store_copy.cc", "Status StoreCopy::copy_leases(snapshot::Writer& writer) {",
+         "Status StoreCopy::copy_leases(snapshot::Writer& writer) {\n  leases_.clear();"),
+    ]),
+    Mutation("export_without_hold", "compaction deletes rows while a client reads a snapshot", ("exports",), [
+        ("server/member/snapshots/snapshot_make.cc", "exports_hold_ || making_holds_", "making_holds_"),
     ]),
     Mutation("snapshot_not_synced", "a snapshot's store is put in force before it is durable", MEMBERS, [
         ("server/member/snapshots/snapshot_install.cc", "  TRY(wal->sync());\n  return disk_.sync_directory(folder);",

@@ -18,8 +18,7 @@ Result<std::unique_ptr<BackupFile>> BackupFile::create(Disk& disk, const std::st
 Status BackupFile::append(const Bytes& piece) {
   if (piece.empty()) return ::fail(Code::kDataLoss, "the snapshot file was truncated while being read");
   TRY(write(piece));
-  // Keeps the last sync short, and with it the Raft log's syncs on the same disk.
-  if (!is_complete()) return file_->write_out(written_ - piece.size(), piece.size(), true);
+  if (!is_complete()) return write_behind_.advance(*file_, written_);
   TRY(write(Bytes((kBackupBlockBytes - written_ % kBackupBlockBytes) % kBackupBlockBytes, '\0')));
   TRY(file_->write(written_, as_bytes(written_hash_.sum())));
   written_ += Sha256::kBytes;

@@ -63,6 +63,7 @@ Time Backups::step() {
   Status status;
   if (!drained_.empty()) {
     status = drained_.front()();
+    drained_.clear();  // a response can keep a snapshot open
   } else if (phase_ == Phase::kVerifying) {
     status = verify();
   } else if (phase_ == Phase::kIdle && world_.clock.monotonic() >= due_) {
@@ -95,33 +96,32 @@ Status Backups::take_snapshot(const Status& current) {
     return ::fail(current.error().code,
                   "cannot confirm that this member's data is current: " + current.error().message);
   }
-  member_.save(then<SnapshotInfo>(&Backups::create_file));
+  member_.save(then<SavedStreamPtr>(&Backups::create_file));
   return {};
 }
 
-Status Backups::create_file(const Result<SnapshotInfo>& snapshot) {
+Status Backups::create_file(const Result<SavedStreamPtr>& snapshot) {
   if (!snapshot) return ::fail(snapshot.error());
+  const uint64_t bytes = (*snapshot)->bytes;
   // The member's own data may be on the same disk.
   TRY_ASSIGN(const uint64_t available, world_.disk.free_bytes(options_.directory));
-  if (available <= snapshot->bytes) {
-    return ::fail(Code::kResourceExhausted, options_.directory + ": the backup needs " +
-                                                std::to_string(snapshot->bytes) + " bytes, but only " +
-                                                std::to_string(available) + " are free");
+  if (available <= bytes) {
+    return ::fail(Code::kResourceExhausted, options_.directory + ": the backup needs " + std::to_string(bytes) +
+                                                " bytes, but only " + std::to_string(available) + " are free");
   }
-  snapshot_ = snapshot->at;
-  TRY_ASSIGN(file_, BackupFile::create(world_.disk, directory_.temporary_path(), snapshot->bytes));
+  snapshot_ = *snapshot;
+  TRY_ASSIGN(file_, BackupFile::create(world_.disk, directory_.temporary_path(), bytes));
   request_piece();
   return {};
 }
 
-void Backups::request_piece() {
-  member_.read_saved(snapshot_, file_->written(), BackupFile::kPieceBytes, then<Bytes>(&Backups::write_piece));
-}
+void Backups::request_piece() { member_.read_saved(*snapshot_, file_->written(), then<Bytes>(&Backups::write_piece)); }
 
 Status Backups::write_piece(const Result<Bytes>& piece) {
   if (!piece) return ::fail(piece.error());
   TRY(file_->append(*piece));
   if (file_->is_complete()) {
+    snapshot_.reset();
     phase_ = Phase::kVerifying;
   } else {
     request_piece();
@@ -165,6 +165,7 @@ void Backups::failed(const Error& error) {
 
 void Backups::abandon() {
   phase_ = Phase::kIdle;
+  snapshot_.reset();
   if (!file_) return;
   file_.reset();
   (void)world_.disk.remove(directory_.temporary_path());  // else the next attempt removes it

@@ -44,7 +44,7 @@ class Backups final : public Stage {
   std::function<void(Result<T>)> then(Status (Backups::*next)(const Result<T>&));
   Status begin();
   Status take_snapshot(const Status& current);
-  Status create_file(const Result<SnapshotInfo>& snapshot);
+  Status create_file(const Result<SavedStreamPtr>& snapshot);
   void request_piece();
   Status write_piece(const Result<Bytes>& piece);
   Status verify();
@@ -65,7 +65,7 @@ class Backups final : public Stage {
   Time due_{};
   Time began_{};
   Time retry_delay_{};
-  Generation snapshot_;
+  SavedStreamPtr snapshot_;
   std::unique_ptr<BackupFile> file_;
 };
 

@@ -13,9 +13,6 @@
 
 namespace member {
 
-// Written out each time so much has come, so that the last sync has little left.
-inline constexpr uint64_t kWriteOutBytes = 1 << 20;
-
 std::string snapshot_folder(const std::string& data_dir);
 std::string snapshot_path(const std::string& data_dir, const Generation& snapshot);
 std::string unfinished_snapshot_path(const std::string& data_dir);

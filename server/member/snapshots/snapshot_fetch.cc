@@ -31,7 +31,8 @@ Status SnapshotFetch::open() {
   TRY_ASSIGN(file_, disk_.open(path_, OpenMode::kCreate));
   TRY(disk_.sync_directory(snapshot_folder(options_.data_dir)));
   TRY_ASSIGN(const uint64_t size, file_->size());
-  written_ = written_out_ = next_ = size;
+  written_ = next_ = size;
+  write_behind_ = snapshot::WriteBehind(size);
   return {};
 }
 
@@ -78,11 +79,8 @@ Time SnapshotFetch::step(Time now, std::vector<Outgoing>& out) {
     note(verify(), now);
     return state_ == State::kVerifying || state_ == State::kFetching ? kNow : kWhenWoken;
   }
-  if (written_ - written_out_ >= kWriteOutBytes) {
-    note(file_->write_out(written_out_, written_ - written_out_, true), now);
-    written_out_ = written_;
-    if (state_ == State::kFailed) return kWhenWoken;
-  }
+  note(write_behind_.advance(*file_, written_), now);
+  if (state_ == State::kFailed) return kWhenWoken;
   ask(now, out);
   Time next = kWhenWoken;
   for (const Asked& asked : asked_) next = std::min(next, asked.until);
@@ -193,7 +191,8 @@ Status SnapshotFetch::start_over(const Error& why) {
   file_bytes_.reset();
   state_ = State::kFetching;
   TRY(file_->truncate(0));
-  written_ = written_out_ = next_ = 0;
+  written_ = next_ = 0;
+  write_behind_ = snapshot::WriteBehind();
   return {};
 }
 

@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "member/data/snapshot_files.h"
 #include "member/runtime/options.h"
-#include "mvcc/revision.h"
 #include "snapshot/reader.h"
 
 namespace member {
@@ -14,34 +13,23 @@ namespace {
 
 constexpr size_t kAsksWaitingMax = 64;       // one a lagging member is usual
 constexpr size_t kRequestsWaitingMax = 256;  // some a member that pulls
-constexpr size_t kReadsWaitingMax = 1024;    // one a client that saves a snapshot
 constexpr int kRequestsPerStep = 2;          // of up to 1 MiB each
-constexpr Time kSliceTime = std::chrono::milliseconds(2);
-constexpr Time kRestMax = std::chrono::milliseconds(5);
-constexpr int kRowsPerLookAtClock = 64;
 constexpr Time kUnusedFor = std::chrono::seconds(60);
-
-snapshot::Manifest manifest_of(const store::Meta& meta, uint64_t cluster_id) {
-  return {.cluster_id = cluster_id,
-          .index = meta.applied_index,
-          .term = meta.applied_term,
-          .revision = meta.revision,
-          .compacted = meta.compacted,
-          .compaction_finished = meta.compaction_finished,
-          .content_hash = meta.content_hash,
-          .membership = meta.membership,
-          .alarms = meta.alarms,
-          .auth = Bytes(meta.auth.view())};
-}
 
 }  // namespace
 
 SnapshotMaker::SnapshotMaker(Parts parts)
     : parts_(std::move(parts)),
+      exports_(*this, {.clock = parts_.clock,
+                       .failure = parts_.failure,
+                       .disk = parts_.disk,
+                       .store = parts_.store,
+                       .data_dir = parts_.data_dir,
+                       .cluster_id = parts_.cluster_id,
+                       .hold_compaction = [this](bool held) { hold_compaction(exports_hold_, held); }}),
       chunks_(parts_.disk, parts_.data_dir),
       asks_in_(*this, kAsksWaitingMax),
-      requests_in_(*this, kRequestsWaitingMax),
-      reads_in_(*this, kReadsWaitingMax) {}
+      requests_in_(*this, kRequestsWaitingMax) {}
 
 void SnapshotMaker::ask(uint64_t index_min, Made done) {
   Ask ask{index_min, std::move(done)};
@@ -50,13 +38,17 @@ void SnapshotMaker::ask(uint64_t index_min, Made done) {
 
 void SnapshotMaker::serve(uint64_t from, Bytes request) { (void)requests_in_.push({from, std::move(request)}); }
 
-void SnapshotMaker::read(const PieceRequest& piece, Piece done) {
-  Read read{piece, std::move(done)};
-  if (!reads_in_.push(std::move(read))) read.done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+void SnapshotMaker::hold_compaction(bool& holder, bool held) {
+  if (std::exchange(holder, held) != held) parts_.hold_compaction(exports_hold_ || making_holds_);
 }
 
 Time SnapshotMaker::step() {
   if (parts_.failure.failed()) return kWhenWoken;
+  const Time for_peers = step_for_peers();
+  return std::min(for_peers, exports_.step());
+}
+
+Time SnapshotMaker::step_for_peers() {
   if (!looked_around_) {
     Status looked = look_around();
     looked_around_ = looked.has_value();
@@ -67,16 +59,15 @@ Time SnapshotMaker::step() {
     }
   }
   answer_requests();
-  answer_reads();
   take_asks();
   answer_asks();
   if (!writer_ && !asks_.empty()) {
     if (Status begun = begin(); !begun) abandon(begun.error());
-  } else if (writer_ && parts_.clock.monotonic() >= next_slice_) {
+  } else if (writer_ && parts_.clock.monotonic() >= copy_->next_slice()) {
     if (Status made = continue_making(); !made) abandon(made.error());
   }
-  if (!requests_.empty() || !reads_.empty()) return kNow;
-  if (writer_) return next_slice_;
+  if (!requests_.empty()) return kNow;
+  if (writer_) return copy_->next_slice();
   return asks_.empty() ? remove_unused() : kNow;
 }
 
@@ -123,17 +114,6 @@ void SnapshotMaker::answer_requests() {
   }
 }
 
-void SnapshotMaker::answer_reads() {
-  reads_in_.drain(drained_reads_);
-  std::move(drained_reads_.begin(), drained_reads_.end(), std::back_inserter(reads_));
-  drained_reads_.clear();
-  for (int i = 0; i < kRequestsPerStep && !reads_.empty(); ++i) {
-    const Read read = std::move(reads_.front());
-    reads_.pop_front();
-    read.done(chunks_.read(read.piece, parts_.clock.monotonic()));
-  }
-}
-
 void SnapshotMaker::take_asks() {
   asks_in_.drain(drained_asks_);
   std::move(drained_asks_.begin(), drained_asks_.end(), std::back_inserter(asks_));
@@ -157,82 +137,20 @@ void SnapshotMaker::answer_asks() {
 }
 
 Status SnapshotMaker::begin() {
-  parts_.hold_compaction(true);
-  store_ = parts_.store();
+  hold_compaction(making_holds_, true);
   began_ = parts_.clock.monotonic();
-  store::Meta meta;
-  std::vector<store::LeaseRow> leases;
-  {
-    TRY_ASSIGN(const auto txn, store_->read());
-    TRY_ASSIGN(meta, txn->whole_meta());
-    TRY_ASSIGN(leases, txn->leases());
-  }
   uint64_t wanted = 0;
   for (const Ask& ask : asks_) wanted = std::max(wanted, ask.index_min);
-  if (meta.applied_index < wanted) {
-    return ::fail(Code::kUnavailable, "this member has applied index " + std::to_string(meta.applied_index) +
-                                          ", but the snapshot was requested at index " + std::to_string(wanted));
-  }
-  making_ = {meta.applied_term, meta.applied_index};
-  next_row_ = 0;
-  end_row_ = mvcc::row_id({meta.revision + 1, 0});
-  written_out_ = 0;
-  applied_seen_ = meta.applied_index;
-  next_slice_ = kNow;
-  TRY_ASSIGN(writer_, snapshot::Writer::create(parts_.disk, unfinished_snapshot_path(parts_.data_dir),
-                                               manifest_of(meta, parts_.cluster_id)));
-  for (const store::LeaseRow& lease : leases) {
-    writer_->add(snapshot::Lease{.id = lease.id, .ttl = lease.ttl, .remaining = lease.remaining});
-    if (writer_->full()) TRY(writer_->flush());
-  }
-  return writer_->flush();
+  TRY_ASSIGN(copy_, StoreCopy::begin(parts_.clock, parts_.store(), parts_.cluster_id, wanted));
+  making_ = {copy_->manifest().term, copy_->manifest().index};
+  TRY_ASSIGN(writer_,
+             snapshot::Writer::create(parts_.disk, unfinished_snapshot_path(parts_.data_dir), copy_->manifest()));
+  return copy_->copy_leases(*writer_);
 }
 
 Status SnapshotMaker::continue_making() {
-  if (writer_->bytes() - written_out_ >= kWriteOutBytes) {
-    TRY(writer_->write_out());
-    written_out_ = writer_->bytes();
-    return {};
-  }
-  TRY(read_slice());
-  if (writer_->full()) TRY(writer_->flush());
-  if (next_row_ < end_row_) return {};
-  return finish();
-}
-
-// The ReadTxn ends here; what it read is written to the file after that.
-Status SnapshotMaker::read_slice() {
-  const Time slice_began = parts_.clock.monotonic();
-  const Time until = slice_began + kSliceTime;
-  int rows = 0;
-  bool cut = false;
-  auto txn = store_->read();
-  Status scanned = txn ? (*txn)->scan(next_row_, end_row_, false,
-                                      [&](const store::RowView& row) {
-                                        writer_->add({.id = row.id,
-                                                      .create_revision = row.create_revision,
-                                                      .version = row.version,
-                                                      .lease = row.lease,
-                                                      .key = row.key,
-                                                      .value = row.value});
-                                        next_row_ = row.id + 1;
-                                        cut = writer_->full() ||
-                                              (++rows % kRowsPerLookAtClock == 0 && parts_.clock.monotonic() >= until);
-                                        return !cut;
-                                      })
-                       : Status(::fail(txn.error()));
-  TRY(std::move(scanned));
-  if (!cut) next_row_ = end_row_;
-  pace(slice_began, (*txn)->meta().applied_index);
-  return {};
-}
-
-// Beside traffic a slice is followed by a rest of the same length, so that the traffic finds a core for itself half of
-// the time on the smallest of machines.
-void SnapshotMaker::pace(Time began, uint64_t applied_index) {
-  const Time now = parts_.clock.monotonic();
-  const bool traffic = std::exchange(applied_seen_, applied_index) != applied_index;
-  next_slice_ = traffic ? now + std::min(now - began, kRestMax) : kNow;
+  TRY(copy_->copy_slice(*writer_));
+  return copy_->is_copied() ? finish() : Status();
 }
 
 Status SnapshotMaker::finish() {
@@ -240,8 +158,8 @@ Status SnapshotMaker::finish() {
   const uint64_t bytes = writer_->bytes();
   const snapshot::Counts counts = writer_->counts();
   writer_.reset();
-  store_.reset();
-  parts_.hold_compaction(false);
+  copy_.reset();
+  hold_compaction(making_holds_, false);
   TRY(parts_.disk.rename(unfinished_snapshot_path(parts_.data_dir), snapshot_path(parts_.data_dir, making_)));
   TRY(parts_.disk.sync_directory(snapshot_folder(parts_.data_dir)));
   std::erase_if(made_, [&](const MadeFile& made) { return made.info.at == making_; });
@@ -258,8 +176,8 @@ Status SnapshotMaker::finish() {
 
 void SnapshotMaker::abandon(const Error& error) {
   writer_.reset();
-  store_.reset();
-  parts_.hold_compaction(false);
+  copy_.reset();
+  hold_compaction(making_holds_, false);
   log_warn("cannot create a snapshot", {{"error", error.message}});
   if (Status sound = parts_.store()->sound(); !sound) parts_.failure.report(sound.error());
   const std::string unfinished = unfinished_snapshot_path(parts_.data_dir);

@@ -1,4 +1,5 @@
 // The `snapshot` stage: makes snapshots for members that lag, and hands them out in chunks to the members that pull.
+// It also runs the exports for clients (snapshot_export.h).
 //
 // Making one stalls nobody (docs/adr/0004-snapshots-as-rows.md): rows of the key-value history never change, so only
 // meta and leases are taken from one commit; the rows follow in slices of a ReadTxn each, beside the writes. Meanwhile
@@ -19,6 +20,8 @@
 #include "member/runtime/failure.h"
 #include "member/runtime/stage.h"
 #include "member/snapshots/snapshot_chunk.h"
+#include "member/snapshots/snapshot_export.h"
+#include "member/snapshots/store_copy.h"
 #include "snapshot/writer.h"
 #include "store/store.h"
 
@@ -47,9 +50,7 @@ class SnapshotMaker final : public Stage {
   void ask(uint64_t index_min, Made done);
   // Any thread. A frame of a member that pulls; dropped when too many wait (it asks again).
   void serve(uint64_t from, Bytes request);
-  // Any thread. A piece for a client of this member that saves the snapshot; `done` hears on the stage's thread.
-  using Piece = std::function<void(Result<PieceAnswer>)>;
-  void read(const PieceRequest& piece, Piece done);
+  SnapshotExports& exports() { return exports_; }
 
   Time step() override;
   const char* name() const override { return "snapshot"; }
@@ -63,51 +64,41 @@ class SnapshotMaker final : public Stage {
     uint64_t from = 0;
     Bytes frame = {};
   };
-  struct Read {
-    PieceRequest piece = {};
-    Piece done = {};
-  };
   struct MadeFile {
     SnapshotInfo info = {};
     Time told{};  // when somebody was told of it, who may come for it
   };
+  Time step_for_peers();
+  void hold_compaction(bool& holder, bool held);
   Status look_around();
   void answer_requests();
-  void answer_reads();
   void take_asks();
   void answer_asks();
   Status begin();
   Status continue_making();
-  Status read_slice();
-  void pace(Time began, uint64_t applied_index);
   Status finish();
   void abandon(const Error& error);
   Time remove_unused();
 
   Parts parts_;
+  SnapshotExports exports_;
+  bool exports_hold_ = false;
+  bool making_holds_ = false;
   SnapshotChunks chunks_;
   Inbox<Ask> asks_in_;
   Inbox<Request> requests_in_;
-  Inbox<Read> reads_in_;
   std::vector<Ask> drained_asks_;
   std::vector<Request> drained_requests_;
-  std::vector<Read> drained_reads_;
   std::deque<Ask> asks_;
   std::deque<Request> requests_;  // not answered yet
-  std::deque<Read> reads_;        // the same
   bool looked_around_ = false;
   std::vector<MadeFile> made_;  // oldest first
 
   // The one that is being made.
-  std::shared_ptr<store::Store> store_;  // all rows come from one generation, even if it is replaced meanwhile
+  std::unique_ptr<StoreCopy> copy_;
   std::unique_ptr<snapshot::Writer> writer_;
   Generation making_;
-  store::RowId next_row_ = 0;
-  store::RowId end_row_ = 0;
-  uint64_t written_out_ = 0;
-  uint64_t applied_seen_ = 0;  // of the last slice
   Time began_{};
-  Time next_slice_{};
 };
 
 }  // namespace member

@@ -47,7 +47,7 @@ TEST(Divergence, AFollowerIsQuarantinedUntilItIsRemoved) {
     ASSERT_NO_FATAL_FAILURE(await_quarantine(scenario, bad));
     scenario.must(good, command::put("k", "the majority writes"));
     EXPECT_FALSE(scenario.read(bad, "k")->value_or(""));
-    Result<member::SnapshotInfo> saved;
+    Result<member::SavedStreamPtr> saved;
     scenario.member(bad).save([&saved](const auto& result) { saved = result; });
     EXPECT_FALSE(saved);
 
