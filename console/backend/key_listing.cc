@@ -46,8 +46,8 @@ std::int64_t count_keys(const conclave::Client& client, const std::string& prefi
   return client.range({.key = range.key, .range_end = range.range_end, .count_only = true}).or_throw().count;
 }
 
-// Each large subdirectory costs one request, and a server counts all keys of a requested range whatever the limit. So
-// requests cover only a window around the cursor, which widens when it is exhausted.
+// Each large subdirectory costs one request, and etcd and Conclave 0.1.0 visit all keys of a requested range whatever
+// the limit. So requests cover only a window around the cursor, which widens when it is exhausted.
 KeyPage list_keys(const conclave::Client& client, const std::string& prefix, const std::string& from, bool flat) {
   const auto deadline = std::chrono::steady_clock::now() + kListingTimeMax;
   const conclave::AuthRange whole = range_below(prefix);
