@@ -96,6 +96,8 @@ class Node {
   // Leadership is never transferred to them, and a barred leader transfers it. A barred member campaigns only if it is
   // the sole voter, or after kBarredTimeouts without a leader: its log may be the only one that can win an election.
   void bar_from_leading(std::vector<uint64_t> members) { barred_ = std::move(members); }
+  // A leader keeps the entries that a lagging or absent member needs, beyond Config::kept, while they fit in `bytes`.
+  void keep_for_lagging_members(uint64_t bytes) { lagging_bytes_max_ = bytes; }
   bool is_barred(uint64_t id) const { return std::ranges::find(barred_, id) != barred_.end(); }
   static constexpr uint32_t kBarredTimeouts = 5;
 
@@ -298,6 +300,7 @@ class Node {
   uint64_t last_successor_ = kNobody;  // to whom a stuck disk made it hand over last; the next try is another one
 
   std::vector<uint64_t> barred_;
+  uint64_t lagging_bytes_max_ = 0;
   uint64_t timeouts_without_leader_ = 0;
 
   ReadQueue reads_;           // leader

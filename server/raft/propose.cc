@@ -124,6 +124,8 @@ void Node::release_if_caught_up(Progress& progress) const {
 void Node::trim_log() {
   uint64_t through = applied_;
   for (auto& [id, progress] : progress_) {
+    const bool served_from_log = progress.match >= log_.base_index();
+    if (served_from_log && log_.bytes() <= lagging_bytes_max_) through = std::min(through, progress.match);
     if (progress.keep_above == 0) continue;
     progress.keep_above = std::max(progress.keep_above, progress.match);
     through = std::min(through, progress.keep_above);

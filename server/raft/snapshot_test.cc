@@ -170,6 +170,30 @@ TEST(Snapshot, TheLogIsNotKeptForItForever) {
 }
 
 // Few entries, but more bytes than are ordinarily kept or fit into the window.
+TEST(Snapshot, IsAvoidedWhileAnAbsentMembersEntriesFitInTheAllowance) {
+  Config config = TestCluster::small();
+  config.kept.entries_max = 3;
+  TestCluster cluster(TestCluster::all_voters(3), 3, 1, config);
+  cluster.elect(1);
+  cluster.node(1).keep_for_lagging_members(20 * (kEntryOverheadBytes + 1));
+  const auto restart_after = [&](int writes) {
+    cluster.crash(3);
+    for (int i = 0; i < writes; ++i) {
+      EXPECT_TRUE(cluster.propose(1, {"x"}));
+      cluster.settle();
+    }
+    const uint64_t kept = cluster.node(1).last_index() - cluster.node(1).log().base_index();
+    cluster.start(3);
+    cluster.tick_all(20);
+    EXPECT_EQ(cluster.members.at(3).stored, cluster.node(1).last_index());
+    return kept;
+  };
+  EXPECT_EQ(restart_after(15), 15u);
+  EXPECT_EQ(cluster.installs, 0u);
+  EXPECT_EQ(restart_after(30), 3u) << "the memory is released once the member needs a snapshot anyway";
+  EXPECT_EQ(cluster.installs, 1u);
+}
+
 TEST(Snapshot, TheLogIsKeptUntilTheMemberHasCaughtUpInBytes) {
   Config config = TestCluster::small();
   config.kept.bytes_max = 1000;

@@ -52,6 +52,17 @@ TEST_F(SlowLink, EntriesAreSentOnce) {
   expect_caught_up(0);
 }
 
+TEST_F(SlowLink, AMemberOfALargeStoreRestartsWithoutASnapshotAfterManySmallWrites) {
+  scenario_.start(behind_);
+  put(150);
+  ASSERT_TRUE(scenario_.await_equal());
+  scenario_.stop(behind_);
+  for (uint64_t i = 0; i < raft::LogLimits{}.entries_max + 100; ++i) scenario_.must(leader_, command::put("k", "v"));
+  scenario_.start(behind_);
+  ASSERT_TRUE(scenario_.await_equal());
+  EXPECT_EQ(scenario_.cluster.replacements(), 0U);
+}
+
 // A new leader has to find where the logs agree, and its probe takes a hundred heartbeats to arrive.
 TEST_F(SlowLink, AProbeIsSentOnce) {
   put(20);

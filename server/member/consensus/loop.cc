@@ -11,6 +11,8 @@ namespace {
 
 constexpr int kTicksPerStepMax = 3;  // after a pause time is not made up for: that would only force an election
 constexpr Time kSweepEvery = std::chrono::milliseconds(500);
+// A snapshot costs as much as the whole store, so a large store justifies a longer log for a member that restarts.
+constexpr uint64_t kStoreBytesPerLogByte = 16;
 constexpr size_t kMessagesWaitingMax = 10'000;
 constexpr size_t kForwardedWaitingMax = 10'000;
 
@@ -239,6 +241,7 @@ void Loop::take_applied(Time now) {
   if (membership_index > 0 || attributes) parts_.members_changed();
   applied_index_ = applied_.back().index;
   applied_term_ = applied_.back().term;
+  node_.keep_for_lagging_members(applied_.back().store_bytes / kStoreBytesPerLogByte);
   node_.applied(applied_index_);
   if (leads() && applied_term_ == node_.term() && !leases_.active()) leases_.begin_term(node_.term(), now);
 }

@@ -35,6 +35,7 @@ struct AppliedNote {
   std::vector<apply::LeaseChange> leases;
   std::vector<int64_t> revocations_refused;  // of leases that are over: to be tried again
   bool attributes = false;                   // a member has told of itself
+  uint64_t store_bytes = 0;
 };
 
 // A look at the Raft core from any thread.

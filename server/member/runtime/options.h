@@ -57,7 +57,7 @@ struct Options {
 
   // Not flags: the simulator makes them small, so that every rare path is a common one.
   uint64_t log_segment_bytes = 16ULL << 20;
-  // Limits `snapshot_count`. Raft sends only entries that are in memory, and keeps no more than this there.
+  // Limits `snapshot_count`. Raft sends only entries that are in memory, and loads no more than this.
   uint64_t log_bytes_kept = 16ULL << 20;
   uint64_t store_wal_bytes_max = 64ULL << 20;       // hard limit of SQLite's -wal
   uint64_t checkpoint_from_bytes = 16ULL << 20;     // of the -wal: a pass beside the traffic
