@@ -1,12 +1,16 @@
 #include "mvcc/value_cache.h"
 
+#include <bit>
 #include <utility>
 
 namespace mvcc {
 namespace {
 
-// What malloc takes for a block of this size: 8 bytes of its own, in steps of 16, at least 32.
-uint64_t heap_bytes(uint64_t size) { return std::max<uint64_t>(32, (size + 8 + 15) / 16 * 16); }
+// The size that jemalloc rounds a block up to: four classes per doubling, at least 16 bytes apart.
+uint64_t heap_bytes(uint64_t size) {
+  const uint64_t step = std::max<uint64_t>(16, std::bit_ceil(size) / 8);
+  return (size + step - 1) / step * step;
+}
 uint64_t heap_bytes(const Bytes& bytes) {
   return bytes.capacity() < sizeof(Bytes) / 2 ? 0 : heap_bytes(bytes.capacity() + 1);
 }

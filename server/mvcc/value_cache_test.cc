@@ -15,6 +15,13 @@ KeyValuePtr make(const std::string& key, size_t value_bytes) {
 }
 store::RowId id_of(int64_t revision) { return row_id({revision, 0}); }
 
+TEST(ValueCache, CountsTheAllocatorsRounding) {
+  const auto bytes_of = [](size_t value_bytes) { return ValueCache::bytes_of(*make("k", value_bytes)); };
+  EXPECT_EQ(bytes_of(255) - bytes_of(0), 256u);  // with the terminating zero
+  EXPECT_EQ(bytes_of(256) - bytes_of(0), 320u);
+  EXPECT_EQ(bytes_of(8192) - bytes_of(0), 10'240u);
+}
+
 TEST(ValueCache, GivesBackTheVeryObject) {
   ValueCache cache(1 << 20);
   const KeyValuePtr kv = make("k", 10);

@@ -94,7 +94,8 @@ Status Connection::configure(Role role, uint64_t cache_bytes) {
   CHECK(code == SQLITE_OK && set == 1, code, set);
   TRY(run("PRAGMA temp_store=MEMORY"));
   TRY(run("PRAGMA secure_delete=OFF"));
-  TRY(run("PRAGMA cache_size=-" + std::to_string(cache_bytes / 1024)));
+  constexpr uint64_t kCachedPageBytes = 5120;  // a page with SQLite's header, as jemalloc rounds it up
+  TRY(run("PRAGMA cache_size=" + std::to_string(cache_bytes / kCachedPageBytes)));
   if (role == Role::kMaker) return {};
   TRY(run("PRAGMA synchronous=NORMAL"));
   TRY_ASSIGN(meta_,
