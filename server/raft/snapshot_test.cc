@@ -178,6 +178,7 @@ TEST(Snapshot, IsAvoidedWhileAnAbsentMembersEntriesFitInTheAllowance) {
   cluster.node(1).keep_for_lagging_members(20 * (kEntryOverheadBytes + 1));
   const auto restart_after = [&](int writes) {
     cluster.crash(3);
+    cluster.tick_all(10);  // until the leader notices
     for (int i = 0; i < writes; ++i) {
       EXPECT_TRUE(cluster.propose(1, {"x"}));
       cluster.settle();
