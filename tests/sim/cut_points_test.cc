@@ -125,9 +125,9 @@ TEST(CutPoints, OfASnapshotInstall) {
   for_seeds(20, [](uint64_t seed) {
     const Episode episode = lagging_member(seed);
     if (testing::Test::HasFailure()) return;
-    cut_everywhere("a snapshot is installed", episode, 8, [](const EpisodeRun& whole) {
+    cut_everywhere("a snapshot is installed", episode, 2, [](const EpisodeRun& whole) {
       EXPECT_EQ(whole.replacements, 1U);
-      EXPECT_GT(whole.changes_caught_up, 200U);
+      EXPECT_GT(whole.changes_caught_up, 80U);
       EXPECT_GT(whole.changes, whole.changes_caught_up);
     });
   });

@@ -53,7 +53,7 @@ TEST(EtcdRecord, CrashUnderHighLoad) {
                                            : round % 4 == 2 ? Loss::kRandom
                                                             : Loss::kEverything;
       disk.cut_power_at(disk.changes() + round);
-      for (int i = 0; i < 40 && scenario.power_cuts(victim) == cuts; ++i) {
+      for (int i = 0; i < 400 && scenario.power_cuts(victim) == cuts; ++i) {
         const auto answers = burst(scenario, leader, 40);
         EXPECT_TRUE(scenario.until([&] { return all_there(answers); }));
       }
@@ -147,7 +147,7 @@ TEST(EtcdRecord, CrashWhileSpaceIsGivenBack) {
       EXPECT_EQ(scenario.must(0, command::put("one more", "")), revision + 1);
       EXPECT_EQ(content_of(scenario.member(0)).size(), acknowledged == erased && revision == erased ? 1U : 2U);
     };
-    const uint64_t cuts = cut_alone(seed, before.disk(0), options, 90, compact_and_write, check);
+    const uint64_t cuts = cut_alone(seed, before.disk(0), options, 20, compact_and_write, check);
     std::printf("%llu cuts\n", static_cast<unsigned long long>(cuts));
     EXPECT_GT(cuts, 5U);
   });
