@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "ctl/output/failure.h"
 #include "ctl/output/progress.h"
 #include "ctl/output/text.h"
 #include "ctl/transfer/prefix_end.h"
@@ -35,11 +36,14 @@ conclave::DeleteResult delete_in_batches(const conclave::Client& client, const c
       next = batch_end;
       progress.update(static_cast<std::uint64_t>(total.deleted), static_cast<std::uint64_t>(*initial_keys));
     }
-  } catch (const conclave::Exception&) {
+  } catch (const conclave::Exception& failed) {
     if (initial_keys) {
       print_diagnostic("Deleted " + std::to_string(total.deleted) + " of " + std::to_string(*initial_keys) +
-                       " keys before the error. Repeat the command to delete the rest.");
+                       " keys. Repeat the command to delete the rest.");
     }
+    // That exit code would promise that nothing was changed.
+    if (total.deleted > 0 && exit_code(failed.error()) == Exit::kBadConnection)
+      throw Failure(Exit::kError, describe(failed.error()));
     throw;
   }
 }

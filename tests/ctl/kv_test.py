@@ -54,15 +54,16 @@ class BatchDelete(ClusterTest):
         self.ctl("txn", stdin="\n" + "".join(f"put {prefix}{n:02} v\n" for n in range(count)) + "\n\n")
         return self.ctl.json("get", "x")["header"]["revision"]
 
-    def refusing(self, deletes_allowed, message):
-        """A client of a proxy that rejects deletes after the first few."""
-        member, allowed = self.members[0], iter(range(deletes_allowed))
+    def refusing(self, calls_allowed, message, path="/deleterange", status=(400, 3), timeout="30s"):
+        """A client of a proxy that rejects calls of one kind after the first few."""
+        member, allowed = self.members[0], iter(range(calls_allowed))
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
                 body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-                refused = self.path.endswith("/deleterange") and next(allowed, None) is None
-                code, answer = (400, {"code": 3, "message": message}) if refused else member.post(self.path, body)
+                refused = self.path.endswith(path) and next(allowed, None) is None
+                code, answer = (status[0], {"code": status[1], "message": message}) if refused \
+                    else member.post(self.path, body)
                 data = json.dumps(answer).encode()
                 self.send_response(code)
                 self.send_header("Content-Length", str(len(data)))
@@ -72,7 +73,7 @@ class BatchDelete(ClusterTest):
         proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
         threading.Thread(target=proxy.serve_forever, args=(0.01,)).start()
         self.addCleanup(proxy.shutdown)
-        return Ctl((), f"--endpoints=http://127.0.0.1:{proxy.server_port}", "--command-timeout=30s")
+        return Ctl((), f"--endpoints=http://127.0.0.1:{proxy.server_port}", f"--command-timeout={timeout}")
 
     def test_takes_one_revision_per_batch_and_stays_in_the_range(self):
         self.ctl("put", "b", "before")
@@ -98,6 +99,11 @@ class BatchDelete(ClusterTest):
         message = self.refusing(2, "refused").fails(1, "del", "f/", "--prefix", "--batch-size", 3)
         self.assertIn("Deleted 6 of 10 keys", message)
         self.assertEqual(self.ctl("del", "f/", "--prefix", "--batch-size", 3), "4\n")
+
+    def test_an_outage_after_a_batch_does_not_claim_that_nothing_changed(self):
+        self.fill("u/", 4)
+        client = self.refusing(1, "etcdserver: no leader", path="/range", status=(503, 14), timeout="4s")
+        self.assertIn("Deleted 3 of 4 keys", client.fails(1, "del", "u/", "--prefix", "--batch-size", 3))
 
     def test_an_oversized_delete_names_the_option(self):
         for text in ("one request can change 1048575 keys at most; delete larger ranges in batches",
