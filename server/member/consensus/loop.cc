@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "member/consensus/raft_messages.h"
 #include "member/data/founding.h"
+#include "metrics/registry.h"
 
 namespace member {
 namespace {
@@ -163,7 +164,7 @@ void Loop::take_messages() {
     if (const auto* closed = std::get_if<Disconnected>(&received)) {
       if (node_.disconnected(closed->peer)) {
         log_info("lost the connections to the leader; an election starts if a majority has lost them",
-                 {{"leader", closed->peer}});
+                 {{"peer", metrics::id_label(closed->peer)}});
       }
       continue;
     }
