@@ -99,7 +99,7 @@ class TreeAndModel {
  private:
   std::mt19937_64 random_;
   std::map<std::string, TreeEntry> model_;
-  KeyTree<TreeEntry, 4, 4> tree_;
+  KeyTree<TreeEntry, 4, 5> tree_;
   int64_t revision_ = 100;
 };
 
