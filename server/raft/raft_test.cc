@@ -139,7 +139,7 @@ TEST(Raft, AnAcknowledgementWaitsForAllPortionsOfItsEntries) {
   EXPECT_EQ(handed, 9u);
 }
 
-// Member 1 leads and hears only from the reader. Returns whether the read gets its index without any heartbeat.
+// Member 1 leads, and all heartbeats are dropped. Returns whether the read still gets its index.
 bool is_read_confirmed_by_its_request(const std::string& membership, uint64_t size, uint64_t reader) {
   TestCluster cluster(membership_of(membership), size, 1);
   cluster.elect(1);

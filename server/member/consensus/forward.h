@@ -1,6 +1,6 @@
 // Clients' requests that only the leader can serve, from the member that was asked to the leader and back. Owned by the
 // loop and on its thread. A proposal that was sent is not sent again, unless the other member has refused it: whether a
-// lost one happens is unknown, and its waiter hears so when its time is over or the leader has failed (waiters.h).
+// lost one happens is unknown, and its waiter fails at its deadline or after the leader has failed (waiters.h).
 #pragma once
 
 #include <functional>
