@@ -29,6 +29,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--rate", type=float, default=200, help="steady puts of 1 KiB per second; default: 200")
 
 
+def evict_from_page_cache(directory: str) -> None:
+    """A small store fits in the page cache and a large one may not. Their restart times compare only if both are cold."""
+    for path in Path(directory).rglob("*"):
+        if path.is_file():
+            with path.open("rb") as file:
+                os.fdatasync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 class LargeStore:
     def __init__(self, members: list[Member], args: argparse.Namespace, report: Report) -> None:
         self.members, self.args, self.report = members, args, report
@@ -108,6 +117,7 @@ class LargeStore:
 
     def restart(self, member: Member, flags: tuple[str, ...] = ()) -> None:
         member.kill()
+        evict_from_page_cache(member.folder)
         member.flags += flags
         member.start(wait=False)
         member.wait_ready(self.patience)
