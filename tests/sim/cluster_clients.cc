@@ -5,6 +5,7 @@
 #include "apply/read_txn.h"
 #include "apply/shape.h"
 #include "mvcc/mvcc.h"
+#include "mvcc/row_hashes.h"
 
 namespace sim {
 namespace {
@@ -62,7 +63,9 @@ void Clients::choose(size_t client, Operation& operation) {
   SeededRandom& random = cluster_.random;
   const auto key = [&random] { return kFrom + std::to_string(random.below(kKeys)); };
   const auto put = [&](const std::string& to) {
-    std::string value = "v" + std::to_string(next_value_++) + std::string(random.below(400), '.');
+    const uint64_t drawn = random.below(400);
+    const uint64_t padding = drawn < 40 ? mvcc::kHashedValueBytes : drawn;  // some get a stored hash
+    std::string value = "v" + std::to_string(next_value_++) + std::string(padding, '.');
     return history::Request{.kind = Kind::kPut, .key = to, .value = std::move(value), .previous = random.below(4) == 0};
   };
   const std::string one = key();
