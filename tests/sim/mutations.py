@@ -40,6 +40,7 @@ def one_seed(seed):
 # name -> target, gtest filter, how to run one seed: None when the test has none
 SUITES = {
     "raft": ("raft_test", "Faults.*", lambda seed: {"CONCLAVE_RAFT_SEED": str(seed)}),
+    "reads": ("raft_test", "Raft.*Read*", None),
     "power": ("sim_member_tests", "Power.*", one_seed),
     "damage": ("sim_member_tests", "Failing.*:Full.*", one_seed),
     "cluster": ("sim_cluster_test", "Cluster.IsLinearizable*", one_seed),

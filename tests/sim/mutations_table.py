@@ -12,6 +12,7 @@ RAFT = ("raft",)  # cores alone, under server/raft/faults_test.cc; and the whole
 RAFT_AND_CLUSTER = ("raft", "cluster")
 MEMBER = ("power", "cluster", "damage")
 CLUSTER = ("cluster",)
+READS = ("reads",)
 RECORD = ("record",)
 LINKS = ("links",)
 QUORUM = ("quorum",)
@@ -115,7 +116,7 @@ TABLE = [
     Mutation("read_without_quorum", "ReadIndex without asking whether this member still leads", RAFT_AND_CLUSTER, [
         ("server/raft/reads.cc", "      majority_value(std::move(rounds)),", "      reads_.round(),"),
     ]),
-    Mutation("read_confirmed_by_minority", "a follower's own request confirms its read without a quorum", RAFT_AND_CLUSTER, [
+    Mutation("read_confirmed_by_minority", "a follower's own request confirms its read without a quorum", READS, [
         ("server/raft/reads.cc", "majority_value(std::move(in_term)) == 1;", "!in_term.empty();"),
     ]),
     Mutation("follower_read_before_commit", "a follower's read is confirmed before the term's first commit", RAFT_AND_CLUSTER, [
