@@ -160,8 +160,9 @@ class Chaos {
     const uint64_t other = 1 + random_.below(kMembers);
     const uint64_t leader = cluster_.leader();
     constexpr uint64_t kOfRestless[] = {0, 0, 3, 3, 3, 5, 6, 6};
-    // True or not, some members suspect that the leader has crashed.
-    for (uint64_t member = 1; member <= kMembers; ++member) {
+    // True or not, some members suspect that the leader has crashed. Restless runs leave that out: with it, they
+    // rarely reach figure 8 (the mutation commits_older_term).
+    for (uint64_t member = 1; member <= kMembers && !is_restless(); ++member) {
       if (!cluster_.is_up(member) || random_.below(4) != 0) continue;
       cluster_.node(member).disconnected(leader);
       cluster_.take(member);
