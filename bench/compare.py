@@ -2,6 +2,7 @@
 """Runs the same workloads against several etcd-compatible servers and prints medians and ratios. See README.md."""
 import argparse
 import json
+import os
 import statistics
 import sys
 from pathlib import Path
@@ -11,6 +12,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "cluster"
 from workloads.catalog import SHARED_FILLS, WORKLOADS
 from workloads.measurements import Figures
 from workloads.servers import FAILURES, running_cluster
+
+NOISY_STEAL = 0.1
 
 
 def parse_server(text: str) -> tuple[str, str]:
@@ -49,17 +52,27 @@ def groups(names: list[str]) -> list[list[str]]:
     return [sorted(group, key=list(WORKLOADS).index) for group in found.values()]
 
 
-def run(group: list[str], server: str, template: str) -> dict[str, tuple[float, str]]:
-    """Runs the workloads on one new cluster, up to the first failure. Returns each row's value and unit."""
+def cpu_ticks() -> tuple[int, int]:
+    """Returns the CPU time that the hypervisor has withheld from this machine (steal time), and the total."""
+    ticks = [int(field) for field in Path("/proc/stat").read_text().split()[1:9]]
+    return ticks[-1], sum(ticks)
+
+
+def run(group: list[str], server: str, template: str) -> dict[str, tuple[float, str, float]]:
+    """Runs the workloads on one new cluster, up to the first failure. Returns each row's value, unit and steal time."""
     rows, name = {}, group[0]
+    os.sync()  # keeps the cost of freeing the previous server's files out of this run
     try:
         with running_cluster(template, WORKLOADS[name].size) as members:
             WORKLOADS[name].prepare(members)
             for name in group:
+                before = cpu_ticks()
                 result = WORKLOADS[name].measure(members)
+                stolen, total = (end - begin for begin, end in zip(before, cpu_ticks(), strict=True))
+                steal = stolen / max(total, 1)
                 figures = result if isinstance(result, Figures) else Figures(result)
-                rows[name] = (figures.value, WORKLOADS[name].unit)
-                rows.update({f"{name}:{extra}": figure for extra, figure in figures.extras.items()})
+                rows[name] = (figures.value, WORKLOADS[name].unit, steal)
+                rows.update({f"{name}:{extra}": (*figure, steal) for extra, figure in figures.extras.items()})
     except FAILURES as error:
         print(f"{name} failed on {server}: {type(error).__name__}: {error}", file=sys.stderr)
     return rows
@@ -68,13 +81,14 @@ def run(group: list[str], server: str, template: str) -> dict[str, tuple[float, 
 def measure(group: list[str], servers: dict[str, str], rounds: int) -> dict[str, dict[str, Any]]:
     """Alternates between the servers, so that background load affects all of them."""
     def empty_row(unit: str) -> dict[str, Any]:
-        return {"unit": unit, "rounds": {server: [] for server in servers}}
+        return {"unit": unit, "rounds": {server: [] for server in servers}, "steal": {server: [] for server in servers}}
 
     table = {name: empty_row(WORKLOADS[name].unit) for name in group}
     for _ in range(rounds):
         for server, template in servers.items():
-            for name, (value, unit) in run(group, server, template).items():
+            for name, (value, unit, steal) in run(group, server, template).items():
                 table.setdefault(name, empty_row(unit))["rounds"][server].append(value)
+                table[name]["steal"][server].append(round(steal, 3))
     for row in table.values():
         row["median"] = {server: statistics.median(values) if len(values) == rounds else None
                          for server, values in row["rounds"].items()}
@@ -94,7 +108,9 @@ def main() -> int:
         for name, row in measure(group, dict(args.server), args.rounds).items():
             baseline = next(iter(row["median"].values()))
             cells = " | ".join(f"{server} {describe(median, baseline)}" for server, median in row["median"].items())
-            print(f"{name:26} {cells}  [{row['unit']}]", flush=True)
+            steal = max((share for shares in row["steal"].values() for share in shares), default=0)
+            warning = f"  noisy: up to {steal:.0%} steal time" if steal >= NOISY_STEAL else ""
+            print(f"{name:26} {cells}  [{row['unit']}]{warning}", flush=True)
             table[name] = row
         if args.json:
             args.json.write_text(json.dumps(table, indent=1) + "\n")
