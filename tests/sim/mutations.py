@@ -50,6 +50,7 @@ SUITES = {
     "links": ("sim_scenario_tests", "SlowLink.*", None),
     "failover": ("sim_scenario_tests", "Failover.*", None),
     "exports": ("sim_scenario_tests", "SnapshotExport.*", None),
+    "cuts": ("sim_scenario_tests", "CutPoints.OfASnapshotInstall", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),
 }
 RAFT_SEEDS = 6000  # some take less than the start of a process: all in one, and alone only the one that fails

@@ -194,6 +194,9 @@ TABLE = [
         ("server/member/data/generation.cc", "  TRY(file->sync());\n  file.reset();", "  file.reset();"),
     ]),
     Mutation("log_kept_over_snapshot", "a log that ends before the snapshot, or conflicts with it, is kept", MEMBERS, [
+        ("server/member/consensus/wal_stage.cc", "  batch_.snapshot = std::move(snapshot.record);\n", ""),
+    ]),
+    Mutation("log_kept_after_install_crash", "the old log is kept after a crash in a snapshot installation", ("cuts",), [
         ("server/member/data/generation.cc",
          "  if (!in_log && !is_base) batch.snapshot = wal::SnapshotRecord{"
          ".index = index, .term = term, .data = store.membership};\n", ""),
