@@ -178,7 +178,7 @@ http::UnaryHandler RequestTimer::wrap(const std::string& method, http::UnaryHand
         {{"grpc_method", name}, {"grpc_service", method.substr(1, slash - 1)}, {"grpc_type", "unary"}});
   }
   const Method* kept = methods_.emplace_back(std::make_shared<const Method>(std::move(timed))).get();
-  return [this, kept, handler = std::move(handler)](http::UnaryCall call) {
+  return [this, kept, handler = std::move(handler)](http::UnaryCall&& call) {
     const http::Reply::Deadline deadline = call.reply.deadline();
     call.reply = http::Reply(std::make_shared<TimedReply>(*this, *kept, call), 0, deadline);
     handler(std::move(call));

@@ -21,7 +21,7 @@ int64_t revision_in(const http::Message& response) {
 // Stands between a handler and its client, to check the response and to audit the outcome.
 class GuardedReply final : public http::ReplyTarget {
  public:
-  GuardedReply(Gate& gate, const std::string& method, AccessPlan plan, Gate::Verdict verdict, http::UnaryCall& call)
+  GuardedReply(Gate& gate, const std::string& method, AccessPlan&& plan, Gate::Verdict&& verdict, http::UnaryCall& call)
       : gate_(gate),
         method_(method),
         plan_(std::move(plan)),
@@ -104,7 +104,7 @@ http::UnaryHandler Gate::wrap(const std::string& method, http::UnaryHandler hand
   if (rule == nullptr) return [error = missing_rule(method)](http::UnaryCall call) { call.reply.send(::fail(error)); };
   if (rule->plan == nullptr) return handler;
   return [this, kept = std::make_shared<const Method>(Method{method, *rule, std::move(handler)})](
-             http::UnaryCall call) { admit(*kept, std::move(call), true); };
+             http::UnaryCall&& call) { admit(*kept, std::move(call), true); };
 }
 
 http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open) {
@@ -119,7 +119,7 @@ http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open
   };
 }
 
-void Gate::admit(const Method& method, http::UnaryCall call, bool may_defer) {
+void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
   AccessPlan plan = method.rule.plan(*call.request);
   Verdict verdict = decide(call.info, plan.demand);
   if (verdict.doubtful && may_defer) {
@@ -140,8 +140,8 @@ void Gate::admit(const Method& method, http::UnaryCall call, bool may_defer) {
   // A login can still be refused by its handler. A plain write is spared the indirection.
   if (plan.recheck || audit_ != nullptr || plan.demand.level == auth::Demand::Level::kAnyone) {
     const http::Reply::Deadline deadline = call.reply.deadline();
-    const auto guarded = std::make_shared<GuardedReply>(*this, method.name, std::move(plan), std::move(verdict), call);
-    call.reply = {guarded, 0, deadline};
+    auto guarded = std::make_shared<GuardedReply>(*this, method.name, std::move(plan), std::move(verdict), call);
+    call.reply = {std::move(guarded), 0, deadline};
   }
   method.handler(std::move(call));
 }

@@ -44,7 +44,7 @@ class Gate final : public http::Interceptor {
 
  private:
   struct Method;
-  void admit(const Method& method, http::UnaryCall call, bool may_defer);
+  void admit(const Method& method, http::UnaryCall&& call, bool may_defer);
 
   member::Member& member_;
   auth::Authority& authority_;

@@ -1,5 +1,6 @@
 // KV: range, put, delete, txn, compaction. Checks the shape; reads are answered here, writes go through the log.
 #include <algorithm>
+#include <cstddef>
 #include <optional>
 #include <thread>
 
@@ -155,16 +156,19 @@ void range(Context& context, http::UnaryCall call) {
     return read_large<LargeRange>(context, serializable, std::move(shared), std::move(call.reply), call.info.peer);
   }
   SmallReadSender sender(context, call.info);
-  with_reader(context, call.info.io_thread, serializable, std::move(call.reply),
-              [&context, shared, sender = std::move(sender)](mvcc::Reader& reader, http::Reply reply) {
-                RangeResponse response;
-                if (auto read = reader.range(*shared, &response); !read) {
-                  return refuse_read(context, std::move(reply), read.error());
-                }
-                context.header.fill(response.mutable_header());
-                response.mutable_header()->set_revision(reader.at().revision);
-                sender.send<LargeRange>(shared, response, std::move(reply));
-              });
+  with_reader(
+      context, call.info.io_thread, serializable, std::move(call.reply),
+      [&context, shared = std::move(shared), sender = std::move(sender)](mvcc::Reader& reader, http::Reply reply) {
+        alignas(std::max_align_t) char block[1024];  // holds a response with one key
+        google::protobuf::Arena arena(block, sizeof block);
+        auto& response = *static_cast<RangeResponse*>(RangeResponse::default_instance().New(&arena));
+        if (auto read = reader.range(*shared, &response); !read) {
+          return refuse_read(context, std::move(reply), read.error());
+        }
+        context.header.fill(response.mutable_header());
+        response.mutable_header()->set_revision(reader.at().revision);
+        sender.send<LargeRange>(shared, response, std::move(reply));
+      });
 }
 
 void put(Context& context, http::UnaryCall call) {

@@ -24,7 +24,7 @@ bool is_diagnostic(const std::string& method) {
 http::UnaryHandler Quarantine::wrap(const std::string& method, http::UnaryHandler handler) {
   if (is_diagnostic(method)) return handler;
   const bool reads = method == "/etcdserverpb.KV/Range";
-  return [this, reads, handler = std::move(handler)](http::UnaryCall call) {
+  return [this, reads, handler = std::move(handler)](http::UnaryCall&& call) {
     const Status serving = member_->serving();
     if (serving) return handler(std::move(call));
     if (reads) return call.reply.send(::fail(serving.error()));

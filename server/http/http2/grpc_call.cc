@@ -38,34 +38,26 @@ GrpcCall::~GrpcCall() { CHECK(handler_ == nullptr); }
 
 // --- Answers from wherever they come
 
-Letter GrpcCall::letter() {
+template <class Content>
+void GrpcCall::dispatch(Content content) {
   Letter letter;
+  letter.content = std::move(content);
+  if (IoThread::current() == io_) return take(letter);
   letter.connection = owner_;
   letter.call = static_cast<uint64_t>(id_);
-  return letter;
-}
-
-void GrpcCall::answer(uint64_t, Answer answer) {
-  Letter letter = this->letter();
-  letter.content = std::move(answer);
-  if (IoThread::current() == io_) return take(letter);
   owner_->post(std::move(letter));
 }
+
+void GrpcCall::answer(uint64_t, Answer answer) { dispatch(std::move(answer)); }
 
 void GrpcCall::answer_now(uint64_t, const Message& response) {
   std::string bytes;
   grpc::append(bytes, response);
-  Letter letter = this->letter();
-  letter.content = std::move(bytes);
-  if (IoThread::current() == io_) return take(letter);
-  owner_->post(std::move(letter));
+  dispatch(std::move(bytes));
 }
 
 void GrpcCall::answer_part(uint64_t, std::shared_ptr<const Encoded> part, bool last) {
-  Letter letter = this->letter();
-  letter.content = Part{std::move(part), last};
-  if (IoThread::current() == io_) return take(letter);
-  owner_->post(std::move(letter));
+  dispatch(Part{std::move(part), last});
 }
 
 void GrpcCall::take(Letter& letter) {
@@ -94,7 +86,8 @@ bool GrpcCall::add_header(std::string_view name, std::string_view value) {
   head_bytes_ += name.size() + value.size() + kOverhead;
   if (head_bytes_ > kHeadBytesMax) return false;
   if (name == ":path") {
-    path_ = value;
+    requested_ = io_->shared().router.find_name(value);
+    if (requested_ == nullptr) path_ = value;
   } else if (name == ":method") {
     post_ = value == "POST";
   } else if (name == "content-type") {
@@ -123,7 +116,7 @@ void GrpcCall::on_headers() {
     if (!timeout) return end(fail(Code::kInternal, "malformed grpc-timeout: " + *timeout_));
     deadline_ = IoThread::Clock::now() + *timeout;
   }
-  endpoint_ = io_->shared().router.find_name(path_);
+  endpoint_ = requested_;
   if (endpoint_ == nullptr) return end(fail(Code::kUnimplemented, unknown_method(io_->shared().router, path_)));
   count(kCallStarted);
   if (!foreign_encoding_.empty()) {
@@ -309,7 +302,7 @@ void GrpcCall::add_body(Piece piece) {
   body_.push_back(std::move(piece));
   if (headed_) return connection_->resume(*this);
   headed_ = true;
-  const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", kGrpcType)};
+  const nghttp2_nv headers[] = {static_header(":status", "200"), static_header("content-type", kGrpcType)};
   connection_->submit_head(*this, headers, std::size(headers), /*last=*/false);
 }
 
@@ -328,7 +321,7 @@ void GrpcCall::end(Status outcome) {
   if (headed_) return connection_->resume(*this);
   headed_ = true;
   if (*outcome_) {
-    const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", kGrpcType)};
+    const nghttp2_nv headers[] = {static_header(":status", "200"), static_header("content-type", kGrpcType)};
     return connection_->submit_head(*this, headers, std::size(headers), /*last=*/false);
   }
   const Trailers trailers(*outcome_);
@@ -338,6 +331,11 @@ void GrpcCall::end(Status outcome) {
 }
 
 void GrpcCall::submit_trailers(nghttp2_session* session) {
+  if (*outcome_) {
+    const nghttp2_nv ok = static_header("grpc-status", "0");
+    (void)nghttp2_submit_trailer(session, id_, &ok, 1);
+    return;
+  }
   const Trailers trailers(*outcome_);
   const nghttp2_nv headers[] = {trailers.status(), trailers.message()};
   (void)nghttp2_submit_trailer(session, id_, headers, trailers.has_message() ? 2 : 1);

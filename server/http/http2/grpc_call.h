@@ -83,7 +83,8 @@ class GrpcCall final : public ReplyTarget, public std::enable_shared_from_this<G
   std::unique_ptr<StreamHandler> close_stream();
   bool output_full() const { return body_bytes_ >= kStreamOutputBytesMax; }
   Error too_large(size_t size) const;
-  Letter letter();
+  template <class Content>
+  void dispatch(Content content);  // to take(), from any thread
 
   Http2Connection* connection_;
   const std::shared_ptr<Http2Connection> owner_;  // for letters, which may come when the connection is closed
@@ -93,7 +94,8 @@ class GrpcCall final : public ReplyTarget, public std::enable_shared_from_this<G
 
   // The head of the request.
   size_t head_bytes_ = 0;
-  std::string path_;
+  const Router::Endpoint* requested_ = nullptr;
+  std::string path_;  // only if it names no method
   std::string token_;
   bool post_ = false;
   bool grpc_ = false;  // its content type

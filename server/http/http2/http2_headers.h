@@ -17,6 +17,13 @@ inline nghttp2_nv header(std::string_view name, std::string_view value) {
   return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
 }
 
+// Not copied: both texts must have static storage, and the name must be in lower case.
+inline nghttp2_nv static_header(std::string_view name, std::string_view value) {
+  nghttp2_nv field = header(name, value);
+  field.flags = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
+  return field;
+}
+
 // grpc-status and, unless it is empty, grpc-message.
 class Trailers {
  public:

@@ -50,7 +50,12 @@ void IoThread::count_calls() {
 }
 
 void IoThread::count(const Router::Endpoint& method, size_t event) {
-  if (const auto at = calls_.find(key_of(method)); at != calls_.end()) at->second.add(event);
+  if (last_counted_ == nullptr || last_counted_->first != key_of(method)) {
+    const auto at = calls_.find(key_of(method));
+    if (at == calls_.end()) return;
+    last_counted_ = &*at;
+  }
+  last_counted_->second.add(event);
 }
 
 uint64_t IoThread::calls(const Router::Endpoint& method, size_t event) const {

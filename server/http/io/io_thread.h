@@ -138,6 +138,7 @@ class IoThread {
   std::string scratch_;
   Responses responses_;
   std::unordered_map<const void*, CallCounts> calls_;  // by UnaryMethod or StreamMethod
+  decltype(calls_)::pointer last_counted_ = nullptr;   // saves a lookup for most events
   Clock::time_point now_;
   Clock::time_point last_leader_;  // when there was one
   Clock::duration leaderless_for_{0};

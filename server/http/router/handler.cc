@@ -14,9 +14,7 @@ namespace http {
 
 // --- Replies
 
-Reply::~Reply() {
-  if (target_ != nullptr) fail(Code::kUnavailable, "etcdserver: server stopped");
-}
+void Reply::abandon() { fail(Code::kUnavailable, "etcdserver: server stopped"); }
 
 Reply& Reply::operator=(Reply&& other) noexcept {
   if (this != &other) {
@@ -178,7 +176,7 @@ void Router::unary(UnaryMethod method) {
   for (Interceptor* one : tables_->interceptors) method.handler = one->wrap(method.name, std::move(method.handler));
   if (tables_->admission) {
     method.handler = [admission = tables_->admission, name = method.name,
-                      handler = std::move(method.handler)](UnaryCall call) {
+                      handler = std::move(method.handler)](UnaryCall&& call) {
       if (Status admitted = admission(name, call.request.get()); !admitted) {
         return call.reply.send(::fail(std::move(admitted.error())));
       }

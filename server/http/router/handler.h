@@ -78,7 +78,9 @@ class Reply {
       : target_(std::move(target)), call_(call), deadline_(deadline) {}
   Reply(Reply&& other) noexcept : target_(std::move(other.target_)), call_(other.call_), deadline_(other.deadline_) {}
   Reply& operator=(Reply&& other) noexcept;
-  ~Reply();
+  ~Reply() {
+    if (target_ != nullptr) abandon();
+  }
 
   // For a ReplyTarget that forwards to this reply.
   const Deadline& deadline() const { return deadline_; }
@@ -107,6 +109,8 @@ class Reply {
   Codec codec() const { return target_ != nullptr ? target_->codec() : Codec::kJson; }  // of its parts
 
  private:
+  void abandon();
+
   std::shared_ptr<ReplyTarget> target_;
   uint64_t call_ = 0;
   Deadline deadline_;
@@ -123,7 +127,8 @@ struct UnaryCall {
     return std::unique_ptr<Request>(static_cast<Request*>(request.release()));
   }
 };
-using UnaryHandler = std::function<void(UnaryCall)>;
+// By reference, so that each Interceptor passes the call on without moving its members.
+using UnaryHandler = std::function<void(UnaryCall&&)>;
 
 // --- Streams
 
