@@ -87,12 +87,13 @@ def delete_after_restart_ms(members: list[Member]) -> float:
 def receive_markers(streams: selectors.BaseSelector, marker: bytes, expected: int) -> None:
     received = 0
     tails: dict[int, bytes] = {}  # a marker can span two reads
+    buffer = bytearray(1 << 20)  # reused: allocating one per read costs the client more than the read itself
     while received < expected:
         ready = streams.select(20)
         if not ready:
             raise RuntimeError(f"timed out after {received} of {expected} watch notifications")
         for key, _ in ready:
-            chunk = key.data.recv(1 << 20)
+            chunk = buffer[:key.data.recv_into(buffer)]
             if not chunk:
                 raise RuntimeError("the server closed a watch stream")
             data = tails.get(key.fd, b"") + chunk
