@@ -1,9 +1,11 @@
 // TLS and client certificates.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <memory>
 #include <string>
 #include <thread>
 
@@ -13,6 +15,7 @@
 #include "conclave/watch.h"
 #include "support/test_certificates.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::security_test {
 namespace {
@@ -74,7 +77,12 @@ TEST(Tls, TakesUpFilesThatChange) {
   const TestServer server = tls_server(folder);
   folder.copy("other-ca.pem", "mine.pem");  // signed by itself: the server does not know it
   folder.copy("other-ca.key", "mine.key");
+  const auto reloaded = std::make_shared<std::atomic<bool>>(false);
+  const auto on_log = [reloaded](const LogLine& line) {
+    if (line.text.starts_with("tls: the files have changed")) *reloaded = true;
+  };
   const Client client = Client::open({.endpoints = {server.endpoint()},
+                                      .log = on_log,
                                       .tls = {.ca_file = folder("ca.pem"),
                                               .cert_file = folder("mine.pem"),
                                               .key_file = folder("mine.key"),
@@ -83,6 +91,8 @@ TEST(Tls, TakesUpFilesThatChange) {
   EXPECT_FALSE(client.get("k", {.call = {.timeout = 500ms}}));
   folder.copy("client.pem", "mine.pem");
   folder.copy("client.key", "mine.key");
+  // A call made before the reload can use up the retry budget on the old certificate.
+  ASSERT_TRUE(testing::eventually([&] { return reloaded->load(); }));
   const auto got = client.get("k", {.call = {.timeout = 20s}});
   EXPECT_TRUE(got) << to_string(got.error());
 }
