@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/world.h"
@@ -21,13 +22,14 @@ namespace {
 
 constexpr const char* kUsage =
     "usage: conclave snapshot restore FILE [--data-dir DIR] [--name NAME] [--initial-cluster NAME=URL,...]\n"
-    "           [--initial-advertise-peer-urls URL,...] [--initial-cluster-token TOKEN]\n"
+    "           [--initial-advertise-peer-urls URL,...] [--initial-cluster-token TOKEN] [--wal-dir DIR]\n"
     "           [--bump-revision NUMBER --mark-compacted] [--skip-hash-check] [--config-file FILE]\n\n"
     "Creates the data directory for a member of a new cluster from a snapshot (`conclavectl snapshot save`)\n"
     "of Conclave or of etcd 3.4 to 3.7. Keys keep their history and revisions; leases, users and roles are kept too.\n"
     "Restore every member from the same file, then start them with the same flags.\n"
-    "The data directory must be absent or empty. If a restore is interrupted, run it again.\n\n"
-    "  --config-file      take the name, data directory and cluster settings from the member's file\n"
+    "The data directory must be absent or empty, and --wal-dir must hold no log.\n"
+    "The server's environment variables apply. If a restore is interrupted, run it again.\n\n"
+    "  --config-file      take the name, directories and cluster settings from the member's file\n"
     "  --bump-revision    add NUMBER to the revision, so that clients of the old cluster never see it decrease\n"
     "  --mark-compacted   compact up to the new revision, so that clients reload; required with --bump-revision\n"
     "  --skip-hash-check  accept a file from a data directory (snap/*.snap, or etcd's member/snap/db),\n"
@@ -108,13 +110,10 @@ Status convert_if_etcds(member::Restoring& what) {
 
 Status restore(Command& command, member::RestoredFolder* restored, std::string* data_dir) {
   TRY_ASSIGN(auto parsed, config::parse(static_cast<int>(command.rest.size()), command.rest.data(), environ));
-  if (!parsed.options.wal_dir.empty()) {
-    return fail(Code::kInvalidArgument,
-                "--wal-dir: restore without it, then move <data-dir>/wal there and start the server with it");
-  }
-  if (parsed.options.existing) {
-    return fail(Code::kInvalidArgument,
-                "--initial-cluster-state=existing is not allowed: a restore creates a new cluster");
+  // A member's settings may still say how it joined or survived the old cluster.
+  parsed.options.existing = false;
+  if (std::exchange(parsed.options.force_new_cluster, false)) {
+    parsed.warnings.push_back("remove --force-new-cluster before starting the member, or it drops the other members");
   }
   TRY(refuse_etcd_directory(parsed.options, parsed.warnings));
   TRY(config::check_first_start(parsed.options, config::addresses_of, parsed.warnings));
@@ -151,6 +150,10 @@ int snapshot_command(int argc, const char* const* argv) {
               data_dir.c_str(), static_cast<long long>(restored.revision),
               static_cast<unsigned long long>(restored.member_id),
               static_cast<unsigned long long>(restored.cluster_id));
+  if (!restored.has_writes) {
+    std::fputs("conclave: warning: this is a snapshot of an empty store; if data is missing, restore an earlier one\n",
+               stderr);
+  }
   if (command->what.bump_revision == 0 && command->what.converted) {
     std::fprintf(stderr,
                  "conclave: the cluster continues at etcd's revision %lld. Resource versions and fencing tokens stay "

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "member/consensus/raft_messages.h"
+#include "member/data/log_binding.h"
 #include "member/member_of.h"
 
 namespace member {
@@ -67,18 +68,20 @@ MemberOf::MemberOf(World& world, const Options& options, metrics::Registry& metr
 MemberOf::~MemberOf() { stop(); }
 
 Status MemberOf::open() {
-  TRY_ASSIGN(folder_, open_data_folder(world_, options_));
   std::optional<Founding> founding;
-  if (folder_.is_new) {
+  const auto find_identity = [&]() -> Status {
     TRY_ASSIGN(founding, found(options_, around_.ask_cluster));
-    folder_.contents.identity = founding->identity;
-  }
+    return {};
+  };
+  TRY_ASSIGN(folder_, open_data_folder(world_, options_, find_identity));
+  if (founding) folder_.contents.identity = founding->identity;
   TRY(open_parts());
   if (founding) TRY(bootstrap(*founding));
   if (folder_.lacks_founding) TRY(log_founding({}));
-  if (options_.force_new_cluster) TRY(go_on_alone());
   TRY_ASSIGN(const auto membership, apply::Members::parse(folder_.store->meta().membership));
   TRY(check_membership(membership));
+  TRY(bind_log(world_.disk, options_));
+  if (options_.force_new_cluster) TRY(go_on_alone());
   build_stages();
   next_request_ = world_.random.next() | 1;
   lease_prefix_ = world_.random.next() >> 49;
@@ -88,7 +91,7 @@ Status MemberOf::open() {
   log_info("member opened", {{"data_dir", options_.data_dir},
                              {"member_id", member_id()},
                              {"cluster_id", cluster_id()},
-                             {"members", membership.list().size()},
+                             {"members", applier_->members().size()},
                              {"applied_index", folder_.store->meta().applied_index},
                              {"revision", folder_.store->meta().revision},
                              {"keys", active_.key_count()},

@@ -4,6 +4,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "wal/spare.h"
 
 namespace wal {
 
@@ -46,7 +47,7 @@ class Reader {
     auto names = disk_.list(folder_);
     if (!names) return fail(std::move(names.error()));
     for (std::string& name : *names) {
-      if (name.ends_with(".tmp")) out_.left_over.push_back(name);
+      if (name == kSpareName) out_.left_over.push_back(name);
       if (!is_segment_file(name)) continue;
       if (!parse_file_name(name)) {
         return fail(Code::kDataLoss,

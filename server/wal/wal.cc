@@ -112,13 +112,28 @@ Result<bool> Wal::exists(Disk& disk, const std::string& folder) {
   return std::any_of(names.begin(), names.end(), [](const std::string& name) { return is_segment_file(name); });
 }
 
-Result<std::unique_ptr<Wal>> Wal::create(Disk& disk, Options options, Identity identity, Random& random) {
+Result<std::optional<uint64_t>> Wal::read_salt(Disk& disk, const std::string& folder) {
+  TRY_ASSIGN(const bool there, disk.exists(folder));
+  if (!there) return std::nullopt;
+  TRY_ASSIGN(const auto names, disk.list(folder));
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    if (!is_segment_file(*name)) continue;
+    TRY_ASSIGN(const auto file, disk.open(path_of(folder, *name), OpenMode::kRead));
+    std::vector<std::byte> bytes(kSegmentHeaderBytes);
+    TRY_ASSIGN(const size_t count, file->read(0, bytes));
+    const auto found = read_segment_header(std::span(bytes).first(count));
+    if (found && found->header.oldest_reader <= kFormat) return found->header.salt;
+  }
+  return std::nullopt;
+}
+
+Result<std::unique_ptr<Wal>> Wal::create(Disk& disk, Options options, Identity identity, uint64_t salt) {
   TRY_ASSIGN(const bool there, exists(disk, options.folder));
   if (there) return fail(Code::kAlreadyExists, "write-ahead log: a log already exists in " + options.folder);
   TRY(create_durable_directory(disk, options.folder));
   auto state = std::make_unique<State>(disk, std::move(options));
   state->identity = identity;
-  state->salt = random.next();
+  state->salt = salt;
   TRY(state->begin_segment(state->options.segment_bytes));
   return std::unique_ptr<Wal>(new Wal(std::move(state)));
 }

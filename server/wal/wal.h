@@ -103,7 +103,13 @@ class Wal {
   static Result<bool> exists(Disk& disk, const std::string& folder);
 
   // A new log: kAlreadyExists if there is one. `random` gives the log the number by which its batches are recognised.
-  static Result<std::unique_ptr<Wal>> create(Disk& disk, Options options, Identity identity, Random& random);
+  static Result<std::unique_ptr<Wal>> create(Disk& disk, Options options, Identity identity, Random& random) {
+    return create(disk, std::move(options), identity, random.next());
+  }
+  static Result<std::unique_ptr<Wal>> create(Disk& disk, Options options, Identity identity, uint64_t salt);
+
+  // That number, from the newest intact segment header; empty if there is none. Only reads.
+  static Result<std::optional<uint64_t>> read_salt(Disk& disk, const std::string& folder);
 
   struct Opened;
   // Reads everything, cuts a torn last batch, repairs single flipped bits, and makes sure that what it returns is

@@ -1,12 +1,12 @@
 #include "member/data/data_folder.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/advice.h"
 #include "base/log.h"
 #include "member/data/founding.h"
 #include "member/data/generation.h"
+#include "member/data/log_binding.h"
 #include "raft/message.h"
 
 namespace member {
@@ -25,30 +25,47 @@ Status only_generation_hint(Disk& disk, const std::string& data_dir) {
       data_dir + "/CURRENT: missing, but there is a Raft log. Restore the file; its one line would be one of:" + names);
 }
 
-// A folder that was never a member's: whatever a crash left of its making is made again.
-Status make_store(World& world, const Options& options, DataFolder& folder) {
-  folder.id = world.random.next() | 1;
-  TRY(write_folder_id(world.disk, options.data_dir, folder.id));
-  TRY(create_folder(world.disk, options.data_dir + "/store"));
-  const std::string path = store_folder(options, kFirstGeneration);
-  TRY_ASSIGN(const bool there, world.disk.exists(path));
-  TRY_ASSIGN(const auto current, read_current(world.disk, options.data_dir));
-  const auto log_is_elsewhere = [&] {
-    return ::fail(Code::kFailedPrecondition,
-                  wal_folder(options) + ": no Raft log found, but the store in " + options.data_dir +
-                      " has applied log entries. Correct --wal-dir if the log still exists. " CONCLAVE_RECOVERY_ADVICE);
-  };
-  if (current && *current != kFirstGeneration) return log_is_elsewhere();  // a snapshot was installed
+// The applied index alone does not show this: a restore resets it.
+Result<bool> holds_data(store::Store& store) {
+  const store::Meta& meta = store.meta();
+  TRY_ASSIGN(const auto leases, store.load_leases());
+  return meta.applied_index > kFoundingIndex || meta.revision > 1 || !meta.auth.view().empty() || !leases.empty();
+}
+
+// For a directory without a log. The empty store of an interrupted initialization is reused, so nothing is removed.
+Status make_store(World& world, const Options& options, const std::function<Status()>& before_initializing,
+                  DataFolder& folder) {
+  const store::Options first = store_options(options, kFirstGeneration);
+  TRY_ASSIGN(const bool there, world.disk.exists(first.directory));
   if (there) {
-    auto left = store::Store::open(world.disk, store_options(options, kFirstGeneration), std::nullopt);
-    if (!left && current) return ::fail(left.error());  // else: torn while it was being made, never in use
-    if (left && (*left)->meta().applied_index > kFoundingIndex) return log_is_elsewhere();
-    left = ::fail(Code::kUnknown, "closed");
-    TRY(world.disk.remove_directory(path));
+    TRY_ASSIGN(folder.store, store::Store::open(world.disk, first, std::nullopt));
+    TRY_ASSIGN(const bool used, holds_data(*folder.store));
+    if (used) return missing_log(options);
   }
-  TRY(create_folder(world.disk, path));
-  TRY_ASSIGN(folder.store, store::Store::open(world.disk, store_options(options, kFirstGeneration), std::nullopt));
+  TRY(before_initializing());
+  if (there) {
+    TRY_ASSIGN(const auto txn, folder.store->begin());
+    TRY(txn->set_meta({}));
+    TRY(txn->commit());
+    // The interrupted process may not have synced these names.
+    TRY(world.disk.sync_directory(first.directory));
+    TRY(world.disk.sync_directory(options.data_dir + "/store"));
+  } else {
+    TRY(create_folder(world.disk, first.directory));
+    TRY_ASSIGN(folder.store, store::Store::open(world.disk, first, std::nullopt));
+  }
+  folder.id = world.random.next() | 1;
   folder.is_new = true;
+  return write_folder_id(world.disk, options.data_dir, folder.id);
+}
+
+// Releases up to 0.2.0 restored without LOG_ID, and always created the log inside the data directory.
+Status check_earlier_restore(Disk& disk, const Options& options, store::Store& store) {
+  if (options.wal_dir.empty() || store.meta().applied_index != kFoundingIndex) return {};
+  TRY_ASSIGN(const bool restored, holds_data(store));
+  TRY_ASSIGN(const auto created, wal::Wal::read_salt(disk, options.data_dir + "/wal"));
+  TRY_ASSIGN(const auto opened, wal::Wal::read_salt(disk, options.wal_dir));
+  if (restored && created && created != opened) return foreign_log(options);
   return {};
 }
 
@@ -124,35 +141,32 @@ Status write_folder_id(Disk& disk, const std::string& data_dir, uint64_t id) {
 }
 
 Result<std::optional<uint64_t>> read_folder_id(Disk& disk, const std::string& data_dir) {
-  const std::string path = data_dir + "/FOLDER";
-  TRY_ASSIGN(const auto text, read_line(disk, path));
-  if (!text) return std::optional<uint64_t>{};
-  const std::string name = text->substr(0, text->find(' '));
-  uint64_t id = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id, 16);
-  if (*text != current_line(name) || error != std::errc() || end != name.data() + name.size() || id == 0) {
-    return ::fail(Code::kDataLoss,
-                  path + ": corrupt: checksum mismatch. Remove the file; the store has a copy of its contents");
-  }
-  return id;
+  return read_number(disk, data_dir + "/FOLDER", "Remove the file; the store has a copy of its contents");
 }
 
-Result<DataFolder> open_data_folder(World& world, const Options& options) {
-  DataFolder folder;
-  TRY(create_folder(world.disk, options.data_dir));
-  TRY_ASSIGN(folder.lock, lock_data_folder(world.disk, options.data_dir));
-  TRY_ASSIGN(const bool restoring, world.disk.exists(restore_marker_path(options.data_dir)));
+Status check_data_folder(Disk& disk, const Options& options) {
+  TRY_ASSIGN(const bool restoring, disk.exists(restore_marker_path(options.data_dir)));
   if (restoring) {
     return ::fail(
         Code::kFailedPrecondition,
         options.data_dir +
             ": a snapshot restore into this data directory was interrupted; run `conclave snapshot restore` again");
   }
+  return check_log_binding(disk, options);
+}
+
+Result<DataFolder> open_data_folder(World& world, const Options& options,
+                                    const std::function<Status()>& before_initializing) {
+  DataFolder folder;
+  TRY(create_folder(world.disk, options.data_dir));
+  TRY_ASSIGN(folder.lock, lock_data_folder(world.disk, options.data_dir));
+  TRY(check_data_folder(world.disk, options));
   TRY_ASSIGN(const bool has_log, wal::Wal::exists(world.disk, wal_folder(options)));
   if (!has_log) {
-    TRY(make_store(world, options, folder));
+    TRY(make_store(world, options, before_initializing, folder));
     return folder;
   }
+  TRY_ASSIGN(folder.log_lock, lock_log_directory(world.disk, options));
   TRY_ASSIGN(auto opened,
              wal::Wal::open(world.disk, {.folder = wal_folder(options), .segment_bytes = options.log_segment_bytes}));
   folder.wal = std::move(opened.wal);
@@ -167,6 +181,7 @@ Result<DataFolder> open_data_folder(World& world, const Options& options) {
     mark = store::Mark{logged->applied, logged->salt1, logged->salt2, logged->frames, logged->done};
   }
   TRY_ASSIGN(folder.store, store::Store::open(world.disk, store_options(options, *generation), mark));
+  TRY(check_earlier_restore(world.disk, options, *folder.store));
   if (is_fresh) {
     // Its name may be known to the system's cache only; once the log is emptied there is no way back.
     TRY(world.disk.sync_directory(options.data_dir));
@@ -186,9 +201,11 @@ Status create_log(World& world, const Options& options, DataFolder& folder) {
   const wal::Identity identity = is_told ? folder.contents.identity : identity_of(options);
   TRY(write_current(world.disk, options.data_dir, kFirstGeneration));
   TRY(create_folder(world.disk, wal_folder(options)));
+  TRY_ASSIGN(folder.log_lock, lock_log_directory(world.disk, options));
+  TRY_ASSIGN(const auto chosen, read_log_id(world.disk, options.data_dir));
   TRY_ASSIGN(folder.wal,
              wal::Wal::create(world.disk, {.folder = wal_folder(options), .segment_bytes = options.log_segment_bytes},
-                              identity, world.random));
+                              identity, chosen.value_or(world.random.next())));
   folder.contents = {};
   folder.contents.identity = identity;
   return {};

@@ -115,7 +115,10 @@ Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
   founding.identity.cluster_id = list.header().cluster_id();
   for (const auto& from : list.members()) {
     const apply::Member& member = founding.members.emplace_back(apply::from_message(from));
-    if (same_urls(member.peer_urls, options.peer_urls)) founding.identity.member_id = member.id;
+    if (!same_urls(member.peer_urls, options.peer_urls)) continue;
+    // Storing this ID would make the directory useless once the member has been removed and added again.
+    if (!member.name.empty()) return ::fail(Code::kFailedPrecondition, other_folder(member.id));
+    founding.identity.member_id = member.id;
   }
   if (founding.identity.member_id == 0) {
     return ::fail(Code::kFailedPrecondition,
@@ -131,12 +134,22 @@ wal::Identity identity_of(const Options& options) { return found_new(options).id
 
 Result<Founding> found(const Options& options, const AskCluster& ask) {
   TRY(options.initial_cluster_legal);
+  if (options.force_new_cluster && options.initial_cluster.size() > 1) {
+    return ::fail(Code::kFailedPrecondition,
+                  "--force-new-cluster: " + options.data_dir +
+                      " holds no data to continue from; set --data-dir to the surviving member's directory");
+  }
   if (options.join_existing) return found_existing(options, ask);
   Founding founding = found_new(options);
   if (founding.identity.member_id == 0) {
     return ::fail(Code::kInvalidArgument, "--initial-cluster has no entry for --name " + options.name);
   }
   return founding;
+}
+
+uint64_t restored_cluster_id(uint64_t cluster_id, Bytes state) {
+  append_integer(state, cluster_id);
+  return id_of(state);
 }
 
 Bytes describe(uint64_t cluster_id, const std::vector<apply::Member>& members) {

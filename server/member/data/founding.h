@@ -36,6 +36,10 @@ using AskCluster = std::function<Result<Bytes>(const std::vector<std::string>& u
 // nobody answers, kFailedPrecondition when it was not added before.
 Result<Founding> found(const Options& options, const AskCluster& ask);
 
+// The ID of a cluster that begins with a restored `state`. Clients notice the restore by it, and members that hold
+// another state, or none, cannot connect.
+uint64_t restored_cluster_id(uint64_t cluster_id, Bytes state);
+
 // What a member tells a stranger that wants to join; `members` from a linearizable read.
 Bytes describe(uint64_t cluster_id, const std::vector<apply::Member>& members);
 

@@ -76,6 +76,18 @@ Result<std::optional<std::string>> read_line(Disk& disk, const std::string& path
   return text;
 }
 
+Result<std::optional<uint64_t>> read_number(Disk& disk, const std::string& path, const char* remedy) {
+  TRY_ASSIGN(const auto text, read_line(disk, path));
+  if (!text) return std::nullopt;
+  const std::string name = text->substr(0, text->find(' '));
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number, 16);
+  if (*text != current_line(name) || error != std::errc() || end != name.data() + name.size() || number == 0) {
+    return ::fail(Code::kDataLoss, path + ": corrupt: checksum mismatch. " + remedy);
+  }
+  return number;
+}
+
 Status write_current(Disk& disk, const std::string& data_dir, const Generation& generation) {
   return write_line(disk, data_dir + "/CURRENT", current_line(generation.name()));
 }

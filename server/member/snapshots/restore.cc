@@ -6,6 +6,8 @@
 #include "apply/members.h"
 #include "member/data/data_folder.h"
 #include "member/data/founding.h"
+#include "member/data/log_binding.h"
+#include "member/snapshots/restore_target.h"
 #include "member/snapshots/saved_snapshot.h"
 #include "member/snapshots/snapshot_install.h"
 #include "mvcc/revision.h"
@@ -16,7 +18,6 @@ namespace member {
 namespace {
 
 constexpr size_t kCopiedBytes = 1 << 20;
-constexpr const char* kUnwrappedName = "RESTORING.snap";
 
 // What a client saved, without padding and hash.
 Status unwrap(Disk& disk, const Restoring& what, const std::string& to) {
@@ -34,20 +35,20 @@ Status unwrap(Disk& disk, const Restoring& what, const std::string& to) {
   return {};
 }
 
-Result<Generation> complete(SnapshotInstall& install) {
+Result<snapshot::Manifest> complete(SnapshotInstall& install) {
   for (bool more = true; more;) {
     TRY_ASSIGN(more, install.step());
   }
-  return install.generation();
+  return install.manifest();
 }
 
 // The rows and leases, as a generation of the store in the new folder.
-Result<Generation> install(Disk& disk, const Options& options, const Restoring& what) {
+Result<snapshot::Manifest> install(Disk& disk, const Options& options, const Restoring& what) {
   if (what.converted) {
     TRY_ASSIGN(const auto install, SnapshotInstall::begin_converted(disk, options, what.file, what.converted));
     return complete(*install);
   }
-  const std::string file = options.data_dir + "/" + kUnwrappedName;
+  const std::string file = options.data_dir + "/" + kUnwrappedSnapshotName;
   TRY(unwrap(disk, what, file));
   uint64_t cluster_id = 0;
   {
@@ -55,9 +56,21 @@ Result<Generation> install(Disk& disk, const Options& options, const Restoring& 
     cluster_id = reader->manifest().cluster_id;
   }
   TRY_ASSIGN(const auto install, SnapshotInstall::begin(disk, options, file, cluster_id));
-  TRY_ASSIGN(const Generation generation, complete(*install));
+  TRY_ASSIGN(auto manifest, complete(*install));
   TRY(disk.remove(file));
-  return generation;
+  return manifest;
+}
+
+// Distinguishes the results of restores. Leases are included because they change without a revision, and etcd's
+// snapshots have no index here.
+Result<Bytes> describe_restored_state(const snapshot::Manifest& from, store::Store& store) {
+  Bytes state;
+  for (const uint64_t number : {from.cluster_id, from.index, from.content_hash}) append_integer(state, number);
+  std::vector<int64_t> numbers = {from.revision, store.meta().revision, store.meta().compacted};
+  TRY_ASSIGN(const auto leases, store.load_leases());
+  for (const store::LeaseRow& lease : leases) numbers.push_back(lease.id);
+  for (const int64_t number : numbers) append_integer(state, static_cast<uint64_t>(number));
+  return state;
 }
 
 // Its state as that of a cluster that begins now. Durable when it returns; what the log has to hear of that.
@@ -94,54 +107,34 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   return mark;
 }
 
-// Accepts an empty directory (false) or one with an interrupted restore (true).
-Result<bool> check_target(Disk& disk, const std::string& data_dir) {
-  TRY_ASSIGN(const bool interrupted, disk.exists(restore_marker_path(data_dir)));
-  if (interrupted) return true;
-  TRY_ASSIGN(const auto names, disk.list(data_dir));
-  for (const std::string& name : names) {
-    if (name == "lost+found" || name == "LOCK") continue;
-    return ::fail(Code::kFailedPrecondition, "data-dir \"" + data_dir +
-                                                 "\" not empty or could not be read: it contains \"" + name +
-                                                 "\"; move it away, or choose another --data-dir");
-  }
-  return false;
-}
-
-// Removes only the names that fill_directory() creates.
-Status remove_partial_restore(Disk& disk, const std::string& data_dir) {
-  TRY_ASSIGN(const auto names, disk.list(data_dir));
-  for (const std::string& name : names) {
-    if (name == "store" || name == "wal") TRY(disk.remove_directory(data_dir + "/" + name));
-    for (const char* file : {kUnwrappedName, "CURRENT", "CURRENT.new", "FOLDER", "FOLDER.new"}) {
-      if (name == file) TRY(disk.remove(data_dir + "/" + name));
-    }
-  }
-  return disk.sync_directory(data_dir);
-}
-
 // After an error, returns the directory to its earlier state. If that fails too, the marker stays.
-Status roll_back_restore(Disk& disk, const std::string& data_dir, bool existed, bool was_marked) {
-  TRY(remove_partial_restore(disk, data_dir));
+Status roll_back_restore(Disk& disk, const Options& options, bool existed, bool was_marked) {
+  TRY(remove_partial_restore(disk, options));
   if (was_marked) return {};
-  TRY(disk.remove(restore_marker_path(data_dir)));
-  return existed ? disk.sync_directory(data_dir) : disk.remove_directory(data_dir);
+  TRY(disk.remove(restore_marker_path(options.data_dir)));
+  TRY_ASSIGN(const auto left, disk.list(options.data_dir));
+  if (existed || left != std::vector<std::string>{"LOCK"}) return disk.sync_directory(options.data_dir);
+  return disk.remove_directory(options.data_dir);
 }
 
 Result<RestoredFolder> fill_directory(World& world, const Options& inner, const Founding& founding,
                                       const Restoring& what) {
   Disk& disk = world.disk;
-  TRY_ASSIGN(const Generation generation, install(disk, inner, what));
+  TRY_ASSIGN(const snapshot::Manifest manifest, install(disk, inner, what));
   constexpr Generation kFirst;
-  TRY(disk.rename(store_folder(inner, generation), store_folder(inner, kFirst)));
+  TRY(disk.rename(store_folder(inner, {manifest.term, manifest.index}), store_folder(inner, kFirst)));
   TRY(disk.sync_directory(inner.data_dir + "/store"));
 
-  RestoredFolder restored{founding.identity.cluster_id, founding.identity.member_id, 0};
+  RestoredFolder restored{.member_id = founding.identity.member_id, .has_writes = manifest.revision > 1};
   DataFolder folder;
-  folder.contents.identity = founding.identity;
   TRY(write_folder_id(disk, inner.data_dir, world.random.next() | 1));
   TRY_ASSIGN(folder.store, store::Store::open(disk, store_options(inner, kFirst), std::nullopt));
   TRY_ASSIGN(const auto mark, begin_anew(*folder.store, founding.members, what.bump_revision, &restored.revision));
+  TRY_ASSIGN(Bytes state, describe_restored_state(manifest, *folder.store));
+  restored.cluster_id = restored_cluster_id(founding.identity.cluster_id, std::move(state));
+  folder.contents.identity = {restored.cluster_id, restored.member_id};
+  // Before the log exists, so that a repeated restore can recognize it in --wal-dir.
+  TRY(write_log_id(disk, inner.data_dir, world.random.next() | 1));
   TRY(create_log(world, inner, folder));
   wal::WalBatch batch = founding_batch();
   if (mark) batch.mark = wal::StoreMark{mark->applied, mark->salt1, mark->salt2, mark->frames, mark->done};
@@ -159,24 +152,23 @@ Result<RestoredFolder> restore(World& world, const Options& options, const Resto
   TRY_ASSIGN(const Founding founding, found(options, {}));
   Options inner = options;
   while (inner.data_dir.size() > 1 && inner.data_dir.back() == '/') inner.data_dir.pop_back();
-  inner.wal_dir.clear();
   const std::string& data_dir = inner.data_dir;
   TRY_ASSIGN(const bool existed, disk.exists(data_dir));
+  // Checked before locking too, so that a refusal creates nothing.
+  TRY(check_restore_target(disk, inner));
   TRY(create_folder(disk, data_dir));
-  // Checked before locking too, so that an unrelated directory gets no LOCK file.
-  if (const auto usable = check_target(disk, data_dir); !usable) return ::fail(usable.error());
   TRY_ASSIGN(const auto lock, lock_data_folder(disk, data_dir));
-  TRY_ASSIGN(const bool was_marked, check_target(disk, data_dir));
+  TRY_ASSIGN(const bool was_marked, check_restore_target(disk, inner));
   {
     TRY_ASSIGN(const auto marker, disk.open(restore_marker_path(data_dir), OpenMode::kCreate));
     TRY(marker->sync());
   }
   TRY(disk.sync_directory(data_dir));
-  if (was_marked) TRY(remove_partial_restore(disk, data_dir));
+  if (was_marked) TRY(remove_partial_restore(disk, inner));
 
   auto restored = fill_directory(world, inner, founding, what);
   if (!restored) {
-    if (const Status undone = roll_back_restore(disk, data_dir, existed, was_marked); !undone) {
+    if (const Status undone = roll_back_restore(disk, inner, existed, was_marked); !undone) {
       restored.error().message += "; cleaning up also failed: " + undone.error().message;
     }
     return restored;

@@ -29,6 +29,7 @@ struct RestoredFolder {
   uint64_t cluster_id = 0;
   uint64_t member_id = 0;
   int64_t revision = 0;
+  bool has_writes = false;  // a key was written at some time before the snapshot
 };
 
 // Errors: kFailedPrecondition (the folder is not empty), kDataLoss (the file is damaged, cut off, or none of ours),

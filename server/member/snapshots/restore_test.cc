@@ -24,10 +24,10 @@ class Restore : public testing::Test {
   }
   Result<RestoredFolder> restore_into(Disk& disk, const std::string& file = "backup") {
     World world{clock, random, disk};
-    return restore(world, test::small_options(), {.file = file, .check_hash = false});
+    return restore(world, options, {.file = file, .check_hash = false});
   }
   void expect_restored(Disk& disk) {
-    test::Machine machine(disk);
+    test::Machine machine(disk, options);
     const Status opened = machine.open();
     ASSERT_TRUE(opened) << opened.error().message;
     const auto state = machine.state();
@@ -48,7 +48,7 @@ class Restore : public testing::Test {
       const bool done = restore_into(*disk).has_value();
       EXPECT_TRUE(done || disk->power_cut());
       disk->crash(random, loss);
-      const Status opened = test::Machine(*disk->clone()).open();
+      const Status opened = test::Machine(*disk->clone(), options).open();
       if (!opened) {
         EXPECT_THAT(opened.error().message, testing::HasSubstr("run `conclave snapshot restore` again"));
         refused = disk->clone();
@@ -62,6 +62,7 @@ class Restore : public testing::Test {
     return refused;
   }
 
+  Options options = test::small_options();
   test::StepClock clock;
   SeededRandom random{1};
   MemoryDisk volume;
@@ -76,6 +77,14 @@ TEST_F(Restore, SurvivesAPowerCutAtEveryStepAndDuringTheRepeat) {
     EXPECT_FALSE(restore_into(*interrupted, "missing"));
     EXPECT_FALSE(test::Machine(*interrupted).open()) << "a failed repeat keeps the marker";
   }
+}
+
+TEST_F(Restore, IntoASeparateLogDirectorySurvivesAPowerCutAtEveryStep) {
+  options.wal_dir = "log";
+  const auto interrupted = interrupt_everywhere(volume, MemoryDisk::Loss::kRandom);
+  ASSERT_NE(interrupted, nullptr);
+  ASSERT_TRUE(*wal::Wal::exists(*interrupted, "log"));
+  EXPECT_NE(interrupt_everywhere(*interrupted, MemoryDisk::Loss::kRandom), nullptr);
 }
 
 TEST_F(Restore, TheMarkerDoesNotReturnAfterAServerHasStarted) {

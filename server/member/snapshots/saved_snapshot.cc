@@ -32,6 +32,27 @@ std::optional<uint64_t> end_of_snapshot(const Bytes& tail, uint64_t tail_offset)
   return std::nullopt;
 }
 
+// Why a file that begins with `head` has no snapshot trailer.
+std::string explain_missing_trailer(std::string_view head) {
+  struct Container {
+    size_t offset;
+    std::string_view magic;
+    const char* advice;
+  };
+  static constexpr Container kContainers[] = {
+      {0, "\x1f\x8b", "is compressed with gzip; decompress it with gunzip"},
+      {0, "\x28\xb5\x2f\xfd", "is compressed with zstd; decompress it with unzstd"},
+      {0, "\xfd\x37zXZ", "is compressed with xz; decompress it with unxz"},
+      {0, "BZh", "is compressed with bzip2; decompress it with bunzip2"},
+      {0, "\x04\x22\x4d\x18", "is compressed with lz4; decompress it with unlz4"},
+      {0, "PK\x03\x04", "is a compressed zip archive; extract the snapshot with unzip"},
+      {257, "ustar", "is a tar archive; extract the snapshot with tar -x"}};
+  for (const auto& [offset, magic, advice] : kContainers) {
+    if (head.size() > offset && head.substr(offset).starts_with(magic)) return std::string("the file ") + advice;
+  }
+  return "no Conclave snapshot trailer: the file is truncated, corrupt, or not a snapshot";
+}
+
 }  // namespace
 
 Status check_sha256(File& file, uint64_t size, const std::string& path) {
@@ -59,8 +80,8 @@ Result<uint64_t> check_saved(Disk& disk, const std::string& path, SavedHash hash
   TRY_ASSIGN(const Bytes tail, read_piece(*file, size - tail_bytes, tail_bytes, path));
   const auto end = end_of_snapshot(tail, size - tail_bytes);
   if (!end) {
-    return ::fail(Code::kDataLoss,
-                  path + ": no Conclave snapshot trailer: the file is truncated, corrupt, or not a snapshot");
+    TRY_ASSIGN(const Bytes head, read_piece(*file, 0, std::min(size, kBlockBytes), path));
+    return ::fail(Code::kDataLoss, path + ": " + explain_missing_trailer(head));
   }
   const bool alone = *end == size;
   if (hash == SavedHash::kIgnored || (alone && hash == SavedHash::kIfThere)) return *end;
