@@ -7,7 +7,7 @@ conclave_library(member
           snapshots/snapshot_install.cc snapshots/snapshot_make.cc snapshots/snapshot_receive.cc snapshot_switch.cc space.cc runtime/stage_thread.cc
           runtime/waiters.cc consensus/wal_stage.cc stages/watch_stage.cc member_alarms.cc
           integrity/hash_check.cc integrity/hash_ledger.cc integrity/row_scans.cc
-          backup/backup_directory.cc backup/backup_file.cc backup/backups.cc
+          backup/backup_directory.cc backup/backup_file.cc backup/backups.cc backup/other_histories.cc
           snapshots/snapshot_export.cc snapshots/store_copy.cc snapshots/restore_target.cc data/log_binding.cc
   DEPS base api raft wal snapshot store mvcc lease watch apply metrics
   LIBS OpenSSL::Crypto absl::flat_hash_map)

@@ -97,6 +97,7 @@ class Member {
   struct State {
     uint64_t cluster_id = 0;
     uint64_t member_id = 0;
+    uint64_t directory_id = 0;
     RaftStatus raft;
     mvcc::Published published;
     store::Stats store;

@@ -126,6 +126,7 @@ Member::State MemberOf::state() const {
   State state;
   state.cluster_id = cluster_id();
   state.member_id = member_id();
+  state.directory_id = folder_.id;
   state.raft = loop_->status();
   state.published = active_.published();
   state.store = active_.store()->stats();

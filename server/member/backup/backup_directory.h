@@ -1,14 +1,15 @@
 // One member's files in --backup-dir, which other members and other files may share.
 //
-//   backup-<member ID>-<number>-<UTC time>.snap   complete and verified
-//   backup-<member ID>.tmp                        being written
+//   backup-<member ID>-<number>-<history>-<UTC time>.snap   complete and verified; 0.2.0 wrote no history
+//   backup-<member ID>-<history>.tmp                        being written
 //
-// The number orders the backups, so that a wrong clock cannot make the newest one look old.
+// The number orders the backups, so that a wrong clock cannot make the newest one look old. Within a history, each
+// backup continues the data of the previous one, and only such backups replace each other. The history is the data
+// directory's ID, with the low bits counting how often an older copy of that directory was started.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,28 +20,34 @@ namespace member {
 class BackupDirectory {
  public:
   struct Entry {
+    uint64_t member_id = 0;
     uint64_t number = 0;
+    uint64_t history = 0;         // 0: unknown
     std::chrono::seconds time{};  // since 1970
   };
 
-  BackupDirectory(Disk& disk, std::string path, uint64_t member_id);
+  BackupDirectory(Disk& disk, std::string path, uint64_t member_id, uint64_t directory_id);
 
+  // Continues the data directory's latest history, unless that has a backup beyond the end of the member's log.
+  Status choose_history(uint64_t last_index);
   // Creates the directory if needed, checks that files can be written in it, and removes an unfinished backup.
   Status prepare();
-  Result<std::vector<Entry>> list() const;  // oldest first
-  std::string path_of(const Entry& entry) const { return path_ + "/" + name_of(entry); }
-  std::string temporary_path() const { return path_ + "/" + prefix_ + ".tmp"; }
+  Result<std::vector<Entry>> list() const;  // this history, oldest first
+  // This member's backups of other histories, and all backups of IDs that are not in `members`.
+  Result<size_t> count_other_histories(const std::vector<uint64_t>& members) const;
+  std::string path_of(const Entry& entry) const;
+  std::string temporary_path() const;
   // Durably gives the temporary file its final name.
   Result<Entry> publish(std::chrono::seconds time);
   Status prune(size_t keep);
 
  private:
-  std::string name_of(const Entry& entry) const;
-  std::optional<Entry> parse(const std::string& name) const;
+  Result<std::vector<Entry>> list_all() const;
 
   Disk& disk_;
   const std::string path_;
-  const std::string prefix_;
+  const uint64_t member_id_;
+  uint64_t history_;
 };
 
 }  // namespace member

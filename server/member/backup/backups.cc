@@ -23,7 +23,8 @@ Backups::Backups(World& world, Member& member, BackupOptions options, metrics::R
     : world_(world),
       member_(member),
       options_(std::move(options)),
-      directory_(world.disk, options_.directory, member.member_id()),
+      directory_(world.disk, options_.directory, member.member_id(), member.state().directory_id),
+      other_histories_(directory_, member, metrics),
       last_success_(metrics.level("conclave_backup_last_success_timestamp_seconds",
                                   "Unix time of the last verified backup; 0 if there is none.")),
       last_size_(metrics.level("conclave_backup_last_size_bytes", "Size of the last verified backup.")),
@@ -36,7 +37,9 @@ Backups::Backups(World& world, Member& member, BackupOptions options, metrics::R
 Backups::~Backups() = default;
 
 Status Backups::open() {
+  TRY(directory_.choose_history(member_.state().raft.last_index));
   TRY(directory_.prepare());
+  other_histories_.refresh(world_.clock.monotonic());
   TRY_ASSIGN(const auto entries, directory_.list());
   due_ = world_.clock.monotonic();
   if (entries.empty()) return {};
@@ -59,6 +62,7 @@ Status Backups::open() {
 }
 
 Time Backups::step() {
+  if (world_.clock.monotonic() >= other_histories_.due()) other_histories_.refresh(world_.clock.monotonic());
   responses_.drain(drained_);
   Status status;
   if (!drained_.empty()) {
@@ -71,7 +75,7 @@ Time Backups::step() {
     status = begin();
   }
   if (!status) failed(status.error());
-  if (phase_ == Phase::kIdle) return due_;
+  if (phase_ == Phase::kIdle) return std::min(due_, other_histories_.due());
   return phase_ == Phase::kVerifying ? kNow : kWhenWoken;
 }
 
@@ -141,6 +145,7 @@ Status Backups::finish() {
     log_warn("cannot delete old backups", {{"error", pruned.error().message}});
   }
   const Time now = world_.clock.monotonic();
+  other_histories_.refresh(now);
   log_info("backup saved", {{"file", directory_.path_of(entry)},
                             {"revision", file_->revision()},
                             {"bytes", file_->written()},

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "member/backup/backup_directory.h"
+#include "member/backup/other_histories.h"
 #include "member/member.h"
 
 namespace member {
@@ -56,6 +57,7 @@ class Backups final : public Stage {
   Member& member_;
   const BackupOptions options_;
   BackupDirectory directory_;
+  OtherHistories other_histories_;
   metrics::Gauge& last_success_;
   metrics::Gauge& last_size_;
   metrics::Counter& failures_;

@@ -66,9 +66,8 @@ TEST_F(ScheduledBackup, AFailureKeepsTheGoodOneAndIsRetriedSooner) {
     EXPECT_FALSE(attempt());
     EXPECT_EQ(files(), good);
   }
-  const std::string temporary = "b/backup-" + member::hex_text(scenario_.member(node_).member_id()) + ".tmp";
   disk_.set_hook([&](const MemoryDisk::Call& call) {
-    if (call.operation == Operation::kRead && call.offset == 0) disk_.flip_bit(temporary, 800'000);
+    if (call.operation == Operation::kRead && call.offset == 0) disk_.flip_bit(std::string(call.path), 800'000);
   });
   EXPECT_FALSE(attempt()) << "the disk returns other bytes";
   disk_.set_hook([](const MemoryDisk::Call&) {});
@@ -106,6 +105,21 @@ TEST_F(ScheduledBackup, AFileFromTheFutureIsRotatedLikeAnyOther) {
   ASSERT_TRUE(attempt());
   ASSERT_EQ(files().size(), 1U);
   EXPECT_NE(files().back().find("-000002-"), std::string::npos);
+}
+
+TEST_F(ScheduledBackup, OnlyItsOwnHistoryIsPruned) {
+  const std::string own = "backup-" + member::hex_text(scenario_.member(node_).member_id());
+  const std::string peers = "backup-" + member::hex_text(scenario_.member(leader_).member_id());
+  const std::vector<std::string> kept = {own + "-000001-20200101T000000Z.snap",  // as release 0.2.0 named them
+                                         own + "-000002-7c9e0a51d3f40001-20200102T000000Z.snap",
+                                         "backup-1f-000009-7c9e0a51d3f40001-20200103T000000Z.snap",
+                                         peers + "-000001-5b1d77e2a0c30001-20200104T000000Z.snap"};
+  for (const std::string& name : kept) disk_.put("b/" + name, as_bytes(name));
+  open();
+  ASSERT_TRUE(attempt() && attempt());
+  for (const std::string& name : kept) EXPECT_TRUE(disk_.exists("b/" + name).value()) << name;
+  EXPECT_EQ(files().size(), kept.size() + 1);
+  EXPECT_EQ(std::ranges::count_if(files(), [&](const auto& name) { return name.starts_with(own + "-000004-"); }), 1);
 }
 
 TEST_F(ScheduledBackup, StaleOrAlteredDataReplacesNothing) {

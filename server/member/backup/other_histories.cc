@@ -1,0 +1,44 @@
+#include "member/backup/other_histories.h"
+
+#include "base/log.h"
+
+namespace member {
+namespace {
+
+constexpr Time kOtherHistoriesPoll = std::chrono::seconds(2);
+
+bool has_empty_store(Member& member) {
+  const Member::State state = member.state();
+  // The store of a joining or restarting member is empty only until it has caught up.
+  const bool caught_up = state.ready || state.raft.last_index == kFoundingIndex;
+  return caught_up && member.revision() <= 1 && !member.auth().state()->in_use();
+}
+
+}  // namespace
+
+OtherHistories::OtherHistories(const BackupDirectory& directory, Member& member, metrics::Registry& metrics)
+    : directory_(directory),
+      member_(member),
+      files_(metrics.level("conclave_backup_other_history_files",
+                           "Backups in --backup-dir that belong to another history and are never deleted.")),
+      store_is_empty_(metrics.level("conclave_backup_store_is_empty",
+                                    "1 if such backups exist and this store has never had a key, user or role.")) {}
+
+void OtherHistories::refresh(Time now) {
+  std::vector<uint64_t> members;
+  for (const apply::Member& member : member_.members()) members.push_back(member.id);
+  const auto files = directory_.count_other_histories(members);
+  due_ = files && *files == 0 ? Time::max() : now + kOtherHistoriesPoll;
+  if (!files) return;  // the next backup fails with this error
+  const bool is_empty = *files > 0 && has_empty_store(member_);
+  if (is_empty && store_is_empty_.value() == 0) {
+    log_error("the store is empty, but --backup-dir holds backups of another history; check --data-dir or restore one",
+              {{"data_dir", member_.options().data_dir}, {"files", *files}});
+  } else if (*files > 0 && files_.value() == 0) {
+    log_warn("--backup-dir holds backups of another history; they are kept until you remove them", {{"files", *files}});
+  }
+  files_.set(static_cast<double>(*files));
+  store_is_empty_.set(is_empty ? 1 : 0);
+}
+
+}  // namespace member
