@@ -78,6 +78,9 @@ spec:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: DOMAIN, value: conclave-members.$(NAMESPACE).svc}
+            # Create this ConfigMap after the bootstrap. Unlike an edit of the pod template, that restarts no pod.
+            - name: ETCD_INITIAL_CLUSTER_STATE
+              valueFrom: {configMapKeyRef: {name: conclave-state, key: state, optional: true}}
           args:
             - --name=$(POD)
             - --data-dir=/var/lib/conclave/data

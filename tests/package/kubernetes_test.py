@@ -1,10 +1,14 @@
 """Validates the Kubernetes manifest against the API schemas, and runs its three pods' command lines and probes.
+Then follows the manual's procedure for a lost volume.
 
     kubernetes_test.py CONCLAVE VERSION
 """
 import contextlib
 import copy
+import http.client
 import re
+import shutil
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -12,9 +16,11 @@ from pathlib import Path
 import kubernetes_validate
 import yaml
 
+from accounts import call
 from cluster import eventually
+from manual import commands_in, when_healthy
 from ports import reserve_port
-from server import Server
+from server import Server, b64
 
 MANIFEST = Path(__file__).resolve().parents[2] / "packaging/kubernetes/conclave.yaml"
 KUBERNETES = "1.34"
@@ -53,6 +59,8 @@ def pod_command(container, pod, pods, service):
 
     fields = {"metadata.name": pod, "metadata.namespace": "test"}
     for variable in container["env"]:
+        if "configMapKeyRef" in variable.get("valueFrom", {}):
+            continue
         value = variable.get("value") or fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
         variables[variable["name"]] = expand(value)
     return [sys.argv[1], *(localize(expand(argument)) for argument in container["args"])]
@@ -61,8 +69,7 @@ def pod_command(container, pod, pods, service):
 def probe(container, server, kind):
     request = container[kind]["httpGet"]
     (port,) = (port["containerPort"] for port in container["ports"] if port["name"] == request["port"])
-    server.port = server.ports[str(port)]
-    with contextlib.closing(server.connect(timeout=20)) as connection:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", server.ports[str(port)], timeout=20)) as connection:
         connection.request("GET", request["path"])
         return connection.getresponse().status
 
@@ -75,6 +82,7 @@ def check_pods(stateful_set, stack):
     for number in range(spec["replicas"]):
         server = Server(sys.argv[1], folder=stack.enter_context(tempfile.TemporaryDirectory()))
         server.ports = {str(port["containerPort"]): reserve_port() for port in container["ports"]}
+        server.port = server.ports["2379"]
         pods[f"{stateful_set['metadata']['name']}-{number}"] = server
         stack.callback(server.kill)
 
@@ -86,6 +94,67 @@ def check_pods(stateful_set, stack):
             assert probe(container, server, "livenessProbe") == 200
             assert probe(container, server, "readinessProbe") == 503
     eventually(lambda: all(probe(container, server, "readinessProbe") == 200 for server in pods.values()), 60, "ready")
+    return container, pods
+
+
+class Kubectl:
+    """Carries out the manual's kubectl commands on the local pods."""
+
+    def __init__(self, container, pods):
+        self.container, self.pods, self.config_maps, self.deleted_claims = container, pods, {}, set()
+
+    def restart(self, pod):
+        server = self.pods[pod]
+        for variable in self.container["env"]:
+            if source := variable.get("valueFrom", {}).get("configMapKeyRef"):
+                assert source["optional"]
+                if source["name"] in self.config_maps:
+                    server.environment[variable["name"]] = self.config_maps[source["name"]][source["key"]]
+        server.start(wait=False)
+
+    def replace_volume(self, pod):
+        self.pods[pod].kill()
+        shutil.rmtree(self.pods[pod].folder)
+        Path(self.pods[pod].folder).mkdir()
+
+    def run(self, command):
+        match command.split()[1:]:
+            case ["get", "configmap", name]:
+                return name in self.config_maps
+            case ["create", "configmap", name, literal] if name not in self.config_maps:
+                self.config_maps[name] = dict([literal.removeprefix("--from-literal=").split("=")])
+            case ["delete", "pvc", name, "--wait=false"]:
+                self.deleted_claims.add(name)
+            case ["delete", "pod", name]:
+                self.deleted_claims.remove(f"{self.container['volumeMounts'][0]['name']}-{name}")
+                self.replace_volume(name)
+            case ["exec", pod, "--", "conclavectl", *arguments]:
+                line = [sys.argv[1] + "ctl", f"--endpoints=127.0.0.1:{self.pods[pod].port}", *arguments]
+                done = when_healthy(lambda: subprocess.run(line, capture_output=True, text=True, timeout=60, check=False))
+                assert done.returncode == 0, done.stderr
+            case _:
+                raise AssertionError(f"unexpected command: {command}")
+        return True
+
+
+def check_lost_volume(kubectl):
+    healthy, other, lost = kubectl.pods.values()
+    call(healthy, "kv/put", key=b64("k"), value=b64("kept"))
+    for server in (healthy, other):
+        eventually(lambda s=server: all("name" in m for m in call(s, "cluster/member/list")["members"]), 30, "all names")
+    (member,) = (m for m in call(healthy, "cluster/member/list")["members"] if m["name"] == "conclave-2")
+    had_config_map = bool(kubectl.config_maps)
+    kubectl.replace_volume("conclave-2")
+    for command in commands_in("install.md", "Replace a lost volume"):
+        kubectl.restart("conclave-2")  # the kubelet may do this between any two commands
+        assert lost.process.wait(timeout=60) == 1, lost.log()
+        assert not (had_config_map and Path(lost.folder, "data/store").exists()), "the pod stored its old ID"
+        command = command.replace("ID", f"{int(member['ID']):x}").replace("URL", member["peerURLs"][0])
+        assert any(kubectl.run(alternative) for alternative in command.split("||"))
+    kubectl.restart("conclave-2")
+    lost.wait_ready()
+    assert call(lost, "kv/range", key=b64("k"))["kvs"][0]["value"] == b64("kept")
+    assert healthy.process.poll() is None and other.process.poll() is None
 
 
 def main():
@@ -94,7 +163,9 @@ def main():
     check_schemas(objects, objects[-1])
     check_references(objects, objects[-1]["spec"])
     with contextlib.ExitStack() as stack:
-        check_pods(objects[-1], stack)
+        kubectl = Kubectl(*check_pods(objects[-1], stack))
+        check_lost_volume(kubectl)
+        check_lost_volume(kubectl)  # now the ConfigMap exists before the loss
 
 
 if __name__ == "__main__":
