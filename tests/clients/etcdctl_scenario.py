@@ -46,8 +46,9 @@ def main() -> None:
         held = lock.line()
         print("ready", flush=True)
         input()
+        eventually(lambda: etcdctl("put ctl/probe x"), SECONDS, "a put after the failover")
 
-        eventually(lambda: etcdctl("put ctl/key after --ignore-lease"), SECONDS, "a put after the failover")
+        etcdctl("put ctl/key after --ignore-lease")
         assert [watch.line() for _ in range(3)] == ["PUT", "ctl/key", "after"]
         assert etcdctl("get --prefix --keys-only ctl/lock/").split() == [held]
     assert "[ctl/key]" in etcdctl(f"lease timetolive --keys {lease}")

@@ -5,7 +5,7 @@
 
 The command finds the members in ENDPOINTS ("127.0.0.1:1000,127.0.0.1:1001"), the one that may be killed first. When its
 watches, locks and leases are in place it prints "ready" and reads a line: in between the leader is killed, in one of the
-settings. Then it checks that all of them go on, and ends with 0.
+settings, and the line is then "killed". Then it checks that all of them go on, and ends with 0.
 
 With --secure, the settings are instead three members with client TLS, peer TLS and authentication, whose leader is killed:
 once with a password and once with a client certificate. TLS_CA, TLS_CERT and TLS_KEY name the client's files. With a password,
@@ -40,7 +40,7 @@ def run(command, cluster, kill, **environment):
         assert said == "ready\n", "it said %r before it was ready" % said
         if kill:
             leader.kill()
-        said, _ = scenario.communicate("go on\n")
+        said, _ = scenario.communicate("killed\n" if kill else "go on\n")
         assert scenario.returncode == 0, "it ended with %d%s" % (scenario.returncode, said and ": " + said)
     finally:
         too_long.cancel()

@@ -16,6 +16,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 // tlsConfig returns nil unless the members use TLS.
@@ -32,12 +33,13 @@ func tlsConfig() *tls.Config {
 	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{identity}}
 }
 
-func connect(endpoints []string) *clientv3.Client {
+func connect(endpoints []string, options ...grpc.DialOption) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{
 		TLS:                  tlsConfig(),
 		Username:             os.Getenv("AUTH_USER"),
 		Password:             os.Getenv("AUTH_PASSWORD"),
 		Endpoints:            endpoints,
+		DialOptions:          options,
 		DialTimeout:          5 * time.Second,
 		DialKeepAliveTime:    3 * time.Second,
 		DialKeepAliveTimeout: 3 * time.Second,

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"google.golang.org/grpc"
 )
 
 const patience = 20 * time.Second
@@ -40,7 +41,8 @@ func put(client *clientv3.Client, key, value string) {
 }
 
 func scenario(endpoints []string) {
-	client := connect(endpoints)
+	observer := &traffic{doomed: endpoints[0]}
+	client := connect(endpoints, grpc.WithStatsHandler(observer))
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
 	defer cancel()
@@ -57,22 +59,25 @@ func scenario(endpoints []string) {
 	mutex, rival := concurrency.NewMutex(session, "go/mutex"), concurrency.NewMutex(other, "go/mutex")
 	must(mutex.Lock(ctx))
 	expect(errors.Is(rival.TryLock(ctx), concurrency.ErrLocked), "a mutex was had twice")
-	rivalHas := make(chan error, 1)
-	go func() { rivalHas <- rival.Lock(ctx) }()
+	rivalHas := observer.enqueue(func() error { return rival.Lock(ctx) })
 
 	election, successor := concurrency.NewElection(session, "go/election"), concurrency.NewElection(other, "go/election")
 	must(election.Campaign(ctx, "first"))
 	observed := successor.Observe(ctx)
 	expect(leader(observed) == "first", "an observer saw another leader than the first")
-	elected := make(chan error, 1)
-	go func() { elected <- successor.Campaign(ctx, "second") }()
+	elected := observer.enqueue(func() error { return successor.Campaign(ctx, "second") })
 	services := serve(ctx, client, session.Lease())
 
 	fmt.Println("ready")
-	_, err = bufio.NewReader(os.Stdin).ReadString('\n')
+	event, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	must(err)
+	if event == "killed\n" {
+		observer.awaitDisconnect()
+	}
+	put(client, "go/probe", "")
 
-	put(client, "go/watched/a", "after")
+	_, err = client.Put(ctx, "go/watched/a", "after")
+	must(err)
 	told(watching, "go/watched/a", "after", "before")
 	select {
 	case <-session.Done():
@@ -86,11 +91,11 @@ func scenario(endpoints []string) {
 	holds, err := client.Txn(ctx).If(mutex.IsOwner()).Then(clientv3.OpGet("go/mutex", clientv3.WithPrefix())).Commit()
 	must(err)
 	expect(holds.Succeeded, "the mutex is not its holder's any more")
-	eventually("unlock", mutex.Unlock)
+	must(mutex.Unlock(ctx))
 	must(<-rivalHas)
 	must(election.Proclaim(ctx, "still first"))
 	expect(leader(observed) == "still first", "an observer missed what was proclaimed")
-	eventually("resign", election.Resign)
+	must(election.Resign(ctx))
 	must(<-elected)
 	expect(leader(observed) == "second", "an observer missed the change of leaders")
 	services.check(ctx)

@@ -101,21 +101,22 @@ async function main() {
 
   console.log('ready');
   await once(readline.createInterface({ input: process.stdin }), 'line');
+  await again(() => client.put('js/probe').value(''));
 
-  await again(() => client.put('js/watched/a').value('after'));
+  await client.put('js/watched/a').value('after');
   await seen(2);
-  await again(() => client.delete().key('js/watched/a'));
+  await client.delete().key('js/watched/a');
   await seen(3);
   assert.deepEqual(events, [['before', undefined], ['after', 'before'], ['js/watched/a']]);
-  assert.equal(await again(() => client.get('js/leased').string()), 'here');
+  assert.equal(await client.get('js/leased').string(), 'here');
   await assert.rejects(client.lock('js/lock').acquire(), EtcdLockFailedError);
-  await again(() => lock.release());
-  await again(() => client.lock('js/lock').do(async () => {}));
+  await lock.release();
+  await client.lock('js/lock').do(async () => {});
   assert.equal(isSecond, false, 'a second leader beside the first');
-  await again(() => first.resign());
+  await first.resign();
   await within((async () => { while (!isSecond || observer.leader() !== 'second') await sleep(5); })(), 'the next leader');
   assert.equal(lost, null);
-  await again(() => lease.revoke());
+  await lease.revoke();
   assert.equal(await client.get('js/leased'), null);
   if (TLS_CA) await assert.rejects(client.get('private').string(), EtcdPermissionDeniedError);
   await second.resign();

@@ -74,20 +74,21 @@ def main():
 
     print("ready", flush=True)
     input()
+    again(client.put, "py/probe", "x")
 
-    again(client.put, "py/watched/a", "after")
+    client.put("py/watched/a", "after")
     event = seen.get(timeout=SECONDS)
     assert event.value == b"after"
-    again(client.delete, "py/watched/a")
+    client.delete("py/watched/a")
     assert isinstance(seen.get(timeout=SECONDS), etcd3.events.DeleteEvent)
     cancel()
-    assert again(lock.is_acquired)
-    assert again(lock.refresh)[0].TTL == 30
-    assert again(lock.release)
+    assert lock.is_acquired()
+    assert lock.refresh()[0].TTL == 30
+    assert lock.release()
     with client.lock("py", ttl=30) as other:
         assert other.is_acquired()
-    assert again(client.get, "py/leased")[0] == b"here"
-    again(lease.revoke)
+    assert client.get("py/leased")[0] == b"here"
+    lease.revoke()
     assert client.get("py/leased")[0] is None
 
 

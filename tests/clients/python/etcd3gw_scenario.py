@@ -51,14 +51,15 @@ def main():
 
     print("ready", flush=True)
     input()
+    again(client.put, "gw/probe", "x")
 
-    again(client.put, "gw/watched/a", "after")
+    client.put("gw/watched/a", "after")
     assert seen.get(timeout=SECONDS)["kv"]["value"] == b"after"
     cancel()
-    assert again(lock.is_acquired) and again(lock.refresh) == 30 and again(lock.release)
-    assert again(client.get, "gw/leased") == [b"here"]
-    assert 0 < again(lease.ttl) <= 30
-    again(lease.revoke)
+    assert lock.is_acquired() and lock.refresh() == 30 and lock.release()
+    assert client.get("gw/leased") == [b"here"]
+    assert 0 < lease.ttl() <= 30
+    lease.revoke()
     assert client.get("gw/leased") == []
     if "TLS_CA" in os.environ:
         with unittest.TestCase().assertRaises(etcd3gw.exceptions.Etcd3Exception) as refused:
