@@ -63,6 +63,23 @@ Status replace(const std::string& path, std::string_view text) {
   return system_error(path, error);
 }
 
+// A wrong path must not destroy another file. A cache file that a crash has truncated or zeroed is replaced.
+Status check_replaceable(const std::string& path) {
+  constexpr std::string_view kStart = R"({"v":1,"kind":")";
+  const Descriptor file(path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+  if (file.get() < 0 && errno == ENOENT) return {};
+  struct stat info {};
+  if (file.get() < 0 || ::fstat(file.get(), &info) != 0) return system_error(path, errno);
+  if (S_ISREG(info.st_mode)) {
+    std::string start(128, '\0');
+    const ssize_t size = ::read(file.get(), start.data(), start.size());
+    if (size < 0) return system_error(path, errno);
+    start.resize(start.find_last_not_of('\0') + 1);
+    if (kStart.starts_with(start) || start.starts_with(kStart)) return {};
+  }
+  return fail(Code::kFailedPrecondition, path + ": not a Conclave cache file; delete it or choose another path");
+}
+
 Result<std::string> read_whole(const std::string& path) {
   const Descriptor file(path, O_RDONLY | O_NONBLOCK);  // a pipe by that name must not hold up the start
   if (file.get() < 0) return system_error(path, errno);
@@ -111,6 +128,7 @@ Status write_cache_file(const std::string& path, std::string_view kind, const Js
                            "\n";
   if (text.size() > kCacheFileBytesMax)
     return fail(Code::kResourceExhausted, path + ": the cache file would be too large");
+  if (auto replaceable = check_replaceable(path); !replaceable) return replaceable;
   return replace(path, text);
 }
 

@@ -60,6 +60,21 @@ TEST_F(CacheFile, APipeIsRefusedAndNotWaitedFor) {
   EXPECT_EQ(read_cache_file(path_, "test").error().code, Code::kDataLoss);
 }
 
+TEST_F(CacheFile, ReplacesATruncatedCacheButNoOtherFile) {
+  ASSERT_TRUE(write_cache_file(path_, "test", Json::object()));
+  for (const std::size_t size : {0, 5, 30}) {
+    std::filesystem::resize_file(path_, size);
+    EXPECT_TRUE(write_cache_file(path_, "test", Json::object())) << size;
+  }
+  std::ofstream(path_) << R"({"workers": 4})";
+  EXPECT_FALSE(write_cache_file(path_, "test", Json::object()));
+  EXPECT_EQ(text(), R"({"workers": 4})");
+  std::filesystem::remove(path_);
+  ASSERT_EQ(::mkfifo(path_.c_str(), 0600), 0);
+  EXPECT_FALSE(write_cache_file(path_, "test", Json::object()));
+  EXPECT_TRUE(std::filesystem::is_fifo(path_));
+}
+
 TEST_F(CacheFile, OneTooLargeIsNotWritten) {
   ASSERT_TRUE(write_cache_file(path_, "test", Json::object().set("a", 1)));
   const Json large = Json::object().set("a", std::string(internal::kCacheFileBytesMax, 'x'));
