@@ -26,6 +26,7 @@ constexpr std::chrono::milliseconds kFarewell{150};
 bool newest_answer(const Request& request) {
   const std::string_view path = request.path;
   if (path == path::kRange) return request.body.find("\"serializable\"") == std::string::npos;
+  if (path == path::kTxn) return request.body.find("\"request_put\"") != std::string::npos;  // goes through the log
   return path == path::kPut || path == path::kDelete || path == path::kLeaseGrant;
 }
 

@@ -18,6 +18,11 @@ History::Known History::known() const {
   return {.epoch = last_.epoch, .revision = seen_};
 }
 
+Reset History::last_reset() const {
+  std::scoped_lock lock(mutex_);
+  return last_;
+}
+
 bool History::asking() const {
   std::scoped_lock lock(mutex_);
   return asking_;

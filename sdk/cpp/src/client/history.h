@@ -49,6 +49,7 @@ class History {
   };
   Known known() const;
   std::uint64_t epoch() const { return known().epoch; }
+  Reset last_reset() const;
   bool asking() const;  // whether a member lags is being found out
   // `epoch` is the one that what the listener knows comes from; if it is over already, it is told at once.
   void listen(std::weak_ptr<ResetListener> listener, std::uint64_t epoch);

@@ -28,6 +28,7 @@ constexpr const char* kWatch = "/v3/watch";
 constexpr const char* kLeaseGrant = "/v3/lease/grant";
 constexpr const char* kLeaseKeepAlive = "/v3/lease/keepalive";
 constexpr const char* kLeaseRevoke = "/v3/lease/revoke";
+constexpr const char* kLeaseTimeToLive = "/v3/lease/timetolive";
 constexpr const char* kAuthenticate = "/v3/auth/authenticate";
 constexpr const char* kStatus = "/v3/maintenance/status";
 constexpr const char* kMemberList = "/v3/cluster/member/list";

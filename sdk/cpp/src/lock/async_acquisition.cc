@@ -55,6 +55,7 @@ class AsyncAcquisition : public std::enable_shared_from_this<AsyncAcquisition> {
   void send();
   void on_response(const Result<TxnResult>& result);
   void on_watch();
+  void on_vanished() { fail_with(hold_->removed_by_others().error()); }
   void end_watch();
   void end_attempt();
   void give_up();
@@ -78,6 +79,7 @@ class AsyncAcquisition : public std::enable_shared_from_this<AsyncAcquisition> {
   std::stop_source cancel_request_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
   std::optional<std::stop_callback<std::function<void()>>> on_session_change_;
+  std::optional<std::stop_callback<std::function<void()>>> on_vanished_;
 };
 
 void AsyncAcquisition::restart() {
@@ -99,6 +101,7 @@ void AsyncAcquisition::restart() {
   const LocalQueue::Ticket ticket =
       spec_.queues_locally() ? session_->queue().enter(spec_.name, later(&AsyncAcquisition::send)) : 0;
   hold_ = spec_.make_hold(session_, ticket);
+  on_vanished_.emplace(hold_->vanished(), later(&AsyncAcquisition::on_vanished));
   if (ticket == 0) send();
 }
 
@@ -145,6 +148,7 @@ void AsyncAcquisition::end_watch() {
 void AsyncAcquisition::end_attempt() {
   ++attempt_;
   on_stop_.reset();
+  on_vanished_.reset();
   on_session_change_.reset();
   std::exchange(cancel_request_, std::stop_source()).request_stop();
   end_watch();

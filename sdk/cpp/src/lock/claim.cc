@@ -47,7 +47,10 @@ Status drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, TimePoint 
     if (*next == Waiter::Next::kAcquired) return {};
     if (*next == Waiter::Next::kRequest) continue;
     holder.schedule();
-    if (auto turn = watch_for_turn(waiter, hold.session().core(), deadline, stop); !turn) return turn;
+    const AnyStop either{stop, hold.vanished()};
+    auto turn = watch_for_turn(waiter, hold.session().core(), deadline, either.token());
+    if (hold.vanished().stop_requested()) return hold.removed_by_others();
+    if (!turn) return turn;
   }
 }
 
@@ -141,10 +144,11 @@ Result<std::unique_ptr<Hold>> Claim::wait_with(const CallOptions& call, const Ar
   auto live = live_session(deadline, call.stop);
   if (!live) return fail(std::move(live.error()));
   SessionCore& session = **live;
-  const AnyStop either{call.stop, session.lost()};
   auto hold = spec_.make_hold(*live, 0);
+  const AnyStop either{call.stop, session.lost(), hold->vanished()};
   auto arrived = session.group().wait_for_releases(spec_.name, deadline, either.token());
   if (arrived) arrived = arrive(*hold, deadline, either.token());
+  if (hold->vanished().stop_requested()) arrived = hold->removed_by_others();
   if (!arrived && !is_interruption(arrived.error())) return fail(std::move(arrived.error()));
   if (!arrived || !session.held()) return fail(wait_ended(session, spec_, call.stop));
   return hold;

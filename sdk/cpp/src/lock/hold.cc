@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "lock/key_audit.h"
 #include "lock/removal.h"
 #include "runtime/random.h"
 
@@ -54,6 +55,7 @@ Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, LocalQueue::Tick
     : session_(std::move(session)), name_(std::move(name)), ticket_(ticket), kind_(kind), value_(std::move(value)) {}
 
 Hold::~Hold() {
+  if (began_at_) KeyAudit::of(*session_).release(name_.key);
   if (sent_ && !removed_) {
     remove_in_background(session_, name_, ticket_, removal(), revision_ == 0);
   } else {
@@ -69,6 +71,11 @@ Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::
 Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
   auto body = encode_txn(txn, session_->core().keys());
   if (!body) return fail(std::move(body.error()));
+  if (!began_at_) {
+    // In this order, the audit either finds the key in use, or has read it at a revision that is not adopted.
+    KeyAudit::of(*session_).add(name_.key, vanished_, names_owner(kind_));
+    began_at_ = session_->core().history().known().revision;
+  }
   sent_ = true;
   return Request{.path = path::kTxn,
                  .body = body->dump(),
@@ -79,6 +86,7 @@ Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
 }
 
 Result<TxnResult> Hold::response(SessionCore& session, Result<Reply> reply) {
+  session.on_reset(session.core().history().last_reset());  // this very response may have revealed a restore
   if (reply) return decode_txn(reply->json, session.core().keys());
   if (reply.error().code == Code::kNotFound) session.lose("server error: " + reply.error().message, false);
   return fail(std::move(reply.error()));
@@ -104,6 +112,7 @@ Status Hold::created(const TxnResult& result) {
   }
   if (revision_ == 0) return fail(Code::kInternal, "the server's response has no key");
   existed_at(result.revision);
+  KeyAudit::of(*session_).created(name_.key, revision_);
   session_->core().history().readable(name_.key, true);
   return {};
 }

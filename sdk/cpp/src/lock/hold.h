@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -26,6 +27,9 @@ struct LockName {
 };
 
 enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, kPermit, kPresence };
+
+// Whether the key's value describes the owning process.
+inline bool names_owner(HoldKind kind) { return kind != HoldKind::kLeadership && kind != HoldKind::kPresence; }
 
 // kFailedPrecondition if `key`, which is in the range, belongs to a name below, or to a recipe with other keys.
 Status check_not_below(const LockName& name, const std::string& key);
@@ -50,6 +54,8 @@ class Hold {
   // the key, or a get where it existed; not_created(): there is no key.
   Result<TxnResult> run(const Txn& txn, TimePoint deadline, const std::stop_token& stop);
   Status created(const TxnResult& result);
+  // Whether `own`, which has this key's name, is older than this Hold: a released key that a restore brought back.
+  bool is_predated_by(const KeyValue& own) const { return number(own.create_revision) <= began_at_.value_or(0); }
   void existed_at(Revision revision) { verified_ = number(revision); }
   void not_created() { sent_ = false; }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
@@ -59,6 +65,7 @@ class Hold {
   Status proclaim(const std::string& value, const CallOptions& call);
   Status remove(const CallOptions& call);
 
+  std::stop_token vanished() const { return vanished_.get_token(); }  // fires if KeyAudit finds the key gone
   SessionCore& session() const { return *session_; }
   const LockName& name() const { return name_; }
   const std::string& key() const { return name_.key; }
@@ -78,7 +85,9 @@ class Hold {
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
   std::int64_t verified_ = 0;
-  std::int64_t mod_ = 0;  // of the key as last seen
+  std::int64_t mod_ = 0;                  // of the key as last seen
+  std::optional<std::int64_t> began_at_;  // the latest revision that the client had seen before the first request
+  std::stop_source vanished_;
 };
 
 }  // namespace conclave::inline v1::internal

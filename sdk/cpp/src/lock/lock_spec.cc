@@ -46,9 +46,8 @@ std::string LockSpec::queue() const { return name + (kind == HoldKind::kPermit ?
 
 std::unique_ptr<Hold> LockSpec::make_hold(const std::shared_ptr<SessionCore>& session,
                                           LocalQueue::Ticket ticket) const {
-  const bool is_lock = kind != HoldKind::kLeadership && kind != HoldKind::kPresence;
   return std::make_unique<Hold>(session, keys_for(*this, session->lease()), ticket, kind,
-                                is_lock ? this_process_as_owner() : value);
+                                names_owner(kind) ? this_process_as_owner() : value);
 }
 
 Error LockSpec::timeout(const std::string& detail) const {

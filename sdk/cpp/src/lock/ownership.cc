@@ -15,10 +15,14 @@ Ownership::Ownership(const Hold& hold)
     : session_(hold.session().shared_from_this()),
       key_(hold.key()),
       revision_(hold.revision()),
-      watch_from_(Revision{hold.verified() + 1}) {}
+      watch_from_(Revision{hold.verified() + 1}),
+      vanished_(hold.vanished()) {}
 
 void Ownership::start() {
   on_session_lost_.emplace(session_->lost(), Fire{weak_from_this()});
+  on_vanished_.emplace(vanished_, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->gone();
+  });
   std::scoped_lock lock(mutex_);
   timer_ = session_->core().loop().at(after(kWatchKeyAfter), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->watch();

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -58,10 +59,12 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   const std::string key_;
   const std::int64_t revision_;  // at which the key was created
   const Revision watch_from_;
+  const std::stop_token vanished_;
   std::stop_source lost_;
   std::atomic<bool> gone_{false};   // written under the mutex
   std::atomic<bool> ended_{false};  // so is this
   std::optional<std::stop_callback<Fire>> on_session_lost_;
+  std::optional<std::stop_callback<std::function<void()>>> on_vanished_;
 
   std::mutex mutex_;
   Loop::TimerId timer_ = 0;

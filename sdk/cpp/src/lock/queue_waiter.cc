@@ -21,18 +21,38 @@ class QueueWaiter final : public Waiter {
   Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
 
  private:
-  enum class Step : std::uint8_t { kEnqueue, kReadPredecessor, kReadOldest };
+  enum class Step : std::uint8_t { kEnqueue, kDeleteStale, kReadPredecessor, kReadOldest };
 
   Op read_oldest() const { return op::range(oldest_key(hold_.name().range)); }
+  bool found_stale_key(const TxnResult& result);
+  Txn delete_stale_key() const;
 
   Hold& hold_;
   Step step_ = Step::kEnqueue;
+  std::int64_t stale_revision_ = 0;
   std::string awaited_;
   Revision watch_from_{};
 };
 
+// Adopting a released key would take back its place in the queue and its token.
+bool QueueWaiter::found_stale_key(const TxnResult& result) {
+  if (result.succeeded) return false;
+  const auto own = range_result(result, 0);
+  if (!own || (*own)->kvs.empty() || !hold_.is_predated_by((*own)->kvs.front())) return false;
+  stale_revision_ = number((*own)->kvs.front().create_revision);
+  hold_.session().core().log(LogLevel::kWarning, hold_.key() + ": deleting the key, which exists after its release");
+  return true;
+}
+
+Txn QueueWaiter::delete_stale_key() const {
+  Txn txn;
+  txn.when(compare::create_revision(hold_.key()) == stale_revision_).then(op::del(hold_.key()));
+  return txn;
+}
+
 // Reads also prove that our own key still exists, so the lease is alive at their revision.
 Txn QueueWaiter::request() const {
+  if (step_ == Step::kDeleteStale) return delete_stale_key();
   Txn txn;
   if (step_ == Step::kEnqueue) {
     txn.when(compare::missing(hold_.key()))
@@ -50,6 +70,10 @@ Txn QueueWaiter::request() const {
 // A data key fails the wait only once it is the oldest key: until then, the holder that wrote it may still delete it.
 Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   const Step step = std::exchange(step_, Step::kReadPredecessor);
+  if (step == Step::kDeleteStale || (step == Step::kEnqueue && found_stale_key(result))) {
+    step_ = step == Step::kEnqueue ? Step::kDeleteStale : Step::kEnqueue;
+    return Next::kRequest;
+  }
   if (step == Step::kEnqueue) {
     if (auto created = hold_.created(result); !created) return fail(std::move(created.error()));
   } else {
@@ -81,14 +105,21 @@ Result<bool> QueueWaiter::try_acquire(TimePoint deadline, const std::stop_token&
       .then(hold_.put())
       .otherwise(op::get(hold_.key()), read_oldest());
   auto result = hold_.run(txn, deadline, stop);
+  while (result && found_stale_key(*result)) {
+    result = hold_.run(delete_stale_key(), deadline, stop);
+    if (result) result = hold_.run(txn, deadline, stop);
+  }
   if (!result) return fail(std::move(result.error()));
   const auto own = range_result(*result, 0);
+  const auto oldest = range_result(*result, 1);
   if (result->succeeded || (own && !(*own)->kvs.empty())) {
     if (auto created = hold_.created(*result); !created) return fail(std::move(created.error()));
-    return true;
+    if (result->succeeded) return true;
+    // The key may come from a delayed request of an earlier lock(), and then be behind others.
+    if (!oldest) return fail(oldest.error());
+    return (*oldest)->kvs.empty() || number((*oldest)->kvs.front().create_revision) >= hold_.revision();
   }
   hold_.not_created();
-  const auto oldest = range_result(*result, 1);
   if (oldest && !(*oldest)->kvs.empty() && is_data_key((*oldest)->kvs.front()))
     return fail(blocked_by_data_key(hold_.name().name, (*oldest)->kvs.front()));
   return false;

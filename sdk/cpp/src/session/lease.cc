@@ -12,7 +12,6 @@ inline namespace v1 {
 
 namespace {
 
-constexpr const char* kTimeToLivePath = "/v3/lease/timetolive";
 constexpr std::chrono::seconds kLeaseTtlMax{9'000'000'000};  // etcd's limit
 
 Error lease_not_found(const char* operation, LeaseId lease) {
@@ -45,7 +44,7 @@ Result<std::chrono::seconds> keep_lease_alive(const Client& client, LeaseId leas
 
 Result<LeaseInfo> lease_time_to_live(const Client& client, LeaseId lease, LeaseInfoOptions options) {
   internal::Core& core = internal::Access::core(client);
-  auto reply = core.call(kTimeToLivePath, internal::lease_body(lease).set("keys", options.keys),
+  auto reply = core.call(internal::path::kLeaseTimeToLive, internal::lease_body(lease).set("keys", options.keys),
                          internal::Effect::kNone, options.call);
   if (!reply) return fail(std::move(reply.error()));
   LeaseInfo info{.remaining = std::chrono::seconds(reply->json["TTL"].integer()),

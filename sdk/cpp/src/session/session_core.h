@@ -20,6 +20,14 @@ namespace conclave::inline v1::internal {
 
 Status check_ttl(std::chrono::seconds ttl);  // of a session, a registry, a candidate: 1 s to a day
 
+class KeyAudit;
+
+// Filled on first use by KeyAudit::of(), so that sessions do not depend on the lock layer.
+struct KeyAuditSlot {
+  std::once_flag created;
+  std::shared_ptr<KeyAudit> audit;
+};
+
 class SessionCore final : public ResetListener, public std::enable_shared_from_this<SessionCore> {
  public:
   // Called on each change of state with the session's mutex held: it may only post work elsewhere.
@@ -37,6 +45,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   }
   Core& core() { return *core_; }
   LocalQueue& queue() { return queue_; }
+  KeyAuditSlot& key_audit() { return key_audit_; }
   LeaseId lease() const { return lease_; }
   std::chrono::seconds ttl() const { return ttl_; }
   std::stop_token lost() const { return lost_.get_token(); }
@@ -73,6 +82,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const Listener listener_;
   const std::shared_ptr<SessionGroup> group_;
   LocalQueue queue_;
+  KeyAuditSlot key_audit_;
   std::stop_source lost_;
 
   mutable std::mutex mutex_;

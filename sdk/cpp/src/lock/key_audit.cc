@@ -1,0 +1,165 @@
+#include "lock/key_audit.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "codec/codec.h"
+#include "lock/contenders.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+constexpr std::chrono::milliseconds kAuditPauseMax{5000};
+constexpr std::chrono::milliseconds kAuditPausePerKey{5};  // limits the load from a session with many keys
+constexpr std::chrono::milliseconds kAuditRetryPauseMax{500};
+constexpr std::size_t kAuditStemsMax = 1024;
+}  // namespace
+
+KeyAudit& KeyAudit::of(SessionCore& session) {
+  KeyAuditSlot& slot = session.key_audit();
+  std::call_once(slot.created, [&] {
+    slot.audit = std::make_shared<KeyAudit>(session);
+    slot.audit->schedule(session);
+  });
+  return *slot.audit;
+}
+
+KeyAudit::KeyAudit(SessionCore& session)
+    : session_(session.weak_from_this()), lease_suffix_("/" + lease_name(session.lease())) {}
+
+void KeyAudit::add(const std::string& key, std::stop_source vanished, bool names_owner) {
+  const MutexGuard lock(mutex_);
+  in_use_.insert_or_assign(key, Entry{.vanished = std::move(vanished)});
+  if (names_owner) return;
+  std::erase(stems_, stem(key));
+  stems_.push_back(stem(key));
+  if (stems_.size() > kAuditStemsMax) stems_.pop_front();
+}
+
+void KeyAudit::created(const std::string& key, std::int64_t revision) {
+  const MutexGuard lock(mutex_);
+  if (const auto found = in_use_.find(key); found != in_use_.end()) found->second.revision = revision;
+}
+
+void KeyAudit::release(const std::string& key) {
+  const MutexGuard lock(mutex_);
+  in_use_.erase(key);
+}
+
+void KeyAudit::schedule(SessionCore& session) {
+  const auto pause = std::min(std::chrono::milliseconds(session.ttl()) / 3, kAuditPauseMax) + extra_pause_;
+  session.core().loop().at(after(pause), [this, weak = session_] {
+    const auto owner = weak.lock();  // keeps this object alive
+    if (!owner) return;
+    send(*owner, path::kLeaseTimeToLive, lease_body(owner->lease()).set("keys", true), Effect::kNone,
+         std::bind_front(&KeyAudit::on_list, this));
+  });
+}
+
+// Runs `handler` on the timer thread. The audit ends with the session.
+void KeyAudit::send(SessionCore& session, const char* path, const Result<Json>& body, Effect effect, Handler handler) {
+  Core& core = session.core();
+  if (!session.held() || core.closed()) return;
+  if (!body) return handler(session, fail(body.error()));
+  core.start({.path = path,
+              .body = body->dump(),
+              .effect = effect,
+              .deadline = after(core.call_timeout()),
+              .attempt_max = core.call_timeout() / 2,
+              .pause_max = kAuditRetryPauseMax,
+              .budgeted = false},
+             [&core, weak = session_, handler = std::move(handler)](Result<Reply> reply) {  // the call holds `core`
+               core.loop().post([weak, handler, reply = std::move(reply)] {
+                 if (const auto owner = weak.lock()) handler(*owner, reply);
+               });
+             });
+}
+
+void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
+  std::size_t listed = 0;
+  if (reply) {
+    const std::string prefix = session.core().keys().key("");
+    for (const Json& encoded : reply->json["keys"].items()) {
+      ++listed;
+      const auto key = base64_decode(encoded.text());
+      if (key && key->starts_with(prefix) && !stem(*key).empty()) unchecked_.insert(key->substr(prefix.size()));
+    }
+  } else if (reply.error().outcome == Outcome::kNeverWorks && !std::exchange(refusal_logged_, true)) {
+    session.core().log(LogLevel::kWarning, "session " + lease_name(session.lease()) +
+                                               ": cannot list its keys to find released locks after a restore: " +
+                                               to_string(reply.error()));
+  }
+  {
+    const MutexGuard lock(mutex_);
+    for (const auto& entry : in_use_) unchecked_.insert(entry.first);
+  }
+  extra_pause_ = kAuditPausePerKey * static_cast<std::int64_t>(std::max(listed, unchecked_.size()));
+  check_next(session);
+}
+
+// A key whose request fails is checked again in the next round.
+void KeyAudit::check_next(SessionCore& session) {
+  if (unchecked_.empty()) return schedule(session);
+  const std::string key = std::move(unchecked_.extract(unchecked_.begin()).value());
+  send(session, path::kRange, encode_range({.key = key}, session.core().keys()), Effect::kNone,
+       [this, key, expected = revision_of(key)](SessionCore& owner, const Result<Reply>& reply) {
+         if (!reply) return check_next(owner);
+         const auto kvs = decode_range(reply->json, owner.core().keys()).kvs;
+         if (expected != 0 && (kvs.empty() || number(kvs.front().create_revision) != expected))
+           report_vanished(key, expected);
+         if (kvs.empty() || kvs.front().lease != owner.lease() || !was_released(kvs.front())) return check_next(owner);
+         remove(owner, kvs.front());
+       });
+}
+
+// A Hold that starts now cannot adopt this key, because the client has seen its revision.
+void KeyAudit::remove(SessionCore& session, const KeyValue& kv) {
+  Txn txn;
+  txn.when(compare::create_revision(kv.key) == number(kv.create_revision)).then(op::del(kv.key));
+  send(session, path::kTxn, encode_txn(txn, session.core().keys()), Effect::kIdempotent,
+       [this, key = kv.key](SessionCore& owner, const Result<Reply>& reply) {
+         if (reply && reply->json["succeeded"].boolean())
+           owner.core().log(LogLevel::kWarning, key + ": deleted the key, which existed after its release");
+         check_next(owner);
+       });
+}
+
+std::string KeyAudit::stem(const std::string& key) const {
+  const std::size_t at = key.rfind(lease_suffix_);
+  if (at == std::string::npos) return {};
+  const std::size_t end = at + lease_suffix_.size();
+  const bool matches =
+      end == key.size() || (key[end] == '-' && key.find_first_not_of("0123456789", end + 1) == std::string::npos);
+  return matches ? key.substr(0, end) : std::string();
+}
+
+std::int64_t KeyAudit::revision_of(const std::string& key) {
+  const MutexGuard lock(mutex_);
+  const auto found = in_use_.find(key);
+  return found == in_use_.end() ? 0 : found->second.revision;
+}
+
+void KeyAudit::report_vanished(const std::string& key, std::int64_t revision) {
+  std::stop_source vanished(std::nostopstate);
+  {
+    const MutexGuard lock(mutex_);
+    const auto found = in_use_.find(key);
+    if (found == in_use_.end() || found->second.revision != revision) return;  // released during the read
+    vanished = found->second.vanished;
+    in_use_.erase(found);
+  }
+  vanished.request_stop();
+}
+
+// An application may also name its own keys after the lease, so that alone proves nothing.
+bool KeyAudit::was_released(const KeyValue& kv) {
+  const Contender owner = decode_contender(kv);
+  const MutexGuard lock(mutex_);
+  if (in_use_.contains(kv.key)) return false;
+  return (owner.since && owner.pid == ::getpid()) ||
+         std::find(stems_.begin(), stems_.end(), stem(kv.key)) != stems_.end();
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,65 @@
+// Periodically compares a session's lock keys with those in the cluster.
+//
+// A restore changes keys without a watch event, and History misses it if the cluster keeps its ID and its revision is
+// not lower. Released keys then exist again under a live lease, and held keys are gone. The audit deletes the former
+// and reports the latter. It has at most one request in flight.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <stop_token>
+#include <string>
+
+#include "runtime/guarded.h"
+#include "session/session_core.h"
+
+namespace conclave::inline v1::internal {
+
+class KeyAudit {
+ public:
+  static KeyAudit& of(SessionCore& session);  // starts it on first use
+  explicit KeyAudit(SessionCore& session);
+
+  // Call before the request that creates `key`. `vanished` fires on the timer thread. `names_owner` says that the value
+  // is this_process_as_owner(); other keys are recognized by name after their release.
+  void add(const std::string& key, std::stop_source vanished, bool names_owner);
+  void created(const std::string& key, std::int64_t revision);
+  void release(const std::string& key);
+
+ private:
+  struct Entry {
+    std::stop_source vanished;
+    std::int64_t revision = 0;  // 0 until the creation is confirmed
+  };
+  using Handler = std::function<void(SessionCore&, const Result<Reply>&)>;
+
+  void schedule(SessionCore& session);
+  void send(SessionCore& session, const char* path, const Result<Json>& body, Effect effect, Handler handler);
+  void on_list(SessionCore& session, const Result<Reply>& reply);
+  void check_next(SessionCore& session);
+  void remove(SessionCore& session, const KeyValue& kv);
+
+  std::string stem(const std::string& key) const;  // without "-N"; empty unless the key is named after the lease
+  std::int64_t revision_of(const std::string& key);
+  void report_vanished(const std::string& key, std::int64_t revision);
+  bool was_released(const KeyValue& kv);
+
+  const std::weak_ptr<SessionCore> session_;
+  const std::string lease_suffix_;
+
+  // Used only on the timer thread.
+  std::set<std::string> unchecked_;
+  std::chrono::milliseconds extra_pause_{0};
+  bool refusal_logged_ = false;
+
+  AnnotatedMutex mutex_;
+  std::map<std::string, Entry> in_use_ CONCLAVE_GUARDED_BY(mutex_);
+  std::deque<std::string> stems_ CONCLAVE_GUARDED_BY(mutex_);  // of keys without an owner value, oldest first
+};
+
+}  // namespace conclave::inline v1::internal
