@@ -8,6 +8,7 @@
 #include "ctl/cli/parser.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
+#include "ctl/process/guard.h"
 
 namespace ctl {
 namespace {
@@ -16,7 +17,7 @@ void run_command_line(const std::vector<std::string>& words) {
   const Invocation invocation = parse_command_line(command_tree(), words);
   const Command& command = *invocation.path.back();
   if (invocation.help) return print(help_text(invocation.path));
-  Context context(invocation.arguments, command.output);
+  Context context(invocation.arguments, invocation.path);
   command.run(context, invocation.arguments);
 }
 
@@ -26,6 +27,7 @@ void run_command_line(const std::vector<std::string>& words) {
 int main(int argc, char** argv) {
   std::setlocale(LC_CTYPE, "C.UTF-8");  // for the display width of table cells
   try {
+    ctl::run_if_guard(argc, argv);
     ctl::run_command_line({argv + 1, argv + argc});
     ctl::flush_output();
     return static_cast<int>(ctl::Exit::kSuccess);

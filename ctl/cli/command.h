@@ -25,7 +25,7 @@ struct Option {
 
 // The values of -w that a command accepts.
 enum class Output : std::uint8_t {
-  kJson,          // simple and json
+  kJson,          // all but table
   kJsonAndTable,  // all
   kFixed,         // all, with the same output
 };
@@ -43,6 +43,7 @@ struct Command {
   std::string example = {};          // required, except for a group, which shows those of its subcommands
   std::vector<Option> options = {};  // subcommands inherit them
   Output output = Output::kJson;
+  bool has_fields = true;  // false refuses -w fields, also for the subcommands
   bool hidden = false;
   std::string refusal = {};  // if set, the command fails with this advice, whatever its arguments
   void (*run)(Context&, const Arguments&) = nullptr;  // null for a group

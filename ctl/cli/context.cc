@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "ctl/cli/global_options.h"
@@ -25,10 +26,13 @@ conclave::Client open_client(conclave::ClientOptions options) {
 
 }  // namespace
 
-Context::Context(const Arguments& arguments, Output output) : arguments_(arguments) {
+Context::Context(const Arguments& arguments, const CommandPath& path) : arguments_(arguments) {
+  const Output output = path.back()->output;
   const std::string& format = arguments.text("write-out");
   if (output == Output::kFixed || format == "simple") return;
-  format_ = format == "json" ? Format::kJson : Format::kTable;
+  format_ = format == "json" ? Format::kJson : format == "table" ? Format::kTable : Format::kFields;
+  if (fields() && !std::ranges::all_of(path, &Command::has_fields))
+    throw Failure(Exit::kBadFeature, "this command has no fields output; use -w simple or -w json");
   if (format_ == Format::kTable && output != Output::kJsonAndTable)
     throw Failure(Exit::kBadFeature, "this command has no table output; use -w simple or -w json");
 }

@@ -14,15 +14,16 @@
 
 namespace ctl {
 
-enum class Format : std::uint8_t { kSimple, kJson, kTable };
+enum class Format : std::uint8_t { kSimple, kJson, kTable, kFields };
 
 class Context {
  public:
   // Fails if the command does not support the format, before anything is sent.
-  Context(const Arguments& arguments, Output output);
+  Context(const Arguments& arguments, const CommandPath& path);
 
   Format format() const { return format_; }
   bool json() const { return format_ == Format::kJson; }
+  bool fields() const { return format_ == Format::kFields; }
   bool hex() const { return arguments_.flag("hex"); }
   void show(const Table& table) const;              // with borders for -w table, otherwise as plain rows
   void show_with_header(const Table& table) const;  // likewise, but the default on a terminal is a table

@@ -2,6 +2,7 @@
 #include "conclave/auth.h"
 
 #include "ctl/cli/context.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
 #include "ctl/output/text.h"
 
@@ -29,6 +30,10 @@ void run_auth_disable(Context& context, const Arguments&) {
 void run_auth_status(Context& context, const Arguments&) {
   const conclave::AuthStatus status = conclave::AuthAdmin(context.client()).status().or_throw();
   if (context.json()) return print_response({{"enabled", status.enabled}, {"authRevision", status.revision}});
+  if (context.fields()) {
+    FieldPrinter(context).header().flag("Enabled", status.enabled).integer("AuthRevision", status.revision);
+    return;
+  }
   print_line("Authentication Status: " + bool_text(status.enabled));
   print_line("AuthRevision: " + std::to_string(status.revision));
 }

@@ -82,7 +82,8 @@ Command config_schema_command() {
 }
 
 std::vector<Command> config_commands() {
-  Command config{.name = "config", .summary = "Publish, inspect and roll back releases of a configuration"};
+  Command config{
+      .name = "config", .summary = "Publish, inspect and roll back releases of a configuration", .has_fields = false};
   config.subcommands = {
       {.name = "publish",
        .usage = "PREFIX [FILE...]",

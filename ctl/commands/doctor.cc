@@ -40,6 +40,7 @@ std::vector<Command> doctor_commands() {
            .example = "conclavectl doctor\nconclavectl doctor --strict -w json",
            .options = {{.name = "strict", .help = "Also exit with 1 for a warning"}},
            .output = Output::kJsonAndTable,
+           .has_fields = false,
            .run = run_doctor}};
 }
 

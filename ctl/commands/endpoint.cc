@@ -3,6 +3,7 @@
 
 #include "conclave/cluster_admin.h"
 #include "ctl/cli/endpoints.h"
+#include "ctl/commands/fields.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/json.h"
 #include "ctl/output/text.h"
@@ -44,6 +45,14 @@ void run_endpoint_health(Context& context, const Arguments& arguments) {
     table.rows.push_back({endpoints[i], bool_text(healthy), health.took, health.error});
     list.push_back({{"endpoint", endpoints[i]}, {"health", healthy}, {"took", health.took}});
     if (!healthy) list.back()["error"] = health.error;
+    if (context.fields()) {
+      FieldPrinter(context)
+          .text("Endpoint", endpoints[i])
+          .flag("Health", healthy)
+          .plain("Took", health.took)
+          .plain("Error", health.error)
+          .end_record();
+    }
     if (context.format() != Format::kSimple) continue;
     if (healthy) {
       print_line(escape(endpoints[i]) + " is healthy: successfully committed proposal: took = " + health.took);
@@ -98,8 +107,33 @@ std::vector<std::string> status_row(const std::string& endpoint, const conclave:
           bool_text(downgrade.enabled)};
 }
 
+void print_status_fields(const Context& context, const std::string& endpoint, const conclave::MemberStatus& status) {
+  const auto downgrade = status.downgrade.value_or(conclave::DowngradeStatus{});
+  FieldPrinter(context)
+      .header(status.header)
+      .text("Version", status.version)
+      .text("StorageVersion", status.storage_version)
+      .integer("DBSize", status.database_bytes)
+      .integer("DBSizeInUse", status.database_bytes_in_use)
+      .integer("DBSizeQuota", status.quota_bytes)
+      .integer("Leader", status.leader_id)
+      .flag("IsLearner", status.learner)
+      .integer("RaftIndex", status.raft_index)
+      .integer("RaftTerm", status.raft_term)
+      .integer("RaftAppliedIndex", status.raft_applied_index)
+      .plain("Errors", "[" + join(status.errors, " ") + "]")
+      .text("Endpoint", endpoint)
+      .text("DowngradeTargetVersion", downgrade.target_version)
+      .flag("DowngradeEnabled", downgrade.enabled)
+      .end_record();
+}
+
 void print_endpoint_results(const Context& context, const Table& table, const Json& list, std::size_t endpoints) {
-  context.json() ? print_json(list) : context.show(table);
+  if (context.json()) {
+    print_json(list);
+  } else if (!context.fields()) {
+    context.show(table);
+  }
   if (table.rows.size() < endpoints) throw Failure(Exit::kError);
 }
 
@@ -112,6 +146,7 @@ void run_endpoint_status(Context& context, const Arguments& arguments) {
   Json list = Json::array();
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     if (const auto& status = statuses[i]) {
+      if (context.fields()) print_status_fields(context, endpoints[i], *status);
       table.rows.push_back(status_row(endpoints[i], *status));
       list.push_back({{"Endpoint", endpoints[i]}, {"Status", status_json(*status)}});
     } else {
@@ -131,6 +166,14 @@ void run_endpoint_hashkv(Context& context, const Arguments& arguments) {
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     if (const auto& hash = hashes[i]) {
       table.rows.push_back({endpoints[i], std::to_string(hash->hash), std::to_string(number(hash->revision))});
+      if (context.fields()) {
+        FieldPrinter(context)
+            .header(hash->header)
+            .text("Endpoint", endpoints[i])
+            .integer("Hash", hash->hash)
+            .integer("HashRevision", number(hash->revision))
+            .end_record();
+      }
       const Json response = without_empty({{"header", header_json(hash->header)},
                                            {"hash", hash->hash},
                                            {"compact_revision", number(hash->compact_revision)},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "ctl/cli/input.h"
+#include "ctl/commands/fields.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/transfer/batch_delete.h"
@@ -96,10 +97,6 @@ Json key_values_json(const std::vector<conclave::KeyValue>& kvs) {
   return list;
 }
 
-void show_kv_result(const Context& context, const conclave::OpResult& result) {
-  context.json() ? print_json(kv_result_json(result, Context::header())) : print_kv_result(context, result);
-}
-
 void run_put(Context& context, const Arguments& arguments) {
   const conclave::Op::Put put = put_request(arguments, true);
   show_kv_result(context, {context.client().put(put.key, put.value, put.options).or_throw()});
@@ -111,7 +108,7 @@ void run_get(Context& context, const Arguments& arguments) {
   if (values_only && context.format() != Format::kSimple)
     throw Failure(Exit::kBadArguments, "--print-value-only needs -w simple");
   conclave::RangeResult result = context.client().range(request).or_throw();
-  if (request.count_only && !context.json()) {
+  if (request.count_only && !context.json() && !context.fields()) {
     context.show({.header = {"count"}, .rows = {{std::to_string(result.count)}}});
   } else if (context.format() == Format::kTable) {
     Table table{.header = {"key", "value", "create revision", "mod revision", "version", "lease"}, .align_left = true};
@@ -278,6 +275,12 @@ void print_kv_result(const Context& context, const conclave::OpResult& result) {
     print_line(std::to_string(del->deleted));
     for (const conclave::KeyValue& kv : del->previous) print_key_value(context, kv);
   }
+}
+
+void show_kv_result(const Context& context, const conclave::OpResult& result) {
+  if (context.json()) return print_json(kv_result_json(result, Context::header()));
+  if (!context.fields()) return print_kv_result(context, result);
+  FieldPrinter(context).header().result(result);
 }
 
 Json kv_result_json(const conclave::OpResult& result, const conclave::ResponseHeader& header) {

@@ -17,6 +17,7 @@ conclave::Op kv_operation(const std::string& command, const Arguments& arguments
 
 void print_key_value(const Context& context, const conclave::KeyValue& kv);
 void print_kv_result(const Context& context, const conclave::OpResult& result);
+void show_kv_result(const Context& context, const conclave::OpResult& result);  // in the selected format
 Json kv_result_json(const conclave::OpResult& result, const conclave::ResponseHeader& header);
 
 }  // namespace ctl

@@ -5,6 +5,7 @@
 
 #include "conclave/cluster_admin.h"
 #include "ctl/cli/context.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -29,6 +30,10 @@ void print_lease_result(const Context& context, const Json& fields, const std::s
 void run_lease_grant(Context& context, const Arguments& arguments) {
   const std::chrono::seconds ttl(parse_number(arguments.positional[0], "TTL in seconds"));
   const conclave::Lease lease = conclave::grant_lease(context.client(), ttl).or_throw();
+  if (context.fields()) {
+    FieldPrinter(context).header().lease("ID", lease.id).integer("TTL", lease.ttl.count());
+    return;
+  }
   print_lease_result(context, {{"ID", number(lease.id)}, {"TTL", lease.ttl.count()}, {"Error", ""}},
                      "lease " + lease_text(lease.id) + " granted with TTL(" + std::to_string(lease.ttl.count()) + "s)");
 }
@@ -44,6 +49,15 @@ void run_lease_time_to_live(Context& context, const Arguments& arguments) {
   auto found = conclave::lease_time_to_live(context.client(), lease, {.keys = arguments.flag("keys")});
   const bool expired = !found && found.error().code == conclave::Code::kNotFound;
   const auto info = expired ? conclave::LeaseInfo{.remaining = std::chrono::seconds(-1)} : std::move(found).or_throw();
+  if (context.fields()) {
+    FieldPrinter(context)
+        .header()
+        .lease("ID", lease)
+        .integer("TTL", info.remaining.count())
+        .integer("GrantedTTL", info.ttl.count())
+        .each("Key", info.keys);
+    return;
+  }
   Json keys;
   for (const std::string& key : info.keys) keys.push_back(to_base64(key));
   std::string text = " granted with TTL(" + std::to_string(info.ttl.count()) + "s), remaining(" +
@@ -57,6 +71,11 @@ void run_lease_time_to_live(Context& context, const Arguments& arguments) {
 
 void run_lease_list(Context& context, const Arguments&) {
   const std::vector<conclave::LeaseId> leases = conclave::ClusterAdmin(context.client()).leases().or_throw();
+  if (context.fields()) {
+    FieldPrinter(context).header();
+    for (const conclave::LeaseId lease : leases) FieldPrinter(context).lease("ID", lease);
+    return;
+  }
   Json list = Json::array();
   std::string text = "found " + std::to_string(leases.size()) + " leases";
   for (const conclave::LeaseId lease : leases) {
@@ -70,8 +89,12 @@ void run_lease_keep_alive(Context& context, const Arguments& arguments) {
   const conclave::LeaseId lease = lease_argument(arguments);
   std::chrono::seconds ttl = conclave::keep_lease_alive(context.client(), lease).or_throw();
   for (;;) {
-    print_lease_result(context, {{"ID", number(lease)}, {"TTL", ttl.count()}},
-                       "lease " + lease_text(lease) + " keepalived with TTL(" + std::to_string(ttl.count()) + ")");
+    if (context.fields()) {
+      FieldPrinter(context).header().lease("ID", lease).integer("TTL", ttl.count());
+    } else {
+      print_lease_result(context, {{"ID", number(lease)}, {"TTL", ttl.count()}},
+                         "lease " + lease_text(lease) + " keepalived with TTL(" + std::to_string(ttl.count()) + ")");
+    }
     if (arguments.flag("once")) return;
     flush_output();
     std::this_thread::sleep_for(std::chrono::milliseconds(ttl) / 3);
@@ -87,7 +110,7 @@ void run_lease_keep_alive(Context& context, const Arguments& arguments) {
     if (!renewed && renewed.error().code == conclave::Code::kNotFound) break;
     ttl = std::move(renewed).or_throw();
   }
-  if (!context.json()) print_line("lease " + lease_text(lease) + " expired or revoked.");
+  if (context.format() == Format::kSimple) print_line("lease " + lease_text(lease) + " expired or revoked.");
 }
 
 std::vector<Command> lease_commands() {

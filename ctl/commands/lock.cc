@@ -1,4 +1,5 @@
 // lock, locks and elect.
+#include <csignal>
 #include <ctime>
 
 #include "conclave/election.h"
@@ -18,12 +19,13 @@ namespace {
 bool show_held_key(Context& context, const std::string& key) {
   const conclave::OpResult result{context.client().range({.key = key}).or_throw()};
   if (result.range()->kvs.empty()) return false;
-  context.json() ? print_json(kv_result_json(result, Context::header())) : print_kv_result(context, result);
+  show_kv_result(context, result);
   flush_output();
   return true;
 }
 
 conclave::Session open_session(Context& context, const Arguments& arguments) {
+  std::signal(SIGPIPE, SIG_IGN);  // a closed output must not prevent the cleanup
   const std::stop_token stop = context.stop();
   return conclave::Session::open(context.client(),
                                  {.ttl = std::chrono::seconds(arguments.integer("ttl")), .call = {.stop = stop}})
@@ -59,7 +61,7 @@ conclave::Lock acquire_lock(Context& context, const Arguments& arguments, concla
 
 int run_under_lock(Context& context, const Arguments& arguments, const conclave::Lock& lock) {
   const std::string token = std::to_string(number(lock.token()));
-  ChildProcess child;
+  ChildProcess child(arguments.duration("kill-after"), [&] { return lock.held(); });
   if (context.stop().stop_requested()) return 128 + context.stop_signal();
   child
       .start({arguments.positional.begin() + 1, arguments.positional.end()}, {{"CONCLAVE_FENCING_TOKEN", token},
@@ -68,10 +70,13 @@ int run_under_lock(Context& context, const Arguments& arguments, const conclave:
                                                                               {"ETCD_LOCK_REV", token}})
       .or_throw();
   while (const int signal = child.wait(lock.lost())) child.signal(signal);
-  if (lock.held()) return child.exit_code().value_or(1);
-  print_diagnostic("Error: the lock \"" + arguments.positional[0] + "\" was lost; stopping the command");
-  child.terminate_tree(arguments.duration("kill-after"));
-  throw Failure(Exit::kLockLost);
+  const int code = child.exit_code().value_or(1);
+  if (child.completed() && lock.held()) return code;
+  // Nothing is printed before this, because a write to a full pipe would block.
+  while (!child.terminate_tree() && lock.held())
+    warn("some processes of the command cannot be killed; keeping the lock until they exit");
+  if (lock.held()) return code;
+  throw Failure(Exit::kLockLost, "the lock \"" + arguments.positional[0] + "\" was lost");
 }
 
 void run_lock(Context& context, const Arguments& arguments) {
@@ -167,14 +172,15 @@ std::vector<Command> lock_commands() {
            .summary = "Hold a lock, or run a command under it",
            .details = "Without COMMAND, prints the lock's key and holds the lock until it is interrupted.\n\n"
                       "COMMAND gets the fencing token in CONCLAVE_FENCING_TOKEN, and its exit code is passed on. If "
-                      "the lock is lost, COMMAND and its descendants get SIGTERM, then SIGKILL.",
+                      "the lock is lost, COMMAND and its descendants get SIGTERM, then SIGKILL. If COMMAND exits after "
+                      "a signal, its descendants are ended likewise before the lock is released.",
            .example = "conclavectl lock locks/billing -- ./send-invoices --month 3\n"
                       "conclavectl lock locks/cleanup --wait 0s -- ./cleanup",
            .options = {ttl,
                        {.name = "wait", .value = "DURATION", .help = "Give up after this time; 0s does not wait"},
                        {.name = "kill-after",
                         .value = "DURATION",
-                        .help = "Time between SIGTERM and SIGKILL after the lock is lost",
+                        .help = "Time between SIGTERM and SIGKILL for COMMAND's process tree",
                         .fallback = "2s"}},
            .run = run_lock},
           {.name = "locks",
@@ -184,6 +190,7 @@ std::vector<Command> lock_commands() {
            .summary = "Show the holders and waiters of the locks under a prefix",
            .example = "conclavectl locks locks/ -w table",
            .output = Output::kJsonAndTable,
+           .has_fields = false,
            .run = run_locks},
           {.name = "elect",
            .usage = "NAME [PROPOSAL]",

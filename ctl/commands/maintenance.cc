@@ -1,6 +1,7 @@
 // alarm, defrag and move-leader.
 #include "conclave/cluster_admin.h"
 #include "ctl/cli/endpoints.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/progress.h"
@@ -12,6 +13,12 @@ namespace {
 constexpr std::chrono::minutes kDefragmentTimeout{30};
 
 void print_alarms(const Context& context, const std::vector<conclave::Alarm>& alarms) {
+  if (context.fields()) {
+    FieldPrinter(context).header();
+    for (const conclave::Alarm& alarm : alarms)
+      FieldPrinter(context).id("MemberID", alarm.member_id).plain("AlarmType", to_string(alarm.type)).end_record();
+    return;
+  }
   Json list = Json::array();
   for (const conclave::Alarm& alarm : alarms) {
     list.push_back(without_empty({{"memberID", alarm.member_id}, {"alarm", static_cast<int>(alarm.type)}}));

@@ -4,6 +4,7 @@
 #include "conclave/cluster_admin.h"
 #include "ctl/cli/endpoints.h"
 #include "ctl/cli/words.h"
+#include "ctl/commands/fields.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/json.h"
 #include "ctl/output/text.h"
@@ -32,9 +33,23 @@ void print_members_json(const Context& context, const ClusterMembers& members, c
   print_json(without_empty(json));
 }
 
+void print_member_fields(const Context& context, const ClusterMembers& members) {
+  FieldPrinter(context).header();
+  for (const conclave::ClusterMember& member : members) {
+    FieldPrinter(context)
+        .id("ID", member.id)
+        .text("Name", member.name)
+        .each("PeerURL", member.peer_urls)
+        .each("ClientURL", member.client_urls)
+        .flag("IsLearner", member.learner)
+        .end_record();
+  }
+}
+
 void print_member_change(const Context& context, std::uint64_t id, const std::string& change,
                          const ClusterMembers& members) {
   if (context.json()) return print_members_json(context, members);
+  if (context.fields()) return print_member_fields(context, members);
   print_line("Member " + pad_left(hex_id(id), 16) + " " + change + " cluster " +
              pad_left(hex_id(Context::header().cluster_id), 16));
 }
@@ -80,6 +95,7 @@ void run_member_add(Context& context, const Arguments& arguments) {
   if (!learner) warn_about_quorum(context, name);
   const auto added = conclave::ClusterAdmin(context.client()).add_member(urls, {.learner = learner}).or_throw();
   if (context.json()) return print_members_json(context, added.members, member_json(context, added.member));
+  if (context.fields()) return print_member_fields(context, {added.member});
   print_member_change(context, added.member.id, learner ? "added as learner to" : "added to", added.members);
   std::vector<std::string> cluster;
   for (const conclave::ClusterMember& member : added.members) {
@@ -115,6 +131,7 @@ void run_member_list(Context& context, const Arguments& arguments) {
   const bool serializable = arguments.text("consistency") == "s";
   const auto members = conclave::ClusterAdmin(context.client()).members({.serializable = serializable}).or_throw();
   if (context.json()) return print_members_json(context, members);
+  if (context.fields()) return print_member_fields(context, members);
   Table table{.header = {"ID", "status", "name", "peer addrs", "client addrs", "is learner"}};
   for (const conclave::ClusterMember& member : members) {
     table.rows.push_back({hex_id(member.id), member.name.empty() ? "unstarted" : "started", member.name,

@@ -1,5 +1,6 @@
 #include "ctl/commands/response.h"
 
+#include "ctl/commands/fields.h"
 #include "ctl/output/text.h"
 
 namespace ctl {
@@ -12,7 +13,9 @@ void print_response(const Json& fields) {
 }
 
 void confirm(const Context& context, std::string_view message) {
-  context.json() ? print_response(Json::object()) : print_line(escape(message));
+  if (context.json()) return print_response(Json::object());
+  if (!context.fields()) return print_line(escape(message));
+  FieldPrinter(context).header();
 }
 
 }  // namespace ctl

@@ -10,7 +10,7 @@ namespace ctl {
 
 void print_response(const Json& fields);  // {"header": ..., fields}, without empty fields
 
-// For a change that returns nothing: prints `message`, or the header with -w json.
+// For a change that returns nothing: prints `message`, or the header with -w json or -w fields.
 void confirm(const Context& context, std::string_view message);
 
 }  // namespace ctl

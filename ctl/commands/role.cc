@@ -2,6 +2,7 @@
 #include "ctl/commands/role.h"
 
 #include "conclave/auth.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -57,6 +58,10 @@ void run_role_get(Context& context, const Arguments& arguments) { show_role(cont
 void run_role_list(Context& context, const Arguments&) {
   const std::vector<std::string> roles = conclave::AuthAdmin(context.client()).roles().or_throw();
   if (context.json()) return print_response({{"roles", roles}});
+  if (context.fields()) {
+    FieldPrinter(context).header().joined("Roles", roles);
+    return;
+  }
   for (const std::string& role : roles) print_line(escape(role));
 }
 
@@ -137,6 +142,17 @@ void show_role(Context& context, const std::string& role) {
                                     {"range_end", to_base64(range.range_end)}}));
     }
     return print_response({{"perm", list}});
+  }
+  if (context.fields()) {
+    constexpr const char* kAccessNames[] = {" READ", " WRITE", " READWRITE"};  // etcdctl prints a second space
+    FieldPrinter(context).header();
+    for (const auto& [access, range] : permissions) {
+      FieldPrinter(context)
+          .plain("PermType", kAccessNames[static_cast<int>(access)])
+          .text("Key", range.key)
+          .text("RangeEnd", range.range_end);
+    }
+    return;
   }
   if (role == "root" && permissions.empty())  // etcd 3.4 does not report its implicit permission
     permissions.push_back({conclave::AuthAccess::kReadWrite, {.range_end = std::string(1, '\0')}});

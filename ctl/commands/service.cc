@@ -139,6 +139,7 @@ std::vector<Command> service_commands() {
   return {
       {.name = "service",
        .summary = "Register services, and inspect and steer their instances",
+       .has_fields = false,
        .subcommands = {{.name = "list",
                         .summary = "List the services with their numbers of instances",
                         .example = "conclavectl service list -w table",

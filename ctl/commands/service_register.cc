@@ -2,6 +2,7 @@
 #include "ctl/commands/service_register.h"
 
 #include <algorithm>
+#include <csignal>
 
 #include "conclave/registry.h"
 #include "ctl/cli/context.h"
@@ -80,6 +81,8 @@ void run_service_register(Context& context, const Arguments& arguments) {
   if (arguments.dashes ? *arguments.dashes != 2 || command.empty() : !command.empty())
     throw Failure(Exit::kBadArguments, "expected NAME and ADDRESS, then optionally \"--\" and a command");
   const auto drain_time = arguments.duration("drain-time");
+  const auto kill_after = arguments.duration("kill-after");
+  std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   conclave::ServiceOptions service = read_service(arguments);
   std::stop_source displaced;
   service.on_state = [name = service.service, displaced](auto state, const std::string& why) mutable {
@@ -101,7 +104,7 @@ void run_service_register(Context& context, const Arguments& arguments) {
   if (command.empty()) {
     wait_for_any({stop, displaced.get_token()});
     if (displaced.stop_requested()) throw Failure(Exit::kError);
-  } else if (ChildProcess child; !stop.stop_requested()) {
+  } else if (ChildProcess child(kill_after); !stop.stop_requested()) {
     child.start(command, {{"CONCLAVE_SERVICE_ID", added->id()}}).or_throw();
     while (const int signal = child.wait()) {
       // Callers move to other instances while the program still serves. close() below reports a failure.
@@ -139,6 +142,10 @@ Command service_register_command() {
                    .help = "Time for callers to move away before COMMAND gets SIGTERM",
                    .fallback = "2s"},
                   {.name = "id", .value = "ID", .help = "Instance ID; by default, a unique one"},
+                  {.name = "kill-after",
+                   .value = "DURATION",
+                   .help = "Time between SIGTERM and SIGKILL for processes that outlive a terminated COMMAND",
+                   .fallback = "2s"},
                   {.name = "meta", .value = "KEY=VALUE", .help = "Metadata entry; may be repeated"},
                   {.name = "ttl",
                    .value = "SECONDS",

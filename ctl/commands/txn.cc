@@ -7,6 +7,7 @@
 #include "ctl/cli/input.h"
 #include "ctl/cli/parser.h"
 #include "ctl/cli/words.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/kv.h"
 #include "ctl/commands/response.h"
 #include "ctl/output/failure.h"
@@ -115,12 +116,15 @@ conclave::Txn read_txn(bool interactive) {
   return txn;
 }
 
+conclave::ResponseHeader operation_header(const conclave::OpResult& result) {
+  return {.revision = std::visit([](const auto& one) { return one.revision; }, result.value)};
+}
+
 Json txn_response_json(const conclave::OpResult& result) {
   const char* name = "response_delete_range";
   if (result.range() != nullptr) name = "response_range";
   if (result.put() != nullptr) name = "response_put";
-  const conclave::Revision revision = std::visit([](const auto& one) { return one.revision; }, result.value);
-  return {{"Response", {{name, kv_result_json(result, {.revision = revision})}}}};
+  return {{"Response", {{name, kv_result_json(result, operation_header(result))}}}};
 }
 
 void run_txn(Context& context, const Arguments& arguments) {
@@ -130,6 +134,12 @@ void run_txn(Context& context, const Arguments& arguments) {
     Json responses = Json::array();
     for (const conclave::OpResult& one : result.results) responses.push_back(txn_response_json(one));
     return print_response({{"succeeded", result.succeeded}, {"responses", responses}});
+  }
+  if (context.fields()) {
+    FieldPrinter(context).header().flag("Succeeded", result.succeeded);
+    for (const conclave::OpResult& one : result.results)
+      FieldPrinter(context).header(operation_header(one)).result(one);
+    return;
   }
   print_line(result.succeeded ? "SUCCESS" : "FAILURE");
   for (const conclave::OpResult& one : result.results) {

@@ -1,6 +1,7 @@
 // user add, delete, get, list, passwd, grant-role and revoke-role.
 #include "conclave/auth.h"
 #include "ctl/cli/input.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
 #include "ctl/commands/role.h"
 #include "ctl/output/failure.h"
@@ -58,6 +59,10 @@ void run_user_delete(Context& context, const Arguments& arguments) {
 void run_user_get(Context& context, const Arguments& arguments) {
   const std::string& user = arguments.positional[0];
   const std::vector<std::string> roles = conclave::AuthAdmin(context.client()).roles_of(user).or_throw();
+  if (context.fields() && !arguments.flag("detail")) {
+    FieldPrinter(context).header().joined("Roles", roles);
+    return;
+  }
   context.json() ? print_response({{"roles", roles}}) : print_line("User: " + escape(user));
   if (arguments.flag("detail")) {
     for (const std::string& role : roles) {
@@ -72,6 +77,10 @@ void run_user_get(Context& context, const Arguments& arguments) {
 void run_user_list(Context& context, const Arguments&) {
   const std::vector<std::string> users = conclave::AuthAdmin(context.client()).users().or_throw();
   if (context.json()) return print_response({{"users", users}});
+  if (context.fields()) {
+    FieldPrinter(context).header().joined("Users", users);
+    return;
+  }
   for (const std::string& user : users) print_line(escape(user));
 }
 

@@ -11,6 +11,7 @@
 #include "ctl/cli/input.h"
 #include "ctl/cli/parser.h"
 #include "ctl/cli/words.h"
+#include "ctl/commands/fields.h"
 #include "ctl/commands/kv.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -21,6 +22,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kProgressCheckInterval{1000};
 constexpr std::chrono::milliseconds kInputPollInterval{20};
+constexpr std::chrono::seconds kEventCommandKillAfter{2};
 constexpr std::size_t kInteractiveWatchesMax = 1000;
 
 std::vector<Command> watch_commands();
@@ -30,7 +32,7 @@ const char* event_name(const conclave::Event& event) {
 }
 
 void run_for_event(const std::vector<std::string>& command, const conclave::Event& event) {
-  ChildProcess child;
+  ChildProcess child(kEventCommandKillAfter);
   const std::map<std::string, std::string> variables = {
       {"ETCD_WATCH_REVISION", std::to_string(number(event.kv.mod_revision))},
       {"ETCD_WATCH_EVENT_TYPE", quote(event_name(event))},
@@ -50,11 +52,19 @@ void run_for_event(const std::vector<std::string>& command, const conclave::Even
 void print_watch_batch(const Context& context, const conclave::WatchBatch& batch,
                        const conclave::ResponseHeader& header) {
   Json events = Json::array();
+  FieldPrinter fields(context);
+  if (context.fields()) fields.header(header);
   for (const conclave::Event& event : batch.events) {
     if (context.json()) {
       events.push_back(without_empty({{"type", static_cast<int>(event.type)},
                                       {"kv", key_value_json(event.kv)},
                                       {"prev_kv", event.previous ? key_value_json(*event.previous) : Json()}}));
+      continue;
+    }
+    if (context.fields()) {
+      fields.plain("Type", event_name(event));
+      if (event.previous) fields.key_value(*event.previous, "Prev");
+      fields.key_value(event.kv);
       continue;
     }
     print_line(event_name(event));

@@ -3,88 +3,76 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
-#include <sstream>
+#include <cstdio>
 #include <system_error>
+#include <utility>
 
-#include "ctl/process/environment.h"
+#include "ctl/process/process_table.h"
 
 namespace ctl {
 
 namespace {
 
-constexpr std::array kHandledSignals = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-constexpr int kTreePollMillis = 20;
-constexpr auto kKillTimeout = std::chrono::seconds(5);  // a process in uninterruptible sleep outlasts SIGKILL
+using GuardType = GuardMessage::Type;
 
-// Carries signal numbers from the handler to wait(); zero only wakes it. It is never closed, because a handler may
-// still run on another thread.
+constexpr std::array kHandledSignals = {SIGCHLD, SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGUSR1,
+                                        SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGWINCH};
+constexpr int kTreePollMillis = 50;
+constexpr int kLateSignalMillis = 500;
+constexpr auto kKillTimeout = std::chrono::seconds(5);
+constexpr pid_t kSentByKernel = -1;
+
+struct CaughtSignal {
+  int number = 0;  // zero only wakes the reader
+  pid_t sender = 0;
+};
+
+// Carries signals from the handler to the main thread. It is never closed, because a handler may still run on another
+// thread.
 std::array<int, 2> signal_pipe = {-1, -1};
 
-void wake_waiter(int number) {
+void wake_waiter(CaughtSignal caught) {
   const int saved = errno;
-  const auto byte = static_cast<unsigned char>(number);
-  [[maybe_unused]] const auto written = ::write(signal_pipe[1], &byte, 1);  // a full pipe wakes the reader anyway
+  [[maybe_unused]] const auto written = ::write(signal_pipe[1], &caught, sizeof caught);  // a full pipe wakes it too
   errno = saved;
 }
 
 void on_supervised_signal(int number, siginfo_t* info, void* /*context*/) {
-  const bool from_keyboard = info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT);
-  wake_waiter(number == SIGCHLD || from_keyboard ? 0 : number);
+  const pid_t sender = info->si_code == SI_KERNEL ? kSentByKernel : info->si_pid;
+  if (sender != ::getpid()) wake_waiter({.number = number == SIGCHLD ? 0 : number, .sender = sender});
 }
 
-int next_signal(int timeout_millis) {
-  pollfd readable{.fd = signal_pipe[0], .events = POLLIN, .revents = 0};
-  unsigned char byte = 0;
-  return ::poll(&readable, 1, timeout_millis) == 1 && ::read(signal_pipe[0], &byte, 1) == 1 ? byte : 0;
+// The terminal signals whole groups. With nested wrappers, its signals arrive through the outer guard.
+bool is_for_whole_group(CaughtSignal caught) {
+  if (caught.sender == kSentByKernel || caught.number == SIGTSTP || caught.number == SIGWINCH) return true;
+  return (caught.number == SIGINT || caught.number == SIGQUIT) && process_info(caught.sender).name == kGuardName;
 }
 
-std::vector<pid_t> descendant_processes() {
-  std::multimap<pid_t, pid_t> children;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; entry != end; entry.increment(error)) {
-    if (entry->path().filename().string().find_first_not_of("0123456789") != std::string::npos) continue;
-    std::ostringstream text;
-    text << std::ifstream(entry->path() / "stat").rdbuf();
-    const std::string stat = text.str();  // "PID (NAME) STATE PARENT ...", where NAME may hold any character
-    std::istringstream fields(stat.substr(stat.rfind(')') + 1));
-    char state = 0;
-    pid_t parent = 0;
-    if (fields >> state >> parent) children.emplace(parent, std::stoi(stat));
+// Reaps the orphans that this process has adopted, but not `except`. Returns whether any child remains.
+bool reap_orphans(pid_t except) {
+  while (true) {
+    siginfo_t info{};
+    if (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) return false;
+    if (info.si_pid == 0 || info.si_pid == except) return true;
+    ::waitpid(info.si_pid, nullptr, WNOHANG);
   }
-  std::vector<pid_t> found = {::getpid()};
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    while (const auto child = children.extract(found[i])) found.push_back(child.mapped());
-  }
-  found.erase(found.begin());
-  return found;
-}
-
-// Runs between fork and exec in a process that had threads, so it must not allocate.
-[[noreturn]] void execute(char** arguments, char** environment) {
-  ::execvpe(arguments[0], arguments, environment);
-  const int error = errno;
-  for (const char* part :
-       {"Error: cannot run ", static_cast<const char*>(arguments[0]), ": ", ::strerrordesc_np(error), "\n"}) {
-    [[maybe_unused]] const auto written = ::write(STDERR_FILENO, part, std::strlen(part));
-  }
-  ::_exit(error == ENOENT ? 127 : 126);
 }
 
 }  // namespace
 
-ChildProcess::ChildProcess() {
+ChildProcess::ChildProcess(std::chrono::milliseconds kill_after, std::function<bool()> may_resume)
+    : kill_after_(kill_after), may_resume_(std::move(may_resume)) {
   if (signal_pipe[0] < 0 && ::pipe2(signal_pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     throw std::system_error(errno, std::generic_category(), "cannot create a pipe");
   }
-  ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // orphans stay in the tree that terminate_tree() walks
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // inherits the tree if the guard is killed
   struct sigaction handler {};
   handler.sa_sigaction = on_supervised_signal;
   handler.sa_flags = SA_SIGINFO | SA_RESTART | SA_NOCLDSTOP;
@@ -93,81 +81,192 @@ ChildProcess::ChildProcess() {
     ::sigaction(number, nullptr, &previous);
     if (previous.sa_handler == SIG_IGN && number != SIGCHLD) continue;  // as under nohup
     previous_handlers_[number] = previous;
-    ::sigaction(number, &handler, nullptr);
+    struct sigaction action = handler;
+    if (number == SIGTTOU) action.sa_flags &= ~SA_RESTART;  // a restarted write would raise it again
+    ::sigaction(number, &action, nullptr);
   }
 }
 
 ChildProcess::~ChildProcess() {
-  if (pid_ > 0 && !exit_code()) terminate_tree({});
+  if (!completed() && !kill_at_) terminate_tree();
+  ::prctl(PR_SET_CHILD_SUBREAPER, 0);
+  if (guard_.socket >= 0 && completed()) {
+    send(GuardType::kResume);
+    send(GuardType::kDetach);
+    on_guard_exit();
+  }
+  if (guard_.socket >= 0) ::close(guard_.socket);  // the guard keeps trying, and reports its failure
+  terminal_.transfer(guard_.pid, ::getpgrp());
   for (const auto& [number, handler] : previous_handlers_) ::sigaction(number, &handler, nullptr);
 }
 
 conclave::Status ChildProcess::start(std::vector<std::string> command,
                                      const std::map<std::string, std::string>& variables) {
-  std::vector<std::string> environment = environment_with(variables);
-  std::vector<char*> argument_pointers = null_terminated(command);
-  std::vector<char*> environment_pointers = null_terminated(environment);
-  const pid_t parent = ::getpid();
-  // A signal must not reach the child while it still has this process's handlers.
-  sigset_t all;
-  sigset_t before;
-  ::sigfillset(&all);
-  ::pthread_sigmask(SIG_SETMASK, &all, &before);
-  pid_ = ::fork();
-  const int error = errno;
-  if (pid_ == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != parent) ::_exit(126);
-    for (const auto& handled : previous_handlers_) std::signal(handled.first, SIG_DFL);
-    std::signal(SIGPIPE, SIG_DFL);
-  }
-  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (pid_ == 0) execute(argument_pointers.data(), environment_pointers.data());
-  if (pid_ > 0) return {};
-  return conclave::fail(conclave::Code::kResourceExhausted,
-                        "cannot start " + command[0] + ": " + std::generic_category().message(error));
+  // In a script or a pipeline, other processes of this group may be using the terminal.
+  interactive_ = ::tcgetpgrp(STDIN_FILENO) == ::getpid() && ::isatty(STDOUT_FILENO) == 1;
+  const auto guard = spawn_guard(std::move(command), variables, interactive_);
+  if (!guard) return conclave::fail(guard.error());
+  guard_ = *guard;
+  return {};
 }
 
-bool ChildProcess::reap() {
-  while (true) {
-    int status = 0;
-    const pid_t exited = ::waitpid(-1, &status, WNOHANG);
-    if (exited <= 0) return exited == 0;
-    if (exited == pid_ && !exit_code_) exit_code_ = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-  }
-}
-
-std::optional<int> ChildProcess::exit_code() {
-  reap();
-  return exit_code_;
+void ChildProcess::send(GuardType type, int value) const {
+  if (guard_.socket < 0) return;
+  if (process_info(guard_.pid).stopped) ::kill(guard_.pid, SIGCONT);
+  send_guard_message(guard_.socket, type, value);
 }
 
 void ChildProcess::signal(int number) {
-  if (pid_ > 0 && !exit_code()) ::kill(pid_, number);
+  send(GuardType::kSignalCommand, number);
+  needs_terminal_ = false;  // the command continues, to handle the signal
 }
 
-int ChildProcess::wait(const std::stop_token& stop) {
-  const std::stop_callback wake(stop, [] { wake_waiter(0); });
-  while (!exit_code() && !stop.stop_requested()) {
-    const int number = next_signal(-1);
-    if (number == SIGINT || number == SIGTERM) return number;
-    if (number != 0) signal(number);
+void ChildProcess::wait_for_event(int timeout_millis) const {
+  std::array<pollfd, 2> readable = {{{signal_pipe[0], POLLIN, 0}, {guard_.socket, POLLIN, 0}}};
+  ::poll(readable.data(), readable.size(), timeout_millis);
+}
+
+int ChildProcess::handle_signals() {
+  for (CaughtSignal caught; ::read(signal_pipe[0], &caught, sizeof caught) > 0;) {
+    const int number = caught.number;
+    if (number == SIGINT || number == SIGTERM || number == SIGHUP || number == SIGQUIT) interrupted_ = true;
+    if (number == 0) continue;
+    if (number == SIGTTIN || number == SIGTTOU) {
+      reclaim_terminal(number);
+    } else if (is_for_whole_group(caught)) {
+      send(GuardType::kSignalGroup, number);
+    } else if (number == SIGINT || number == SIGTERM) {
+      return number;
+    } else {
+      signal(number);
+    }
   }
   return 0;
 }
 
-void ChildProcess::terminate_tree(std::chrono::milliseconds grace) {
-  const auto send = [this](int number) {
-    const std::vector<pid_t> tree = descendant_processes();
-    if (tree.empty()) signal(number);  // /proc is not mounted
-    for (const pid_t pid : tree) ::kill(pid, number);
-  };
-  const auto kill_at = std::chrono::steady_clock::now() + grace;
-  send(SIGTERM);
-  while (reap() && std::chrono::steady_clock::now() < kill_at + kKillTimeout) {
-    if (std::chrono::steady_clock::now() >= kill_at) send(SIGKILL);
-    next_signal(kTreePollMillis);
+void ChildProcess::lend_terminal() {
+  if (!terminal_.lend(guard_.pid)) {
+    send(GuardType::kSignalTree, SIGKILL);  // it would stay stopped forever
+    std::fputs("Error: the command was killed because it needs the terminal, but runs detached from the shell\n",
+               stderr);
+  } else if (const pid_t owner = terminal_.foreground(); owner > 0 && owner != guard_.pid) {
+    needs_terminal_ = true;
+    // The job was stopped and continued. After `kill %1`, another thread may still be handling the SIGTERM.
+    if (owner != ::getpgrp()) wait_for_event(kLateSignalMillis);
   }
+}
+
+// Another process of this group, such as a pager, was stopped for using the terminal.
+void ChildProcess::reclaim_terminal(int number) {
+  interactive_ = false;
+  if (terminal_.transfer(guard_.pid, ::getpgrp())) {
+    ::kill(0, SIGCONT);
+  } else if (terminal_.foreground() != ::getpgrp()) {
+    stop_job(number, false);
+  }
+}
+
+void ChildProcess::read_guard() {
+  while (guard_.socket >= 0) {
+    GuardMessage message;
+    const ssize_t size = ::recv(guard_.socket, &message, sizeof message, MSG_DONTWAIT);
+    if (size < 0 && errno == EAGAIN) break;
+    size > 0 ? on_message(message) : on_guard_exit();
+  }
+  reap_orphans(guard_.pid);
+}
+
+void ChildProcess::on_message(GuardMessage message) {
+  switch (message.type) {
+    case GuardType::kExited:
+      exit_code_ = message.value;
+      return;
+    case GuardType::kKilled:
+      exit_code_ = 128 + message.value;
+      interrupted_ = true;
+      return;
+    case GuardType::kTerminalSignal:
+      interrupted_ = true;
+      ::kill(0, message.value);  // for the script or pipeline that this process is part of
+      return;
+    case GuardType::kNeedsTerminal:
+      needs_terminal_ = true;
+      break;
+    case GuardType::kStopped:
+      if (!kill_at_) stop_job(SIGTSTP, terminal_.transfer(guard_.pid, ::getpgrp()));
+      break;
+    default:
+      break;
+  }
+  resume_due_ = true;
+}
+
+void ChildProcess::on_guard_exit() {
+  int status = 0;
+  while (::waitpid(guard_.pid, &status, 0) < 0 && errno == EINTR) continue;
+  ::close(std::exchange(guard_.socket, -1));
+  if (status == 0) return;
+  guard_failed_ = interrupted_ = true;
+  if (!exit_code_) exit_code_ = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+  ::kill(-guard_.pid, SIGKILL);
+}
+
+void ChildProcess::resume() {
+  if (!resume_due_ || (may_resume_ && !may_resume_())) return;
+  if (needs_terminal_ && !terminal_.transfer(::getpgrp(), guard_.pid)) return;
+  resume_due_ = needs_terminal_ = false;
+  if (interactive_) terminal_.transfer(::getpgrp(), guard_.pid);
+  send(GuardType::kResume);
+}
+
+std::optional<int> ChildProcess::exit_code() {
+  resume();
+  read_guard();
+  return exit_code_;
+}
+
+int ChildProcess::wait(const std::stop_token& stop) {
+  const std::stop_callback wake(stop, [] { wake_waiter({}); });
+  while (true) {
+    read_guard();
+    // A signal that was sent to a stopped job reaches the command before it continues.
+    if (const int number = handle_signals()) return number;
+    if (exit_code_ || stop.stop_requested()) return 0;
+    if (std::exchange(needs_terminal_, false)) {
+      lend_terminal();
+      continue;
+    }
+    resume();
+    wait_for_event(-1);
+  }
+}
+
+bool ChildProcess::tree_remains() {
+  read_guard();
+  return guard_.socket >= 0 || (guard_failed_ && reap_orphans(0));
+}
+
+bool ChildProcess::terminate_tree() {
+  using Clock = std::chrono::steady_clock;
+  interrupted_ = true;
+  if (!kill_at_) {
+    kill_at_ = Clock::now() + kill_after_;
+    send(GuardType::kSignalTree, SIGTERM);
+    send(GuardType::kResume);
+  }
+  const auto kill_at = kill_at_.value_or(Clock::now());
+  const auto give_up_at = std::max(kill_at, Clock::now()) + kKillTimeout;
+  while (tree_remains()) {
+    if (Clock::now() >= give_up_at) return false;
+    if (Clock::now() >= kill_at) send(GuardType::kSignalTree, SIGKILL);
+    if (guard_failed_) {
+      for (const pid_t pid : descendant_processes()) ::kill(pid, SIGKILL);
+    }
+    resume();
+    wait_for_event(kTreePollMillis);
+    handle_signals();
+  }
+  return true;
 }
 
 }  // namespace ctl

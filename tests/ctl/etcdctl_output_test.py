@@ -13,7 +13,8 @@ from ctl_harness import ClusterTest, Ctl, read_until
 from ports import reserve_port
 
 FORMATS = ("", " -w json")
-REVISION = r'(?<=revision":)\d+'
+FIELDS = (" -w fields", " -w fields --hex")
+REVISION = r'(revision":|Revision" : )\d+'
 TIME = r"[\d.]+(µs|ms|s)\b"
 
 
@@ -56,15 +57,18 @@ class Keys(Comparison):
                         "a --prefix --sort-by CREATE --consistency s", f"a/2 --rev {revision - 2}",
                         f"a --prefix --min-mod-rev {revision - 2} --max-create-rev {revision - 3}",
                         f"a --prefix --max-mod-rev {revision - 2} --min-create-rev {revision - 2}"):
-            for form in FORMATS:
+            for form in FORMATS + FIELDS:
                 self.same(f"get {options}{form}")
         self.same("get a --prefix --print-value-only")
+        self.same("get a --prefix --count-only -w fields")
+        self.members[0].put("q", bytes(range(256)) + "ü€😀\u0085\u00a0\u200b\u2028\ufeff\ufffd\U000f0000".encode())
+        self.same("get q -w fields")
         self.same("get a --rev 99999", code=1)
 
     def test_changes(self):
         for line in ("put a/1 v", "put a/1 v --prev-kv", "put a/1 --ignore-value --prev-kv", "del missing",
                      "put a/1 v --ignore-lease", "del a --prefix --prev-kv", "del a/2 --from-key", "del a/1 a/3 --range"):
-            for form in FORMATS:
+            for form in (*FORMATS, FIELDS[0]):
                 self.same(line + form, reset=self.fill, mask=REVISION)
         self.same("put a/1 v --lease 1234", code=1)
         self.same("compaction {} --physical", reset=lambda: self.members[0].put("c", "")["header"]["revision"])
@@ -73,7 +77,7 @@ class Keys(Comparison):
     def test_txn(self):
         requests = '\n\nput n "two words" --prev-kv\nget a --prefix\ndel a/1\n\nget \'a/2\'\n\n'
         for compares in ('value("a/2") = "w"\nver("a/2") > "1"', 'mod("a/1") < "1"', 'create("none") != "0"'):
-            for form in (*FORMATS, " -i"):
+            for form in (*FORMATS, *FIELDS, " -i"):
                 self.same("txn" + form, stdin=compares + requests, reset=self.fill, mask=REVISION)
 
     def test_watch(self):
@@ -87,6 +91,8 @@ class Keys(Comparison):
         arguments = ("watch", "w/1", "--prev-kv", "--rev", int(revision) + 2, "-w", "json")
         self.assertEqual(*(read_until(client.start(self, *arguments).stdout.fileno(), b"\n")
                            for client in (self.reference, self.ctl)))
+        self.assertEqual(*(read_until(client.start(self, *arguments[:-1], "fields").stdout.fileno(), b'"Lease" : 0\n')
+                           for client in (self.reference, self.ctl)))
         self.same(f"watch w/1 --rev {int(revision) + 2} -- sh -c 'env | grep ^ETCD_WATCH | sort; false'", code=1,
                   mask=r"(command|Error:) .*")
 
@@ -98,16 +104,16 @@ class Leases(Comparison):
     def test_leases(self):
         lease = self.grant()
         self.ctl("put", "leased", "v", "--lease", lease)
-        for form in FORMATS:
+        for form in FORMATS + FIELDS:
             self.same("lease list" + form)
             self.same("get leased" + form)
             self.same(f"lease keep-alive --once {lease}{form}")
             self.same("lease timetolive 1234" + form)
             for keys in ("", " --keys"):
-                self.same(f"lease timetolive {lease}{keys}{form}", mask=r'(remaining\(|"ttl":)5?\d{2,3}')
+                self.same(f"lease timetolive {lease}{keys}{form}", mask=r'(remaining\(|"ttl":|"TTL" : )5?\d{2,3}')
             self.same("lease revoke {}" + form, reset=self.grant)
-        for form in FORMATS:
-            self.same("lease grant 600" + form, mask=r'lease \w{16}|"ID":\d+')
+        for form in FORMATS + FIELDS:
+            self.same("lease grant 600" + form, mask=r'lease \w{16}|"ID":\d+|"ID" : \w+')
 
 
 class Administration(Comparison):
@@ -134,18 +140,19 @@ class Administration(Comparison):
                                    for client in (self.reference, self.ctl)))
         learner = add_learner()
         self.addCleanup(remove_learner)
-        for form in (*FORMATS, " -w table", " -w json --hex"):
+        for form in (*FORMATS, *FIELDS, " -w table", " -w json --hex"):
             self.same("member list" + form)
         self.same(f"member promote {learner}", code=1)
 
     def test_endpoints(self):
         self.members[0].put("k", "v")
-        for form in (*FORMATS, " -w table"):
+        for form in (*FORMATS, *FIELDS, " -w table"):
             self.same("endpoint hashkv --cluster" + form)
             self.same("endpoint status" + form)
         for form in FORMATS:
             self.same("endpoint health" + form, mask=TIME)
             self.same(f"move-leader {int(self.members[0].member_id):x}{form}")
+        self.same("endpoint health -w fields", mask=TIME)
         self.same("defrag", mask=TIME)
         self.same(f"snapshot save {self.cluster.folder}/backup.db")
 
@@ -153,7 +160,8 @@ class Administration(Comparison):
         def activate():
             call(self.members[0], "maintenance/alarm", action="ACTIVATE", memberID="7", alarm="NOSPACE")
 
-        self.same("alarm list -w json", reset=activate)
+        for form in (" -w json", *FIELDS):
+            self.same("alarm list" + form, reset=activate)
         for line in ("alarm list", "alarm disarm"):
             self.same(line, reset=activate, mask=" +")  # Go's protobuf text varies its spacing on purpose
 
@@ -173,6 +181,10 @@ class Accounts(Comparison):
                     ("role revoke-permission r '' --from-key", "role grant-permission r read '' --prefix"),
                     ("role get r",), ("role list",), ("user get u",), ("user get n",), ("user list",), ("auth status",)):
                 self.same(line + form, stdin="new\n", reset=self.run_all(*reset))
+        for line in ("role get r", "role list", "user grant-role u r", "user get u --detail"):
+            self.same(line + " -w fields")
+        for line, last in (("user list", '"Users" : "n" "u"'), ("user get u", '"Roles" : "r"'), ("auth status", '"Enabled" : false')):
+            self.assertIn(last, self.ctl(*line.split(), "-w", "fields").splitlines())  # etcdctl has no such output
         self.same("user get u --detail")
         self.same("user get missing", code=1)
         self.ctl("user", "add", "root:pw")

@@ -42,7 +42,7 @@ class Help(unittest.TestCase):
         script = ctl("completion", "bash") + ('COMP_LINE="conclavectl $2"; COMP_POINT=${#COMP_LINE}\n'
                                               '_conclavectl "$1"; echo "${COMPREPLY[@]}"')
         for line, expected in (("lea", "lease"), ("--user get lease r", "revoke"), ("get k --pre", "--prefix"),
-                               ("-w ", "simple json table"), ("get --order=D", "DESCEND"), ("snapshot ", "save"),
+                               ("-w ", "simple json table fields"), ("get --order=D", "DESCEND"), ("snapshot ", "save"),
                                ("endpoint status --cl", "--cluster"), ("snapshot save ", ""), ("__", "")):
             self.assertEqual(subprocess.check_output(["bash", "-c", script, "bash", CTL, line], text=True),
                              expected + "\n", line)
@@ -61,7 +61,8 @@ class Options(ClusterTest):
                 (128, "--command-timeout", "get k --command-timeout 5"), (128, "true or false", "get k --prefix=maybe"),
                 (128, "--from-key", "del k --prefix --from-key"), (128, "hexadecimal", "member remove m1"),
                 (128, "--peer-urls", "member add m1"), (128, "needs --user", "get k --password x"),
-                (128, "without a terminal", "get k --user alice"), (4, "simple, json, table", "get k -w fields"),
+                (128, "without a terminal", "get k --user alice"), (4, "simple, json, table, fields", "get k -w protobuf"),
+                (4, "no fields output", "config list -w fields"), (4, "no fields output", "locks l -w fields"),
                 (4, "--insecure-skip-tls-verify is not", "get k --insecure-skip-tls-verify"),
                 (4, "--discovery-srv is not", "-d example.test get k"), (4, "tcsh", "completion tcsh"),
                 (4, "conclave snapshot restore", "snapshot restore a.db --data-dir d"),

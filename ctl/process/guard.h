@@ -1,0 +1,58 @@
+// The guard is a process between conclavectl (the wrapper) and a user's command. It acts when the wrapper cannot: it
+// kills the command's process tree if the wrapper dies, and suspends the tree while the wrapper is stopped.
+//
+// The guard leads the command's process group, blocks all signals and adopts orphans, so no descendant can leave the
+// tree. It exits with 0 when the tree is empty. It is this program under another name, which `pkill conclavectl`
+// spares.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "conclave/result.h"
+
+namespace ctl {
+
+inline constexpr char kGuardName[] = "conclave-guard";
+
+struct GuardMessage {
+  enum class Type : std::uint8_t {
+    // To the guard. The first three carry a signal.
+    kSignalCommand,
+    kSignalGroup,
+    kSignalTree,
+    kResume,
+    kDetach,  // exit, and leave the remaining processes running
+    // To the wrapper.
+    kExited,          // the command has exited with this code
+    kKilled,          // or was ended by this signal
+    kTerminalSignal,  // the terminal has sent this signal to the command's group
+    // To the wrapper, which responds with kResume.
+    kNeedsTerminal,
+    kStopped,    // by Ctrl-Z
+    kSuspended,  // because the wrapper was stopped
+  };
+  Type type = {};
+  std::uint8_t value = 0;
+};
+
+// Never blocks. A peer that has exited is detected by reading.
+void send_guard_message(int socket, GuardMessage::Type type, int value = 0);
+
+struct GuardHandle {
+  pid_t pid = -1;  // also the ID of the command's process group
+  int socket = -1;
+};
+
+// With `foreground`, the command takes over the terminal on its standard input.
+conclave::Result<GuardHandle> spawn_guard(std::vector<std::string> command,
+                                          const std::map<std::string, std::string>& variables, bool foreground);
+
+// Does not return if this process was started by spawn_guard().
+void run_if_guard(int argc, char** argv);
+
+}  // namespace ctl
