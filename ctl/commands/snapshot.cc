@@ -8,8 +8,33 @@
 namespace ctl {
 namespace {
 
-// The most up-to-date member that responds.
-std::string snapshot_source(Context& context) {
+// The manifest's revision follows the file header, the chunk header, the cluster ID, the index and the term
+// (docs/format-snapshot.md).
+constexpr std::size_t kSnapshotRevisionOffset = 32 + 16 + 3 * 8;
+constexpr std::size_t kSnapshotStartBytes = kSnapshotRevisionOffset + 8;
+
+// 0 unless `start` begins a snapshot of Conclave.
+std::uint64_t snapshot_revision(std::string_view start) {
+  if (start.size() < kSnapshotStartBytes || !start.starts_with("CNCLSNAP")) return 0;
+  std::uint64_t revision = 0;
+  for (std::size_t i = kSnapshotStartBytes; i-- > kSnapshotRevisionOffset;)
+    revision = revision << 8 | static_cast<unsigned char>(start[i]);
+  return revision;
+}
+
+// A scheduled save must not replace the last good backup after the cluster has lost its data.
+void keep_newer_snapshot(const AtomicFile& file, std::uint64_t revision) {
+  const std::uint64_t previous = snapshot_revision(file.previous_start(kSnapshotStartBytes));
+  if (previous > revision) {
+    file.keep_previous("the store is at revision " + std::to_string(revision) + ", but the file had revision " +
+                       std::to_string(previous));
+  } else if (previous == 0 && revision <= 1 && file.previous_is_larger()) {
+    file.keep_previous("the store is empty");
+  }
+}
+
+// The most up-to-date member that responds, and its revision.
+std::pair<std::string, conclave::Revision> snapshot_source(Context& context) {
   context.client();  // validates the options
   const std::vector<std::string>& endpoints = context.options().endpoints;
   const auto statuses = query_statuses(context, endpoints);
@@ -20,13 +45,14 @@ std::string snapshot_source(Context& context) {
   }
   if (!statuses[best]) throw conclave::Exception(statuses[best].error());
   if (statuses[best]->leader_id == 0) warn(endpoints[best] + " has no leader, so its snapshot may lack recent writes");
-  return endpoints[best];
+  return {endpoints[best], statuses[best]->header.revision};
 }
 
 void run_snapshot_save(Context& context, const Arguments& arguments) {
   const std::string& path = arguments.positional[0];
   if (path == "-") throw Failure(Exit::kBadArguments, "a snapshot cannot be written to standard output; name a file");
-  const auto member = conclave::Maintenance::open(context.options(), snapshot_source(context)).or_throw();
+  const auto [endpoint, revision] = snapshot_source(context);
+  const auto member = conclave::Maintenance::open(context.options(), endpoint).or_throw();
   conclave::SnapshotOptions options{.call = {.stop = context.stop()}};
   if (arguments.given("command-timeout")) options.call.timeout = context.options().call_timeout;
   AtomicFile file(path);
@@ -40,8 +66,9 @@ void run_snapshot_save(Context& context, const Arguments& arguments) {
   };
   const auto info = member.snapshot(store, options);
   if (!info) throw Failure(exit_code(info.error()), "no snapshot was saved: " + describe(info.error()));
-  file.commit();
   progress.clear();
+  keep_newer_snapshot(file, static_cast<std::uint64_t>(revision));
+  file.commit();
   print_line("Snapshot saved at " + escape(path));
   if (!info->version.empty()) print_line("Server version " + escape(info->version));
 }

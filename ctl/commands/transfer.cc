@@ -82,6 +82,17 @@ bool names_a_file(const Arguments& arguments) {
   return !arguments.positional.empty() && arguments.positional[0] != "-";
 }
 
+// A wrong prefix, or a cluster that has lost its data, must not destroy the last good export.
+void keep_better_export(const AtomicFile& file, std::uint64_t keys, conclave::Revision store_revision) {
+  const conclave::Revision previous = export_revision(file.previous_start(64));
+  if (previous > store_revision) {
+    file.keep_previous("the store is at revision " + std::to_string(number(store_revision)) +
+                       ", but the file had revision " + std::to_string(number(previous)));
+  } else if (keys == 0 && file.previous_is_larger()) {
+    file.keep_previous("the export has no keys");
+  }
+}
+
 void run_export(Context& context, const Arguments& arguments) {
   const conclave::RangeOptions range{.key = arguments.text("prefix"),
                                      .prefix = true,
@@ -91,6 +102,7 @@ void run_export(Context& context, const Arguments& arguments) {
   const auto file = names_a_file(arguments) ? std::make_unique<AtomicFile>(arguments.positional[0]) : nullptr;
   const auto emit = [&](const std::string& line) { file ? file->write(line) : print(line); };
   conclave::RangeResult page = pages.next();
+  const conclave::Revision store_revision = Context::header().revision;
   emit(export_header_line(page.revision, range.key));
   const auto total = static_cast<std::uint64_t>(page.count);
   std::uint64_t keys = 0;
@@ -109,8 +121,9 @@ void run_export(Context& context, const Arguments& arguments) {
     page = pages.next();
   }
   emit(export_end_line(keys));
-  file ? file->commit() : flush_output();
   progress.clear();
+  if (file) keep_better_export(*file, keys, store_revision);
+  file ? file->commit() : flush_output();
   print_diagnostic("Exported " + std::to_string(keys) + " keys at revision " + std::to_string(number(page.revision)));
 }
 

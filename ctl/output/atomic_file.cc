@@ -5,9 +5,11 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include "ctl/output/failure.h"
+#include "ctl/output/text.h"
 
 namespace ctl {
 namespace {
@@ -37,6 +39,27 @@ void AtomicFile::write(std::string_view bytes) {
   if (unflushed_ < kAtomicFileSyncBytes) return;
   unflushed_ = 0;
   if (std::fflush(file_) != 0 || ::fdatasync(::fileno(file_)) != 0) throw io_failure("cannot write " + path_);
+}
+
+std::string AtomicFile::previous_start(std::size_t bytes) const {
+  std::string start(bytes, '\0');
+  std::ifstream file(path_, std::ios::binary);
+  start.resize(static_cast<std::size_t>(file.read(start.data(), static_cast<std::streamsize>(bytes)).gcount()));
+  return start;
+}
+
+bool AtomicFile::previous_is_larger() const {
+  struct stat existing {};
+  return ::stat(path_.c_str(), &existing) == 0 && existing.st_size > ::ftello(file_);
+}
+
+void AtomicFile::keep_previous(const std::string& reason) const {
+  if (std::fflush(file_) != 0) throw io_failure("cannot write " + path_);
+  std::string kept = path_ + ".kept-XXXXXX";
+  const int reserved = ::mkostemp(kept.data(), O_CLOEXEC);
+  if (reserved < 0 || ::close(reserved) != 0 || std::rename(path_.c_str(), kept.c_str()) != 0)
+    throw io_failure("cannot keep the previous " + path_);
+  warn(reason + "; the previous file was kept as " + kept);
 }
 
 void AtomicFile::commit() {

@@ -16,6 +16,12 @@ class AtomicFile {
   AtomicFile& operator=(const AtomicFile&) = delete;
 
   void write(std::string_view bytes);
+
+  // These concern the existing file that commit() would replace.
+  std::string previous_start(std::size_t bytes) const;
+  bool previous_is_larger() const;
+  void keep_previous(const std::string& reason) const;  // renames it to PATH.kept-XXXXXX and prints a warning
+
   void commit();  // syncs the file, renames it and syncs the directory
 
  private:

@@ -2,6 +2,8 @@
 
 #include <openssl/evp.h>
 
+#include <algorithm>
+#include <charconv>
 #include <cmath>
 #include <set>
 #include <stdexcept>
@@ -31,6 +33,16 @@ void set_export_bytes(Json& record, const std::string& name, const std::string& 
   }
 }
 
+std::optional<std::string> from_base64(const std::string& text) {
+  std::string bytes(text.size() / 4 * 3 + 3, '\0');
+  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
+                                   reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
+  const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+  bytes.resize(static_cast<std::size_t>(std::max(size - padding, 0)));
+  if (to_base64(bytes) != text) return std::nullopt;
+  return bytes;
+}
+
 std::string get_export_bytes(const Json& record, const std::string& name) {
   const std::string encoded_name = name + "_base64";
   const bool encoded = record.contains(encoded_name);
@@ -40,13 +52,28 @@ std::string get_export_bytes(const Json& record, const std::string& name) {
   if (!field.is_string()) throw std::runtime_error("the " + name + " must be a string");
   const auto& text = field.get_ref<const std::string&>();
   if (!encoded) return text;
-  std::string bytes(text.size() / 4 * 3 + 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-  const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
-  bytes.resize(static_cast<std::size_t>(std::max(size - padding, 0)));
-  if (to_base64(bytes) != text) throw std::runtime_error("\"" + encoded_name + "\" is not valid base64");
-  return bytes;
+  auto bytes = from_base64(text);
+  if (!bytes) throw std::runtime_error("\"" + encoded_name + "\" is not valid base64");
+  return std::move(*bytes);
+}
+
+// etcdctl uses the same field names, but for base64. Its records differ from those of an export in that the revisions
+// precede the value. If the fields were reordered or dropped, only the content tells. A word can be base64 by chance,
+// so only the first record is judged that way.
+bool is_etcdctl_record(const Json& record, bool first) {
+  const auto decoded = [&](const char* name) {
+    const Json field = record.value(name, Json(""));
+    return field.is_string() ? from_base64(field.get<std::string>()) : std::nullopt;
+  };
+  const auto key = decoded("key");
+  const auto value = decoded("value");
+  if (!key || key->empty() || !value || record.contains("value_base64")) return false;
+  if (record.size() > 1 && record.begin().key() == "key" && std::next(record.begin()).key() == "create_revision")
+    return true;
+  const auto is_ascii_text = [](const std::string& bytes) {
+    return !bytes.empty() && std::ranges::all_of(bytes, [](char c) { return c >= ' ' && c <= '~'; });
+  };
+  return first && is_ascii_text(*key) && (key->size() != 3 || is_ascii_text(*value));
 }
 
 ExportedKey parse_exported_key(const Json& record) {
@@ -91,6 +118,13 @@ std::string export_key_line(const ExportedKey& key) {
 
 std::string export_end_line(std::uint64_t keys) { return Json{{"end", true}, {"keys", keys}}.dump() + "\n"; }
 
+conclave::Revision export_revision(std::string_view start) {
+  constexpr std::string_view kBefore = R"({"conclave_export":1,"revision":)";
+  std::int64_t revision = 0;
+  if (start.starts_with(kBefore)) std::from_chars(start.data() + kBefore.size(), start.data() + start.size(), revision);
+  return conclave::Revision{revision};
+}
+
 std::optional<ExportedKey> ExportReader::read_record(std::string_view line) {
   const auto flat_only = [](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
     if (depth > 1) throw std::runtime_error("fields cannot be objects or arrays");
@@ -108,6 +142,11 @@ std::optional<ExportedKey> ExportReader::read_record(std::string_view line) {
       throw std::runtime_error("the end line does not match the " + std::to_string(keys_) + " keys before it");
     has_end_ = true;
   } else {
+    if (!has_header_ && is_etcdctl_record(record, keys_ == 0)) {
+      throw std::runtime_error(
+          "the key and value look like the base64 of \"etcdctl get -w json\"; use \"conclavectl export\", or name the "
+          "fields \"key_base64\" and \"value_base64\". If they are text, add an export's header and end lines");
+    }
     ++keys_;
     return parse_exported_key(record);
   }

@@ -21,6 +21,8 @@ std::string export_header_line(conclave::Revision revision, const std::string& p
 std::string export_key_line(const ExportedKey& key);
 std::string export_end_line(std::uint64_t keys);
 
+conclave::Revision export_revision(std::string_view start);  // from the start of a file; 0 if that is no export
+
 // Malformed or truncated input throws Failure (kInvalidInput) with the line number. Input without a header line, as
 // other programs may write it, needs no end line either.
 class ExportReader {

@@ -110,6 +110,43 @@ class Transfer(ClusterTest):
         self.assertEqual(self.ctl("import", stdin=text), "Imported 1 keys; expired: 1\n")
         self.assertEqual(stored(self.ctl, "v/"), {b"v/a": b"1"})
 
+    def test_base64_of_etcdctl_is_not_stored_as_text(self):
+        for key, value in (("j/a", "text"), ("j/empty", ""), ("j/binary", b"\xff\0")):
+            self.members[0].put(key, value)
+        before = stored(self.ctl, "")
+        for kv in self.ctl.json("get", "j/", "--prefix")["kvs"]:
+            for record in (kv, dict(sorted(kv.items())), {"key": kv["key"], "value": kv.get("value", "")}):
+                self.assertIn("etcdctl get -w json", self.ctl.fails(3, "import", stdin=json.dumps(record)))
+        self.assertEqual(stored(self.ctl, ""), before)
+
+    def test_text_that_is_valid_base64_is_imported(self):
+        self.ctl("import", stdin='{"key":"mode","value":"true","create_revision":2,"mod_revision":2,"version":1}')
+        self.ctl("import", stdin='{"conclave_export":1}\n{"key":"Zm9v","value":"YmFy"}\n{"end":true,"keys":1}')
+        self.assertEqual(stored(self.ctl, "mode") | stored(self.ctl, "Zm9v"), {b"mode": b"true", b"Zm9v": b"YmFy"})
+
+    def test_emptied_cluster_does_not_destroy_the_last_backup(self):
+        file = self.directory / "backup"
+
+        def check_kept(ctl, *command):
+            good = file.read_bytes()
+            self.assertIn("was kept as", ctl.run(*command, file).stderr)
+            ctl(*command, file)
+            (kept,) = set(self.directory.iterdir()) - {file}
+            self.assertEqual(kept.read_bytes(), good)
+            kept.unlink()
+
+        with Cluster(SERVER, 1) as cluster:
+            emptied = Ctl(cluster)
+            file.write_bytes(bytes(100_000))  # another format, such as etcd's
+            check_kept(emptied, "snapshot", "save")
+            emptied("put", "written/after", "the loss")
+            for command in (["snapshot", "save"], ["export"]):
+                for value in "ab":
+                    self.ctl("put", "backed/up", value)
+                    self.ctl(*command, file)
+                check_kept(emptied, *command)
+        check_kept(self.ctl, "export", "--prefix=misspelled/")
+
     def test_bad_file_writes_nothing(self):
         good = '{"conclave_export": 1}\n' + lines({f"bad/{i}".encode(): b"" for i in range(200)})
         file = self.directory / "bad.jsonl"
