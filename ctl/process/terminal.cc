@@ -44,7 +44,14 @@ bool ControllingTerminal::lend(pid_t to) const {
   if (const pid_t owner = foreground(); owner < 0 || owner == to) return true;
   const ScopedDisposition stops_in_background(SIGTTOU, SIG_DFL);
   const ScopedDisposition interrupts_the_call(SIGCONT, [](int) {});
-  return ::tcsetpgrp(descriptor_, to) == 0 || errno == EINTR;
+  sigset_t others;  // their handlers would restart it
+  sigset_t before;
+  ::sigfillset(&others);
+  for (const int number : {SIGTTOU, SIGCONT}) ::sigdelset(&others, number);
+  ::pthread_sigmask(SIG_SETMASK, &others, &before);
+  const bool has_shell = ::tcsetpgrp(descriptor_, to) == 0 || errno == EINTR;
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return has_shell;
 }
 
 void stop_job(int number, bool whole_group) {

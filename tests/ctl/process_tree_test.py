@@ -155,7 +155,7 @@ class JobControl(ClusterTest):
 
     def setUp(self):
         shell = Ctl(program="bash", env={"PS1": "<$?>", "TERM": "dumb", "HISTFILE": ""})
-        self.terminal = Terminal(self, shell, "--norc", "--noediting", "-i", "-b")
+        self.terminal = Terminal(self, shell, "--norc", "--noediting", "-i")
         self.terminal.expect("<0>")
 
     def locked(self, script):
@@ -166,6 +166,10 @@ class JobControl(ClusterTest):
         os.write(self.terminal.master, text.encode())
         for one in expected:
             self.terminal.expect(one)
+
+    def kill_job(self):
+        self.type("kill %%; echo job $! sent$((1))\n", "sent1")
+        await_state(int(self.terminal.screen.split(b"sent1")[0].split()[-1]), "Z")
 
     def test_input_and_ctrl_z(self):
         line = self.locked(f"{self.READ}; {self.READ}")
@@ -183,16 +187,16 @@ class JobControl(ClusterTest):
         await_state(pid, "T")
         self.type("bg\n", "<0>")
         await_state(pid, "S")
-        self.type("kill %%\n", "Exit 143")
+        self.kill_job()
 
     def test_background_job_stops_for_input(self):
-        self.type(self.locked(self.READ) + " &\n", "Stopped")
+        self.type(self.locked(self.READ) + " & wait $!\n", "Stopped")
         self.type("fg\n", "read x")
         self.type("a\n", "got-a", "<0>")
         service = shlex.join([*self.ctl.command, "service", "register", "bg", "h:1", "--drain-time=200ms", "--", "cat"])
         for job in (self.locked(self.READ), service):
-            self.type(job + " &\n", "Stopped")
-            self.type("kill %%\n", "Exit 143")
+            self.type(job + " & wait $!\n", "Stopped")
+            self.kill_job()
 
     def test_script_gets_the_terminal_back(self):
         self.type(shlex.join(["sh", "-c", f"{self.locked(self.READ)}; {self.READ}"]) + "\n", "ask1")
