@@ -2,6 +2,8 @@
 
 #include <openssl/x509v3.h>
 
+#include <algorithm>
+#include <cctype>
 #include <ctime>
 
 #include "base/utf8.h"
@@ -57,11 +59,21 @@ bool is_ip_address(const std::string& host) {
 
 bool is_valid_for(X509& certificate, const std::string& host) {
   if (is_ip_address(host)) return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1;
-  // OpenSSL would let a name with a leading dot match every subdomain.
-  if (host.empty() || host.starts_with('.')) return false;
-  const size_t size = host.size() - (host.ends_with('.') ? 1 : 0);
-  return X509_check_host(&certificate, host.data(), size,
-                         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+  // X509_check_host() refuses wildcards that Go accepts, such as "*.etcd" and those with an underscore.
+  const std::string name = host.ends_with('.') ? host.substr(0, host.size() - 1) : host;
+  if (name.empty() || name.starts_with('.')) return false;
+  const size_t dot = name.find('.');
+  const std::string wildcard = dot == std::string::npos ? name : "*" + name.substr(dot);
+  return std::ranges::any_of(alternative_names(certificate).dns, [&](const std::string& listed) {
+    const auto same = [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); };
+    return std::ranges::equal(listed, name, same) || std::ranges::equal(listed, wildcard, same);
+  });
+}
+
+std::optional<std::string> validity_problem(const X509& certificate) {
+  if (X509_cmp_current_time(X509_get0_notAfter(&certificate)) < 0) return "the certificate has expired";
+  if (X509_cmp_current_time(X509_get0_notBefore(&certificate)) > 0) return "the certificate is not valid yet";
+  return std::nullopt;
 }
 
 std::string serial_text(const X509& certificate) {

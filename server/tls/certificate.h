@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,8 @@ AlternativeNames alternative_names(const X509& certificate);
 // `host` is a DNS name or an IP address. Only the subject alternative names count, as in Go.
 bool is_valid_for(X509& certificate, const std::string& host);
 bool is_ip_address(const std::string& host);
+
+std::optional<std::string> validity_problem(const X509& certificate);  // expired, or not valid yet
 
 std::string serial_text(const X509& certificate);  // hexadecimal
 int64_t unix_seconds(const ASN1_TIME& time);

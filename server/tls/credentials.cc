@@ -8,21 +8,11 @@
 
 #include "base/check.h"
 #include "tls/cipher_suites.h"
+#include "tls/go_rules.h"
 #include "tls/tls_session.h"
 
 namespace http {
 namespace {
-
-// Prefers http/1.1, the only protocol of the JSON gateway; gRPC clients offer only h2.
-int choose_protocol(SSL* /*ssl*/, const unsigned char** out, unsigned char* out_size, const unsigned char* in,
-                    unsigned in_size, void* /*data*/) {
-  static constexpr std::string_view kKnown = "\x08http/1.1\x02h2";
-  unsigned char* chosen = nullptr;
-  const int found = SSL_select_next_proto(&chosen, out_size, reinterpret_cast<const unsigned char*>(kKnown.data()),
-                                          kKnown.size(), in, in_size);
-  *out = chosen;
-  return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
-}
 
 void set_modes(SSL_CTX* context) {
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE |
@@ -67,6 +57,7 @@ X509_STORE* system_store() {
     X509_STORE* const made = X509_STORE_new();
     CHECK(made != nullptr, "out of memory");
     X509_STORE_set_default_paths(made);
+    find_issuers_by_signature(*made);
     return made;
   }();
   return store;
@@ -84,6 +75,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::make(const TlsOptions& o
   if (!made->material_.authorities.empty()) {
     made->store_.reset(X509_STORE_new(), X509_STORE_free);
     CHECK(made->store_ != nullptr, "out of memory");
+    find_issuers_by_signature(*made->store_);
     for (const Certificate& authority : made->material_.authorities) {
       CHECK(X509_STORE_add_cert(made->store_.get(), authority.get()) == 1, "out of memory");
     }
@@ -107,7 +99,7 @@ Result<std::shared_ptr<SSL_CTX>> Credentials::make_context(TlsRole role) const {
   // OpenSSL completes the local chain from this store when the certificate file has no intermediates.
   if (store_ != nullptr) SSL_CTX_set1_cert_store(context.get(), store_.get());
   if (server) {
-    SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
+    TlsSession::negotiate_protocols(context.get());
     for (const Certificate& authority : material_.authorities) SSL_CTX_add_client_CA(context.get(), authority.get());
   }
   if (server ? options_.client_cert_auth || store_ != nullptr : options_.verify_servers) {
@@ -151,7 +143,7 @@ std::optional<CertificateRejection> Credentials::build_path(CertificateChain& ch
   X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()), SSL_CTX_get_security_level(context(role)));
   // As in Go, every certificate in the CA file is a trust anchor, self-signed or not.
   X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN | (check_time ? 0 : X509_V_FLAG_NO_CHECK_TIME));
-  if (X509_verify_cert(check.get()) != 1) {
+  if (!verify_like_go(*check, role == TlsRole::kServer ? XKU_SSL_CLIENT : XKU_SSL_SERVER)) {
     const int code = X509_STORE_CTX_get_error(check.get());
     return CertificateRejection{
         .code = code, .reason = describe(*chain.front()) + " is not trusted: " + X509_verify_cert_error_string(code)};

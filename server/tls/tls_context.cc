@@ -36,10 +36,9 @@ Status parse_identity(TlsIdentity& identity, const File& cert, const File& key, 
   const bool matches = X509_check_private_key(leaf, identity.key.get()) == 1;
   ERR_clear_error();
   if (!matches) return unreadable(key, "the key belongs to another certificate");
-  const bool expired = X509_cmp_current_time(X509_get0_notAfter(leaf)) < 0;
-  if (!expired && X509_cmp_current_time(X509_get0_notBefore(leaf)) <= 0) return {};
-  const std::string problem =
-      cert.path + (expired ? ": the certificate has expired" : ": the certificate is not valid yet");
+  const auto cause = validity_problem(*leaf);
+  if (!cause) return {};
+  const std::string problem = cert.path + ": " + *cause;
   if (reloading) return fail(Code::kInvalidArgument, problem);
   log_warn("the TLS certificate is outside its validity period; replace it", {{"error", problem}});
   return {};
@@ -182,8 +181,10 @@ Tls::Expiry Tls::expiry() const {
   return expiry;
 }
 
-std::unique_ptr<TlsSession> Tls::accept(int socket) {
-  return TlsSession::open(shared_from_this(), socket, TlsRole::kServer, {});
+std::unique_ptr<TlsSession> Tls::accept(int socket, bool prefer_http2) {
+  auto session = TlsSession::open(shared_from_this(), socket, TlsRole::kServer, {});
+  if (session != nullptr && prefer_http2) session->prefer_http2();
+  return session;
 }
 
 std::unique_ptr<TlsSession> Tls::connect(int socket, const std::string& host) {

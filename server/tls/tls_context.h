@@ -32,13 +32,14 @@ class Tls : public std::enable_shared_from_this<Tls> {
   Tls& operator=(const Tls&) = delete;
 
   // The socket stays the caller's and must be open whenever the session is used. Null: out of memory.
-  std::unique_ptr<TlsSession> accept(int socket);
+  std::unique_ptr<TlsSession> accept(int socket, bool prefer_http2 = false);
   // The server's certificate must be valid for `host`, unless that is empty.
   std::unique_ptr<TlsSession> connect(int socket, const std::string& host);
 
   // Runs every `reload_period`. Each certificate with its key, the CAs and the CRLs are replaced independently; one
   // that cannot be used is logged and tried again, and its previous version stays active.
   void reload() EXCLUDES(reload_mutex_, mutex_);
+  bool verifies_servers() const { return options_.verify_servers; }
   bool reload_failing() const { return reload_failing_; }
 
   std::shared_ptr<const Credentials> credentials() const EXCLUDES(mutex_);

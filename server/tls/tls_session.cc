@@ -55,6 +55,16 @@ struct TlsSession::Callbacks {
     return 1;
   }
 
+  static int choose_protocol(SSL* ssl, const unsigned char** out, unsigned char* out_size, const unsigned char* in,
+                             unsigned in_size, void* /*data*/) {
+    const std::string_view known = session_of(ssl).prefers_http2_ ? "\x02h2\x08http/1.1" : "\x08http/1.1\x02h2";
+    unsigned char* chosen = nullptr;
+    const int found = SSL_select_next_proto(&chosen, out_size, reinterpret_cast<const unsigned char*>(known.data()),
+                                            static_cast<unsigned>(known.size()), in, in_size);
+    *out = chosen;
+    return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+  }
+
   static int write_ticket(SSL* ssl, void* /*data*/) {
     const CertificateChain& chain = session_of(ssl).verified_;
     std::string issuers;
@@ -96,6 +106,10 @@ void TlsSession::require_certificates(SSL_CTX* context) {
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_cert_verify_callback(context, Callbacks::verify, nullptr);
   SSL_CTX_set_session_ticket_cb(context, Callbacks::write_ticket, Callbacks::read_ticket, nullptr);
+}
+
+void TlsSession::negotiate_protocols(SSL_CTX* context) {
+  SSL_CTX_set_alpn_select_cb(context, Callbacks::choose_protocol, nullptr);
 }
 
 // The generation is read before the credentials, so a concurrent reload is never missed.

@@ -21,6 +21,7 @@ class TlsSession {
   static std::unique_ptr<TlsSession> open(std::shared_ptr<Tls> tls, int socket, TlsRole role, std::string host);
   // For Credentials: the sessions of this context verify the remote certificate, also when they resume.
   static void require_certificates(SSL_CTX* context);
+  static void negotiate_protocols(SSL_CTX* context);  // ALPN, for servers
 
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
@@ -32,7 +33,8 @@ class TlsSession {
     kEnded,    // the remote side will send nothing more
     kFailed,
   };
-  State handshake();  // kOpen: established
+  void prefer_http2() { prefers_http2_ = true; }  // if the client also offers http/1.1
+  State handshake();                              // kOpen: established
   // Decrypts what has come, at most `size` bytes, and says how many. kOpen: there may be more without the socket being
   // readable; ask again.
   State read(char* to, size_t size, size_t& done);
@@ -74,6 +76,7 @@ class TlsSession {
   CertificateChain verified_;  // up to the trusted CA
   std::optional<CertificateRejection> rejection_;
   State last_ = State::kBlocked;
+  bool prefers_http2_ = false;
   bool wants_write_ = false;
   bool established_ = false;
   bool broken_ = false;
