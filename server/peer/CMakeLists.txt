@@ -2,7 +2,7 @@
 find_package(Boost CONFIG REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|test_[a-z]+)\\.cc$")
-conclave_library(peer SOURCES ${sources} DEPS base metrics tls LIBS Boost::headers)
+conclave_library(peer SOURCES ${sources} DEPS base metrics tls LIBS Boost::headers resolv)
 
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc test_*.cc)
 conclave_test(peer_test SOURCES ${tests} DEPS peer LABELS threads)

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "peer/limits.h"
+#include "peer/reverse_names.h"
 
 namespace peer {
 namespace {
@@ -48,11 +49,13 @@ bool is_named_in_dns(const std::vector<std::string>& names, const std::string& a
   std::array<char, NI_MAXHOST> host{};
   if (::getnameinfo(endpoint.data(), static_cast<socklen_t>(endpoint.size()), host.data(), host.size(), nullptr, 0,
                     NI_NAMEREQD) == 0) {
-    const std::string reverse = lowercase(host.data());
-    for (const std::string& name : names) {
-      if (name.starts_with("*.") ? reverse.ends_with(lowercase(name.substr(1))) : reverse == lowercase(name))
-        return true;
-    }
+    const auto is_listed = [&](const std::string& found) {
+      const std::string reverse = lowercase(found);
+      return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+        return name.starts_with("*.") ? reverse.ends_with(lowercase(name.substr(1))) : reverse == lowercase(name);
+      });
+    };
+    if (is_listed(host.data()) || std::ranges::any_of(reverse_names(address), is_listed)) return true;
   }
   return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return resolves_to(name, address); });
 }

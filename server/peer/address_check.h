@@ -17,7 +17,7 @@ class AddressCheck {
   explicit AddressCheck(Resolver& resolver) : resolver_(resolver) {}
 
   // Succeeds if there are no alternative names, if one is `address` (4 or 16 bytes), if a DNS name resolves to it, or
-  // if its reverse lookup matches a DNS name or wildcard. `done` runs inside this call unless a lookup is needed.
+  // if any reverse name matches a DNS name or wildcard. `done` runs inside this call unless a lookup is needed.
   void check(const http::AlternativeNames& names, const std::string& address, std::function<void(const Status&)> done);
 
  private:

@@ -17,6 +17,7 @@
 #include "peer/meters.h"
 #include "peer/network.h"
 #include "peer/resolver.h"
+#include "peer/stream.h"
 
 namespace peer {
 
@@ -62,6 +63,8 @@ struct Timing {
   Milliseconds bulk_dead;
 };
 
+class Link;
+
 struct Core {
   Core(Options the_options, metrics::Registry& metrics);
 
@@ -84,6 +87,9 @@ struct Core {
   // A stranger that knows the cluster and this member says where it is reached. True: it counts as a peer from now on.
   std::function<bool(const Hello& hello)> on_stranger;
   std::function<void(const Hello& hello)> on_peer;  // it was let in, and says where it is reached
+  std::function<std::shared_ptr<Link>(uint64_t peer, Network::Lane lane)> find_link;  // null: not a peer
+  std::function<void(std::shared_ptr<Stream>)> on_reverse_opened;                     // the peer's hello follows on it
+  bool listens_without_tls = false;
 
   const LaneLimits& limits(Network::Lane lane) const { return options.lanes[static_cast<size_t>(lane)]; }
 };

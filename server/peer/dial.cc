@@ -33,6 +33,11 @@ auto Dial::step(const char* what, Next next) {
 
 void Dial::begin() {
   if (!done_) return;
+  if (options_.established) {
+    stream_ = std::move(options_.established);
+    arm(options_.timeout, "timed out waiting for a response");
+    return say_hello();
+  }
   auto address = parse_url(options_.url);
   if (!address) return finish(fail(std::move(address.error())));
   address_ = *address;

@@ -19,6 +19,7 @@ struct DialOptions {
   Hello hello;
   std::chrono::milliseconds timeout;  // for each address, from connecting to the whole answer
   std::shared_ptr<http::Tls> tls = nullptr;
+  std::shared_ptr<Stream> established = nullptr;  // if set, only the hello is exchanged, and `url` is not used
 };
 
 struct Dialed {
@@ -57,7 +58,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
 
   boost::asio::io_context& io_;
   Resolver& resolver_;
-  const DialOptions options_;
+  DialOptions options_;
   Done done_;  // empty: over
   boost::asio::steady_timer timer_;
   Address address_;

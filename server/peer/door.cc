@@ -13,6 +13,7 @@ namespace peer {
 
 void Door::open(const std::vector<Listener::Socket>& sockets) {
   for (const Listener::Socket& socket : sockets) {
+    if (socket.plain) core_.listens_without_tls = true;
     acceptors_.push_back(std::make_unique<Acceptor>(core_.io, socket));
     wait(*acceptors_.back());
   }
@@ -40,9 +41,7 @@ void Door::accept(Acceptor& acceptor) {
         ::close(number);
         continue;
       }
-      if (unknown_.size() >= kUnknownConnectionsMax) std::shared_ptr<Inbound>(unknown_.front())->close();
-      unknown_.push_back(std::make_shared<Inbound>(core_, *this, std::move(socket)));
-      unknown_.back()->start(acceptor.bound);
+      add_unknown(std::make_shared<Stream>(std::move(socket))).start(acceptor.bound);
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       log_warn("cannot accept a peer connection; retrying", {{"error", std::strerror(errno)}});
       acceptor.pause.expires_after(kAcceptPause);
@@ -57,12 +56,19 @@ void Door::accept(Acceptor& acceptor) {
   wait(acceptor);
 }
 
+void Door::adopt_reverse(std::shared_ptr<Stream> stream) { add_unknown(std::move(stream)).start_reverse(); }
+
+Inbound& Door::add_unknown(std::shared_ptr<Stream> stream) {
+  if (unknown_.size() >= kUnknownConnectionsMax) std::shared_ptr<Inbound>(unknown_.front())->close();
+  return *unknown_.emplace_back(std::make_shared<Inbound>(core_, *this, std::move(stream)));
+}
+
 void Door::let_in(Inbound& inbound) {
   auto self = inbound.shared_from_this();
   unknown_.erase(std::remove(unknown_.begin(), unknown_.end(), self), unknown_.end());
   const std::pair key{inbound.peer(), inbound.lane()};
   auto before = std::exchange(known_[key], std::move(self));
-  if (before && before->secure()) before.swap(superseded_[key]);
+  if (before && (before->secure() || before->is_reverse())) before.swap(superseded_[key]);
   if (before) before->close();
   core_.on_life(inbound.peer());
 }

@@ -19,13 +19,14 @@ class Door {
   explicit Door(Core& core) : core_(core) {}
 
   void open(const std::vector<Listener::Socket>& sockets);  // owns them from here on
+  void adopt_reverse(std::shared_ptr<Stream> stream);       // admitted like an accepted connection
   void tick(TimePoint now);
   void expel();  // those who are no peers any more, or whose format is too old
   void close();
 
   // By a connection: its hello was accepted. An older one of the same peer and lane is closed: the sender has given it
-  // up, or it would not have made this one. An older TLS connection is read to its end instead, because the sender
-  // may be renewing it.
+  // up, or it would not have made this one. An older TLS or reverse connection is read to its end instead, because the
+  // sender may be replacing it.
   void let_in(Inbound& inbound);
   void forget(Inbound& inbound);
   bool has(uint64_t peer) const;  // some connection of it
@@ -42,6 +43,7 @@ class Door {
 
   void wait(Acceptor& acceptor);
   void accept(Acceptor& acceptor);
+  Inbound& add_unknown(std::shared_ptr<Stream> stream);
   std::vector<std::shared_ptr<Inbound>> all() const;
 
   Core& core_;

@@ -53,7 +53,8 @@ Status FrameParser::begin() {
   body_bytes_ = load_integer<uint32_t>(header);
   const auto type = load_integer<uint8_t>(header, 4);
   const auto lane = load_integer<uint8_t>(header, 5);
-  if (type > static_cast<uint8_t>(FrameType::kPong)) return fail(Code::kDataLoss, "a frame of an unknown type");
+  if (type > static_cast<uint8_t>(FrameType::kReverseRequest))
+    return fail(Code::kDataLoss, "a frame of an unknown type");
   type_ = static_cast<FrameType>(type);
   if (lane != static_cast<uint8_t>(lane_)) return fail(Code::kDataLoss, "frame received on the wrong channel");
   if (type_ == FrameType::kData ? body_bytes_ > data_bytes_max_ || data_bytes_max_ == 0 : body_bytes_ != kPingBytes) {
@@ -80,6 +81,9 @@ Status FrameParser::end(Sink& sink) {
       break;
     case FrameType::kPong:
       sink.on_pong(load_integer<uint64_t>(as_bytes(body)));
+      break;
+    case FrameType::kReverseRequest:
+      sink.on_reverse_request();
       break;
   }
   return {};

@@ -13,6 +13,7 @@ enum class FrameType : uint8_t {
   kData = 0,
   kPing = 1,  // 8 bytes that come back in a pong
   kPong = 2,
+  kReverseRequest = 3,  // 8 zero bytes, from a receiver that cannot connect to the sender
 };
 inline constexpr size_t kFrameHeaderBytes = 16;
 
@@ -27,6 +28,7 @@ class FrameParser {
     virtual void on_data(Bytes frame) = 0;
     virtual void on_ping(uint64_t token) = 0;
     virtual void on_pong(uint64_t token) = 0;
+    virtual void on_reverse_request() {}
   };
 
   // What a frame may be here: data up to `data_bytes_max` in `lane`. 0: none, only pings and pongs.

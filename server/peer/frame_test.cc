@@ -59,7 +59,7 @@ TEST(FrameParser, RefusesWhatDoesNotBelongHere) {
   EXPECT_FALSE(FrameParser(kLane, 0).feed(as_bytes(frame("")), seen)) << "no data at all";
   EXPECT_FALSE(FrameParser(kLane, 4).feed(as_bytes(frame("123", FrameType::kPing)), seen));
   EXPECT_FALSE(FrameParser(kLane, 4).feed(as_bytes(frame("a", FrameType::kData, Network::Lane::kAppend)), seen));
-  EXPECT_FALSE(FrameParser(kLane, 4).feed(as_bytes(frame("a", static_cast<FrameType>(3))), seen));
+  EXPECT_FALSE(FrameParser(kLane, 4).feed(as_bytes(frame("12345678", static_cast<FrameType>(4))), seen));
   EXPECT_EQ(seen.data, std::vector<Bytes>{"1234"});
 }
 

@@ -18,6 +18,7 @@ constexpr size_t kCrcOffset = 12;
 constexpr size_t kHelloBodyBytes = 32;
 constexpr size_t kHelloUrlsBytesMax = kHelloBodyBytesMax - kHelloBodyBytes - sizeof(uint16_t) - sizeof(uint64_t);
 constexpr size_t kAnswerBodyBytes = 24;
+constexpr uint8_t kOffersReverse = 1;  // in the flags of a hello
 
 uint32_t checksum(BytesView preamble, BytesView body) { return crc32c(body, crc32c(preamble.first(kCrcOffset))); }
 
@@ -72,7 +73,8 @@ Bytes encode(const Hello& hello) {
   Bytes body;
   append_integer(body, static_cast<uint8_t>(hello.kind));
   append_integer(body, static_cast<uint8_t>(hello.lane));
-  body.append(6, '\0');
+  append_integer(body, hello.offers_reverse ? kOffersReverse : uint8_t{0});
+  body.append(5, '\0');
   append_integer(body, hello.cluster);
   append_integer(body, hello.sender);
   append_integer(body, hello.addressee);
@@ -119,7 +121,7 @@ Result<Hello> parse_hello(BytesView preamble, BytesView body) {
   TRY(check(preamble, body, kHelloBodyBytes));
   const auto kind = load_integer<uint8_t>(body, 0);
   const auto lane = load_integer<uint8_t>(body, 1);
-  if (kind > static_cast<uint8_t>(Hello::Kind::kAskLocalView)) {
+  if (kind > static_cast<uint8_t>(Hello::Kind::kReverse)) {
     return fail(Code::kUnknown, "unknown handshake type, possibly from a later version");
   }
   if (lane >= Network::kLanes) return fail(Code::kUnknown, "unknown channel, possibly from a later version");
@@ -129,7 +131,8 @@ Result<Hello> parse_hello(BytesView preamble, BytesView body) {
               .sender = load_integer<uint64_t>(body, 16),
               .addressee = load_integer<uint64_t>(body, 24),
               .format = load_integer<uint16_t>(preamble, 4),
-              .format_oldest = load_integer<uint16_t>(preamble, 6)};
+              .format_oldest = load_integer<uint16_t>(preamble, 6),
+              .offers_reverse = (load_integer<uint8_t>(body, 2) & kOffersReverse) != 0};
   TRY(parse_rest(body.subspan(kHelloBodyBytes), hello));
   return hello;
 }

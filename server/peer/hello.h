@@ -22,6 +22,7 @@ struct Hello {
     kLane = 0,          // frames of one lane follow
     kAsk = 1,           // who is your cluster? The ids may be 0
     kAskLocalView = 2,  // the same, for Network::Question::kLocalView
+    kReverse = 3,       // once accepted, the addressee continues as if it had opened the connection
   };
   Kind kind = Kind::kLane;
   Network::Lane lane = Network::Lane::kControl;
@@ -33,6 +34,8 @@ struct Hello {
   uint64_t folder_id = 0;  // of the sender's data folder; 0: it does not say
   uint16_t format = kFormat;
   uint16_t format_oldest = kFormatOldest;  // the oldest format that the sender accepts in a peer
+  bool offers_reverse = false;             // the sender understands FrameType::kReverseRequest
+  bool is_question() const { return kind == Kind::kAsk || kind == Kind::kAskLocalView; }
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 

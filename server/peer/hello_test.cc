@@ -97,6 +97,16 @@ TEST(Hello, GoldenBytesOfEachFormat) {
   EXPECT_EQ(Hello{}.format_oldest, 1);
 }
 
+TEST(Hello, GoldenBytesOfAReverseConnection) {
+  Hello hello = kHello;
+  hello.kind = Hello::Kind::kReverse;
+  hello.offers_reverse = true;
+  const Bytes bytes = encode(hello);
+  EXPECT_EQ(as_text(body(bytes)), from_hex("0303010000000000010000000000000002000000000000000300000000000000"
+                                           "00000000000000000000"));
+  EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), hello);
+}
+
 TEST(Hello, RefusesEveryChangedByte) {
   const Bytes good = encode(kHello);
   for (size_t at = 0; at < good.size(); ++at) {

@@ -178,7 +178,7 @@ TEST(Hostile, HalfOpenPeerIsNoticedInAboutAnElectionTimeout) {
   Node a(1, quick);
   Node b(2, quick);
   Proxy proxy(b.url());
-  b.know({a.as_peer()});
+  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
   a.know({{.id = 2, .urls = {proxy.url()}}});
   for (const Lane lane : kAllLanes) ASSERT_TRUE(a.deliver(2, lane, "begin"));
   ASSERT_TRUE(eventually([&] { return b.got().count(1, Lane::kControl) == 1; }));
@@ -225,7 +225,7 @@ TEST(Hostile, HalfOpenLaneIsNoticedToo) {
   Node a(1, [](Options& options) { options.election_timeout = milliseconds(200); });
   Node b(2);
   Proxy proxy(b.url());
-  b.know({a.as_peer()});
+  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
   a.know({{.id = 2, .urls = {proxy.url()}}});
   for (const Lane lane : kAllLanes) ASSERT_TRUE(a.deliver(2, lane, "begin"));
   proxy.freeze({Lane::kSnapshot});

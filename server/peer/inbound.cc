@@ -5,15 +5,16 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "peer/door.h"
+#include "peer/link.h"
 
 namespace peer {
 
 namespace asio = boost::asio;
 
-Inbound::Inbound(Core& core, Door& door, Stream::Protocol::socket socket)
+Inbound::Inbound(Core& core, Door& door, std::shared_ptr<Stream> stream)
     : core_(core),
       door_(door),
-      stream_(std::make_shared<Stream>(std::move(socket))),
+      stream_(std::move(stream)),
       remote_(stream_->remote_text()),
       since_(SteadyClock::now()) {}
 
@@ -30,6 +31,12 @@ void Inbound::start(const Listener::Socket& listener) {
   accepts_tls_ = listener.tls;
   stream_->set_options(kSilenceMax);
   peek();
+}
+
+void Inbound::start_reverse() {
+  reverse_ = true;
+  stream_->set_options(kSilenceMax);
+  read_hello();
 }
 
 // --- Who is there?
@@ -109,6 +116,7 @@ void Inbound::answer_tool(std::string_view status, std::string_view text) {
 void Inbound::read_hello() {
   preamble_.resize(kPreambleBytes);
   stream_->read_exactly(asio::buffer(preamble_), step([](Inbound& self, const ErrorCode& error, size_t) {
+                          if (error && self.reverse_) return self.close();  // the peer no longer needs it
                           if (error) return self.drop("incomplete handshake");
                           const auto preamble = parse_preamble(as_bytes(self.preamble_), Side::kHello);
                           if (!preamble) return self.drop(preamble.error().message);
@@ -137,10 +145,12 @@ void Inbound::judge() {
     hello_ = *hello;
     answer = judge(hello_);
   }
-  if (answer.verdict == Verdict::kAccepted && hello_.kind != Hello::Kind::kLane) return describe_cluster();
+  if (answer.verdict == Verdict::kAccepted && hello_.is_question()) return describe_cluster();
+  if (answer.verdict == Verdict::kAccepted && hello_.kind == Hello::Kind::kReverse) return pass_to_link();
   if (answer.verdict == Verdict::kAccepted) {
     phase_ = Phase::kFrames;
     since_ = SteadyClock::now();
+    request_reverse_after_ = since_ + core_.timing.tick;
     meters_ = &core_.meters.of(peer());
     parser_.emplace(lane(), core_.limits(lane()).frame_bytes_max);
     in_.resize(kReadBytes);
@@ -166,7 +176,7 @@ Answer Inbound::judge(const Hello& hello) const {
   if (hello.format < answer.format_oldest) {
     return refuse(Verdict::kTooNew, format_too_old(hello.format, answer.format_oldest));
   }
-  if (hello.kind != Hello::Kind::kLane) return answer;
+  if (hello.is_question()) return answer;
   if (hello.cluster != answer.cluster) {
     return refuse(Verdict::kWrongCluster, "the sender belongs to cluster " + id_text(hello.cluster) +
                                               ", this is cluster " + id_text(answer.cluster));
@@ -212,6 +222,7 @@ void Inbound::say_cluster(Bytes description) {
 
 void Inbound::say(Bytes words, bool and_close) {
   out_ = std::move(words);
+  writing_ = true;
   if (and_close) {
     phase_ = Phase::kGoodbye;
     since_ = SteadyClock::now();
@@ -219,6 +230,7 @@ void Inbound::say(Bytes words, bool and_close) {
   }
   stream_->write_all(asio::buffer(out_), step([and_close](Inbound& self, const ErrorCode& error, size_t) {
                        if (error) return self.close();
+                       self.writing_ = false;
                        if (!and_close) return self.read_frames();
                        self.stream_->shutdown_send();
                        self.read_until_closed();
@@ -255,27 +267,58 @@ void Inbound::on_data(Bytes frame) {
 
 void Inbound::on_ping(uint64_t token) {
   pong_ = token;
-  if (!writing_pong_) write_pong();
+  write_pending();
 }
 
-void Inbound::write_pong() {
-  Bytes body;
-  append_integer(body, *pong_);
-  pong_.reset();
+void Inbound::write_pending() {
+  if (writing_) return;
   out_.clear();
-  append_header(out_, FrameType::kPong, lane(), as_bytes(body));
-  out_ += body;
-  writing_pong_ = true;
+  const auto append = [this](FrameType type, uint64_t token) {
+    Bytes body;
+    append_integer(body, token);
+    append_header(out_, type, lane(), as_bytes(body));
+    out_ += body;
+  };
+  if (const auto token = std::exchange(pong_, std::nullopt)) append(FrameType::kPong, *token);
+  if (std::exchange(reverse_request_due_, false)) append(FrameType::kReverseRequest, 0);
+  if (out_.empty()) return;
+  writing_ = true;
   stream_->write_all(asio::buffer(out_), step([](Inbound& self, const ErrorCode& error, size_t) {
                        if (error) return;  // the pending read reports it
-                       self.writing_pong_ = false;
-                       if (self.pong_) self.write_pong();
+                       self.writing_ = false;
+                       self.write_pending();
+                     }));
+}
+
+// --- Reverse connections (link_reverse.cc)
+
+// The link first gets at least one tick to connect by itself.
+void Inbound::request_reverse_if_needed(TimePoint now) {
+  const auto link = core_.find_link(peer(), lane());
+  if (link == nullptr || !link->accepts_reverse(*stream_)) {
+    request_reverse_after_ = now + 2 * core_.timing.tick;
+  } else if (now >= request_reverse_after_) {
+    request_reverse_after_ = now + kBackOffMax;
+    reverse_request_due_ = true;
+    write_pending();
+  }
+}
+
+void Inbound::pass_to_link() {
+  out_ = encode(own_answer());
+  stream_->write_all(asio::buffer(out_), step([](Inbound& self, const ErrorCode& error, size_t) {
+                       const auto link = self.core_.find_link(self.peer(), self.lane());
+                       if (error || link == nullptr || !link->accepts_reverse(*self.stream_)) return self.close();
+                       self.phase_ = Phase::kClosed;
+                       self.door_.forget(self);
+                       link->use_reverse(self.stream_);
                      }));
 }
 
 // --- The end
 
 void Inbound::tick(TimePoint now) {
+  if (admitted() && hello_.offers_reverse) request_reverse_if_needed(now);
   const bool stranger = phase_ == Phase::kHello || phase_ == Phase::kAsked;
   const Milliseconds patience = stranger ? core_.options.hello_timeout
                                 : phase_ == Phase::kGoodbye

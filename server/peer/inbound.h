@@ -17,12 +17,14 @@ class Door;
 
 class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParser::Sink {
  public:
-  Inbound(Core& core, Door& door, Stream::Protocol::socket socket);
+  Inbound(Core& core, Door& door, std::shared_ptr<Stream> stream);
   void start(const Listener::Socket& listener);
+  void start_reverse();  // this member opened the connection and has verified the peer's certificate
   void tick(TimePoint now);
   void close();
 
   bool secure() const { return stream_->tls() != nullptr; }
+  bool is_reverse() const { return reverse_; }
   bool admitted() const { return phase_ == Phase::kFrames; }
   // Of one that was let in.
   uint64_t peer() const { return hello_.sender; }
@@ -59,7 +61,9 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   void read_frames();
   void drop(const std::string& why);  // a stranger
   void broken(const std::string& why);
-  void write_pong();
+  void request_reverse_if_needed(TimePoint now);
+  void pass_to_link();
+  void write_pending();
   void on_data(Bytes frame) override;
   void on_ping(uint64_t token) override;
   void on_pong(uint64_t) override {}
@@ -70,6 +74,7 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   const std::string remote_;
   bool accepts_plain_ = false;
   bool accepts_tls_ = false;
+  bool reverse_ = false;
   char first_byte_ = 0;
   Phase phase_ = Phase::kHello;
   TimePoint since_;  // of the phase; of the last bytes in kFrames
@@ -82,7 +87,9 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   size_t thrown_away_ = 0;
   PeerMeters* meters_ = nullptr;
   std::optional<uint64_t> pong_;  // to be answered; a newer ping takes its place
-  bool writing_pong_ = false;
+  bool reverse_request_due_ = false;
+  TimePoint request_reverse_after_;
+  bool writing_ = false;
 };
 
 }  // namespace peer

@@ -114,26 +114,29 @@ void Link::dial_now() {
   dial();
 }
 
-void Link::dial() {
+void Link::dial(std::shared_ptr<Stream> reverse) {
   CHECK(state_ == State::kIdle || state_ == State::kWaiting);
-  CHECK(!urls_.empty());
+  reverse_ = reverse != nullptr;
+  CHECK(reverse_ || !urls_.empty());
   state_ = State::kDialing;
-  start_dial([self = shared_from_this()](Result<Dialed> result) {
+  DialOptions options = dial_options(Hello::Kind::kLane);
+  options.established = std::move(reverse);
+  dial_ = Dial::start(core_.io, core_.resolver, std::move(options), [self = shared_from_this()](Result<Dialed> result) {
     if (self->state_ == State::kDialing) self->dialed(std::move(result));
   });
 }
 
-void Link::start_dial(Dial::Done done) {
-  const Hello hello{.lane = lane_,
+DialOptions Link::dial_options(Hello::Kind kind) const {
+  const Hello hello{.kind = kind,
+                    .lane = lane_,
                     .cluster = core_.options.cluster_id,
                     .sender = core_.options.member_id,
                     .addressee = peer_,
                     .urls = core_.options.own_urls,
                     .folder_id = core_.options.folder_id,
-                    .format_oldest = core_.format_required};
-  dial_ = Dial::start(core_.io, core_.resolver,
-                      {.url = url(), .hello = hello, .timeout = core_.timing.dial, .tls = core_.options.tls},
-                      std::move(done));
+                    .format_oldest = core_.format_required,
+                    .offers_reverse = true};
+  return {.url = url(), .hello = hello, .timeout = core_.timing.dial, .tls = core_.options.tls};
 }
 
 void Link::dialed(Result<Dialed> result) {
@@ -182,7 +185,8 @@ void Link::connected(Dialed dialed) {
   }
   if (lane_ != Network::Lane::kControl) return;
   meters_.active.set(1);
-  log_info("peer became active", {{"peer", id_text(peer_)}, {"address", remote}, {"tls", wire_->tls() != nullptr}});
+  log_info("peer became active",
+           {{"peer", id_text(peer_)}, {"address", remote}, {"tls", wire_->tls() != nullptr}, {"reverse", reverse_}});
 }
 
 void Link::on_broken(const std::string& why, bool silent) {
@@ -212,14 +216,14 @@ void Link::on_broken(const std::string& why, bool silent) {
   core_.receiver->on_unreachable(peer_);
   if (control) core_.on_control_closed(peer_);
   if (control && silent) core_.on_silence(peer_);
-  if (urls_.empty()) {
-    state_ = State::kIdle;
-  } else {
-    retry();
-  }
+  retry();
 }
 
 void Link::retry() {
+  if (urls_.empty()) {
+    state_ = State::kIdle;
+    return;
+  }
   ++next_url_;
   // Half of the delay is by chance, so that members that lost each other at once do not come back in step.
   const Milliseconds full = std::min(kBackOffMax, kBackOffMin * (1 << std::min(failures_, 10)));
@@ -259,6 +263,7 @@ void Link::close() {
   wire_.reset();
   if (retired_) retired_->close();
   retired_.reset();
+  if (reverse_dial_) std::exchange(reverse_dial_, nullptr)->cancel();
   cancel_dial();
   timer_.cancel();
   if (state_ == State::kUp && lane_ == Network::Lane::kControl) meters_.active.set(0);

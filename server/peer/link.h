@@ -31,6 +31,9 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   void set_told(std::vector<std::string> urls);
   void dial_now();  // the peer is there: no use in waiting for the end of the back-off
   bool is_up() const { return state_ == State::kUp; }
+  // Whether the link lacks a connection and may send on `stream`, which the peer opened.
+  bool accepts_reverse(const Stream& stream) const;
+  void use_reverse(std::shared_ptr<Stream> stream);  // only if accepts_reverse()
   void tick(TimePoint now);
   void forgive(TimePoint now);
   void break_off(const std::string& why);  // if connected; dials anew
@@ -41,8 +44,9 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   enum class State : uint8_t { kIdle, kWaiting, kDialing, kUp, kClosed };  // kIdle: without a URL
 
   void choose_urls();
-  void dial();
-  void start_dial(Dial::Done done);
+  void dial(std::shared_ptr<Stream> reverse = nullptr);
+  DialOptions dial_options(Hello::Kind kind) const;
+  void reverse_opened(Result<Dialed> result);
   void cancel_dial();
   bool is_accepted(Result<Dialed>& result);  // logs why not
   void dialed(Result<Dialed> result);
@@ -56,11 +60,12 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   void switch_to_replacement();
   void retry();
   bool log_due(const std::string& what);
-  const std::string& url() const { return urls_[next_url_ % urls_.size()]; }
+  std::string url() const { return urls_.empty() ? "" : urls_[next_url_ % urls_.size()]; }
 
   bool take(std::vector<Bytes>& frames) override;
   void written(const std::vector<Bytes>& frames, size_t bytes) override;
   void on_round_trip(SteadyClock::duration took) override;
+  void on_reverse_request() override;
   void on_broken(const std::string& why, bool silent) override;
 
   Core& core_;
@@ -82,6 +87,8 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   std::optional<Dialed> replacement_;  // waits for the end of the batch that `wire_` is writing
   std::shared_ptr<Wire> retired_;      // replaced; its last frames may be in flight
   TimePoint renew_after_;
+  bool reverse_ = false;                // the peer opened the current connection
+  std::shared_ptr<Dial> reverse_dial_;  // opens a connection for the peer to send on
 
   Mutex mutex_;
   bool up_ GUARDED_BY(mutex_) = false;

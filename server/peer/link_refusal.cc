@@ -11,9 +11,9 @@ bool Link::log_due(const std::string& what) {
 
 void Link::failed(const Error& error) {
   if (!log_due("dial")) return;
-  log_warn(
-      state_ == State::kUp ? "cannot renew the TLS connection to a peer; retrying" : "cannot reach a peer; retrying",
-      {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
+  const bool renewal = state_ == State::kUp && !reverse_;
+  log_warn(renewal ? "cannot renew the TLS connection to a peer; retrying" : "cannot reach a peer; retrying",
+           {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
 }
 
 void Link::refused(const Answer& answer) {

@@ -32,6 +32,8 @@ class TcpNetwork final : public Network {
       for (const auto& link : lanes(hello.sender)) link->set_told(hello.urls);
     };
     core_.on_stranger = [this](const Hello& hello) { return introduce(hello); };
+    core_.find_link = [this](uint64_t peer, Lane lane) { return find_link(peer, lane); };
+    core_.on_reverse_opened = [this](std::shared_ptr<Stream> stream) { door_.adopt_reverse(std::move(stream)); };
     core_.on_control_closed = [this](uint64_t peer) { report_if_disconnected(peer); };
     core_.on_silence = [this](uint64_t peer) {
       for (const auto& link : lanes(peer)) link->break_off("the peer's control connection is unresponsive");
@@ -109,14 +111,8 @@ class TcpNetwork final : public Network {
   }
 
   bool send(uint64_t to, Lane lane, Bytes frame) override {
-    std::shared_ptr<Link> link;
-    {
-      MutexLock lock(mutex_);
-      const auto found = links_.find(to);
-      if (found == links_.end()) return false;
-      link = found->second[static_cast<size_t>(lane)];
-    }
-    return link->push(std::move(frame));
+    const auto link = find_link(to, lane);
+    return link != nullptr && link->push(std::move(frame));
   }
 
   uint16_t peer_format(uint64_t peer) const override { return core_.roster.format_of(peer); }
@@ -134,6 +130,12 @@ class TcpNetwork final : public Network {
 
  private:
   using Lanes = std::array<std::shared_ptr<Link>, kLanes>;
+
+  std::shared_ptr<Link> find_link(uint64_t peer, Lane lane) EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    const auto found = links_.find(peer);
+    return found == links_.end() ? nullptr : found->second[static_cast<size_t>(lane)];
+  }
 
   const Lanes& lanes_to(uint64_t id) REQUIRES(mutex_) {
     Lanes& lanes = links_[id];

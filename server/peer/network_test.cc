@@ -160,7 +160,7 @@ TEST(Network, ForgetsAPeerThatIsNoMemberAnyMore) {
 TEST(Network, TriesSeveralUrlsAndResolvesNames) {
   Node a(1);
   Node b(2);
-  b.know({a.as_peer()});
+  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
   const std::string port = b.url().substr(b.url().rfind(':'));
   // Nobody listens at the first; the second does not resolve (RFC 6761); the third is of no kind that works.
   a.know({{.id = 2,
@@ -173,7 +173,7 @@ TEST(Network, TriesSeveralUrlsAndResolvesNames) {
 TEST(Network, TakesNewUrlsOfAPeer) {
   Node a(1);
   Node b(2);
-  b.know({a.as_peer()});
+  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
   a.know({{.id = 2, .urls = {"https://127.0.0.1:1"}}});
   EXPECT_FALSE(a.network().send(2, Lane::kControl, "x"));
   a.know({b.as_peer()});

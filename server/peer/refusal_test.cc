@@ -166,9 +166,10 @@ TEST(Refusal, OneWithAnotherFolderIsNotLetIn) {
 // The membership that this member knows may have an old URL of a peer, which alone can tell it of the new one.
 TEST(Refusal, APeerIsReachedWhereItSaysItIs) {
   Node a(1);
-  Node b(2, [](Options& options) { options.own_urls = options.listener->urls(); });
+  Node b(2);
   a.know({{.id = 2, .urls = {"http://127.0.0.1:1"}}});
-  b.know({a.as_peer()});
+  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
+  ASSERT_TRUE(told(a, {.cluster = kCluster, .sender = 2, .addressee = 1, .urls = {b.url()}}));
   for (const Lane lane : kAllLanes) EXPECT_TRUE(a.deliver(2, lane, "x"));
   a.know({{.id = 2, .urls = {"http://127.0.0.1:2"}}});
   EXPECT_TRUE(a.deliver(2, Lane::kControl, "still"));
@@ -209,7 +210,7 @@ TEST(Refusal, MembersOfTwoClustersDoNotMix) {
 TEST(Refusal, AnotherMemberAtThePeersUrlIsNotTakenForIt) {
   Node a(1);
   Node b(2);
-  b.know({a.as_peer()});
+  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
   Node other(3);
   other.know({a.as_peer()});
   Proxy proxy(other.url());

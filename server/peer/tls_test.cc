@@ -183,6 +183,40 @@ TEST_F(PeerTls, RevocationClosesEstablishedConnections) {
   EXPECT_EQ(a.got.count(2, Lane::kAppend), 1U);
 }
 
+TEST_F(PeerTls, RevocationClosesReverseConnections) {
+  for (const bool by_opener : {true, false}) {
+    const Issued first = pki.issue({}, &ca);
+    const Issued second = pki.issue({}, &ca);
+    TlsNode a(1, files(first));
+    TlsNode b(2, files(second));
+    a.network->set_peers({{.id = 2, .urls = {reserve_url().insert(4, "s")}}}, {});
+    b.know(a);
+    for (const Lane lane : kAllLanes) ASSERT_TRUE(a.deliver(2, lane, "x"));
+    Pki::replace(crl_file, Pki::revoke(ca, {by_opener ? first : second}));
+    (by_opener ? b : a).tls->reload();
+    EXPECT_TRUE(eventually([&] { return a.got.unreachable(2) >= Network::kLanes; }));
+  }
+}
+
+TEST_F(PeerTls, ReverseConnectionsDoNotBypassVerification) {
+  http::TlsOptions no_client_certificates = files();
+  no_client_certificates.trusted_ca_file.clear();
+  const TlsNode plain(1, files(), "http://127.0.0.1:0");
+  const TlsNode unverifying(2, no_client_certificates);
+  const TlsNode secure(3, files());
+  const TlsNode opener(4, files());
+  const Network::Peer stale{.id = 4, .urls = {reserve_url().insert(4, "s")}};
+  plain.network->set_peers({{.id = 4}}, {});
+  unverifying.network->set_peers({stale}, {});
+  opener.network->set_peers(
+      {{.id = 1, .urls = {plain.url}}, {.id = 2, .urls = {unverifying.url}}, {.id = 3, .urls = {secure.url}}}, {});
+  ASSERT_TRUE(opener.deliver(1, Lane::kControl, "x") && opener.deliver(2, Lane::kControl, "x"));
+  secure.network->set_peers({stale}, {});  // last, so the others have had as much time
+  for (const Lane lane : kAllLanes) ASSERT_TRUE(secure.deliver(4, lane, "x"));
+  EXPECT_FALSE(plain.network->send(4, Lane::kControl, "x"));
+  EXPECT_FALSE(unverifying.network->send(4, Lane::kControl, "x"));
+}
+
 TEST_F(PeerTls, RenewalLosesNoFrame) {
   const Issued first = pki.issue({}, &ca);
   TlsNode a(1, files(first));

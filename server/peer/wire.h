@@ -23,6 +23,7 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
     // All of the last batch is in the kernel's hands; `bytes` with their headers.
     virtual void written(const std::vector<Bytes>& frames, size_t bytes) = 0;
     virtual void on_round_trip(SteadyClock::duration took) = 0;
+    virtual void on_reverse_request() = 0;
     // Not called by close(). `silent`: by a missing sign of life.
     virtual void on_broken(const std::string& why, bool silent) = 0;
   };
@@ -50,6 +51,7 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
   void on_data(Bytes) override {}
   void on_ping(uint64_t) override {}
   void on_pong(uint64_t token) override;
+  void on_reverse_request() override { owner_->on_reverse_request(); }
 
   const std::shared_ptr<Stream> stream_;
   const Network::Lane lane_;

@@ -1,5 +1,6 @@
 """The wires between members, each direction by itself: what a member dials it says over its own connections, so
-holding those of one sender to one receiver is a partition in one direction.
+holding those of one sender to one receiver is a partition in one direction. A reverse connection carries the
+opposite direction, so a cut of either holds it; inside TLS it cannot be recognized.
 
 Every member advertises the port of its proxy as its peer URL. Who dials is looked up in /proc: the owner of the
 socket at the other end. That works for any protocol and tells a member that was started anew from its former life.
@@ -7,6 +8,7 @@ socket at the other end. That works for any protocol and tells a member that was
 import asyncio, errno, os, socket, struct, threading
 
 CHUNK_BYTES = 64 * 1024
+HELLO_MAGIC, KIND_OFFSET, KIND_REVERSE = b"\xc7CVp", 16, b"\x03"  # docs/format-peer.md
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY = 4, 20
 
 
@@ -120,21 +122,27 @@ class Wires:
             sender = inode and self.who(inode)
             if not sender:
                 return  # gone already
-            link = (sender, receiver)
+            first = await reader.read(CHUNK_BYTES)
+            links = [(sender, receiver)]
+            if first.startswith(HELLO_MAGIC) and first.startswith(KIND_REVERSE, KIND_OFFSET):
+                links.append((receiver, sender))
             task = asyncio.current_task()
-            self.tasks.setdefault(link, set()).add(task)
+            for link in links:
+                self.tasks.setdefault(link, set()).add(task)
             try:
-                await self.event(link).wait()
+                await self.wait_open(links)
                 up_reader, up = await asyncio.open_connection("127.0.0.1", to_port)
-                pumps = [asyncio.ensure_future(self.pump(link, reader, up)),
-                         asyncio.ensure_future(self.pump(link, up_reader, writer))]
+                up.write(first)
+                pumps = [asyncio.ensure_future(self.pump(links, reader, up)),
+                         asyncio.ensure_future(self.pump(links, up_reader, writer))]
                 try:
                     await asyncio.wait(pumps, return_when=asyncio.FIRST_COMPLETED)
                 finally:
                     for pump in pumps:
                         pump.cancel()
             finally:
-                self.tasks[link].discard(task)
+                for link in links:
+                    self.tasks[link].discard(task)
         except (OSError, asyncio.CancelledError):
             pass
         finally:
@@ -142,13 +150,17 @@ class Wires:
                 if end:
                     end.transport.abort()
 
-    async def pump(self, link, reader, writer):
+    async def wait_open(self, links):
+        for link in links:
+            await self.event(link).wait()
+
+    async def pump(self, links, reader, writer):
         try:
             while data := await reader.read(CHUNK_BYTES):
-                await self.event(link).wait()
+                await self.wait_open(links)
                 writer.write(data)
                 await writer.drain()
-            await self.event(link).wait()
+            await self.wait_open(links)
         except OSError:
             pass
 
