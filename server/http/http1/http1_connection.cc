@@ -150,7 +150,7 @@ void Http1Connection::on_input(std::string_view data) {
 void Http1Connection::become_http2(std::string_view data) {
   phase_ = Phase::kClosed;
   const auto next = std::make_shared<Http2Connection>(io_, release(), peer_, tcp_);
-  release_tls_to(*next);
+  release_to(*next);
   io_.replace(*this, next);
   next->begin(data);
 }

@@ -24,9 +24,6 @@ namespace http {
 
 class Stream;
 
-// As in the answers of etcd's gateway.
-inline constexpr std::string_view kCallHeader = "Grpc-Metadata-Content-Type: application/grpc\r\n";
-
 class Http1Connection final : public Connection, public ReplyTarget, public PlainTarget {
  public:
   using Connection::Connection;
@@ -91,12 +88,12 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void complete_message(std::string_view body);
   bool decide_keep_alive(bool discards_body);
   void refuse(std::string_view answer);
-  void refuse_text(int status, std::string_view body, std::string_view headers = {});
+  void refuse_plain(const PlainResponse& response);
+  void append_plain(std::string& out, const PlainResponse& response);
   void refuse_error(const Error& error);
   void refuse_crowded();
   void fail_connection(int status);
   HeadOptions head_options() const;
-  bool from_unlisted_origin() const;
   std::string_view allow_origin() const;  // for the response to the current request; empty if there is none
   CallInfo call_info();
   bool pending(uint64_t call) const { return phase_ == Phase::kCall && call == call_; }
@@ -144,7 +141,6 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   size_t body_seen_before_ = 0;  // at the last sweep that found progress
   bool draining_ = false;        // it was refused: its body is dropped
   std::string query_;
-  std::string path_;
   uint64_t call_ = 0;
   std::atomic<uint64_t> wanted_call_{0};   // call_ while it is being handled, for other threads
   std::atomic<bool> client_ended_{false};  // it will send no more

@@ -5,49 +5,12 @@
 #include "http/http1/http1_connection.h"
 #include "http/io/stream.h"
 #include "http/json/json_write.h"
-#include "http/wire/access.h"
 #include "http/wire/grpc_wire.h"
-#include "http/wire/path.h"
 
 namespace http {
 namespace {
 
-constexpr std::string_view kGateway = "/v3/";
-constexpr std::string_view kOldGateway = "/v3beta/";
-constexpr std::string_view kPlainText = "text/plain; charset=utf-8";
-constexpr std::string_view kNoSniff = "X-Content-Type-Options: nosniff\r\n";
-
 const Error kCrowded{Code::kResourceExhausted, "etcdserver: too many requests"};
-
-std::string html_escape(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    switch (c) {
-      case '&':
-        out += "&amp;";
-        break;
-      case '<':
-        out += "&lt;";
-        break;
-      case '>':
-        out += "&gt;";
-        break;
-      case '"':
-        out += "&#34;";
-        break;
-      case '\'':
-        out += "&#39;";
-        break;
-      default:
-        out += c;
-    }
-  }
-  return out;
-}
-
-bool plain_target(std::string_view target) {
-  return target.starts_with('/') && target.find_first_of("%?") == std::string_view::npos;
-}
 
 }  // namespace
 
@@ -100,57 +63,14 @@ void Http1Connection::on_head() {
   body_reader_ = parser_->is_chunked() ? BodyReader::of_chunks() : BodyReader::of_length(length.value_or(0));
   set_deadline(io_.limits().body_progress_period);
   if (head_.expects_other) return fail_connection(417);
-  if (!secure() && !host_allowed(io_.shared().options.host_whitelist, head_.host)) {
-    return refuse_text(421, host_refusal(head_.host), kNoSniff);
-  }
-  if (head_.method == "OPTIONS") return refuse_text(200, {});
-  // A browser sends a POST of plain text without a preflight request, so omitting the CORS headers is not enough.
-  if (from_unlisted_origin() && allow_origin().empty()) {
-    return refuse_text(403, "request refused: its origin is not listed in --cors\n", kNoSniff);
-  }
-
-  // Most paths need no decoding and no cleaning.
-  std::string_view path = head_.target;
-  if (!plain_target(path)) {
-    auto target = parse_target(head_.target);
-    if (!target) return fail_connection(400);
-    path_ = std::move(target->path);
-    query_ = std::move(target->query);
-    path = path_;
-  }
-  if (path.starts_with(kOldGateway)) {
-    path_ = std::string(kGateway) + std::string(path.substr(kOldGateway.size()));
-    path = path_;
-  }
-  std::string clean =
-      path.find("//") != path.npos || path.find("/.") != path.npos ? clean_path(path) : std::string(path);
-  if (clean == "/v3") clean += '/';
-  if (clean != path) {
-    clean = percent_encode_path(clean);
-    const std::string location = "Location: " + clean + (query_.empty() ? "" : "?" + query_) + "\r\n";
-    const bool get = head_.method == "GET" || head_only();
-    HeadOptions options = head_options();
-    options.status = 307;
-    options.more = location;
-    if (get) options.content_type = "text/html; charset=utf-8";
-    options.keep_alive = decide_keep_alive(/*discards_body=*/true);
-    std::string answer;
-    const std::string page = get ? "<a href=\"" + html_escape(clean) + "\">Temporary Redirect</a>.\n\n" : "";
-    io_.responses().text(answer, page, options, head_only());
-    return refuse(answer);
-  }
-  endpoint_ = io_.shared().router.find_path(path);
-  if (path.starts_with(kGateway)) return on_gateway_head();
-  if (endpoint_ == nullptr) return refuse_text(404, "404 page not found\n", kNoSniff);
-  if (endpoint_->plain->get_only && head_.method != "GET") {
-    return refuse_text(405, "Method Not Allowed\n", "Allow: GET\r\nX-Content-Type-Options: nosniff\r\n");
-  }
-  path_ = std::string(path);
+  Route route = route_request(io_.shared().router, io_.shared().options, head_, secure());
+  if (route.response) return route.response->status == 400 ? fail_connection(400) : refuse_plain(*route.response);
+  endpoint_ = route.endpoint;
+  query_ = std::move(route.query);
+  if (endpoint_->plain == nullptr) on_gateway_head();
 }
 
 void Http1Connection::on_gateway_head() {
-  if (endpoint_ == nullptr) return refuse_error({Code::kNotFound, "Not Found"});
-  if (head_.method != "POST") return refuse_error({Code::kUnimplemented, "Method Not Allowed"});
   if (head_.has_grpc_timeout && !read_timeout(head_.grpc_timeout)) {
     return refuse_error({Code::kInvalidArgument, "invalid grpc-timeout: " + head_.grpc_timeout});
   }
@@ -258,16 +178,7 @@ HeadOptions Http1Connection::head_options() const {
   return options;
 }
 
-bool Http1Connection::from_unlisted_origin() const {
-  return !head_.origin.empty() && !is_same_origin(head_.origin, head_.host) &&
-         !origin_listed(io_.shared().options.cors_origins, head_.origin);
-}
-
-std::string_view Http1Connection::allow_origin() const {
-  const auto& origins = io_.shared().options.cors_origins;
-  if (allows_all(origins)) return "*";
-  return origin_listed(origins, head_.origin) ? std::string_view(head_.origin) : std::string_view();
-}
+std::string_view Http1Connection::allow_origin() const { return allowed_origin(io_.shared().options, head_); }
 
 void Http1Connection::refuse(std::string_view answer) {
   out_.tail() += answer;
@@ -277,14 +188,10 @@ void Http1Connection::refuse(std::string_view answer) {
   unsettle();
 }
 
-void Http1Connection::refuse_text(int status, std::string_view body, std::string_view headers) {
+void Http1Connection::refuse_plain(const PlainResponse& response) {
   decide_keep_alive(true);
-  HeadOptions options = head_options();
-  options.status = status;
-  if (!body.empty()) options.content_type = kPlainText;
-  options.more = headers;
   std::string answer;
-  io_.responses().text(answer, body, options, head_only());
+  append_plain(answer, response);
   refuse(answer);
 }
 
@@ -318,15 +225,16 @@ void Http1Connection::fail_connection(int status) {
 
 CallInfo Http1Connection::call_info() {
   std::shared_ptr<const Peer> peer = peer_;
-  // A browser presents its user's certificate for any page, so only listed origins may act under that name.
-  if (from_unlisted_origin()) peer = std::make_shared<const Peer>(Peer{.address = peer_->address});
+  if (is_from_unlisted_origin(io_.shared().options, head_))
+    peer = std::make_shared<const Peer>(Peer{.address = peer_->address});
   return {std::move(head_.token), std::move(peer), io_.index(), call_deadline_};
 }
 
 void Http1Connection::run_calls() {
   if (phase_ != Phase::kCall || endpoint_ == nullptr) return;
   if (endpoint_->plain != nullptr) {
-    return endpoint_->plain->handler({head_.method, std::move(path_), std::move(query_)}, PlainReply(self(), call_));
+    return endpoint_->plain->handler({head_.method, endpoint_->plain->path, std::move(query_)},
+                                     PlainReply(self(), call_));
   }
   if (call_deadline_) {
     if (*call_deadline_ <= IoThread::Clock::now()) return on_call_deadline();
@@ -406,14 +314,17 @@ void Http1Connection::respond_part(const Part& part) {
 }
 
 void Http1Connection::respond_plain(const PlainResponse& response) {
-  std::string headers;
-  for (const auto& [name, value] : response.headers) headers.append(name).append(": ").append(value).append("\r\n");
+  append_plain(out_.tail(), response);
+  finish_request();
+}
+
+void Http1Connection::append_plain(std::string& out, const PlainResponse& response) {
+  const std::string headers = header_lines(response);
   HeadOptions options = head_options();
   options.status = response.status;
   options.content_type = response.content_type;
   options.more = headers;
-  io_.responses().text(out_.tail(), response.body, options, head_only());
-  finish_request();
+  io_.responses().text(out, response.body, options, head_only());
 }
 
 }  // namespace http

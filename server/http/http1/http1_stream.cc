@@ -12,7 +12,6 @@
 namespace http {
 namespace {
 
-constexpr std::string_view kJsonType = "application/json";
 constexpr size_t kSharedBytesMin = 16 * 1024;  // below this a copy is cheaper than a reference
 
 }  // namespace
@@ -150,8 +149,7 @@ void Http1Connection::stream_head(int status, std::string_view type, std::string
   HeadOptions options = head_options();
   options.status = status;
   options.content_type = type;
-  // Without this, nginx holds messages back until its buffer is full.
-  const std::string headers = std::string(more) + "X-Accel-Buffering: no\r\n";
+  const std::string headers = std::string(more).append(kStreamHeader);
   options.more = headers;
   options.chunked = http_1_1_;
   if (!http_1_1_) keep_alive_ = false;  // the end of the answer is the end of the connection
@@ -202,11 +200,8 @@ void Http1Connection::end_stream(const Status& outcome) {
   count(handled_as(outcome));
   close_stream();
   if (!outcome) {
-    std::string bytes = "{\"error\":";
-    json::append_error(bytes, outcome.error());
-    bytes += "}\n";
     if (!stream_headed_) stream_head(http_status(outcome.error().code), kJsonType, error_headers(outcome.error()));
-    send_on_stream(bytes, nullptr);
+    send_on_stream(stream_error_line(outcome.error()), nullptr);
   } else if (!stream_headed_) {
     stream_head(200, {}, {});  // nothing was ever sent: etcd does not even name a type
   }

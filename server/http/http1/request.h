@@ -8,15 +8,12 @@
 #include <string>
 #include <string_view>
 
+#include "http/io/routing.h"
 #include "http/wire/limits.h"
 
 namespace http {
 
-struct RequestHead {
-  std::string method;
-  std::string target;
-  std::string host;
-  std::string origin;
+struct RequestHead : RouteRequest {
   std::string token;         // Grpc-Metadata-Token, else Authorization; without "Bearer "
   std::string grpc_timeout;  // Grpc-Timeout
   bool has_grpc_timeout = false;

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "http/http2/http2_headers.h"
 #include "http/io/stream.h"
+#include "http/json/json_write.h"
 #include "http/wire/grpc_wire.h"
 
 namespace http {
@@ -17,13 +18,9 @@ class GrpcCall::CallSink final : public Sink {
  public:
   explicit CallSink(GrpcCall& call) : call_(call) {}
   bool full() const override { return call_.output_full(); }
-  void send(const Message& response) override {
-    std::string bytes;
-    grpc::append(bytes, response);
-    call_.send(std::move(bytes));
-  }
+  void send(const Message& response) override { call_.send(call_.encode(response)); }
   void send(const std::shared_ptr<const Encoded>& response) override {
-    CHECK(response->codec == Codec::kGrpc, "encoded for another wire");
+    CHECK(response->codec == call_.codec(), "encoded for another wire");
     call_.send(response);
   }
 
@@ -50,10 +47,22 @@ void GrpcCall::dispatch(Content content) {
 
 void GrpcCall::answer(uint64_t, Answer answer) { dispatch(std::move(answer)); }
 
-void GrpcCall::answer_now(uint64_t, const Message& response) {
+void GrpcCall::answer_now(uint64_t, const Message& response) { dispatch(encode(response)); }
+
+void GrpcCall::answer_plain(uint64_t, PlainResponse response) {
+  dispatch(std::make_unique<PlainResponse>(std::move(response)));
+}
+
+std::string GrpcCall::encode(const Message& response) const {
   std::string bytes;
-  grpc::append(bytes, response);
-  dispatch(std::move(bytes));
+  if (!gateway_) {
+    grpc::append(bytes, response);
+  } else if (is_stream()) {
+    json::append_result(bytes, response);
+  } else {
+    json::append(bytes, response);
+  }
+  return bytes;
 }
 
 void GrpcCall::answer_part(uint64_t, std::shared_ptr<const Encoded> part, bool last) {
@@ -65,17 +74,17 @@ void GrpcCall::take(Letter& letter) {
   if (auto* answer = std::get_if<Answer>(&letter.content)) {
     if (!*answer) return end(fail(answer->error()));
     CHECK(**answer != nullptr, "a good answer has a message");
-    std::string bytes;
-    grpc::append(bytes, ***answer);
-    send(std::move(bytes));
+    send(encode(***answer));
     end({});
   } else if (auto* encoded = std::get_if<std::string>(&letter.content)) {
     send(std::move(*encoded));
     end({});
   } else if (auto* part = std::get_if<Part>(&letter.content)) {
-    CHECK(part->encoded->codec == Codec::kGrpc, "encoded for another wire");
+    CHECK(part->encoded->codec == codec(), "encoded for another wire");
     send(std::move(part->encoded));
     if (part->last) end({});
+  } else if (auto* plain = std::get_if<std::unique_ptr<PlainResponse>>(&letter.content)) {
+    respond_plain(std::move(**plain));
   }
 }
 
@@ -87,9 +96,15 @@ bool GrpcCall::add_header(std::string_view name, std::string_view value) {
   if (head_bytes_ > kHeadBytesMax) return false;
   if (name == ":path") {
     requested_ = io_->shared().router.find_name(value);
-    if (requested_ == nullptr) path_ = value;
+    if (requested_ == nullptr) head_.target = value;
   } else if (name == ":method") {
-    post_ = value == "POST";
+    head_.method = value;
+  } else if (name == ":authority" || (name == "host" && head_.host.empty())) {
+    head_.host = value;
+  } else if (name == "content-length") {
+    sized_body_open_ = true;
+  } else if (name == "origin") {
+    head_.origin = value;
   } else if (name == "content-type") {
     grpc_ = value.starts_with(kGrpcType) &&
             (value.size() == kGrpcType.size() || value[kGrpcType.size()] == '+' || value[kGrpcType.size()] == ';');
@@ -98,9 +113,9 @@ bool GrpcCall::add_header(std::string_view name, std::string_view value) {
   } else if (name == "grpc-encoding") {
     gzip_ = value == "gzip";
     if (!gzip_ && value != "identity") foreign_encoding_ = value;
-  } else if (name == "hasleader") {
+  } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
     needs_leader_ = value == "true";
-  } else if (name == "token" || (name == "authorization" && token_.empty())) {
+  } else if (name == "token" || name == "grpc-metadata-token" || (name == "authorization" && token_.empty())) {
     if (value.starts_with("Bearer ")) value.remove_prefix(7);
     token_ = value;
   }
@@ -109,7 +124,8 @@ bool GrpcCall::add_header(std::string_view name, std::string_view value) {
 
 void GrpcCall::on_headers() {
   io_->shared().requests.fetch_add(1, std::memory_order_relaxed);
-  if (!post_) return refuse(405);
+  if (!grpc_ && requested_ == nullptr && connection_->serves_gateway()) return begin_gateway();
+  if (head_.method != "POST") return refuse(405);
   if (!grpc_) return refuse(415);
   if (timeout_) {
     const auto timeout = grpc::parse_timeout(*timeout_);
@@ -117,7 +133,7 @@ void GrpcCall::on_headers() {
     deadline_ = IoThread::Clock::now() + *timeout;
   }
   endpoint_ = requested_;
-  if (endpoint_ == nullptr) return end(fail(Code::kUnimplemented, unknown_method(io_->shared().router, path_)));
+  if (endpoint_ == nullptr) return end(fail(Code::kUnimplemented, unknown_method(io_->shared().router, head_.target)));
   count(kCallStarted);
   if (!foreign_encoding_.empty()) {
     return end(fail(Code::kUnimplemented,
@@ -152,7 +168,8 @@ bool GrpcCall::keep(size_t bytes_of_request) {
 }
 
 void GrpcCall::on_data(std::string_view data) {
-  if (over() || endpoint_ == nullptr) return connection_->consume(id_, data.size());
+  if (over() || endpoint_ == nullptr || ended_) return connection_->consume(id_, data.size());
+  if (gateway_ && !gateway_->streaming) return collect_body(data);
   if (is_stream()) {
     in_.append(data);
     unconsumed_ += data.size();
@@ -168,7 +185,10 @@ void GrpcCall::on_data(std::string_view data) {
 
 void GrpcCall::on_end() {
   ended_ = true;
+  sized_body_open_ = false;
+  if (gateway_ && !gateway_->head.empty()) flush_gateway_head();
   if (over()) return;
+  if (gateway_ && !gateway_->streaming) return complete_body();
   if (is_stream()) return stream_->wake();
   if (request_ == nullptr && !running_ && wanted(0))
     end(fail(Code::kInternal, "the request message is missing or incomplete"));
@@ -176,6 +196,7 @@ void GrpcCall::on_end() {
 
 // The first message of in_, if it is all there; `end` is where the next one begins.
 Result<MessagePtr> GrpcCall::next_message(size_t& end) {
+  if (gateway_) return next_json_message(end);
   const std::string_view in = std::string_view(in_).substr(end);
   if (in.size() < grpc::kPrefixBytes) return MessagePtr();
   TRY_ASSIGN(const grpc::Prefix prefix, grpc::read_prefix(in));
@@ -212,25 +233,35 @@ void GrpcCall::read_unary() {
   if (keep(taken)) connection_->call_ready(shared_from_this());
 }
 
+CallInfo GrpcCall::call_info() {
+  std::shared_ptr<const Peer> peer = connection_->peer();
+  if (is_from_unlisted_origin(io_->shared().options, head_))
+    peer = std::make_shared<const Peer>(Peer{.address = peer->address});
+  return {std::move(token_), std::move(peer), io_->index(), deadline_};
+}
+
 void GrpcCall::run() {
   if (over()) return;
   running_ = true;
-  CallInfo info{std::move(token_), connection_->peer(), io_->index(), deadline_};
-  endpoint_->unary->handler(UnaryCall{std::move(request_), std::move(info), Reply(shared_from_this(), 0, deadline_)});
+  if (endpoint_->plain != nullptr) {
+    return endpoint_->plain->handler({head_.method, endpoint_->plain->path, std::move(gateway_->query)},
+                                     PlainReply(shared_from_this(), 0));
+  }
+  endpoint_->unary->handler(UnaryCall{std::move(request_), call_info(), Reply(shared_from_this(), 0, deadline_)});
 }
 
 // --- Streams
 
 void GrpcCall::open_stream() {
+  if (gateway_) gateway_->streaming = true;
   auto& open = io_->shared().streams_open;
   if (open.fetch_add(1) >= io_->limits().streams_max) {
     open.fetch_sub(1);
     return end(fail(Code::kResourceExhausted, kTooMany));
   }
-  stream_ = std::make_shared<Stream>(*io_, *connection_, static_cast<uint64_t>(id_), Codec::kGrpc);
+  stream_ = std::make_shared<Stream>(*io_, *connection_, static_cast<uint64_t>(id_), codec());
   connection_->begin_streams();
-  CallInfo info{std::move(token_), connection_->peer(), io_->index(), deadline_};
-  auto opened = endpoint_->stream->open({stream_, std::move(info)});
+  auto opened = endpoint_->stream->open({stream_, call_info()});
   if (!opened) return end(fail(opened.error()));
   handler_ = std::move(*opened);
   CHECK(handler_ != nullptr, "a stream that was accepted has a handler");
@@ -294,13 +325,18 @@ std::unique_ptr<StreamHandler> GrpcCall::close_stream() {
 void GrpcCall::send(std::string bytes) { add_body({std::move(bytes), nullptr}); }
 void GrpcCall::send(std::shared_ptr<const Encoded> encoded) { add_body({{}, std::move(encoded)}); }
 
-void GrpcCall::add_body(Piece piece) {
+void GrpcCall::queue_body(Piece piece) {
   const size_t bytes = piece.view().size();
-  count(kCallSent);
   if (!is_stream()) connection_->queued(0, bytes);
   body_bytes_ += bytes;
   body_.push_back(std::move(piece));
+}
+
+void GrpcCall::add_body(Piece piece) {
+  if (is_stream() || !headed_) count(kCallSent);  // a unary response may have several parts
+  queue_body(std::move(piece));
   if (headed_) return connection_->resume(*this);
+  if (gateway_) return submit_gateway_head({.content_type = kJsonType, .more = kCallHeader});
   headed_ = true;
   const nghttp2_nv headers[] = {static_header(":status", "200"), static_header("content-type", kGrpcType)};
   connection_->submit_head(*this, headers, std::size(headers), /*last=*/false);
@@ -318,6 +354,7 @@ void GrpcCall::end(Status outcome) {
   kept_ = 0;
   connection_->consume(id_, std::exchange(unconsumed_, 0));
   close_stream();
+  if (gateway_) return end_gateway(*outcome_);
   if (headed_) return connection_->resume(*this);
   headed_ = true;
   if (*outcome_) {

@@ -47,6 +47,7 @@ nghttp2_session_callbacks* Http2Connection::callbacks() {
     nghttp2_session_callbacks_set_on_header_callback(
         all, [](nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name, size_t name_size,
                 const uint8_t* value, size_t value_size, uint8_t, void* user) {
+          if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;  // trailers must not change a routed request
           return of(user).on_header(frame->hd.stream_id, view(name, name_size), view(value, value_size));
         });
     nghttp2_session_callbacks_set_on_frame_recv_callback(all,
@@ -256,12 +257,16 @@ void Http2Connection::resume(GrpcCall& call) {
 }
 
 ssize_t Http2Connection::read_body(GrpcCall& call, size_t length, uint32_t* flags) {
+  if (call.is_truncated()) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;  // resets the stream
   const size_t bytes = std::min(length, call.body_bytes());
   if (bytes == 0 && !call.body_ends()) return NGHTTP2_ERR_DEFERRED;
   if (bytes > 0) *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
   if (bytes == call.body_bytes() && call.body_ends()) {
-    *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-    call.submit_trailers(session_);
+    *flags |= NGHTTP2_DATA_FLAG_EOF;
+    if (call.codec() == Codec::kGrpc) {
+      *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+      call.submit_trailers(session_);
+    }
   }
   return static_cast<ssize_t>(bytes);
 }
@@ -289,6 +294,7 @@ void Http2Connection::on_sent(const nghttp2_frame& frame) {
   const bool last = (frame.hd.type == NGHTTP2_HEADERS || frame.hd.type == NGHTTP2_DATA) &&
                     (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
   if (!last || nghttp2_session_get_stream_remote_close(session_, frame.hd.stream_id) != 0) return;
+  if (const GrpcCall* call = find(frame.hd.stream_id); call != nullptr && call->drains_body()) return;
   (void)nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, frame.hd.stream_id, NGHTTP2_NO_ERROR);
 }
 
@@ -366,7 +372,7 @@ void Http2Connection::refuse_calls(uint32_t error_code, std::string_view reason)
 void Http2Connection::cancel_streams(const char* why, bool needing_leader) {
   std::vector<std::shared_ptr<GrpcCall>> calls;
   for (const auto& [id, call] : calls_) {
-    if (call->is_stream() && (call->needs_leader() || !needing_leader)) calls.push_back(call);
+    if (call->is_stream() && (call->lost_leader() || !needing_leader)) calls.push_back(call);
   }
   for (const auto& call : calls) call->cancel_stream(why);
 }
@@ -380,8 +386,7 @@ void Http2Connection::sweep(IoThread::Clock::time_point now) {
     (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, kKeepalivePayload);
     unsettle();
   }
-  // As in etcd. Its clients report the end to the application, so a stream must outlast a split vote. The SDK resumes.
-  if (io_.leaderless(3)) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
+  if (io_.leaderless(1)) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
 }
 
 }  // namespace http

@@ -1,4 +1,4 @@
-// One HTTP/2 connection with its gRPC calls. nghttp2 knows the frames, header compression, settings, pings and windows;
+// One HTTP/2 connection with its calls. nghttp2 knows the frames, header compression, settings, pings and windows;
 // what a call is is in grpc_call.h. Lives on one io thread.
 //
 // Memory, for each connection: what is written and not yet taken by the socket (kHttp2OutputBytesMax and a frame), of
@@ -47,6 +47,8 @@ class Http2Connection final : public Connection {
   void keep(size_t before, size_t after);  // of requests; see Connection::account
   bool crowded() const { return kept_ > kRequestBytesFree && io_.shared().crowded(); }
   void queued(size_t before, size_t after) { queued_ += after - before; }  // of unary answers
+  bool serves_gateway() const { return serves_ == Serves::kAll; }
+  using Connection::secure;
   using Connection::unsettle;
 
  private:

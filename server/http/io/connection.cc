@@ -98,7 +98,7 @@ bool Connection::begin_tls() {
   const ssize_t size = ::recv(native_socket(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
   if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return false;
   if (size > 0 && first == kHandshake) {
-    tls_ = io_.shared().tls->accept(native_socket());
+    tls_ = io_.shared().tls->accept(native_socket(), /*prefer_http2=*/serves_ != Serves::kHttp1);
     if (speaks_ == Speaks::kBoth) handshake_deadline_ = io_.now() + io_.limits().handshake_timeout;
     if (tls_ != nullptr) return true;
   } else if (size > 0 && speaks_ == Speaks::kBoth) {

@@ -75,7 +75,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void end_sending();  // the client reads to here
   // Another class goes on with the socket; this object is over.
   Socket release();
-  void release_tls_to(Connection& next) { next.tls_ = std::move(tls_); }
+  void release_to(Connection& next) {
+    next.tls_ = std::move(tls_);
+    next.serves_ = serves_;
+  }
 
   IoThread& io_;
   const std::shared_ptr<Inbox> inbox_;

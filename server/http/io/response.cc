@@ -172,6 +172,18 @@ void Responses::text(std::string& out, std::string_view body, HeadOptions option
   if (!without_body) out.append(body);
 }
 
+std::string header_lines(const PlainResponse& response) {
+  std::string lines;
+  for (const auto& [name, value] : response.headers) lines.append(name).append(": ").append(value).append("\r\n");
+  return lines;
+}
+
+std::string stream_error_line(const Error& error) {
+  std::string line = "{\"error\":";
+  json::append_error(line, error);
+  return line + "}\n";
+}
+
 std::string error_headers(const Error& error) {
   if (error.code != Code::kUnauthenticated) return {};
   std::string line = "Www-Authenticate: ";

@@ -11,6 +11,13 @@
 
 namespace http {
 
+inline constexpr std::string_view kJsonType = "application/json";
+inline constexpr std::string_view kPlainText = "text/plain; charset=utf-8";
+// Without this, nginx holds messages back until its buffer is full.
+inline constexpr std::string_view kStreamHeader = "X-Accel-Buffering: no\r\n";
+// As in the answers of etcd's gateway.
+inline constexpr std::string_view kCallHeader = "Grpc-Metadata-Content-Type: application/grpc\r\n";
+
 // How gRPC's codes become HTTP statuses (grpc-gateway's table).
 int http_status(Code code);
 std::string_view reason_phrase(int status);
@@ -47,5 +54,7 @@ class Responses {
 
 // Header lines of an error that are not in every answer (WWW-Authenticate).
 std::string error_headers(const Error& error);
+std::string header_lines(const PlainResponse& response);
+std::string stream_error_line(const Error& error);  // the last message of a failed JSON stream
 
 }  // namespace http

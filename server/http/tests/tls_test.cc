@@ -173,7 +173,8 @@ TEST_F(TlsTest, TheProtocolInside) {
     return TlsClient(url_, own_.cert_file, {.protocols = offered}).protocol();
   };
   EXPECT_EQ(chosen("\x02h2"), "h2");
-  EXPECT_EQ(chosen("\x02h2\x08http/1.1"), "http/1.1");
+  EXPECT_EQ(chosen("\x02h2\x08http/1.1"), "h2");
+  EXPECT_EQ(chosen("\x08http/1.1"), "http/1.1");
   EXPECT_EQ(chosen(""), "");
   EXPECT_FALSE(TlsClient(url_, own_.cert_file, {.protocols = "\x04smtp"}).connected());
   TlsClient client(url_, own_.cert_file, {.protocols = "\x02h2"});

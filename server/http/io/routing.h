@@ -1,0 +1,35 @@
+// Finds the endpoint of a request that is not gRPC, and applies --host-whitelist and --cors. Shared by HTTP/1.x and
+// HTTP/2.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "http/io/server_options.h"
+#include "http/router/handler.h"
+
+namespace http {
+
+struct RouteRequest {
+  std::string method;
+  std::string target;
+  std::string host;
+  std::string origin;
+};
+
+// Has either an endpoint or a response.
+struct Route {
+  const Router::Endpoint* endpoint = nullptr;
+  std::string query = {};
+  std::optional<PlainResponse> response = {};  // a refusal, a redirect or the result of a CORS preflight
+};
+
+Route route_request(const Router& router, const ServerOptions& options, const RouteRequest& request, bool secure);
+
+// A browser presents its user's certificate for any page, so such a request must not act under that name.
+bool is_from_unlisted_origin(const ServerOptions& options, const RouteRequest& request);
+// The value of Access-Control-Allow-Origin; empty if the response has none.
+std::string_view allowed_origin(const ServerOptions& options, const RouteRequest& request);
+
+}  // namespace http
