@@ -10,6 +10,8 @@ namespace config {
 
 namespace {
 
+constexpr uint32_t kWriteBytesMax = 16 << 20;  // raft::kWireEntryBytesMax
+
 bool is_ip_address(const std::string& host) {
   const auto all = [&](std::string_view characters) { return host.find_first_not_of(characters) == std::string::npos; };
   if (host.find(':') != std::string::npos) return all("0123456789abcdefABCDEF:.");
@@ -238,6 +240,14 @@ Status check(Draft& draft) {
   }
   if (options.backup_dir.empty() && !draft.needs_backup_dir.empty()) {
     return refuse(std::string(draft.needs_backup_dir) + " requires --backup-dir");
+  }
+  if (!options.audit_log.empty() && options.audit_log_max_files == 0) {
+    return refuse("--audit-log requires an --audit-log-max-files of at least 1");
+  }
+  if (options.max_request_bytes > kWriteBytesMax) {
+    draft.warnings.push_back("--max-request-bytes " + std::to_string(options.max_request_bytes) +
+                             " applies to reads only: writes are capped at " + std::to_string(kWriteBytesMax) +
+                             " bytes (16 MiB), the size of a Raft log entry");
   }
   TRY(make_cluster(draft));
   TRY_ASSIGN(options.auto_compaction,

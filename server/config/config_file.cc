@@ -23,28 +23,34 @@ constexpr KeyPrefix kKeyPrefixes[] = {
     {"peer-transport-security.allowed-", "peer-cert-allowed-"},
     {"peer-transport-security.", "peer-"},
     {"socket-options.", "socket-"},
+    {"experimental-snapshot-catch-up-", "snapshot-catchup-"},
 };
 
 // Keys without a flag. They are accepted while they request nothing.
 struct InertKey {
   std::string_view prefix;
   std::string_view advice;
+  bool refused = true;  // otherwise a request causes only a warning
 };
+constexpr std::string_view kUseInitialCluster = "cluster discovery is not implemented; use initial-cluster";
 constexpr InertKey kInertKeys[] = {
     {"client-transport-security.allowed-cn", "restrict clients with allowed-hostname, or with users and roles"},
-    {"client-transport-security.skip-client-san-verification", "the addresses of clients are never verified"},
-    {"discovery-config", "cluster discovery is not implemented; use initial-cluster"},
-    {"debug", "use log-level: debug"},
-    {"log-package-levels", "use log-level"},
-    {"proxy", "etcd's v2 proxy is not implemented"},
+    {"client-transport-security.skip-client-san-verification", "the addresses of clients are never verified",
+     /*refused=*/false},
+    {"discovery-config.token", kUseInitialCluster},
+    {"discovery-config.endpoints", kUseInitialCluster},
+    {"discovery-config.client.endpoints", kUseInitialCluster},
+    {"discovery-config", kUseInitialCluster, /*refused=*/false},
 };
 
-// They only tune the proxy, and etcd's sample file sets them.
-constexpr std::string_view kProxyTimes[] = {"proxy-failure-wait", "proxy-refresh-interval", "proxy-dial-timeout",
-                                            "proxy-write-timeout", "proxy-read-timeout"};
 constexpr std::string_view kBlockKeys[] = {"client-transport-security", "peer-transport-security", "socket-options"};
-constexpr std::string_view kKeywordFlags[] = {"auto-compaction-mode", "discovery-fallback", "initial-cluster-state",
-                                              "log-format",           "log-level",          "metrics"};
+constexpr std::string_view kKeywordFlags[] = {"auto-compaction-mode",
+                                              "discovery-fallback",
+                                              "initial-cluster-state",
+                                              "log-format",
+                                              "log-level",
+                                              "metrics",
+                                              "proxy"};
 
 template <class List>
 bool is_listed(const List& list, std::string_view name) {
@@ -69,6 +75,18 @@ std::string switch_text(const std::string& value) {
   if (word == "yes" || word == "y" || word == "on") return "true";
   if (word == "no" || word == "n" || word == "off") return "false";
   return parse_switch(word) ? word : value;
+}
+
+bool requests_nothing(const Setting& setting) {
+  return setting.value.empty() || parse_switch(switch_text(setting.value)) == false;
+}
+
+// Translates the TLS keys of the sample files of etcd 3.3 and earlier. Other keys are returned unchanged.
+std::string current_key(const std::string& key) {
+  if (key == "client-transport-security.ca-file") return "client-transport-security.trusted-ca-file";
+  if (key == "peer-transport-security.ca-file") return "peer-transport-security.trusted-ca-file";
+  if (key == "peer-transport-security.peer-client-cert-auth") return "peer-transport-security.client-cert-auth";
+  return key;
 }
 
 // Also 8_589_934_592, and 8.589934592e+09 as Helm writes it.
@@ -112,17 +130,18 @@ std::string flag_value(const Flag& flag, const std::string& source, const std::s
   return std::to_string(*number) + "ns";
 }
 
-Status check_key_without_flag(const std::string& place, const Setting& setting) {
+Status check_key_without_flag(const std::string& place, const Setting& setting, Draft& draft) {
   const std::string& key = setting.key;
-  if (is_listed(kProxyTimes, key)) return {};
   if (is_listed(kBlockKeys, key)) {
     if (setting.value.empty()) return {};
     return refuse(place + key + " must be a block of indented \"key: value\" lines");
   }
-  for (const auto& [prefix, advice] : kInertKeys) {
+  for (const auto& [prefix, advice, refused] : kInertKeys) {
     if (key != prefix && !key.starts_with(std::string(prefix) + ".")) continue;
-    if (setting.value.empty() || parse_switch(switch_text(setting.value)) == false) return {};
-    return refuse(place + quoted_key(key) + " is not supported: " + std::string(advice));
+    if (requests_nothing(setting)) return {};
+    if (refused) return refuse(place + quoted_key(key) + " is not supported: " + std::string(advice));
+    draft.warnings.push_back(place + quoted_key(key) + " has no effect: " + std::string(advice));
+    return {};
   }
   return refuse(place + "unknown key " + quoted_key(key) + "; the keys are the flag names in --help");
 }
@@ -135,9 +154,17 @@ Status apply_config_file(const std::string& path, Draft& draft) {
   std::map<const Flag*, Setting> applied;
   for (const Setting& setting : settings) {
     const std::string place = path + ":" + std::to_string(setting.line) + ": ";
-    const Flag* flag = flag_of_key(setting.key);
+    const std::string key = current_key(setting.key);
+    if (key != setting.key) {
+      if (requests_nothing(setting)) continue;
+      draft.warnings.push_back((place + setting.key)
+                                   .append(" is applied as ")
+                                   .append(key)
+                                   .append(", although current etcd versions ignore it; rename or remove it"));
+    }
+    const Flag* flag = flag_of_key(key);
     if (flag == nullptr) {
-      TRY(check_key_without_flag(place, setting));
+      TRY(check_key_without_flag(place, setting, draft));
       continue;
     }
     if (setting.value.empty()) continue;

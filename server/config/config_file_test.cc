@@ -124,6 +124,34 @@ TEST_F(ConfigFile, WarnsAboutLikelyMistakes) {
                           HasSubstr("but not advertise-client-urls")));
 }
 
+TEST_F(ConfigFile, OptionsOfAFeatureThatIsOffOnlyWarn) {
+  for (const char* setting :
+       {R"(log-rotation-config-json: '{"maxsize":5}')", "experimental-distributed-tracing-address: a:1",
+        "discovery-srv-name: a", "discovery-config: {dial-timeout: 5}", "proxy-dial-timeout: 1", "debug: true",
+        "experimental-snapshot-catch-up-entries: 9", "logger: capnslog", "log-output: stdout",
+        "log-package-levels: a=DEBUG"}) {
+    EXPECT_THAT(parse({with(setting)}).value().warnings, ElementsAre(HasSubstr("has no effect"))) << setting;
+  }
+  EXPECT_THAT(refusal({with("enable-log-rotation: true")}), HasSubstr("not supported"));
+}
+
+TEST_F(ConfigFile, HonoursTheTlsKeysOfOlderSampleFiles) {
+  const std::string peer = "peer-transport-security:\n  ";
+  EXPECT_FALSE(
+      options({with(peer + "ca-file:\n  peer-client-cert-auth: false\nlog-output: default")}).peer_client_cert_auth);
+  const Parsed old =
+      parse({with(peer + "ca-file: p\n  peer-client-cert-auth: true\nclient-transport-security: {ca-file: c}")})
+          .value();
+  EXPECT_TRUE(old.options.peer_client_cert_auth);
+  EXPECT_EQ(old.options.peer_trusted_ca_file + old.options.trusted_ca_file, "pc");
+  EXPECT_THAT(old.warnings, testing::Contains(HasSubstr("is applied as")).Times(3));
+  EXPECT_TRUE(parse({with(peer + "client-cert-auth: true\n  peer-client-cert-auth: false")})
+                  .value()
+                  .options.peer_client_cert_auth);
+  EXPECT_THAT(refusal({with(peer + "client-cert-auth: false\n  peer-client-cert-auth: true")}), HasSubstr("conflicts"));
+  EXPECT_THAT(refusal({with(peer + "ca-file: a\n  trusted-ca-file: b")}), HasSubstr("conflicts"));
+}
+
 TEST_F(ConfigFile, ErrorsNameTheFileAndTheLine) {
   const std::pair<std::string, std::string> cases[] = {
       {"name: a\n\nnmae: b", ":3: unknown key \"nmae\""},
@@ -134,7 +162,7 @@ TEST_F(ConfigFile, ErrorsNameTheFileAndTheLine) {
       {"heartbeat-interval: 1.000", ":1: heartbeat-interval: illegal value \"1.000\""},
       {"discovery-srv: example.com", ":1: discovery-srv: \"example.com\" is not supported"},
       {"discovery-config:\n  token: t", ":2: \"discovery-config.token\" is not supported: cluster discovery"},
-      {"proxy: on", ":1: \"proxy\" is not supported"},
+      {"proxy: on", ":1: proxy: \"on\" is not supported"},
       {"config-file: other", ":1: config-file: a configuration file cannot include another"},
       {"name: a\nNAME: b", ":2: duplicate key \"name\""},
       {"auto-tls: true\nclient-transport-security:\n  auto-tls: false", ":3: client-transport-security.auto-tls conf"},

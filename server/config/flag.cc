@@ -50,9 +50,8 @@ auto illegal(const Flag& flag, std::string_view source, std::string_view value) 
               std::string(source) + ": illegal value " + quoted(value) + "; legal: " + std::string(legal_of(flag)));
 }
 
-bool among(const Flag& flag, std::string_view value) {
+bool among(const Flag& flag, std::string_view rest, std::string_view value) {
   const auto wanted = canonical(flag.kind, value);
-  std::string_view rest = flag.values;
   while (true) {
     const size_t bar = rest.find('|');
     if (canonical(flag.kind, rest.substr(0, bar)) == wanted) return true;
@@ -99,11 +98,12 @@ Status apply_flag(const Flag& flag, std::string_view source, std::string_view va
       return {};
     }
     case Flag::Standing::kNoEffect:
-      if (!flag.values.empty() && !among(flag, value)) return illegal(flag, source, value);
+      if (!flag.values.empty() && !among(flag, flag.values, value)) return illegal(flag, source, value);
+      if (among(flag, flag.initial, value)) return {};
       draft.warnings.push_back(std::string(source) + " has no effect: " + std::string(flag.text));
       return {};
     case Flag::Standing::kMissing:
-      if (among(flag, value)) return {};
+      if (among(flag, flag.values, value)) return {};
       return fail(Code::kInvalidArgument,
                   std::string(source) + ": " + quoted(value) + " is not supported yet: " + std::string(flag.text));
   }

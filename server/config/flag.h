@@ -37,7 +37,7 @@ struct Flag {
   Kind kind = Kind::kText;
   Standing standing = Standing::kWorks;
   std::string_view group;    // kWorks: heading in --help
-  std::string_view initial;  // kWorks: the default, as --help shows it
+  std::string_view initial;  // kWorks: the default, as --help shows it; kNoEffect: values without a warning
   std::string_view text;     // kWorks: what it sets; kNoEffect: why it has none; kMissing: what to do instead
   std::string_view legal;    // which values are legal, for messages; empty: any text of the kind
   // kMissing: the values, separated by '|', that ask for nothing. kNoEffect: the only legal values, if not empty.

@@ -24,6 +24,7 @@ constexpr std::string_view kGone = "etcd's v2 API and proxy are not implemented"
 
 constexpr std::string_view kOwnClient = "the JSON gateway is built into the server and needs no client certificate";
 constexpr std::string_view kDiscovery = "cluster discovery is not implemented; use --initial-cluster";
+constexpr std::string_view kRotation = "rotate the log with logrotate and SIGHUP, or use the journal";
 constexpr std::string_view kTracing = "tracing is not implemented; remove the flag";
 
 Flag no_effect(std::string_view name, Kind kind, std::string_view why, std::string_view values = "") {
@@ -36,6 +37,13 @@ Flag no_effect(std::string_view name, Kind kind, std::string_view why, std::stri
           .legal = {},
           .values = values,
           .store = {}};
+}
+
+// An option of a feature that is off. `defaults` cause no warning, because etcd's sample files set them.
+Flag inactive(std::string_view name, Kind kind, std::string_view why, std::string_view defaults) {
+  Flag flag = no_effect(name, kind, why);
+  flag.initial = defaults;
+  return flag;
 }
 
 Flag missing(std::string_view name, Kind kind, std::string_view advice, std::string_view harmless) {
@@ -85,31 +93,41 @@ std::vector<Flag> make_flags_of_others() {
       missing("discovery", Kind::kText, kDiscovery, ""),
       missing("discovery-token", Kind::kText, kDiscovery, ""),
       missing("discovery-endpoints", Kind::kText, kDiscovery, ""),
-      missing("discovery-dial-timeout", Kind::kDuration, kDiscovery, "2s"),
-      missing("discovery-request-timeout", Kind::kDuration, kDiscovery, "5s"),
-      missing("discovery-keepalive-time", Kind::kDuration, kDiscovery, "2s"),
-      missing("discovery-keepalive-timeout", Kind::kDuration, kDiscovery, "6s"),
-      missing("discovery-insecure-transport", Kind::kSwitch, kDiscovery, "true"),
-      missing("discovery-insecure-skip-tls-verify", Kind::kSwitch, kDiscovery, "false"),
-      missing("discovery-cert", Kind::kText, kDiscovery, ""),
-      missing("discovery-key", Kind::kText, kDiscovery, ""),
-      missing("discovery-cacert", Kind::kText, kDiscovery, ""),
-      missing("discovery-user", Kind::kText, kDiscovery, ""),
-      missing("discovery-password", Kind::kText, kDiscovery, ""),
-      missing("discovery-fallback", Kind::kText, kDiscovery, "exit|proxy"),
-      missing("discovery-proxy", Kind::kText, kDiscovery, ""),
+      inactive("discovery-dial-timeout", Kind::kDuration, kDiscovery, "2s"),
+      inactive("discovery-request-timeout", Kind::kDuration, kDiscovery, "5s"),
+      inactive("discovery-keepalive-time", Kind::kDuration, kDiscovery, "2s"),
+      inactive("discovery-keepalive-timeout", Kind::kDuration, kDiscovery, "6s"),
+      inactive("discovery-insecure-transport", Kind::kSwitch, kDiscovery, "true"),
+      inactive("discovery-insecure-skip-tls-verify", Kind::kSwitch, kDiscovery, "false"),
+      inactive("discovery-cert", Kind::kText, kDiscovery, ""),
+      inactive("discovery-key", Kind::kText, kDiscovery, ""),
+      inactive("discovery-cacert", Kind::kText, kDiscovery, ""),
+      inactive("discovery-user", Kind::kText, kDiscovery, ""),
+      inactive("discovery-password", Kind::kText, kDiscovery, ""),
+      inactive("discovery-fallback", Kind::kText, kDiscovery, "exit|proxy"),
+      inactive("discovery-proxy", Kind::kText, kDiscovery, ""),
       missing("discovery-srv", Kind::kText, kDiscovery, ""),
-      missing("discovery-srv-name", Kind::kText, kDiscovery, ""),
+      inactive("discovery-srv-name", Kind::kText, kDiscovery, ""),
 
-      missing("logger", Kind::kText, "use --log-format to select json or console", "zap"),
-      missing("enable-log-rotation", Kind::kSwitch, "let logrotate or the journal rotate the log", "false"),
-      missing("log-rotation-config-json", Kind::kText, "let logrotate or the journal rotate the log",
-              R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}|)"),
+      missing("proxy", Kind::kText, kGone, "off|false|no"),
+      inactive("proxy-failure-wait", Kind::kText, kGone, "5000"),
+      inactive("proxy-refresh-interval", Kind::kText, kGone, "30000"),
+      inactive("proxy-dial-timeout", Kind::kText, kGone, "1000"),
+      inactive("proxy-write-timeout", Kind::kText, kGone, "5000"),
+      inactive("proxy-read-timeout", Kind::kText, kGone, "0"),
+
+      inactive("debug", Kind::kSwitch, "use --log-level=debug", "false"),
+      inactive("log-package-levels", Kind::kText, "use --log-level", ""),
+      inactive("log-output", Kind::kText, "use --log-outputs", "default|stderr"),
+      inactive("logger", Kind::kText, "use --log-format to select json or console", "zap"),
+      missing("enable-log-rotation", Kind::kSwitch, kRotation, "false"),
+      inactive("log-rotation-config-json", Kind::kText, kRotation,
+               R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}|)"),
       missing("enable-distributed-tracing", Kind::kSwitch, kTracing, "false"),
-      missing("distributed-tracing-address", Kind::kText, kTracing, "localhost:4317"),
-      missing("distributed-tracing-service-name", Kind::kText, kTracing, "etcd"),
-      missing("distributed-tracing-instance-id", Kind::kText, kTracing, ""),
-      missing("distributed-tracing-sampling-rate", Kind::kNumber, kTracing, "0"),
+      inactive("distributed-tracing-address", Kind::kText, kTracing, "localhost:4317"),
+      inactive("distributed-tracing-service-name", Kind::kText, kTracing, "etcd"),
+      inactive("distributed-tracing-instance-id", Kind::kText, kTracing, ""),
+      inactive("distributed-tracing-sampling-rate", Kind::kNumber, kTracing, "0"),
 
       missing("memory-mlock", Kind::kSwitch, "disable swap for the server's cgroup instead", "false"),
       missing("set-member-localaddr", Kind::kSwitch,

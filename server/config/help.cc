@@ -28,6 +28,9 @@ void append_wrapped(std::string& out, Flag::Standing standing) {
 std::string help_text() {
   std::string out;
   out.append("Usage: ").append(kProgramName).append(" [flags]\n");
+  out.append("       ")
+      .append(kProgramName)
+      .append(" check [flags]    (validate settings and certificates, then exit)\n");
   out.append("       ").append(kProgramName).append(" snapshot restore|status FILE [flags]\n\n");
   out +=
       "A coordination service compatible with etcd v3.\n"

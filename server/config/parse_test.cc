@@ -346,7 +346,7 @@ TEST(Parse, AllowListsAreTrimmedAndAStarAllowsEverything) {
 TEST(Parse, FlagsWithoutEffectWarnOnceAndByName) {
   for (const Flag& flag : config::flags_of_others()) {
     if (flag.standing != Flag::Standing::kNoEffect) continue;
-    const std::string value = flag.kind == Flag::Kind::kSwitch     ? "true"
+    const std::string value = flag.kind == Flag::Kind::kSwitch     ? (flag.initial == "true" ? "false" : "true")
                               : flag.kind == Flag::Kind::kNumber   ? "7"
                               : flag.kind == Flag::Kind::kDuration ? "7s"
                               : flag.values.empty()                ? "x"
@@ -376,8 +376,9 @@ TEST(Parse, MissingFeaturesAreRefusedByNameUnlessNothingIsAsked) {
 
 TEST(Parse, EqualValuesInOtherSpellingsAskForNothing) {
   EXPECT_TRUE(parse({"--client-cert-auth=F"}));
-  EXPECT_TRUE(parse({"--discovery-dial-timeout=2000ms"}));
-  EXPECT_THAT(refusal({"--discovery-dial-timeout=2001ms"}), HasSubstr("--discovery-dial-timeout"));
+  EXPECT_THAT(parse({"--discovery-dial-timeout=2000ms"}).value().warnings, testing::IsEmpty());
+  EXPECT_THAT(parse({"--discovery-dial-timeout=2001ms"}).value().warnings,
+              testing::ElementsAre(HasSubstr("--discovery-dial-timeout has no effect")));
 }
 
 TEST(Parse, FeatureGatesAreKnownByName) {
