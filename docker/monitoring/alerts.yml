@@ -51,6 +51,17 @@ groups:
           summary: No majority of the voters of {{ $labels.job }} responds to scrapes.
           action: Start the stopped members. If a majority is lost permanently, see "Quorum loss" in docs/backup.md.
 
+      # Service discovery drops targets instead of marking them down, which silences every other rule.
+      - alert: ConclaveNoTargets
+        expr: >-
+          group by (job) (last_over_time(up{job=~"conclave.*"}[1d])) unless group by (job) (up{job=~"conclave.*"})
+          or on () absent(up{job=~"conclave.*"})
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no scrape targets for {{ or $labels.job "Conclave" }}.
+          action: Check that the members exist and that service discovery finds them.
+
       - alert: ConclaveFrequentElections
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~"conclave.*"}[15m])) > 4
         for: 5m

@@ -69,6 +69,24 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
 
+  - name: ConclaveNoTargets
+    interval: 1m
+    input_series:
+      - {series: 'up{job="conclave-bad", instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="conclave-good", instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="conclave-good", instance="b"}', values: _x7 1x23}
+    promql_expr_test:
+      - expr: &no_targets count by (job) (last_over_time(ALERTS{alertname="ConclaveNoTargets", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
+
+  - name: ConclaveNoTargets without any job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="other"}', values: 1x30}
+    promql_expr_test:
+      - {expr: *no_targets, eval_time: 30m, exp_samples: [{labels: '{}', value: 1}]}
+
   - name: ConclaveFrequentElections
     interval: 1m
     input_series:
