@@ -4,16 +4,19 @@
 
 #include <spdlog/logger.h>
 #include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <ctime>
+#include <filesystem>
 #include <memory>
 #include <vector>
 
 #include "base/json_string.h"
+#include "base/log_files.h"
 
 namespace {
 
@@ -22,7 +25,34 @@ constexpr std::array<spdlog::level::level_enum, 6> kSpdlogLevels = {spdlog::leve
                                                                     spdlog::level::warn,     spdlog::level::err,
                                                                     spdlog::level::critical, spdlog::level::critical};
 
+struct LogFile {
+  std::string path;
+  std::shared_ptr<spdlog::sinks::dist_sink_mt> sink = std::make_shared<spdlog::sinks::dist_sink_mt>();
+
+  Status open() const {
+    try {
+      const auto file = std::make_shared<spdlog::sinks::basic_file_sink_st>(path);
+      file->set_pattern("%v");
+      sink->set_sinks({file});
+      return {};
+    } catch (const spdlog::spdlog_ex& error) {
+      return fail(Code::kInvalidArgument, "cannot open log output \"" + path + "\": " + error.what());
+    }
+  }
+};
+
+std::vector<std::string> split_outputs(std::string_view rest) {
+  std::vector<std::string> outputs;
+  while (!rest.empty()) {
+    const std::string_view output = rest.substr(0, rest.find(','));
+    rest.remove_prefix(std::min(rest.size(), output.size() + 1));
+    if (!output.empty()) outputs.emplace_back(output);
+  }
+  return outputs;
+}
+
 struct Logger {
+  std::vector<LogFile> files;
   LogLevel level = LogLevel::kWarn;
   bool json = false;
   spdlog::logger sinks{"conclave", std::make_shared<spdlog::sinks::stderr_sink_mt>()};
@@ -102,28 +132,41 @@ void log(LogLevel level, std::string_view message, std::initializer_list<LogFiel
                     spdlog::string_view_t(format(current.json, level, message, fields)));
 }
 
+std::vector<std::string> log_files(const LogOptions& options) {
+  std::vector<std::string> files = split_outputs(options.outputs);
+  std::erase_if(files, [](const std::string& output) { return output == "stderr" || output == "stdout"; });
+  return files;
+}
+
+void reopen_log_files() {
+  for (const LogFile& file : logger().files) {
+    // Pipes and devices are not rotated, and opening one can block.
+    if (std::error_code ignored; std::filesystem::is_other(file.path, ignored)) continue;
+    if (const Status opened = file.open(); !opened) {
+      log_error("cannot reopen a log file; the previous one stays in use", {{"error", opened.error().message}});
+    }
+  }
+}
+
 Status open_log(const LogOptions& options) {
   std::vector<spdlog::sink_ptr> sinks;
-  std::string_view rest = options.outputs;
-  while (!rest.empty()) {
-    const std::string output(rest.substr(0, rest.find(',')));
-    rest.remove_prefix(std::min(rest.size(), output.size() + 1));
-    try {
-      if (output == "stderr") {
-        sinks.push_back(std::make_shared<spdlog::sinks::stderr_sink_mt>());
-      } else if (output == "stdout") {
-        sinks.push_back(std::make_shared<spdlog::sinks::stdout_sink_mt>());
-      } else if (!output.empty()) {
-        sinks.push_back(std::make_shared<spdlog::sinks::basic_file_sink_mt>(output));
-      }
-    } catch (const spdlog::spdlog_ex& error) {
-      return fail(Code::kInvalidArgument, "cannot open log output \"" + output + "\": " + error.what());
+  std::vector<LogFile> files;
+  for (const std::string& output : split_outputs(options.outputs)) {
+    if (output == "stderr") {
+      sinks.push_back(std::make_shared<spdlog::sinks::stderr_sink_mt>());
+    } else if (output == "stdout") {
+      sinks.push_back(std::make_shared<spdlog::sinks::stdout_sink_mt>());
+    } else {
+      files.push_back({.path = output});
+      TRY(files.back().open());
+      sinks.push_back(files.back().sink);
     }
   }
   if (sinks.empty()) return fail(Code::kInvalidArgument, "no log output given");
   Logger& current = logger();
   current.level = options.level;
   current.json = options.json;
+  current.files = std::move(files);
   current.sinks.sinks() = std::move(sinks);
   current.pass_lines_through();
   return {};

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "cmd/check_command.h"
 #include "cmd/descriptors.h"
 #include "cmd/etcd_files.h"
 #include "cmd/protobuf_log.h"
@@ -18,9 +19,8 @@ extern char** environ;
 
 namespace {
 
-// What the flags alone do not tell.
+// What the flags alone do not tell. `conclave check` runs this too, so it must not write.
 Status check_flags(config::Parsed& parsed) {
-  TRY(refuse_etcd_directory(parsed.options, parsed.warnings));
   std::error_code ignored;
   if (!std::filesystem::exists(parsed.options.data_dir + "/CURRENT", ignored)) {
     return config::check_first_start(parsed.options, config::addresses_of, parsed.warnings);
@@ -35,7 +35,8 @@ Status check_flags(config::Parsed& parsed) {
 
 int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "snapshot") return snapshot_command(argc, argv);
-  auto parsed = config::parse(argc, argv, environ);
+  const bool only_check = argc > 1 && std::string_view(argv[1]) == "check";
+  auto parsed = only_check ? config::parse(argc - 1, argv + 1, environ) : config::parse(argc, argv, environ);
   if (!parsed) {
     std::fprintf(stderr, "conclave: %s\n", parsed.error().message.c_str());
     return 1;
@@ -44,7 +45,10 @@ int main(int argc, char** argv) {
     std::fputs(parsed->print->c_str(), stdout);
     return 0;
   }
-  if (auto checked = check_flags(*parsed); !checked) {
+  if (only_check) return check_command(*parsed, check_flags);
+  Status checked = refuse_etcd_directory(parsed->options, parsed->warnings);
+  if (checked) checked = check_flags(*parsed);
+  if (!checked) {
     std::fprintf(stderr, "conclave: %s\n", checked.error().message.c_str());
     return 1;
   }

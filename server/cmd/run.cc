@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "base/log.h"
+#include "base/log_files.h"
 #include "base/thread.h"
 #include "base/world.h"
 #include "cmd/access_control.h"
@@ -126,7 +127,10 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   bool serving = false;
   const auto wait = [&](const timespec& timeout) {
     signal = sigtimedwait(&signals, nullptr, &timeout);
-    if (signal == SIGHUP) log_info("ignoring SIGHUP; send SIGTERM to stop the member");
+    if (signal == SIGHUP) {
+      reopen_log_files();  // the audit log notices a rotation by itself
+      log_info("received SIGHUP, which reopens the log files; send SIGTERM to stop the member");
+    }
     check_data();
   };
   const auto is_over = [&] { return signal == SIGTERM || signal == SIGINT || end.error(); };

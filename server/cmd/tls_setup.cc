@@ -38,7 +38,7 @@ bool has_secure_peer(const config::Options& options) {
 
 }  // namespace
 
-Result<http::TlsOptions> client_tls(const config::Options& options) {
+Result<http::TlsOptions> client_tls(const config::Options& options, AutoTls auto_tls) {
   TRY(http::openssl_cipher_list(options.cipher_suites));  // also when no port uses TLS
   http::TlsOptions to = common_tls(options);
   to.cert_file = options.cert_file;
@@ -47,7 +47,7 @@ Result<http::TlsOptions> client_tls(const config::Options& options) {
   to.crl_file = options.client_crl_file;
   to.allowed_hostnames = options.client_cert_allowed_hostnames;
   to.client_cert_auth = options.client_cert_auth;
-  if (options.cert_file.empty() && options.auto_tls) {
+  if (options.cert_file.empty() && options.auto_tls && auto_tls == AutoTls::kGenerate) {
     TRY(use_self_signed(options, "client",
                         {&options.listen_client_urls, &options.listen_client_http_urls, &options.advertise_client_urls},
                         to));
@@ -55,10 +55,12 @@ Result<http::TlsOptions> client_tls(const config::Options& options) {
   return to;
 }
 
-Result<std::shared_ptr<http::Tls>> load_peer_tls(const config::Options& options) {
+Result<std::shared_ptr<http::Tls>> load_peer_tls(const config::Options& options, AutoTls auto_tls) {
   http::TlsOptions to = common_tls(options);
   if (options.peer_cert_file.empty() && options.peer_auto_tls) {
-    TRY(use_self_signed(options, "peer", {&options.listen_peer_urls, &options.initial_advertise_peer_urls}, to));
+    if (auto_tls == AutoTls::kGenerate) {
+      TRY(use_self_signed(options, "peer", {&options.listen_peer_urls, &options.initial_advertise_peer_urls}, to));
+    }
     to.verify_servers = false;
     return http::Tls::load(std::move(to));
   }

@@ -1,14 +1,18 @@
-"""flags_test.py PROGRAM: the effect of --config-file and of the keepalive, socket and learner flags."""
+"""flags_test.py PROGRAM: the effect of --config-file and of the keepalive, socket, log, size and learner flags."""
 import errno
+import signal
 import socket
 import struct
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 
+from accounts import call
+from cluster import eventually
 from http2 import ACK, GOAWAY, PING, Http2, field, frame
 from ports import reserve_port
-from server import Server
+from server import Server, b64
 
 ENHANCE_YOUR_CALM = 11
 
@@ -73,6 +77,30 @@ class Flags(unittest.TestCase):
                     except OSError as error:
                         result = error.errno
                     self.assertEqual(result, expected, flags)
+
+    def test_log_files_can_be_rotated(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        log, audit = directory / "log", directory / "audit"
+        server = self.start(f"--log-outputs={log}", f"--audit-log={audit}")
+        old_log, old_audit = log.rename(directory / "log.1"), audit.rename(directory / "audit.1")
+        log.mkdir()
+        server.process.send_signal(signal.SIGHUP)
+        eventually(lambda: "cannot reopen a log file" in old_log.read_text(), 10, "an error in the previous file")
+        log.rmdir()
+        server.process.send_signal(signal.SIGHUP)
+        eventually(lambda: log.read_text().startswith('{"level"'), 10, "a new log file")
+        call(server, "auth/role/add", name="rotated")
+        self.assertEqual(server.kill(signal.SIGTERM), 0)
+        self.assertEqual(["stopping" in path.read_text() for path in (old_log, log)], [False, True])
+        self.assertEqual(["rotated" in path.read_text() for path in (old_audit, audit)], [False, True])
+
+    def test_the_cap_on_writes_is_reported(self):
+        cap = 16 << 20
+        server = self.start(f"--max-request-bytes={2 * cap}")
+        self.assertIn(f"writes are capped at {cap} bytes", server.log())
+        for size, error in ((cap - 1024, None), (cap, "etcdserver: request is too large")):
+            response = server.post("/v3/kv/put", {"key": b64("k"), "value": b64(bytes(size))}, timeout=60)[1]
+            self.assertEqual(response.get("message"), error)
 
     def test_max_learners(self):
         for limit, flags in ((0, ["--max-learners=0"]), (1, []), (3, ["--max-learners=3"])):

@@ -43,7 +43,7 @@ class Operations(unittest.TestCase):
     def test_keeps_running_after_sighup(self):
         with server_with() as server:
             server.process.send_signal(signal.SIGHUP)
-            eventually(lambda: "ignoring SIGHUP" in server.log() or server.fate(), 5, "the signal is handled")
+            eventually(lambda: "received SIGHUP" in server.log() or server.fate(), 5, "the signal is handled")
             self.assertEqual(put(server, "key", "value")[0], 200)
             self.assertEqual(server.kill(signal.SIGTERM), 0)
 
