@@ -1,6 +1,6 @@
 """The wires between members, each direction by itself: what a member dials it says over its own connections, so
-holding those of one sender to one receiver is a partition in one direction. A reverse connection carries the
-opposite direction, so a cut of either holds it; inside TLS it cannot be recognized.
+holding those of one sender to one receiver is a partition in one direction. A reverse connection counts for
+the direction of its frames; inside TLS it cannot be recognized.
 
 Every member advertises the port of its proxy as its peer URL. Who dials is looked up in /proc: the owner of the
 socket at the other end. That works for any protocol and tells a member that was started anew from its former life.
@@ -123,26 +123,23 @@ class Wires:
             if not sender:
                 return  # gone already
             first = await reader.read(CHUNK_BYTES)
-            links = [(sender, receiver)]
-            if first.startswith(HELLO_MAGIC) and first.startswith(KIND_REVERSE, KIND_OFFSET):
-                links.append((receiver, sender))
+            reverse = first.startswith(HELLO_MAGIC) and first.startswith(KIND_REVERSE, KIND_OFFSET)
+            link = (receiver, sender) if reverse else (sender, receiver)
             task = asyncio.current_task()
-            for link in links:
-                self.tasks.setdefault(link, set()).add(task)
+            self.tasks.setdefault(link, set()).add(task)
             try:
-                await self.wait_open(links)
+                await self.event(link).wait()
                 up_reader, up = await asyncio.open_connection("127.0.0.1", to_port)
                 up.write(first)
-                pumps = [asyncio.ensure_future(self.pump(links, reader, up)),
-                         asyncio.ensure_future(self.pump(links, up_reader, writer))]
+                pumps = [asyncio.ensure_future(self.pump(link, reader, up)),
+                         asyncio.ensure_future(self.pump(link, up_reader, writer))]
                 try:
                     await asyncio.wait(pumps, return_when=asyncio.FIRST_COMPLETED)
                 finally:
                     for pump in pumps:
                         pump.cancel()
             finally:
-                for link in links:
-                    self.tasks[link].discard(task)
+                self.tasks[link].discard(task)
         except (OSError, asyncio.CancelledError):
             pass
         finally:
@@ -150,17 +147,13 @@ class Wires:
                 if end:
                     end.transport.abort()
 
-    async def wait_open(self, links):
-        for link in links:
-            await self.event(link).wait()
-
-    async def pump(self, links, reader, writer):
+    async def pump(self, link, reader, writer):
         try:
             while data := await reader.read(CHUNK_BYTES):
-                await self.wait_open(links)
+                await self.event(link).wait()
                 writer.write(data)
                 await writer.drain()
-            await self.wait_open(links)
+            await self.event(link).wait()
         except OSError:
             pass
 
