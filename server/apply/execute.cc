@@ -72,6 +72,14 @@ Status check_alarms(const Batch& batch, const Entry& entry) {
   return {};
 }
 
+// A restore can start close to the last revision. Earlier releases abort instead of applying these entries, so the
+// refusal needs no new entry version.
+Status check_revision_limit(const Batch& batch, const Entry& entry) {
+  if (batch.writer.revision() < mvcc::kMainMax) return {};
+  if (!entry.has_put() && !entry.has_delete_range() && !entry.has_txn() && !entry.has_lease_revoke()) return {};
+  return fail(Code::kFailedPrecondition, "etcdserver: the revision has reached its limit; copy the keys to a new cluster with `conclavectl export` and `import`");
+}
+
 Reply compact(Batch& batch, const etcdserverpb::CompactionRequest& request) {
   if (request.revision() <= batch.writer.compacted()) return refuse(Code::kOutOfRange, mvcc::kErrorCompacted);
   if (request.revision() > batch.writer.revision()) return refuse(Code::kOutOfRange, mvcc::kErrorFutureRevision);
@@ -151,6 +159,7 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
     if (expiry) batch.revocations_refused.push_back(entry.lease_revoke().id());
     return refuse(allowed.error());
   }
+  if (Status fits = check_revision_limit(batch, entry); !fits) return refuse(fits.error());
   Context context{.writer = batch.writer, .leases = batch.leases, .answer_wanted = answer_wanted};
   switch (entry.command_case()) {
     case Entry::kPut:

@@ -5,8 +5,8 @@
 namespace lease {
 namespace {
 
-// A TTL of 9e9 seconds is about 285 years; added to an uptime it still fits into 63 bits of nanoseconds, which end at
-// 292.
+// A TTL of 9e9 seconds is about 285 years; 63 bits of nanoseconds end at 292, so adding an uptime can overflow.
+Time deadline_after(Time now, Time left) { return std::min(now, Time::max() - left) + left; }
 Time seconds(int64_t count) { return std::chrono::seconds(count); }
 Time first_checkpoint(int64_t ttl) { return seconds(ttl) / 5 * 2; }
 Time checkpoint_interval(int64_t ttl) { return std::max<Time>(seconds(1), seconds(ttl) / 10); }
@@ -22,7 +22,7 @@ void Deadlines::rebuild(const std::vector<Info>& leases, Time now) {
     bool checkpointed = info.remaining > 0;
     Time left = seconds(checkpointed ? info.remaining : info.ttl);
     Time next = checkpointed ? checkpoint_interval(info.ttl) : first_checkpoint(info.ttl);
-    add(info.id, info.ttl, now + left, now + next, checkpointed);
+    add(info.id, info.ttl, deadline_after(now, left), now + next, checkpointed);
   }
 }
 
@@ -39,7 +39,7 @@ void Deadlines::forget_all() {
 
 void Deadlines::granted(int64_t id, int64_t ttl, Time now) {
   MutexLock lock(mutex_);
-  add(id, ttl, now + seconds(ttl), now + first_checkpoint(ttl), false);
+  add(id, ttl, deadline_after(now, seconds(ttl)), now + first_checkpoint(ttl), false);
 }
 
 void Deadlines::add(int64_t id, int64_t ttl, Time deadline, Time next_checkpoint, bool checkpointed) {
@@ -80,7 +80,7 @@ bool Deadlines::renew_at_once(int64_t id, int64_t ttl, Time now) {
 
 // Another thread may have renewed it with a later `now`, and been told so.
 void Deadlines::renew(int64_t id, Lease& lease, Time now) {
-  lease.deadline = std::max(lease.deadline, now + seconds(lease.ttl));
+  lease.deadline = std::max(lease.deadline, deadline_after(now, seconds(lease.ttl)));
   lease.next_checkpoint = std::max(lease.next_checkpoint, now + first_checkpoint(lease.ttl));
   if (lease.checkpointed) {
     lease.reset_wanted = true;

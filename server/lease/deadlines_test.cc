@@ -362,5 +362,14 @@ TEST(Deadlines, AgreesWithAModel) {
   }
 }
 
+TEST(Deadlines, TheLongestTtlDoesNotOverflowAfterYearsOfUptime) {
+  const Time now = std::chrono::years(8);
+  Deadlines deadlines;
+  deadlines.rebuild({{.id = 1, .ttl = kTtlMaxSeconds, .remaining = 0}}, now);
+  deadlines.granted(2, kTtlMaxSeconds, now);
+  EXPECT_TRUE(deadlines.renew(2, now));
+  EXPECT_TRUE(deadlines.expired(now + 1h, kAll).empty());
+}
+
 }  // namespace
 }  // namespace lease

@@ -48,6 +48,13 @@ void MemberOf::on_other_folder() { failure_.stop({Code::kFailedPrecondition, oth
 // which it has voted and acknowledged what it has forgotten. But a second voter joins while there is no majority
 // without it.
 void MemberOf::describe_cluster(Network::Question question, std::function<void(Bytes)> answer) {
+  // Earlier releases accepted peer URLs that do not fit into a handshake.
+  answer = [send = std::move(answer)](Bytes description) {
+    constexpr size_t kDescriptionBytesMax = 1'000'000;
+    if (description.size() <= kDescriptionBytesMax) return send(std::move(description));
+    log_warn("the member list is too long to send to a joining member; shorten the peer URLs with `conclavectl member update`");
+    send({});
+  };
   if (question == Network::Question::kLocalView) {
     return loop_->member_lists([this, answer = std::move(answer)](std::vector<MemberList> lists) {
       answer(encode(LocalView{cluster_id(), member_id(), std::move(lists)}));

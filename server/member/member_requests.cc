@@ -70,7 +70,7 @@ void MemberOf::linearize(std::function<void(Status)> done) {
   auto later = [this, done, began = world_.clock.monotonic()](Status status) {
     if (!status) meters_.read_indexes_failed.add();
     if (world_.clock.monotonic() - began > options_.election_timeout) meters_.slow_read_indexes.add();
-    reads_->push([done, status] { done(status); });
+    if (!reads_->push([done, status] { done(status); })) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
   };
   if (loop_->read_index(std::move(later))) return;
   meters_.read_indexes_failed.add();

@@ -122,7 +122,7 @@ Status StepReader::history(int64_t from, int64_t to, const std::function<bool(st
   if (from > to) return {};
   EventBatch batch;
   bool go_on = true;
-  TRY(view_->scan(row_id({from, 0}), row_id({to + 1, 0}), false, [&](const store::RowView& row) {
+  TRY(view_->scan(row_id({from, 0}), row_id_after(to), false, [&](const store::RowView& row) {
     const int64_t revision = revision_of(row.id).main;
     if (revision != batch.revision) {
       if (!batch.events.empty()) go_on = visit(std::exchange(batch, {}));

@@ -42,7 +42,7 @@ class SizeEstimate {
     int64_t keys = state_->keys;
     const int64_t each = state_->store.size_bytes / std::max<int64_t>(keys, 1);
     if (keys * each <= kSmallReadBytes) return true;
-    if (request.limit() > 0 && request.limit() * each <= kSmallReadBytes) return true;
+    if (request.limit() > 0 && std::min(request.limit(), keys) * each <= kSmallReadBytes) return true;
     RangeRequest count;
     count.set_key(request.key());
     count.set_range_end(request.range_end());

@@ -86,5 +86,19 @@ TEST(Snapshot, TakesNoMoreMemoryThanAChunk) {
   EXPECT_LT(largest, kChunkBytes + 2000);
 }
 
+TEST(Snapshot, LeaseIdsMayHaveAnyValue) {
+  MemoryDisk disk;
+  const test::Content content{.manifest = test::some_manifest(), .leases = {{.id = INT64_MIN}, {.id = -1}, {.id = INT64_MAX}}, .rows = {}, .bytes = {}};
+  ASSERT_TRUE(test::write(disk, kPath, content));
+  ASSERT_TRUE(test::read_and_compare(disk, kPath, content));
+}
+
+TEST(Snapshot, AnOversizedMemberListIsAnError) {
+  MemoryDisk disk;
+  const auto writer = Writer::create(disk, kPath, {.membership = Bytes(kBlobBytesMax + 1, 'x')});
+  ASSERT_FALSE(writer);
+  EXPECT_THAT(writer.error().message, HasSubstr("member update"));
+}
+
 }  // namespace
 }  // namespace snapshot

@@ -5,7 +5,6 @@
 // thread.
 #pragma once
 
-#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -61,8 +60,8 @@ class Reader final : public Source {
   uint64_t offset_ = 0;
   uint32_t crc_ = 0;
   Counts seen_;
-  int64_t last_lease_ = std::numeric_limits<int64_t>::min();
-  int64_t last_row_ = std::numeric_limits<int64_t>::min();
+  std::optional<int64_t> last_lease_;
+  std::optional<int64_t> last_row_;
 };
 
 }  // namespace snapshot

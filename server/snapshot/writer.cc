@@ -23,6 +23,9 @@ Result<std::unique_ptr<Writer>> Writer::stream(Output output, const Manifest& ma
 }
 
 Status Writer::begin(const Manifest& manifest) {
+  if (manifest.membership.size() > kBlobBytesMax) {
+    return fail(Code::kFailedPrecondition, "the member list exceeds a snapshot's limit of 1 MiB; shorten the peer URLs with `conclavectl member update`");
+  }
   Bytes header;
   encode(manifest.auth.empty() ? Header{} : Header{.format = kAuthFormat, .oldest_reader = kAuthFormat}, header);
   TRY(write(as_bytes(header)));
@@ -38,7 +41,7 @@ void Writer::begin_entry(ChunkType type) {
 
 void Writer::add(const Lease& lease) {
   begin_entry(ChunkType::kLeases);
-  CHECK(lease.id > last_lease_, lease.id, last_lease_);
+  CHECK(lease.id > last_lease_, lease.id, last_lease_.value_or(0));
   CHECK(counts_.rows == 0, counts_.rows);
   last_lease_ = lease.id;
   ++counts_.leases;
@@ -47,7 +50,7 @@ void Writer::add(const Lease& lease) {
 
 void Writer::add(const Row& row) {
   begin_entry(ChunkType::kRows);
-  CHECK(row.id > last_row_, row.id, last_row_);
+  CHECK(row.id > last_row_, row.id, last_row_.value_or(0));
   last_row_ = row.id;
   ++counts_.rows;
   encode(row, chunk_);

@@ -5,8 +5,8 @@
 #pragma once
 
 #include <functional>
-#include <limits>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/disk.h"
@@ -64,8 +64,8 @@ class Writer {
   Counts counts_;
   ChunkType type_ = ChunkType::kManifest;
   Bytes chunk_;  // with room for its header
-  int64_t last_lease_ = std::numeric_limits<int64_t>::min();
-  int64_t last_row_ = std::numeric_limits<int64_t>::min();
+  std::optional<int64_t> last_lease_;
+  std::optional<int64_t> last_row_;
 };
 
 }  // namespace snapshot

@@ -333,6 +333,11 @@ void GrpcCall::queue_body(Piece piece) {
 }
 
 void GrpcCall::add_body(Piece piece) {
+  if (!gateway_ && piece.view().empty()) oversized_ = true;
+  if (oversized_) {
+    if (stream_ != nullptr) stream_->finish({});  // end() sets the error
+    return;
+  }
   if (is_stream() || !headed_) count(kCallSent);  // a unary response may have several parts
   queue_body(std::move(piece));
   if (headed_) return connection_->resume(*this);
@@ -344,6 +349,9 @@ void GrpcCall::add_body(Piece piece) {
 
 // After what is queued. Without anything queued or sent it is all in one frame.
 void GrpcCall::end(Status outcome) {
+  if (oversized_) {
+    outcome = fail(Code::kResourceExhausted, "grpc: trying to send message larger than max (more than " + std::to_string(kGrpcMessageBytesMax) + ")");
+  }
   outcome_ = std::move(outcome);
   count(handled_as(*outcome_));
   wanted_.store(false, std::memory_order_release);

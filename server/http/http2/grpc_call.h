@@ -155,6 +155,7 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
 
   // The answer.
   bool headed_ = false;
+  bool oversized_ = false;  // a response was too large to encode: nothing may follow it, and the call fails
   bool response_started_ = false;
   std::vector<Piece> body_;
   size_t body_first_ = 0;   // pieces before it are taken

@@ -85,6 +85,7 @@ struct PartsEncoder::State {
   Codec codec = Codec::kJson;
   std::string bytes;
   json::PartsWriter writer;
+  bool oversized = false;  // for gRPC; the result is then empty, as with grpc::append()
 };
 
 PartsEncoder::PartsEncoder(Codec codec) : state_(std::make_unique<State>()) { state_->codec = codec; }
@@ -96,12 +97,12 @@ PartsEncoder::~PartsEncoder() = default;
 void PartsEncoder::add(const Message& part) {
   if (divisible()) return state_->writer.add(state_->bytes, part);
   if (state_->bytes.empty()) state_->bytes.resize(grpc::kPrefixBytes);
-  const bool appended = part.AppendToString(&state_->bytes);
-  CHECK(appended);
+  if (!part.AppendToString(&state_->bytes)) state_->oversized = true;
 }
 
 void PartsEncoder::close() {
   if (divisible()) return state_->writer.close(state_->bytes);
+  if (state_->oversized || size() > kGrpcMessageBytesMax + grpc::kPrefixBytes) return state_->bytes.clear();
   if (state_->bytes.empty()) state_->bytes.resize(grpc::kPrefixBytes);
   grpc::write_prefix(state_->bytes.data(), state_->bytes.size() - grpc::kPrefixBytes);
 }

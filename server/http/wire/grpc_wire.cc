@@ -23,6 +23,7 @@ void write_prefix(char* to, size_t length) {
 
 void append(std::string& out, const google::protobuf::Message& message) {
   const size_t size = message.ByteSizeLong();
+  if (size > INT32_MAX) return;
   const size_t at = out.size();
   out.resize(at + kPrefixBytes + size);
   write_prefix(out.data() + at, size);

@@ -26,7 +26,7 @@ Result<Prefix> read_prefix(std::string_view bytes);
 // Writes the prefix of an uncompressed message of `length` over the kPrefixBytes at `to`.
 void write_prefix(char* to, size_t length);
 
-// Appends the message with its prefix.
+// Appends the message with its prefix, or nothing if it exceeds protobuf's limit of 2 GiB.
 void append(std::string& out, const google::protobuf::Message& message);
 
 // "10S", "1H", "5m" (minutes are M, milliseconds m). Nullopt: it is none.

@@ -60,6 +60,23 @@ bool has_url_of(const ReconfigView& view, const MembershipChange& change) {
   return false;
 }
 
+// The member list must fit into a snapshot's manifest and, several times, into a peer handshake. A list that is too
+// long already may still shrink.
+Status check_url_bytes(const ReconfigView& view, const MembershipChange& change) {
+  constexpr size_t kUrlBytesMax = 64 << 10;
+  size_t before = 0;
+  size_t after = 0;
+  for (const std::string& url : change.peer_urls()) after += url.size();
+  for (const apply::Member& member : view.members) {
+    for (const std::string& url : member.peer_urls) {
+      before += url.size();
+      if (member.id != change.id()) after += url.size();
+    }
+  }
+  if (after <= std::max(before, kUrlBytesMax)) return {};
+  return ::fail(Code::kInvalidArgument, "etcdserver: the peer URLs of all members together would exceed 64 KiB");
+}
+
 Status check_add(const ReconfigView& view, const MembershipChange& change) {
   if (change.id() == raft::kNobody) return ::fail(Code::kInvalidArgument, kErrorNoMemberId);
   if (has_url_of(view, change)) return ::fail(Code::kFailedPrecondition, apply::kErrorPeerUrlExists);
@@ -111,6 +128,7 @@ Status check_promote(const ReconfigView& view, const MembershipChange& change) {
 }  // namespace
 
 Status check_reconfig(const MembershipChange& change, const ReconfigView& view) {
+  TRY(check_url_bytes(view, change));
   switch (change.kind()) {
     case MembershipChange::ADD:
       return check_add(view, change);

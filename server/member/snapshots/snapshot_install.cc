@@ -99,7 +99,7 @@ Status SnapshotInstall::write_some() {
 
 Status SnapshotInstall::write(store::WriteTxn& txn) {
   const uint64_t bytes_max = std::min(kTxnBytesMax, wal_bytes_max() / 8);
-  const int64_t end = mvcc::row_id({manifest().revision + 1, 0});
+  const int64_t end = mvcc::row_id_after(manifest().revision);
   for (uint64_t bytes = 0; bytes < bytes_max;) {
     if (next_lease_ < chunk_.leases.size()) {
       const snapshot::Lease& lease = chunk_.leases[next_lease_++];

@@ -39,7 +39,7 @@ Result<std::unique_ptr<StoreCopy>> StoreCopy::begin(Clock& clock, std::shared_pt
                                           ", but the snapshot was requested at index " + std::to_string(index_min));
   }
   copy->manifest_ = manifest_of(meta, cluster_id);
-  copy->end_row_ = mvcc::row_id({meta.revision + 1, 0});
+  copy->end_row_ = mvcc::row_id_after(meta.revision);
   copy->applied_seen_ = meta.applied_index;
   return copy;
 }

@@ -4,7 +4,6 @@
 #include <functional>
 #include <vector>
 
-#include "base/check.h"
 #include "member/runtime/options.h"
 #include "member/runtime/stage.h"
 
@@ -13,7 +12,7 @@ namespace member {
 class ReadStage final : public Stage {
  public:
   ReadStage() : inbox_(*this, kCallsWaitingMax) {}
-  void push(std::function<void()> read) { CHECK(inbox_.push(std::move(read)), "reads"); }
+  [[nodiscard]] bool push(std::function<void()> read) { return inbox_.push(std::move(read)); }  // false: full
   Time step() override {
     inbox_.drain(reads_);
     for (const auto& read : reads_) read();
