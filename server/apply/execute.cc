@@ -77,7 +77,9 @@ Status check_alarms(const Batch& batch, const Entry& entry) {
 Status check_revision_limit(const Batch& batch, const Entry& entry) {
   if (batch.writer.revision() < mvcc::kMainMax) return {};
   if (!entry.has_put() && !entry.has_delete_range() && !entry.has_txn() && !entry.has_lease_revoke()) return {};
-  return fail(Code::kFailedPrecondition, "etcdserver: the revision has reached its limit; copy the keys to a new cluster with `conclavectl export` and `import`");
+  return fail(Code::kFailedPrecondition,
+              "etcdserver: the revision has reached its limit; copy the keys to a new cluster with `conclavectl "
+              "export` and `import`");
 }
 
 Reply compact(Batch& batch, const etcdserverpb::CompactionRequest& request) {

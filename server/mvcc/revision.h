@@ -23,7 +23,9 @@ inline constexpr int64_t kMainMax = (int64_t{1} << (63 - kSubBits)) - 1;
 
 constexpr store::RowId row_id(Revision r) { return (r.main << kSubBits) | r.sub; }
 // The exclusive end of the rows up to revision `main`. No row has the largest ID (apply::kChangesMax).
-constexpr store::RowId row_id_after(int64_t main) { return main < kMainMax ? row_id({main + 1, 0}) : row_id({kMainMax, kSubMax}); }
+constexpr store::RowId row_id_after(int64_t main) {
+  return main < kMainMax ? row_id({main + 1, 0}) : row_id({kMainMax, kSubMax});
+}
 constexpr Revision revision_of(store::RowId id) { return {id >> kSubBits, id & kSubMax}; }
 
 }  // namespace mvcc

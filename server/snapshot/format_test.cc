@@ -88,7 +88,10 @@ TEST(Snapshot, TakesNoMoreMemoryThanAChunk) {
 
 TEST(Snapshot, LeaseIdsMayHaveAnyValue) {
   MemoryDisk disk;
-  const test::Content content{.manifest = test::some_manifest(), .leases = {{.id = INT64_MIN}, {.id = -1}, {.id = INT64_MAX}}, .rows = {}, .bytes = {}};
+  const test::Content content{.manifest = test::some_manifest(),
+                              .leases = {{.id = INT64_MIN}, {.id = -1}, {.id = INT64_MAX}},
+                              .rows = {},
+                              .bytes = {}};
   ASSERT_TRUE(test::write(disk, kPath, content));
   ASSERT_TRUE(test::read_and_compare(disk, kPath, content));
 }

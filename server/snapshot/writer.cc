@@ -24,7 +24,9 @@ Result<std::unique_ptr<Writer>> Writer::stream(Output output, const Manifest& ma
 
 Status Writer::begin(const Manifest& manifest) {
   if (manifest.membership.size() > kBlobBytesMax) {
-    return fail(Code::kFailedPrecondition, "the member list exceeds a snapshot's limit of 1 MiB; shorten the peer URLs with `conclavectl member update`");
+    return fail(
+        Code::kFailedPrecondition,
+        "the member list exceeds a snapshot's limit of 1 MiB; shorten the peer URLs with `conclavectl member update`");
   }
   Bytes header;
   encode(manifest.auth.empty() ? Header{} : Header{.format = kAuthFormat, .oldest_reader = kAuthFormat}, header);

@@ -350,7 +350,8 @@ void GrpcCall::add_body(Piece piece) {
 // After what is queued. Without anything queued or sent it is all in one frame.
 void GrpcCall::end(Status outcome) {
   if (oversized_) {
-    outcome = fail(Code::kResourceExhausted, "grpc: trying to send message larger than max (more than " + std::to_string(kGrpcMessageBytesMax) + ")");
+    outcome = fail(Code::kResourceExhausted, "grpc: trying to send message larger than max (more than " +
+                                                 std::to_string(kGrpcMessageBytesMax) + ")");
   }
   outcome_ = std::move(outcome);
   count(handled_as(*outcome_));

@@ -376,6 +376,34 @@ TEST_F(GrpcTest, AWatchHearsWhatOthersHear) {
   for (const int32_t call : calls) EXPECT_EQ(client.finish(call).status(), "0");
 }
 
+TEST_F(GrpcTest, AResponseOverTwoGibibytesFailsItsCall) {
+  google::protobuf::Arena arena;  // lets the response hold one event many times
+  auto& huge = *static_cast<WatchResponse*>(WatchResponse::default_instance().New(&arena));
+  huge.add_events()->mutable_kv()->set_value(std::string(1 << 20, 'x'));
+  for (int i = 0; i < 2048; ++i) huge.mutable_events()->UnsafeArenaAddAllocated(huge.mutable_events(0));
+  const std::string text = "grpc: trying to send message larger than max (more than 2147483647)";
+  start();
+  GrpcClient client(url_);
+
+  const int32_t whole = client.begin("/etcdserverpb.KV/Txn", framed(TxnRequest()));
+  service_.take_txn().reply.send_now(huge);
+  expect_error(client.finish(whole), Code::kResourceExhausted, text);
+
+  const int32_t in_parts = client.begin("/etcdserverpb.KV/Txn", framed(TxnRequest()));
+  PartsEncoder encoder(Codec::kGrpc);
+  encoder.add(huge);
+  encoder.close();
+  service_.take_txn().reply.send_part(std::make_shared<Encoded>(Encoded{Codec::kGrpc, encoder.take()}), true);
+  expect_error(client.finish(in_parts), Code::kResourceExhausted, text);
+
+  const int32_t watch = client.begin(kWatch, framed(create("a")), false);
+  ASSERT_TRUE(client.has_messages(watch, 1));
+  service_.publish(huge);
+  service_.publish(WatchResponse());
+  EXPECT_EQ(client.finish(watch).message(), text);
+  EXPECT_EQ(client.answer(watch).messages().size(), 1U) << "no response follows the lost one";
+}
+
 TEST_F(GrpcTest, AStreamThatIsRefused) {
   start();
   GrpcClient client(url_);

@@ -177,13 +177,14 @@ size_t Service::txns_waiting() {
 }
 
 void Service::publish(const WatchResponse& response) {
-  const std::array<std::shared_ptr<const Encoded>, 2> encoded = {encode(Codec::kJson, response),
-                                                                 encode(Codec::kGrpc, response)};
+  std::array<std::shared_ptr<const Encoded>, 2> encoded;
   std::lock_guard lock(mutex_);
   for (const auto& queue : watches_) {
     {
       std::lock_guard queue_lock(queue->mutex);
-      queue->waiting.push_back(encoded[static_cast<size_t>(queue->stream->codec())]);
+      auto& form = encoded[static_cast<size_t>(queue->stream->codec())];
+      if (!form) form = encode(queue->stream->codec(), response);
+      queue->waiting.push_back(form);
     }
     queue->stream->wake();
   }
