@@ -32,6 +32,7 @@ COPY docker/secure-setup /usr/local/bin/conclave-secure-setup
 COPY --from=build /out/bin/ /usr/local/bin/
 # ETCD_* variables have the lowest precedence, so a flag or either kind of variable can override these defaults.
 ENV ETCD_DATA_DIR=/var/lib/conclave \
+    ETCD_AUTO_COMPACTION_BEFORE_QUOTA=true \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379 \
     ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380

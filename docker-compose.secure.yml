@@ -15,6 +15,7 @@ x-environment: &environment
   ETCD_INITIAL_CLUSTER: conclave1=https://conclave1:2380,conclave2=https://conclave2:2380,conclave3=https://conclave3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
   ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
+  ETCD_AUTO_COMPACTION_BEFORE_QUOTA: "true"
   ETCD_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_LISTEN_METRICS_URLS: http://127.0.0.1:2381  # for the health check

@@ -15,6 +15,7 @@ x-environment: &environment
   ETCD_INITIAL_CLUSTER: conclave1=http://conclave1:2380,conclave2=http://conclave2:2380,conclave3=http://conclave3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
   ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
+  ETCD_AUTO_COMPACTION_BEFORE_QUOTA: "true"
   ETCD_METRICS: extensive  # request latency for the console's chart
 
 services:

@@ -12,6 +12,7 @@ namespace {
 constexpr double kSlowSyncSeconds = 0.010;
 constexpr double kSyncsForPercentile = 100;
 constexpr double kQuotaWarningShare = 0.8;
+constexpr double kUnlimitedQuotaBytes = 9e18;  // a disabled quota is reported as the largest 64-bit integer
 constexpr double kFreeDiskBytesMin = 256e6;
 constexpr double kReclaimableBytesMin = 100e6;
 constexpr double kDaySeconds = 86400;
@@ -71,6 +72,19 @@ std::vector<std::string> open_listener_reasons(const Survey& survey, const Membe
   return reasons;
 }
 
+void check_other_history(const std::string& name, const MetricsPage& metrics, Findings& out) {
+  const double files = metrics.value("conclave_backup_other_history_files").value_or(0);
+  if (files <= 0) return;
+  const std::string backups = rounded(files) + (files == 1 ? " backup" : " backups") + " of another history";
+  if (metrics.value("conclave_backup_store_is_empty") > 0) {
+    out.push_back({Severity::kCritical, name + " has an empty store, but its backup directory holds " + backups,
+                   "Check --data-dir, or restore a backup; see docs/backup.md."});
+  } else {
+    out.push_back({Severity::kWarning, name + ": " + backups + (files == 1 ? " is" : " are") + " never pruned",
+                   "If data is missing, restore a backup; see docs/backup.md. Otherwise move or delete these files."});
+  }
+}
+
 }  // namespace
 
 Findings check_disk_latency(const Survey& survey) {
@@ -92,6 +106,7 @@ Findings check_disk_latency(const Survey& survey) {
 Findings check_space(const Survey& survey) {
   std::string summary = "no member reports its size";
   double largest = -1;
+  std::vector<std::string> unprotected;
   Findings findings = check_metrics(survey, [&](const std::string& name, const MetricsPage& metrics, Findings& out) {
     const double size = metrics.value("etcd_mvcc_db_total_size_in_bytes").value_or(0);
     const double in_use = metrics.value("etcd_mvcc_db_total_size_in_use_in_bytes").value_or(size);
@@ -101,10 +116,14 @@ Findings check_space(const Survey& survey) {
     const std::string usage = size_text(used) + (quota > 0 ? " of the " + size_text(quota) + " quota" : "") + " in use";
     if (used > largest) summary = usage;
     largest = std::max(largest, used);
+    const auto compacts = metrics.value("conclave_auto_compaction_before_quota");
+    if (compacts == 0 && quota < kUnlimitedQuotaBytes) unprotected.push_back(name);
     if (quota > 0 && used > kQuotaWarningShare * quota) {
       out.push_back(
           {Severity::kWarning, name + ": " + usage,
-           "Run conclavectl compaction and set --auto-compaction-retention, or raise --quota-backend-bytes."});
+           compacts == 1
+               ? "Delete unneeded keys, or raise --quota-backend-bytes."
+               : "Run conclavectl compaction and set --auto-compaction-retention, or raise --quota-backend-bytes."});
     }
     if (size - in_use > std::max(in_use, kReclaimableBytesMin)) {
       out.push_back({Severity::kWarning,
@@ -119,7 +138,13 @@ Findings check_space(const Survey& survey) {
                      "Free disk space. Installing a snapshot needs twice the size of the database."});
     }
   });
-  return or_summary(std::move(findings), {largest < 0 ? Severity::kUnknown : Severity::kOk, summary});
+  findings = or_summary(std::move(findings), {largest < 0 ? Severity::kUnknown : Severity::kOk, summary});
+  if (!unprotected.empty()) {
+    findings.push_back({Severity::kWarning,
+                        join(unprotected, ", ") + ": history can fill the quota and stop all writes",
+                        "Set --auto-compaction-before-quota; see docs/maintenance.md."});
+  }
+  return findings;
 }
 
 Findings check_certificates(const Survey& survey) {
@@ -187,6 +212,7 @@ Findings check_backups(const Survey& survey) {
     summary = {Severity::kUnknown, "etcd does not report backups"};
   double newest = 0;
   Findings findings = check_metrics(survey, [&](const std::string& name, const MetricsPage& metrics, Findings& out) {
+    check_other_history(name, metrics, out);
     const auto last = metrics.value("conclave_backup_last_success_timestamp_seconds");
     if (!last) return;
     const double interval = metrics.value("conclave_backup_interval_seconds").value_or(0);

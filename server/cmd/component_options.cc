@@ -51,6 +51,7 @@ member::Options member_options(const config::Options& from) {
   to.auth_token_ttl = from.auth_token_ttl;
   to.auto_compaction = {static_cast<member::AutoCompaction::Mode>(from.auto_compaction.mode),
                         from.auto_compaction.period, from.auto_compaction.revisions};
+  to.compact_before_quota = from.auto_compaction_before_quota;
   if (from.initial_corrupt_check) {
     using AtStart = member::RowChecks::AtStart;
     to.row_checks.at_start = *from.initial_corrupt_check ? AtStart::kBeforeServing : AtStart::kOff;

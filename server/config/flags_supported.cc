@@ -254,6 +254,9 @@ std::vector<Flag> make_flags_supported() {
               draft.auto_compaction_retention = value;
               return true;  // what is legal depends on the mode: checks.cc
             }),
+      works(kHistory, "auto-compaction-before-quota", Kind::kSwitch, "false",
+            "Compact the oldest history when the database nears its quota, whatever the retention.", "",
+            store_switch(&Options::auto_compaction_before_quota)),
       works(kHistory, "watch-progress-notify-interval", Kind::kDuration, "10m0s",
             "Interval between progress notifications for idle watches that request them.", "a duration from 100ms",
             store_progress_interval),

@@ -93,6 +93,7 @@ struct Options {
   uint32_t max_txn_ops = 128;
   uint32_t max_concurrent_streams = 16'384;  // open calls of one HTTP/2 connection
   AutoCompaction auto_compaction;
+  bool auto_compaction_before_quota = false;
   std::chrono::nanoseconds watch_progress_notify_interval = std::chrono::minutes(10);
 
   uint64_t cache_bytes = uint64_t{64} * 1024 * 1024;  // all caches together

@@ -25,6 +25,10 @@ Time MemberOf::housekeeping(Time now) {
   watch_space(now);
   clear_alarms_of_removed_members();
   if (raft.role == raft::Role::kLeader && !hash_check_->is_diverged()) compact_automatically(now);
+  if (options_.compact_before_quota && !hash_check_->is_diverged()) {
+    const int64_t alarm_bytes = has_space_alarm() ? space_recovery_.needed_bytes(now) : 0;
+    if (quota_compactor_.step(now, raft.role == raft::Role::kLeader, alarm_bytes)) return now;
+  }
   return now + (announced_.load() ? kHousekeepingEvery : kSoon);
 }
 

@@ -215,6 +215,7 @@ void MemberOf::build_stages() {
       .slices_below_bytes = options_.checkpoint_from_bytes,
       .applied = [this](AppliedNote note) { loop_->applied(std::move(note)); },
       .checkpoint_needed = [this] { checkpoint_->wake(); },
+      .urgent_compaction_bytes = options_.compact_before_quota ? options_.quota_bytes / 5 * 4 : INT64_MAX,
   });
   checkpoint_.emplace(CheckpointStage::Parts{
       .clock = world_.clock,

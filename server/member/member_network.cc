@@ -52,7 +52,9 @@ void MemberOf::describe_cluster(Network::Question question, std::function<void(B
   answer = [send = std::move(answer)](Bytes description) {
     constexpr size_t kDescriptionBytesMax = 1'000'000;
     if (description.size() <= kDescriptionBytesMax) return send(std::move(description));
-    log_warn("the member list is too long to send to a joining member; shorten the peer URLs with `conclavectl member update`");
+    log_warn(
+        "the member list is too long to send to a joining member; shorten the peer URLs with `conclavectl member "
+        "update`");
     send({});
   };
   if (question == Network::Question::kLocalView) {

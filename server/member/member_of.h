@@ -28,6 +28,7 @@
 #include "member/stages/apply_stage.h"
 #include "member/stages/checkpoint_stage.h"
 #include "member/stages/compactor.h"
+#include "member/stages/quota_compactor.h"
 #include "member/stages/read_stage.h"
 #include "member/stages/space_recovery.h"
 #include "member/stages/watch_stage.h"
@@ -158,6 +159,9 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<SnapshotSwitch> switch_;
   std::optional<HashCheck> hash_check_;
   Compactor compactor_;
+  QuotaCompactor quota_compactor_{options_.quota_bytes, active_, [this](conclavepb::Entry command, Done done) {
+                                    propose(std::move(command), std::move(done));
+                                  }};
   SpaceRecovery space_recovery_{options_.quota_bytes};
   std::deque<StageThread> threads_;
   std::atomic<uint64_t> next_request_{1};

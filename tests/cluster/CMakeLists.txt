@@ -57,6 +57,7 @@ set(CONCLAVE_TEST_HOLDS 200 CACHE STRING "Lock acquisitions per process in proce
 set(worker $<TARGET_FILE:lock_worker>)
 process_test(lock_contend lock EXCLUSIVE contend ${server} ${worker} ${CONCLAVE_TEST_HOLDS})
 process_test(lock_killed lock killed ${server} ${worker} 3)
+process_test(lock_quota lock_quota ${server})
 conclave_long_test(long_lock_contend ${python} ${here}/lock_test.py contend ${server} ${worker} 1000)
 
 # Cluster faults, as NAME:ROUNDS. The long form uses the script's default number of rounds.

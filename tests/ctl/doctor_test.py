@@ -65,6 +65,14 @@ class RealMembers(unittest.TestCase):
             self.assertNotIn("member remove", quorum)
             self.assertIn("cannot inspect the cluster", Ctl([first]).fails(2, "doctor", "--command-timeout=200ms"))
 
+    def test_history_that_can_fill_the_quota(self):
+        with Cluster(SERVER, 1, flags=["--auto-compaction-retention=1h"]) as cluster:
+            self.assertRegex(doctor(cluster)["space"],
+                             "warning: m0: history can fill the quota .* -> Set --auto-compaction-before-quota")
+        for flag in ("--auto-compaction-before-quota", "--quota-backend-bytes=-1"):
+            with Cluster(SERVER, 1, flags=[flag]) as cluster:
+                self.assertNotIn("history", doctor(cluster)["space"])
+
     def test_quota_alarm(self):
         with Cluster(SERVER, 1, flags=states.QUOTA_FLAGS) as cluster:
             (member,) = cluster

@@ -49,6 +49,7 @@ struct Options {
   int64_t quota_bytes = 2LL << 30;     // of the database, without its free pages
   uint64_t cache_bytes = 64ULL << 20;  // all caches together
   AutoCompaction auto_compaction;
+  bool compact_before_quota = false;
   std::chrono::nanoseconds slow_apply_from = std::chrono::milliseconds(100);
   RowChecks row_checks;
   int index_load_threads = 0;  // that read the store while the key index is built; the simulator allows none

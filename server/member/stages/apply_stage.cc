@@ -14,6 +14,7 @@ namespace {
 constexpr Time kSliceRetry = std::chrono::milliseconds(5);
 constexpr size_t kRunsMax = 100'000;  // raft hands out far less before it hears that something is applied
 constexpr size_t kGivingMax = 1'000;  // clients that ask for it at a time
+constexpr int kUrgentSlicesMax = 64;  // between two batches
 
 }  // namespace
 
@@ -49,7 +50,14 @@ Time ApplyStage::step() {
     return kWhenWoken;
   }
   if (slices_again_.exchange(false)) more_slices_ = true;
+  if (compaction_goes_first()) {
+    --urgent_slices_left_;
+    slice();
+    return kNow;
+  }
   if (!waiting_.empty()) {
+    bytes_before_batch_ = parts_.applier.store().stats().size_in_use_bytes;
+    urgent_slices_left_ = kUrgentSlicesMax;
     if (const Time retry = apply_batch(); retry != kNow) return retry;
   }
   if (!giving_.empty() && !checkpoint_is_behind()) {
@@ -59,6 +67,13 @@ Time ApplyStage::step() {
   if (more_slices_ && !checkpoint_is_behind()) return slice();
   if (!waiting_.empty()) return kNow;
   return more_slices_ || !giving_.empty() ? parts_.clock.monotonic() + kSliceRetry : kWhenWoken;
+}
+
+// One slice per batch does not keep up with large batches, as under heavy load or while a member catches up.
+bool ApplyStage::compaction_goes_first() const {
+  const store::Store& store = parts_.applier.store();
+  return urgent_slices_left_ > 0 && more_slices_ && store.meta().compaction_finished < store.meta().compacted &&
+         store.stats().size_in_use_bytes > std::max(bytes_before_batch_, parts_.urgent_compaction_bytes);
 }
 
 void ApplyStage::take(Work& work) {

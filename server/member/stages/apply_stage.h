@@ -48,6 +48,8 @@ class ApplyStage final : public Stage {
     uint64_t slices_below_bytes = 0;           // of the -wal (checkpoint_from_bytes)
     std::function<void(AppliedNote)> applied;  // to the loop
     std::function<void()> checkpoint_needed;   // wakes the checkpoint stage
+    // From this size in use, a running compaction reclaims what a batch added before the next batch is applied.
+    int64_t urgent_compaction_bytes = INT64_MAX;
   };
   explicit ApplyStage(Parts parts);
 
@@ -77,6 +79,7 @@ class ApplyStage final : public Stage {
   void take(Work& work);
   Time apply_batch();
   Time slice();
+  bool compaction_goes_first() const;
   void give_back_slice();
   bool checkpoint_is_behind() const { return parts_.applier.store().stats().wal_bytes >= parts_.slices_below_bytes; }
   void answer(std::vector<apply::Outcome> outcomes);
@@ -91,6 +94,8 @@ class ApplyStage final : public Stage {
   std::vector<LogEntry> batch_;
   bool more_slices_ = true;  // a compaction may be left from before the start
   std::atomic<bool> slices_again_{false};
+  int64_t bytes_before_batch_ = 0;
+  int urgent_slices_left_ = 0;
   bool full_told_ = false;
 };
 

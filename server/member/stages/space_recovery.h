@@ -30,12 +30,19 @@ class SpaceRecovery {
   // Call it regularly. True if, for kSettleTime, there was room for a tenth of the quota and for the refused writes.
   bool recovered(int64_t used_bytes, Time now) {
     MutexLock lock(mutex_);
-    const bool enough = quota_bytes_ - used_bytes >= std::max(quota_bytes_ / 10, recently_refused(now));
+    const bool enough = quota_bytes_ - used_bytes >= needed(now);
     enough_since_ = enough ? std::optional(enough_since_.value_or(now)) : std::nullopt;
     return enough && now - enough_since_.value_or(now) >= kSettleTime;
   }
 
+  // The free space that recovered() waits for.
+  int64_t needed_bytes(Time now) {
+    MutexLock lock(mutex_);
+    return needed(now);
+  }
+
  private:
+  int64_t needed(Time now) const REQUIRES(mutex_) { return std::max(quota_bytes_ / 10, recently_refused(now)); }
   int64_t recently_refused(Time now) const REQUIRES(mutex_) {
     return now - refused_at_ < kRefusalMemory ? refused_bytes_ : 0;
   }

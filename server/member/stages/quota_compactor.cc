@@ -1,0 +1,77 @@
+#include "member/stages/quota_compactor.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+
+namespace member {
+namespace {
+
+constexpr Time kQuotaCompactionRetry = std::chrono::seconds(1);
+
+}  // namespace
+
+bool QuotaCompactor::step(Time now, bool is_leader, int64_t alarm_bytes) {
+  if (proposing_ || (failing_ && now < last_attempt_ + kQuotaCompactionRetry)) return false;
+  // No compaction makes room for a write that is larger than the quota.
+  const Result<bool> more = plan(is_leader, alarm_bytes < quota_bytes_ ? alarm_bytes : quota_bytes_ / 10);
+  if (!more) report(more.error());
+  if (more && *more) return true;
+  last_attempt_ = now;
+  return false;
+}
+
+Result<bool> QuotaCompactor::plan(bool is_leader, int64_t alarm_bytes) {
+  const auto free_bytes = [this] { return quota_bytes_ - data_.store()->stats().size_in_use_bytes; };
+  // The scan starts early, so that it is complete when it is needed.
+  if (free_bytes() > std::max(quota_bytes_ / 3, alarm_bytes)) return false;
+  TRY_ASSIGN(const bool compacting, is_compacting());
+  const int64_t free = free_bytes();
+  const int64_t headroom = quota_bytes_ / 4;
+  TRY_ASSIGN(const bool scanned, scan_.advance(*data_.reader(), headroom + 2 * std::max<int64_t>(-free, 0)));
+  if (!scanned) return true;
+  // The size is misleading until the last compaction's rows are gone, which a backup can delay.
+  if (compacting) return false;
+
+  const int64_t history = scan_.reclaimable_bytes();
+  const int64_t worthwhile = quota_bytes_ / 100;  // or a store full of live data would be compacted after every write
+  const int64_t margin = is_leader ? free : free + free / 4;  // followers wait, so that usually one member proposes
+  const bool nears_quota = margin <= headroom && history >= std::max(margin, worthwhile);
+  const bool keeps_alarm = free < alarm_bytes && history >= std::min(alarm_bytes - free, worthwhile);
+  if (history > 0 && (nears_quota || keeps_alarm)) compact(scan_.revision_reclaiming(history / 2), quota_bytes_ - free);
+  return false;
+}
+
+Result<bool> QuotaCompactor::is_compacting() const {
+  const auto store = data_.store();
+  TRY_ASSIGN(const auto txn, store->read());
+  return txn->meta().compaction_finished < txn->meta().compacted;
+}
+
+void QuotaCompactor::compact(int64_t revision, int64_t used_bytes) {
+  conclavepb::Entry command;
+  command.set_internal(true);
+  command.mutable_compaction()->set_revision(revision);
+  const int64_t kept = data_.published().revision - revision;
+  proposing_ = true;
+  propose_(std::move(command), [this, revision, kept, used_bytes](const Result<apply::Message>& done) {
+    if (done) {
+      log_info("compacted the oldest history to stay below the quota", {{"revision", revision},
+                                                                        {"revisions_kept", kept},
+                                                                        {"size_in_use_bytes", used_bytes},
+                                                                        {"quota_bytes", quota_bytes_}});
+      failing_ = false;
+    } else {
+      report(done.error());
+    }
+    proposing_ = false;
+  });
+}
+
+// Logs the first failure of a series. Being overtaken by another compaction is not a failure.
+void QuotaCompactor::report(const Error& error) {
+  if (error.message == mvcc::kErrorCompacted || failing_.exchange(true)) return;
+  log_warn("cannot compact the oldest history to stay below the quota; retrying", {{"error", error.message}});
+}
+
+}  // namespace member

@@ -1,0 +1,39 @@
+"""lock_quota_test.py PROGRAM: with the Compose settings, lock traffic of ten times the quota never fails."""
+import itertools
+import sys
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from accounts import call
+from cluster import Cluster
+from compose_settings import compose_flags
+from server import b64
+
+QUOTA, NAME_BYTES, CLIENTS = 2 << 20, 8000, 4
+LOCKS = 10 * QUOTA // (2 * NAME_BYTES * CLIENTS) + 1  # per client; each stores its key and a tombstone
+PAUSE_SECONDS = 0.04  # members check their size every 100 ms, and must not fill this tiny quota in between
+
+
+def lock_and_unlock(cluster):
+    lease = call(cluster.leader(), "lease/grant", TTL=3600)["ID"]
+    for order, member in zip(range(LOCKS), itertools.cycle(cluster)):
+        held = call(member, "lock/lock", name=b64(f"orders/{order}".ljust(NAME_BYTES)), lease=lease)
+        call(member, "lock/unlock", key=held["key"])
+        time.sleep(PAUSE_SECONDS)
+
+
+class LockQuota(unittest.TestCase):
+    def test_no_lock_fails(self):
+        flags = [*compose_flags(), f"--quota-backend-bytes={QUOTA}", "--election-timeout=3000"]
+        with Cluster(PROGRAM, flags=flags) as cluster, ThreadPoolExecutor(CLIENTS) as pool:
+            list(pool.map(lock_and_unlock, [cluster] * CLIENTS))
+            self.assertEqual(int(cluster.leader().read("x")["header"]["revision"]), 1 + 2 * LOCKS * CLIENTS)
+            logs = "".join(member.log() for member in cluster)
+            self.assertIn("compacted the oldest history to stay below the quota", logs)
+            self.assertNotIn("is exhausted", logs)
+
+
+if __name__ == "__main__":
+    PROGRAM = sys.argv.pop(1)
+    unittest.main()

@@ -1,0 +1,49 @@
+// Extreme requests whose effects need several members. tests/security/extremes_test.py covers every request field.
+#include "sim/scenario.h"
+
+namespace sim {
+namespace {
+
+TEST(Extremes, ALaggingMemberReceivesAnyLeaseId) {
+  Scenario scenario({});
+  const size_t leader = scenario.await_leader();
+  const size_t lagging = scenario.follower(leader);
+  scenario.stop(lagging);
+  for (const int64_t id : {INT64_MIN, INT64_MAX}) {
+    scenario.must(leader, command::grant(id, lease::kTtlMaxSeconds));
+    scenario.must(leader, command::put(std::to_string(id), "v", id));
+  }
+  scenario.leave_behind(lagging);
+  scenario.start(lagging);
+  ASSERT_TRUE(scenario.await_equal());
+  EXPECT_GT(scenario.cluster.replacements(), 0U);
+  EXPECT_EQ(scenario.member(lagging).leases().key_count(INT64_MIN), 1U);
+  EXPECT_EQ(difference(scenario.member(leader), scenario.member(lagging)), "");
+}
+
+TEST(Extremes, TooManyWaitingReadsAreRefused) {
+  size_t responses = 0;
+  size_t refusals = 0;
+  Scenario scenario({});
+  const size_t node = scenario.follower(scenario.await_leader());
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.cut_off(node);
+  constexpr size_t kBurst = member::kCallsWaitingMax * 6 / 10;
+  for (int burst = 0; burst < 2; ++burst) {
+    for (size_t i = 0; i < kBurst; ++i) {
+      scenario.member(node).linearize([&](const Status& status) {
+        ++responses;
+        if (!status && status.error().message == member::kErrorTooManyRequests) ++refusals;
+      });
+    }
+    scenario.run_for(std::chrono::milliseconds(10));
+  }
+  scenario.cluster.pause(node);  // so that all reads time out in one step
+  scenario.run_for(std::chrono::seconds(10));
+  scenario.cluster.resume(node);
+  ASSERT_TRUE(scenario.until([&] { return responses == 2 * kBurst; }));
+  EXPECT_GT(refusals, 0U);
+}
+
+}  // namespace
+}  // namespace sim
