@@ -12,7 +12,6 @@ namespace {
 constexpr double kSlowSyncSeconds = 0.010;
 constexpr double kSyncsForPercentile = 100;
 constexpr double kQuotaWarningShare = 0.8;
-constexpr double kUnlimitedQuotaBytes = 9e18;  // a disabled quota is reported as the largest 64-bit integer
 constexpr double kFreeDiskBytesMin = 256e6;
 constexpr double kReclaimableBytesMin = 100e6;
 constexpr double kDaySeconds = 86400;
@@ -117,7 +116,7 @@ Findings check_space(const Survey& survey) {
     if (used > largest) summary = usage;
     largest = std::max(largest, used);
     const auto compacts = metrics.value("conclave_auto_compaction_before_quota");
-    if (compacts == 0 && quota < kUnlimitedQuotaBytes) unprotected.push_back(name);
+    if (compacts == 0 && quota > 0) unprotected.push_back(name);
     if (quota > 0 && used > kQuotaWarningShare * quota) {
       out.push_back(
           {Severity::kWarning, name + ": " + usage,

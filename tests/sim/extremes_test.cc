@@ -27,22 +27,18 @@ TEST(Extremes, TooManyWaitingReadsAreRefused) {
   Scenario scenario({});
   const size_t node = scenario.follower(scenario.await_leader());
   ASSERT_TRUE(scenario.await_equal());
-  scenario.cut_off(node);
-  constexpr size_t kBurst = member::kCallsWaitingMax * 6 / 10;
-  for (int burst = 0; burst < 2; ++burst) {
-    for (size_t i = 0; i < kBurst; ++i) {
-      scenario.member(node).linearize([&](const Status& status) {
-        ++responses;
-        if (!status && status.error().message == member::kErrorTooManyRequests) ++refusals;
-      });
-    }
-    scenario.run_for(std::chrono::milliseconds(10));
+  // Only the Raft loop runs. It queues a refusal for each read beyond its own limit, until the read stage is full.
+  member::Stage& loop = *scenario.member(node).stages().front();
+  constexpr size_t kReads = 2 * member::kCallsWaitingMax + 1000;
+  for (size_t i = 1; i <= kReads; ++i) {
+    scenario.member(node).linearize([&](const Status& status) {
+      ++responses;
+      if (!status && status.error().message == member::kErrorTooManyRequests) ++refusals;
+    });
+    if (i % 1000 == 0) loop.step();
   }
-  scenario.cluster.pause(node);  // so that all reads time out in one step
-  scenario.run_for(std::chrono::seconds(10));
-  scenario.cluster.resume(node);
-  ASSERT_TRUE(scenario.until([&] { return responses == 2 * kBurst; }));
-  EXPECT_GT(refusals, 0U);
+  EXPECT_EQ(refusals, 1000U);
+  EXPECT_TRUE(scenario.until([&] { return responses == kReads; }));
 }
 
 }  // namespace

@@ -135,12 +135,12 @@ TABLE = [
          "auto early = std::make_shared<std::unique_ptr<mvcc::Reader>>(active_.reader());\n"
          "  auto later = [this, done, early, began"),
         ("server/member/member_requests.cc",
-         "reads_->push([done, status] { done(status); });",
+         "reads_->push([done, status] { done(status); })",
          "reads_->push([this, done, status, early] {\n"
          "      opened_early_ = std::move(*early);\n"
          "      done(status);\n"
          "      opened_early_.reset();\n"
-         "    });"),
+         "    })"),
         ("server/member/member_of.h", "reader() override { return active_.reader(); }",
          "reader() override { return opened_early_ ? std::move(opened_early_) : active_.reader(); }\n"
          "  std::unique_ptr<mvcc::Reader> opened_early_;"),
@@ -272,7 +272,8 @@ TABLE = [
          "deadlines_.rebuild(table_.list(), now - std::chrono::seconds(2));"),
     ]),
     Mutation("lease_forgets_renewal", "a renewal does not move the deadline", MEMBER, [
-        ("server/lease/deadlines.cc", "  lease.deadline = std::max(lease.deadline, now + seconds(lease.ttl));\n", ""),
+        ("server/lease/deadlines.cc",
+         "  lease.deadline = std::max(lease.deadline, deadline_after(now, seconds(lease.ttl)));\n", ""),
     ]),
     # --- Watches and compaction
     Mutation("watch_joins_one_off", "a watch that caught up joins the tip one revision late", MEMBER, [

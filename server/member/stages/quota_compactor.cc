@@ -23,8 +23,8 @@ bool QuotaCompactor::step(Time now, bool is_leader, int64_t alarm_bytes) {
 
 Result<bool> QuotaCompactor::plan(bool is_leader, int64_t alarm_bytes) {
   const auto free_bytes = [this] { return quota_bytes_ - data_.store()->stats().size_in_use_bytes; };
-  // The scan starts early, so that it is complete when it is needed.
-  if (free_bytes() > std::max(quota_bytes_ / 3, alarm_bytes)) return false;
+  // The scan starts early, so that it is complete in time even if it is only as fast as the writes.
+  if (free_bytes() > std::max(quota_bytes_ / 2, alarm_bytes)) return false;
   TRY_ASSIGN(const bool compacting, is_compacting());
   const int64_t free = free_bytes();
   const int64_t headroom = quota_bytes_ / 4;
