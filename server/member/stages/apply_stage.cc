@@ -15,6 +15,8 @@ constexpr Time kSliceRetry = std::chrono::milliseconds(5);
 constexpr size_t kRunsMax = 100'000;  // raft hands out far less before it hears that something is applied
 constexpr size_t kGivingMax = 1'000;  // clients that ask for it at a time
 constexpr int kUrgentSlicesMax = 64;  // between two batches
+// Of a batch's growth. Above 1, to make up for the growth between two compactions.
+constexpr int64_t kUrgentReclaimFactor = 8;
 
 }  // namespace
 
@@ -56,9 +58,11 @@ Time ApplyStage::step() {
     return kNow;
   }
   if (!waiting_.empty()) {
-    bytes_before_batch_ = parts_.applier.store().stats().size_in_use_bytes;
-    urgent_slices_left_ = kUrgentSlicesMax;
+    const int64_t before = parts_.applier.store().stats().size_in_use_bytes;
     if (const Time retry = apply_batch(); retry != kNow) return retry;
+    const int64_t after = parts_.applier.store().stats().size_in_use_bytes;
+    urgent_goal_bytes_ = std::max(after - kUrgentReclaimFactor * (after - before), parts_.urgent_compaction_bytes);
+    urgent_slices_left_ = kUrgentSlicesMax;
   }
   if (!giving_.empty() && !checkpoint_is_behind()) {
     give_back_slice();
@@ -73,7 +77,7 @@ Time ApplyStage::step() {
 bool ApplyStage::compaction_goes_first() const {
   const store::Store& store = parts_.applier.store();
   return urgent_slices_left_ > 0 && more_slices_ && store.meta().compaction_finished < store.meta().compacted &&
-         store.stats().size_in_use_bytes > std::max(bytes_before_batch_, parts_.urgent_compaction_bytes);
+         store.stats().size_in_use_bytes > urgent_goal_bytes_;
 }
 
 void ApplyStage::take(Work& work) {

@@ -48,7 +48,7 @@ class ApplyStage final : public Stage {
     uint64_t slices_below_bytes = 0;           // of the -wal (checkpoint_from_bytes)
     std::function<void(AppliedNote)> applied;  // to the loop
     std::function<void()> checkpoint_needed;   // wakes the checkpoint stage
-    // From this size in use, a running compaction reclaims what a batch added before the next batch is applied.
+    // From this size in use, a running compaction reclaims more than a batch added before the next one is applied.
     int64_t urgent_compaction_bytes = INT64_MAX;
   };
   explicit ApplyStage(Parts parts);
@@ -94,7 +94,7 @@ class ApplyStage final : public Stage {
   std::vector<LogEntry> batch_;
   bool more_slices_ = true;  // a compaction may be left from before the start
   std::atomic<bool> slices_again_{false};
-  int64_t bytes_before_batch_ = 0;
+  int64_t urgent_goal_bytes_ = 0;
   int urgent_slices_left_ = 0;
   bool full_told_ = false;
 };
