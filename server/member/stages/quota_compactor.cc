@@ -14,32 +14,37 @@ constexpr Time kQuotaCompactionRetry = std::chrono::seconds(1);
 bool QuotaCompactor::step(Time now, bool is_leader, int64_t alarm_bytes) {
   if (proposing_ || (failing_ && now < last_attempt_ + kQuotaCompactionRetry)) return false;
   // No compaction makes room for a write that is larger than the quota.
-  const Result<bool> more = plan(is_leader, alarm_bytes < quota_bytes_ ? alarm_bytes : quota_bytes_ / 10);
-  if (!more) report(more.error());
-  if (more && *more) return true;
-  last_attempt_ = now;
-  return false;
+  const Result<bool> more = plan(now, is_leader, alarm_bytes < quota_bytes_ ? alarm_bytes : quota_bytes_ / 10);
+  if (!more) {
+    last_attempt_ = now;
+    report(more.error());
+  }
+  return more.value_or(false);
 }
 
-Result<bool> QuotaCompactor::plan(bool is_leader, int64_t alarm_bytes) {
+Result<bool> QuotaCompactor::plan(Time now, bool is_leader, int64_t alarm_bytes) {
   const auto free_bytes = [this] { return quota_bytes_ - data_.store()->stats().size_in_use_bytes; };
   // The scan starts early, so that it is complete in time even if it is only as fast as the writes.
   if (free_bytes() > std::max(quota_bytes_ / 2, alarm_bytes)) return false;
   TRY_ASSIGN(const bool compacting, is_compacting());
   const int64_t free = free_bytes();
   const int64_t headroom = quota_bytes_ / 4;
-  TRY_ASSIGN(const bool scanned, scan_.advance(*data_.reader(), headroom + 2 * std::max<int64_t>(-free, 0)));
-  if (!scanned) return true;
-  // The size is misleading until the last compaction's rows are gone, which a backup can delay.
-  if (compacting) return false;
-
+  const int64_t overdue = std::max<int64_t>(headroom - free, 0);
+  TRY_ASSIGN(const bool scanned, scan_.advance(*data_.reader(), headroom + 2 * overdue));
   const int64_t history = scan_.reclaimable_bytes();
+  if (!scanned && history < headroom) return true;
+  // The size is misleading until the last compaction's rows are gone, which a backup can delay.
+  if (compacting) return !scanned;
+
   const int64_t worthwhile = quota_bytes_ / 100;  // or a store full of live data would be compacted after every write
   const int64_t margin = is_leader ? free : free + free / 4;  // followers wait, so that usually one member proposes
   const bool nears_quota = margin <= headroom && history >= std::max(margin, worthwhile);
   const bool keeps_alarm = free < alarm_bytes && history >= std::min(alarm_bytes - free, worthwhile);
-  if (history > 0 && (nears_quota || keeps_alarm)) compact(scan_.revision_reclaiming(history / 2), quota_bytes_ - free);
-  return false;
+  if (history > 0 && (nears_quota || keeps_alarm)) {
+    last_attempt_ = now;
+    compact(scan_.revision_reclaiming(history / 2), quota_bytes_ - free);
+  }
+  return !scanned;
 }
 
 Result<bool> QuotaCompactor::is_compacting() const {

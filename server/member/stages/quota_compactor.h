@@ -1,8 +1,8 @@
 // --auto-compaction-before-quota: proposes a compaction of the oldest history when this member's store nears its quota.
 //
 // It compacts when at most a quarter of the quota is free and the history is at least as large as the free space. One
-// compaction reclaims half of the history, but only about an eighth of the quota. Every member runs it, because sizes
-// and quotas can differ, and one member's NOSPACE alarm stops all writes.
+// compaction reclaims up to half of the history, and aims at five eighths of the quota. Every member runs it, because
+// sizes and quotas can differ, and one member's NOSPACE alarm stops all writes.
 #pragma once
 
 #include <atomic>
@@ -27,7 +27,7 @@ class QuotaCompactor {
   bool step(Time now, bool is_leader, int64_t alarm_bytes);
 
  private:
-  Result<bool> plan(bool is_leader, int64_t alarm_bytes);
+  Result<bool> plan(Time now, bool is_leader, int64_t alarm_bytes);
   Result<bool> is_compacting() const;
   void compact(int64_t revision, int64_t used_bytes);
   void report(const Error& error);

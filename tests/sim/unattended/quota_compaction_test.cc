@@ -87,11 +87,11 @@ TEST_F(QuotaCompaction, KeepsUpWithLargeBatches) {
   begin(1);
   etcdserverpb::TxnRequest txn;
   for (int i = 0; i < 1000; ++i) *txn.add_success()->mutable_request_put() = command::put(std::to_string(i), "v").put();
-  scenario_->cluster.node(node_).machine->disk_speed.call_us = 8000;  // so that entries always wait to be applied
+  scenario_->cluster.node(node_).machine->disk_speed = {.call_us = 8000, .sync_us = 30'000};  // checkpoints lag
   std::deque<Answer<Result<apply::Message>>> in_flight;
   for (int i = 0; i < 250; ++i) {
     in_flight.push_back(scenario_->ask(node_, command::txn(txn)));
-    if (in_flight.size() < 3) continue;
+    if (in_flight.size() < 2) continue;
     ASSERT_TRUE(scenario_->until([&] { return in_flight.front()->has_value(); }));
     ASSERT_TRUE(scenario_->member(node_).alarms().empty()) << i;
     in_flight.pop_front();
