@@ -10,6 +10,7 @@
 #include "base/world.h"
 #include "cmd/access_control.h"
 #include "cmd/descriptors.h"
+#include "cmd/directory_checks.h"
 #include "cmd/etcd_files.h"
 #include "cmd/tls_setup.h"
 #include "tls/credentials.h"
@@ -139,6 +140,7 @@ int check_command(config::Parsed& parsed, Status (*check_flags)(config::Parsed&)
   if (own_data) {
     report.require(check_writable("--data-dir", options.data_dir, OutputKind::kDirectory));
     report.require(check_writable("--wal-dir", options.wal_dir, OutputKind::kDirectory));
+    report.require(check_directories(real_disk(), options));
   }
   if (report.failed()) return 1;
   std::cout << "the configuration is valid" << (own_data ? "\n" : "; migrate etcd's data before starting\n");

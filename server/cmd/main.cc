@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "cmd/check_command.h"
 #include "cmd/descriptors.h"
+#include "cmd/directory_checks.h"
 #include "cmd/etcd_files.h"
 #include "cmd/protobuf_log.h"
 #include "cmd/restore_command.h"
@@ -47,6 +48,7 @@ int main(int argc, char** argv) {
   }
   if (only_check) return check_command(*parsed, check_flags);
   Status checked = refuse_etcd_directory(parsed->options, parsed->warnings);
+  if (checked) checked = check_directories(real_disk(), parsed->options);
   if (checked) checked = check_flags(*parsed);
   if (!checked) {
     std::fprintf(stderr, "conclave: %s\n", checked.error().message.c_str());

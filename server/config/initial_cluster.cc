@@ -171,10 +171,11 @@ Status check_first_start(const Options& options, const Resolve& resolve, std::ve
   }
   if (options.existing) {
     if (options.initial_cluster.size() > 1) return {};
-    return refuse(
-        "--initial-cluster-state existing joins a running cluster, but --initial-cluster=" +
-        join(options.initial_cluster) +
-        " names no other member; add this member there first (member add), and list all members in --initial-cluster");
+    return refuse("--initial-cluster-state existing joins a running cluster, but --initial-cluster=" +
+                  join(options.initial_cluster) +
+                  " names no other member; add this member there first (member add), and list all members in "
+                  "--initial-cluster. If this member has run before, its data is missing from " +
+                  options.data_dir + ": correct --data-dir or restore a snapshot");
   }
   if (self->peer_urls == options.initial_advertise_peer_urls) return {};
   Comparison comparison(resolve);

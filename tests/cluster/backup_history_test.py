@@ -1,0 +1,85 @@
+"""backup_history_test.py CONCLAVE CONCLAVECTL: backups outlive a data directory that is lost, restored or rolled back."""
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+from accounts import call
+from cluster import eventually
+from member_states import metric
+from server import Server, b64
+from services_test import restore
+
+OTHER_FILES = "conclave_backup_other_history_files"
+
+
+class BackupHistory(unittest.TestCase):
+    def setUp(self):
+        self.server = Server(PROGRAM)
+        self.addCleanup(self.server.__exit__)
+        self.data, self.stale, self.backups = (Path(self.server.folder, name) for name in ("data", "stale", "backups"))
+        self.server.start()
+        self.server.kill(signal.SIGTERM)
+        shutil.copytree(self.data, self.stale)
+        self.server.flags = [f"--backup-dir={self.backups}", "--backup-interval=1s", "--backup-keep=2"]
+        self.run_backups(2, writes=5)
+        self.server.kill(signal.SIGTERM)
+        self.good = set(self.backups.glob("*.snap"))
+        self.assertGreaterEqual(len(self.good), 2)
+        shutil.rmtree(self.data)
+
+    def run_backups(self, count, writes=0):
+        self.server.start()
+        for _ in range(writes):
+            call(self.server, "kv/put", key=b64("k"))
+        target = self.server.log().count("backup saved") + count
+        eventually(lambda: self.server.log().count("backup saved") >= target, 60, "backups")
+
+    def assert_good_ones_are_kept(self):
+        self.assertLessEqual(self.good, set(self.backups.iterdir()))
+        self.assertEqual(metric(self.server, OTHER_FILES), len(self.good))
+        eventually(lambda: len(list(self.backups.glob("*.snap"))) == len(self.good) + 2, 10, "the new history is pruned")
+
+    def doctor(self):
+        return subprocess.run([CTL, f"--endpoints=127.0.0.1:{self.server.port}", "doctor"], capture_output=True, text=True,
+                              timeout=60, check=False)
+
+    def test_an_empty_store_is_reported(self):
+        self.run_backups(3)
+        self.assert_good_ones_are_kept()
+        self.assertIn("the store is empty, but --backup-dir holds backups of another history", self.server.log())
+        report = self.doctor()
+        self.assertEqual(report.returncode, 1)
+        self.assertIn("has an empty store", report.stdout)
+        for path in self.good:
+            path.unlink()
+        eventually(lambda: metric(self.server, OTHER_FILES) == 0, 30, "the finding ends")
+        self.assertNotIn("another history", self.doctor().stdout)
+
+    def test_an_empty_store_with_another_member_id_is_reported(self):
+        self.server.flags.append("--initial-cluster-token=other")
+        self.server.start()
+        self.assertIn("the store is empty", self.server.log())
+
+    def test_a_restore_keeps_the_later_backups(self):
+        self.assertEqual(restore(self.server, min(self.good)).returncode, 0)
+        self.run_backups(3, writes=1)
+        self.assert_good_ones_are_kept()
+        report = self.doctor().stdout
+        self.assertIn("another history", report)
+        self.assertNotIn("empty store", report)
+
+    def test_an_older_copy_keeps_them_after_it_has_overtaken_them(self):
+        self.stale.rename(self.data)
+        self.run_backups(1, writes=20)
+        self.server.kill(signal.SIGTERM)
+        self.run_backups(2)
+        self.assert_good_ones_are_kept()
+        self.assertEqual(self.server.log().count("the data directory is older than its newest backup"), 1)
+
+
+if __name__ == "__main__":
+    PROGRAM, CTL = sys.argv.pop(1), sys.argv.pop(1)
+    unittest.main()
