@@ -92,6 +92,7 @@ spec:
             - --initial-cluster=conclave-0=http://conclave-0.$(DOMAIN):2380,conclave-1=http://conclave-1.$(DOMAIN):2380,conclave-2=http://conclave-2.$(DOMAIN):2380
             - --initial-cluster-token=conclave-$(NAMESPACE)
             - --auto-compaction-retention=1h
+            - --auto-compaction-before-quota
             - --backup-dir=/var/lib/conclave/backups
             - --backup-interval=24h
             - --backup-keep=2
