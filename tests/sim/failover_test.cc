@@ -80,6 +80,10 @@ TEST_F(Failover, APowerLossTakesTheElectionTimeout) {
 TEST_F(Failover, ALinkThatIsResetRepeatedlyCausesNoElectionAndFailsNoRequest) {
   for (const bool pre_vote : {true, false}) {
     begin(3, 2, pre_vote);
+    // Until then, the leader's next entry may be a member's announcement instead of the put.
+    for (size_t node = 0; node < 3; ++node) {
+      ASSERT_TRUE(scenario->until([&] { return scenario->member(node).state().ready; }));
+    }
     for (uint64_t round = 0; round < 20; ++round) {
       const std::string key = "k" + std::to_string(round);
       const uint64_t last_index = scenario->member(leader).state().raft.last_index;
