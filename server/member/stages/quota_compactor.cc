@@ -29,8 +29,8 @@ Result<bool> QuotaCompactor::plan(Time now, bool is_leader, int64_t alarm_bytes)
   TRY_ASSIGN(const bool compacting, is_compacting());
   const int64_t free = free_bytes();
   const int64_t headroom = quota_bytes_ / 4;
-  const int64_t overdue = std::max<int64_t>(headroom - free, 0);
-  TRY_ASSIGN(const bool scanned, scan_.advance(*data_.reader(), headroom + 2 * overdue));
+  const int64_t wanted = headroom + 2 * std::max<int64_t>(headroom - free, 0);
+  TRY_ASSIGN(const bool scanned, scan_.advance(*data_.reader(), wanted));
   const int64_t history = scan_.reclaimable_bytes();
   if (!scanned && history < headroom) return true;
   // The size is misleading until the last compaction's rows are gone, which a backup can delay.
@@ -42,7 +42,7 @@ Result<bool> QuotaCompactor::plan(Time now, bool is_leader, int64_t alarm_bytes)
   const bool keeps_alarm = free < alarm_bytes && history >= std::min(alarm_bytes - free, worthwhile);
   if (history > 0 && (nears_quota || keeps_alarm)) {
     last_attempt_ = now;
-    compact(scan_.revision_reclaiming(history / 2), quota_bytes_ - free);
+    compact(scan_.revision_reclaiming(std::min(history, wanted) / 2), quota_bytes_ - free);
   }
   return !scanned;
 }
