@@ -10,6 +10,22 @@ namespace {
 
 constexpr std::uint64_t kLagEntriesMax = 5000;  // the members are not sampled at the same instant
 
+// All members that serve reads follow one leader, unless --force-new-cluster has split the cluster.
+bool has_two_leaders(const Survey& survey) {
+  std::set<std::uint64_t> leaders;
+  std::uint64_t cluster_id = 0;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.status || !found.read_error.empty()) continue;
+    leaders.insert(found.status->leader_id);
+    cluster_id = found.status->header.cluster_id;
+  }
+  for (const MemberSurvey& other : survey.other_endpoints) {
+    if (other.status && other.status->header.cluster_id == cluster_id) leaders.insert(other.status->leader_id);
+  }
+  leaders.erase(0);
+  return leaders.size() > 1;
+}
+
 Finding quorum_summary(const Survey& survey) {
   std::size_t voters = 0;
   std::size_t healthy = 0;
@@ -73,6 +89,11 @@ Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64
 }  // namespace
 
 Findings check_quorum(const Survey& survey) {
+  if (has_two_leaders(survey)) {
+    return {
+        {Severity::kCritical, "members with the same cluster ID follow different leaders",
+         "Run doctor again. If this persists, the cluster is split: see \"Force a new cluster\" in docs/backup.md."}};
+  }
   Findings findings = {quorum_summary(survey)};
   const bool has_quorum = findings[0].severity != Severity::kCritical;
   for (const MemberSurvey& found : survey.members) {

@@ -33,6 +33,11 @@ Status check_directories(Disk& disk, const config::Options& options) {
   }
   TRY(member::check_data_folder(disk, member_options(options)));
   TRY_ASSIGN(const bool initialized, disk.exists(options.data_dir + "/CURRENT"));
+  if (!initialized && options.force_new_cluster && options.initial_cluster.size() > 1) {
+    return fail(Code::kFailedPrecondition,
+                "--force-new-cluster: " + options.data_dir +
+                    " holds no data to continue from; set --data-dir to the surviving member's directory");
+  }
   const bool joins = options.existing && options.initial_cluster.size() > 1;  // and gets the data from the cluster
   if (initialized || joins) return {};
   for (const std::filesystem::path& path : adjacent_paths(disk, options.data_dir)) {

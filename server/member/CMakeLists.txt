@@ -9,7 +9,7 @@ conclave_library(member
           integrity/hash_check.cc integrity/hash_ledger.cc integrity/row_scans.cc
           backup/backup_directory.cc backup/backup_file.cc backup/backups.cc backup/other_histories.cc
           snapshots/snapshot_export.cc snapshots/store_copy.cc snapshots/restore_target.cc data/log_binding.cc
-          stages/history_scan.cc stages/quota_compactor.cc
+          stages/history_scan.cc stages/quota_compactor.cc data/forced_start.cc
   DEPS base api raft wal snapshot store mvcc lease watch apply metrics
   LIBS OpenSSL::Crypto absl::flat_hash_map)
 file(GLOB tests CONFIGURE_DEPENDS */*_test.cc)

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "member/consensus/raft_messages.h"
+#include "member/data/forced_start.h"
 #include "member/data/log_binding.h"
 #include "member/member_of.h"
 
@@ -81,7 +82,7 @@ Status MemberOf::open() {
   TRY_ASSIGN(const auto membership, apply::Members::parse(folder_.store->meta().membership));
   TRY(check_membership(membership));
   TRY(bind_log(world_.disk, options_));
-  if (options_.force_new_cluster) TRY(go_on_alone());
+  TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(), [this] { return go_on_alone(); }));
   build_stages();
   next_request_ = world_.random.next() | 1;
   lease_prefix_ = world_.random.next() >> 49;

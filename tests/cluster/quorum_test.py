@@ -53,6 +53,32 @@ def majority_survives_force_new_cluster(program):
         assert "kvs" not in forced.read("x")
 
 
+def forgotten_force_flag_splits_nothing(program):
+    with Cluster(program, 2) as cluster:
+        forced, lost = cluster
+
+        def members():
+            return forced.post("/v3/cluster/member/list", {})[1]["members"]
+
+        def restart(*flags):
+            forced.kill()
+            forced.flags = list(flags)
+            forced.start()
+            return len(members())
+
+        cluster.forget(lost)
+        assert restart("--force-new-cluster") == 1
+        added = cluster.make("", "existing")
+        added.initial = cluster.initial()
+        code, response = forced.post("/v3/cluster/member/add", {"peerURLs": [added.peer_url]}, timeout=15)
+        assert code == 200, response
+        added.start()
+        eventually(lambda: all("name" in member for member in members()), 15, "the member has joined")
+        assert restart("--force-new-cluster") == 2
+        assert "ignoring --force-new-cluster" in forced.log()
+        assert [restart(), restart("--force-new-cluster")] == [2, 1]
+
+
 def repeated_peer_url_is_refused(program):
     with Cluster(program, 1) as cluster:
         member = cluster.leader()
@@ -66,7 +92,8 @@ def repeated_peer_url_is_refused(program):
 
 def main():
     cases = {case.__name__: case for case in (txn_without_ranges_is_not_stale, added_member_restores_quorum,
-                                              majority_survives_force_new_cluster, repeated_peer_url_is_refused)}
+                                              majority_survives_force_new_cluster, forgotten_force_flag_splits_nothing,
+                                              repeated_peer_url_is_refused)}
     for name in sys.argv[2:] or cases:
         cases[name](sys.argv[1])
         print(f"{name}: ok", flush=True)

@@ -65,6 +65,17 @@ class RealMembers(unittest.TestCase):
             self.assertNotIn("member remove", quorum)
             self.assertIn("cannot inspect the cluster", Ctl([first]).fails(2, "doctor", "--command-timeout=200ms"))
 
+    def test_a_split_cluster(self):
+        with Cluster(SERVER, 3) as cluster:
+            forced, *majority = cluster
+            forced.kill()
+            forced.flags.append("--force-new-cluster")
+            forced.start()
+            for member in majority:
+                member.wait_ready()
+            for members in ([forced, *majority], [*majority, forced]):
+                self.assertRegex(doctor(members, code=1)["quorum"], "^critical: .* follow different leaders")
+
     def test_history_that_can_fill_the_quota(self):
         with Cluster(SERVER, 1, flags=["--auto-compaction-retention=1h"]) as cluster:
             self.assertRegex(doctor(cluster)["space"],

@@ -134,11 +134,6 @@ wal::Identity identity_of(const Options& options) { return found_new(options).id
 
 Result<Founding> found(const Options& options, const AskCluster& ask) {
   TRY(options.initial_cluster_legal);
-  if (options.force_new_cluster && options.initial_cluster.size() > 1) {
-    return ::fail(Code::kFailedPrecondition,
-                  "--force-new-cluster: " + options.data_dir +
-                      " holds no data to continue from; set --data-dir to the surviving member's directory");
-  }
   if (options.join_existing) return found_existing(options, ask);
   Founding founding = found_new(options);
   if (founding.identity.member_id == 0) {

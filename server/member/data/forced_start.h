@@ -1,0 +1,19 @@
+// Keeps a forgotten --force-new-cluster from splitting the rebuilt cluster at the member's next restart.
+// The empty file <data-dir>/FORCED exists from a forced start until the next start without the flag.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "apply/members.h"
+#include "base/disk.h"
+#include "member/runtime/options.h"
+
+namespace member {
+
+// Calls `drop_others` if the flag is set, unless other members have joined since it last took effect.
+Status apply_force_flag(Disk& disk, const Options& options, uint64_t own_id, const std::vector<apply::Member>& members,
+                        const std::function<Status()>& drop_others);
+
+}  // namespace member
