@@ -75,9 +75,16 @@ void check_other_history(const std::string& name, const MetricsPage& metrics, Fi
   const double files = metrics.value("conclave_backup_other_history_files").value_or(0);
   if (files <= 0) return;
   const std::string backups = rounded(files) + (files == 1 ? " backup" : " backups") + " of another history";
+  const double saved = metrics.value("conclave_backup_other_history_revision").value_or(0);
+  const double current = metrics.value("etcd_debugging_mvcc_current_revision").value_or(saved);
   if (metrics.value("conclave_backup_store_is_empty") > 0) {
     out.push_back({Severity::kCritical, name + " has an empty store, but its backup directory holds " + backups,
                    "Check --data-dir, or restore a backup; see docs/backup.md."});
+  } else if (saved > current) {
+    out.push_back({Severity::kCritical,
+                   name + " is at revision " + rounded(current) + ", but its backup of another history has revision " +
+                       rounded(saved),
+                   "Writes are missing. Check --data-dir, or restore that backup. If this is intended, move it away."});
   } else {
     out.push_back({Severity::kWarning, name + ": " + backups + (files == 1 ? " is" : " are") + " never pruned",
                    "If data is missing, restore a backup; see docs/backup.md. Otherwise move or delete these files."});

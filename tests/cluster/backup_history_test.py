@@ -53,6 +53,9 @@ class BackupHistory(unittest.TestCase):
         report = self.doctor()
         self.assertEqual(report.returncode, 1)
         self.assertIn("has an empty store", report.stdout)
+        call(self.server, "kv/put", key=b64("reconnected"))
+        eventually(lambda: metric(self.server, "conclave_backup_store_is_empty") == 0, 30, "the write is noticed")
+        self.assertRegex(self.doctor().stdout, "critical .* is at revision 2, but its backup .* has revision 6")
         for path in self.good:
             path.unlink()
         eventually(lambda: metric(self.server, OTHER_FILES) == 0, 30, "the finding ends")
@@ -64,12 +67,12 @@ class BackupHistory(unittest.TestCase):
         self.assertIn("the store is empty", self.server.log())
 
     def test_a_restore_keeps_the_later_backups(self):
-        self.assertEqual(restore(self.server, min(self.good)).returncode, 0)
+        self.assertEqual(restore(self.server, min(self.good), "--bump-revision=99", "--mark-compacted").returncode, 0)
         self.run_backups(3, writes=1)
         self.assert_good_ones_are_kept()
         report = self.doctor().stdout
         self.assertIn("another history", report)
-        self.assertNotIn("empty store", report)
+        self.assertNotIn("critical", report)
 
     def test_an_older_copy_keeps_them_after_it_has_overtaken_them(self):
         self.stale.rename(self.data)

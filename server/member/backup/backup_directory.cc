@@ -47,10 +47,10 @@ std::optional<BackupDirectory::Entry> parse_backup_name(const std::string& name)
   return backup_name(entry) == name ? std::optional(entry) : std::nullopt;
 }
 
-Result<uint64_t> backup_log_index(Disk& disk, const std::string& path) {
+Result<snapshot::Manifest> backup_manifest(Disk& disk, const std::string& path) {
   TRY_ASSIGN(const uint64_t bytes, check_saved(disk, path, SavedHash::kIgnored));
   TRY_ASSIGN(const auto reader, snapshot::Reader::open(disk, path, bytes));
-  return reader->manifest().index;
+  return reader->manifest();
 }
 
 }  // namespace
@@ -66,9 +66,9 @@ Status BackupDirectory::choose_history(uint64_t last_index) {
   }
   TRY_ASSIGN(const auto entries, list());
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
-    const auto index = backup_log_index(disk_, path_of(*entry));
-    if (!index) continue;
-    if (*index > last_index) {
+    const auto manifest = backup_manifest(disk_, path_of(*entry));
+    if (!manifest) continue;
+    if (manifest->index > last_index) {
       log_error("the data directory is older than its newest backup; restore the backup if writes are missing",
                 {{"file", path_of(*entry)}});
       ++history_;
@@ -116,6 +116,15 @@ Result<size_t> BackupDirectory::count_other_histories(const std::vector<uint64_t
     return entry.member_id == member_id_ ? entry.history != history_
                                          : std::ranges::count(members, entry.member_id) == 0;
   }));
+}
+
+int64_t BackupDirectory::highest_other_revision() const {
+  int64_t highest = 0;
+  for (const Entry& entry : list_all().value_or(std::vector<Entry>())) {
+    if (entry.member_id != member_id_ || entry.history == history_) continue;
+    if (const auto manifest = backup_manifest(disk_, path_of(entry))) highest = std::max(highest, manifest->revision);
+  }
+  return highest;
 }
 
 Result<BackupDirectory::Entry> BackupDirectory::publish(std::chrono::seconds time) {

@@ -35,6 +35,7 @@ class BackupDirectory {
   Result<std::vector<Entry>> list() const;  // this history, oldest first
   // This member's backups of other histories, and all backups of IDs that are not in `members`.
   Result<size_t> count_other_histories(const std::vector<uint64_t>& members) const;
+  int64_t highest_other_revision() const;  // in this member's readable backups of other histories; 0 without any
   std::string path_of(const Entry& entry) const;
   std::string temporary_path() const;
   // Durably gives the temporary file its final name.

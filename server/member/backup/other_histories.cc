@@ -21,6 +21,8 @@ OtherHistories::OtherHistories(const BackupDirectory& directory, Member& member,
       member_(member),
       files_(metrics.level("conclave_backup_other_history_files",
                            "Backups in --backup-dir that belong to another history and are never deleted.")),
+      revision_(metrics.level("conclave_backup_other_history_revision",
+                              "Highest revision in this member's backups of another history.")),
       store_is_empty_(metrics.level("conclave_backup_store_is_empty",
                                     "1 if such backups exist and this store has never had a key, user or role.")) {}
 
@@ -36,6 +38,9 @@ void OtherHistories::refresh(Time now) {
               {{"data_dir", member_.options().data_dir}, {"files", *files}});
   } else if (*files > 0 && files_.value() == 0) {
     log_warn("--backup-dir holds backups of another history; they are kept until you remove them", {{"files", *files}});
+  }
+  if (files_.value() != static_cast<double>(*files)) {
+    revision_.set(static_cast<double>(directory_.highest_other_revision()));
   }
   files_.set(static_cast<double>(*files));
   store_is_empty_.set(is_empty ? 1 : 0);

@@ -19,6 +19,7 @@ class OtherHistories {
   const BackupDirectory& directory_;
   Member& member_;
   metrics::Gauge& files_;
+  metrics::Gauge& revision_;
   metrics::Gauge& store_is_empty_;
   Time due_ = Time::max();
 };
