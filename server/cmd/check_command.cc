@@ -76,6 +76,12 @@ Status check_audit_log(const config::Options& options) {
               "cannot use --audit-log " + options.audit_log + ": " + parent + " does not exist");
 }
 
+bool has_etcd_data_directory(config::Options options) {
+  options.wal_dir.clear();
+  std::vector<std::string> warnings;
+  return !refuse_etcd_directory(options, warnings);
+}
+
 void check_client_certificate(const config::Options& options, CheckReport& report) {
   const auto settings = client_tls(options, AutoTls::kSkip);
   const auto has_tls = [](const std::vector<Url>& urls) { return std::ranges::any_of(urls, &Url::is_secure); };
@@ -126,7 +132,11 @@ int check_command(config::Parsed& parsed, Status (*check_flags)(config::Parsed&)
   CheckReport report;
   // Expected before a migration, while etcd still runs.
   const Status own_data = refuse_etcd_directory(options, parsed.warnings);
-  if (!own_data) std::cerr << "note: " << own_data.error().message << '\n';
+  if (!own_data && has_etcd_data_directory(options)) {
+    std::cerr << "note: " << own_data.error().message << '\n';
+  } else {
+    report.require(own_data);  // --data-dir was changed for the migration, but --wal-dir was not
+  }
   report.require(check_flags(parsed));
   for (const std::string& warning : parsed.warnings) CheckReport::warning(warning);
   report.require(own_descriptors(options));

@@ -131,6 +131,14 @@ class Directories(unittest.TestCase):
         self.restore(ETCD_WAL_DIR=str(self.log), ETCD_INITIAL_CLUSTER_STATE="existing")
         self.assert_serves("saved", self.wal_dir, "--initial-cluster-state=existing")
 
+    def test_a_restore_does_not_ignore_a_directory_flag(self):
+        self.populate()
+        settings = self.root / "conclave.yml"
+        settings.write_text(f"data-dir: {self.root}/configured\n")
+        for flags in ([], [f"--data-dir={self.root}/configured/", self.wal_dir]):
+            message = f"{self.log if flags else self.data} conflicts with the configuration file"
+            self.assert_refused(message, f"--config-file={settings}", *flags, restore=True)
+
     def test_a_restore_marker_does_not_condemn_data_that_was_moved_back(self):
         self.populate()
         (self.data / "RESTORING").touch()

@@ -199,6 +199,7 @@ class Migration(unittest.TestCase):
         for command in ([*flags, *writers, f"--data-dir={self.etcd_data}"],
                         [*flags, *writers, f"--data-dir={self.etcd_data}/member"],
                         [*flags, *writers, f"--wal-dir={self.etcd_data}/member/wal"],
+                        ["check", *flags, f"--wal-dir={self.etcd_data}/member/wal"],
                         ["snapshot", "restore", self.snapshot, *flags, f"--data-dir={self.etcd_data}"]):
             done = subprocess.run([program, *command], capture_output=True, text=True, timeout=60, check=False)
             self.assertEqual(done.returncode, 1)
