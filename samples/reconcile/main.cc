@@ -95,6 +95,14 @@ int main(int argc, char** argv) try {
     return 2;
   }
   const fs::path folder = argv[1];
+  // This program overwrites and deletes files, so it adopts only an empty directory.
+  const fs::path marker = folder / ".reconcile";
+  if (fs::is_empty(folder)) write_file(marker, "").or_throw();
+  if (!fs::exists(marker)) {
+    std::cerr << folder.string() << " is not empty; create " << marker.string()
+              << " to let reconcile manage its files\n";
+    return 2;
+  }
   auto client = conclave::Client::open(conclave::ClientOptions::from_environment().or_throw()).or_throw();
   auto sites =
       conclave::Informer<Site>::open(

@@ -136,6 +136,10 @@ def reconcile(world):
     folder = os.path.join(world.folder, "sites")
     os.mkdir(folder)
     path = os.path.join(folder, "shop.conf")
+    open(path, "w").close()
+    with Programs(world, ["reconcile", folder]) as program:
+        program.says("is not empty")
+    os.remove(path)  # fails if the program has deleted it
     with Programs(world, ["reconcile", folder]) as program:
         world.call("put", {"key": b64("sites/shop"), "value": b64("listen 8080")})
         until(lambda: os.path.exists(path), program.text)
