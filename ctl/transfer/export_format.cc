@@ -127,7 +127,8 @@ conclave::Revision export_revision(std::string_view start) {
 
 std::optional<ExportedKey> ExportReader::read_record(std::string_view line) {
   const auto flat_only = [](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
-    if (depth > 1) throw std::runtime_error("fields cannot be objects or arrays");
+    if (depth > 1)
+      throw std::runtime_error("fields cannot be objects or arrays; create the file with \"conclavectl export\"");
     return true;
   };
   const Json record = Json::parse(line, flat_only, false);
