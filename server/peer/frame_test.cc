@@ -11,9 +11,11 @@ struct Seen final : FrameParser::Sink {
   std::vector<Bytes> data;
   std::vector<uint64_t> pings;
   std::vector<uint64_t> pongs;
+  int reverse_requests = 0;
   void on_data(Bytes frame) override { data.push_back(std::move(frame)); }
   void on_ping(uint64_t token) override { pings.push_back(token); }
   void on_pong(uint64_t token) override { pongs.push_back(token); }
+  void on_reverse_request() override { ++reverse_requests; }
 };
 
 Bytes frame(std::string_view body, FrameType type = FrameType::kData, Network::Lane lane = kLane) {
@@ -38,6 +40,17 @@ TEST(FrameParser, PutsFramesTogetherFromAnyPieces) {
     EXPECT_EQ(seen.pings, seen.pongs);
     EXPECT_FALSE(parser.inside());
   }
+}
+
+// These bytes follow docs/format-peer.md and must never change.
+TEST(FrameParser, GoldenBytesOfAReverseRequest) {
+  const Bytes zeros(8, '\0');
+  const Bytes wire =
+      Bytes("\x08\x00\x00\x00\x03\x02\x00\x00\x8a\xb2\x28\x8c\x4f\x42\x47\xcd", kFrameHeaderBytes) + zeros;
+  EXPECT_EQ(frame(zeros, FrameType::kReverseRequest), wire);
+  Seen seen;
+  EXPECT_TRUE(FrameParser(kLane, 0).feed(as_bytes(wire), seen));
+  EXPECT_EQ(seen.reverse_requests, 1);
 }
 
 TEST(FrameParser, RefusesEveryChangedByte) {

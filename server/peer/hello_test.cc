@@ -102,6 +102,7 @@ TEST(Hello, GoldenBytesOfAReverseConnection) {
   hello.kind = Hello::Kind::kReverse;
   hello.offers_reverse = true;
   const Bytes bytes = encode(hello);
+  EXPECT_EQ(as_text(preamble(bytes)), from_hex("c7435670020001002a000000e4056718"));
   EXPECT_EQ(as_text(body(bytes)), from_hex("0303010000000000010000000000000002000000000000000300000000000000"
                                            "00000000000000000000"));
   EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), hello);
