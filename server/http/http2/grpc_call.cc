@@ -1,5 +1,7 @@
 #include "http/http2/grpc_call.h"
 
+#include <charconv>
+
 #include "base/check.h"
 #include "http/http2/http2_headers.h"
 #include "http/io/stream.h"
@@ -11,6 +13,13 @@ namespace {
 
 constexpr std::string_view kGrpcType = "application/grpc";
 constexpr const char* kTooMany = "etcdserver: too many requests";
+
+// An invalid value yields a length that no body has.
+uint64_t parse_content_length(std::string_view text) {
+  uint64_t length = 0;
+  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), length);
+  return error == std::errc() && stop == text.data() + text.size() ? length : UINT64_MAX;
+}
 
 }  // namespace
 
@@ -55,7 +64,7 @@ void GrpcCall::answer_plain(uint64_t, PlainResponse response) {
 
 std::string GrpcCall::encode(const Message& response) const {
   std::string bytes;
-  if (!gateway_) {
+  if (!json_) {
     grpc::append(bytes, response);
   } else if (is_stream()) {
     json::append_result(bytes, response);
@@ -102,7 +111,7 @@ bool GrpcCall::add_header(std::string_view name, std::string_view value) {
   } else if (name == ":authority" || (name == "host" && head_.host.empty())) {
     head_.host = value;
   } else if (name == "content-length") {
-    sized_body_open_ = true;
+    content_length_ = parse_content_length(value);
   } else if (name == "origin") {
     head_.origin = value;
   } else if (name == "content-type") {
@@ -124,7 +133,7 @@ bool GrpcCall::add_header(std::string_view name, std::string_view value) {
 
 void GrpcCall::on_headers() {
   io_->shared().requests.fetch_add(1, std::memory_order_relaxed);
-  if (!grpc_ && requested_ == nullptr && connection_->serves_gateway()) return begin_gateway();
+  if (!grpc_ && requested_ == nullptr && connection_->serves_gateway()) return route();
   if (head_.method != "POST") return refuse(405);
   if (!grpc_) return refuse(415);
   if (timeout_) {
@@ -139,11 +148,36 @@ void GrpcCall::on_headers() {
     return end(fail(Code::kUnimplemented,
                     "grpc: Decompressor is not installed for grpc-encoding \"" + foreign_encoding_ + "\""));
   }
+  start();
+}
+
+void GrpcCall::route() {
+  json_ = std::make_unique<JsonExchange>(*connection_, *this, head_, content_length_);
+  Route route = json_->route();
+  if (route.response) {
+    // Unlike a call, this response does not wait for room in the output, and it may quote a long target or host.
+    if (route.response->body.size() > kRequestBytesFree && connection_->unary_output_full()) {
+      return end(fail(Code::kResourceExhausted, kTooMany));
+    }
+    return respond_plain(std::move(*route.response));
+  }
+  endpoint_ = route.endpoint;
+  if (endpoint_->plain != nullptr) return;
+  count(kCallStarted);
+  if (timeout_ && !timeout_->empty()) {
+    const auto timeout = grpc::parse_timeout(*timeout_);
+    if (!timeout) return end(fail(Code::kInvalidArgument, "invalid grpc-timeout: " + *timeout_));
+    deadline_ = IoThread::Clock::now() + *timeout;
+  }
+  start();
+}
+
+void GrpcCall::start() {
   if (needs_leader_ && !io_->has_leader()) return end(fail(Code::kUnavailable, kErrorNoLeader));
   set_deadline();
   if (over()) return;
-  if (endpoint_->stream != nullptr) return open_stream();
-  wanted_.store(true, std::memory_order_release);
+  if (!is_stream()) return wanted_.store(true, std::memory_order_release);
+  if (!json_ || !endpoint_->stream->single_request) open_stream();
 }
 
 void GrpcCall::refuse(int status) {
@@ -169,7 +203,7 @@ bool GrpcCall::keep(size_t bytes_of_request) {
 
 void GrpcCall::on_data(std::string_view data) {
   if (over() || endpoint_ == nullptr || ended_) return connection_->consume(id_, data.size());
-  if (gateway_ && !gateway_->streaming) return collect_body(data);
+  if (json_ && json_->collects_body()) return collect_body(data);
   if (is_stream()) {
     in_.append(data);
     unconsumed_ += data.size();
@@ -185,23 +219,42 @@ void GrpcCall::on_data(std::string_view data) {
 
 void GrpcCall::on_end() {
   ended_ = true;
-  sized_body_open_ = false;
-  if (gateway_ && !gateway_->head.empty()) flush_gateway_head();
+  if (json_) json_->on_end();
   if (over()) return;
-  if (gateway_ && !gateway_->streaming) return complete_body();
+  if (json_ && json_->collects_body()) return complete_body();
   if (is_stream()) return stream_->wake();
   if (request_ == nullptr && !running_ && wanted(0))
     end(fail(Code::kInternal, "the request message is missing or incomplete"));
 }
 
+void GrpcCall::collect_body(std::string_view data) {
+  json_->on_data(data.size());
+  connection_->consume(id_, data.size());
+  if (endpoint_->plain != nullptr) return;
+  in_.append(data);
+  if (in_.size() > io_->limits().body_bytes_max()) return end(fail(connection_->too_large(in_.size())));
+  (void)keep(0);
+}
+
+void GrpcCall::complete_body() {
+  if (endpoint_->plain != nullptr) return connection_->call_ready(shared_from_this());
+  auto message = json_->parse_body(std::exchange(in_, {}), prototype());
+  if (!message) return end(fail(message.error()));
+  request_ = std::move(*message);
+  count(kCallReceived);
+  if (!is_stream()) return connection_->call_ready(shared_from_this());
+  open_stream();
+  if (!over()) handler_->on_message(std::move(request_));
+}
+
 // The first message of in_, if it is all there; `end` is where the next one begins.
 Result<MessagePtr> GrpcCall::next_message(size_t& end) {
-  if (gateway_) return next_json_message(end);
+  if (json_) return json_->next_message(in_, prototype(), end, ended_);
   const std::string_view in = std::string_view(in_).substr(end);
   if (in.size() < grpc::kPrefixBytes) return MessagePtr();
   TRY_ASSIGN(const grpc::Prefix prefix, grpc::read_prefix(in));
   const size_t limit = io_->limits().message_bytes_max();
-  if (prefix.length > limit) return fail(too_large(prefix.length));
+  if (prefix.length > limit) return fail(connection_->too_large(prefix.length));
   if (in.size() - grpc::kPrefixBytes < prefix.length) {
     if (in_.capacity() < prefix.length) in_.reserve(end + grpc::kPrefixBytes + prefix.length);
     return MessagePtr();
@@ -213,12 +266,11 @@ Result<MessagePtr> GrpcCall::next_message(size_t& end) {
     TRY_ASSIGN(unpacked, grpc::gunzip(bytes, limit));
     bytes = unpacked;
   }
-  MessagePtr message((is_stream() ? endpoint_->stream->request : endpoint_->unary->request)->New());
+  MessagePtr message(prototype().New());
   if (!message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return fail(Code::kInternal, "grpc: error unmarshalling request: not a message of this method");
   }
   end += grpc::kPrefixBytes + prefix.length;
-  count(kCallReceived);
   return message;
 }
 
@@ -227,6 +279,7 @@ void GrpcCall::read_unary() {
   auto message = next_message(taken);
   if (!message) return end(fail(message.error()));
   if (*message == nullptr) return;
+  count(kCallReceived);
   request_ = std::move(*message);
   if (taken < in_.size()) return end(fail(Code::kInternal, "a unary call must have exactly one request message"));
   std::string().swap(in_);
@@ -244,7 +297,7 @@ void GrpcCall::run() {
   if (over()) return;
   running_ = true;
   if (endpoint_->plain != nullptr) {
-    return endpoint_->plain->handler({head_.method, endpoint_->plain->path, std::move(gateway_->query)},
+    return endpoint_->plain->handler({head_.method, endpoint_->plain->path, json_->take_query()},
                                      PlainReply(shared_from_this(), 0));
   }
   endpoint_->unary->handler(UnaryCall{std::move(request_), call_info(), Reply(shared_from_this(), 0, deadline_)});
@@ -253,7 +306,7 @@ void GrpcCall::run() {
 // --- Streams
 
 void GrpcCall::open_stream() {
-  if (gateway_) gateway_->streaming = true;
+  if (json_) json_->begin_stream();
   auto& open = io_->shared().streams_open;
   if (open.fetch_add(1) >= io_->limits().streams_max) {
     open.fetch_sub(1);
@@ -287,6 +340,7 @@ void GrpcCall::deliver() {
       handler_->on_half_close();
       break;
     }
+    count(kCallReceived);
     handler_->on_message(std::move(*message));
     CallSink sink(*this);
     if (!output_full()) handler_->pull(sink);
@@ -325,15 +379,21 @@ std::unique_ptr<StreamHandler> GrpcCall::close_stream() {
 void GrpcCall::send(std::string bytes) { add_body({std::move(bytes), nullptr}); }
 void GrpcCall::send(std::shared_ptr<const Encoded> encoded) { add_body({{}, std::move(encoded)}); }
 
+void GrpcCall::respond_plain(PlainResponse response) {
+  queue_body({json_->respond(std::move(response)), nullptr});
+  end({});
+}
+
 void GrpcCall::queue_body(Piece piece) {
   const size_t bytes = piece.view().size();
+  if (bytes == 0) return;
   if (!is_stream()) connection_->queued(0, bytes);
   body_bytes_ += bytes;
   body_.push_back(std::move(piece));
 }
 
 void GrpcCall::add_body(Piece piece) {
-  if (!gateway_ && piece.view().empty()) oversized_ = true;
+  if (!json_ && piece.view().empty()) oversized_ = true;
   if (oversized_) {
     if (stream_ != nullptr) stream_->finish({});  // end() sets the error
     return;
@@ -341,8 +401,8 @@ void GrpcCall::add_body(Piece piece) {
   if (is_stream() || !headed_) count(kCallSent);  // a unary response may have several parts
   queue_body(std::move(piece));
   if (headed_) return connection_->resume(*this);
-  if (gateway_) return submit_gateway_head({.content_type = kJsonType, .more = kCallHeader});
   headed_ = true;
+  if (json_) return json_->begin_messages();
   const nghttp2_nv headers[] = {static_header(":status", "200"), static_header("content-type", kGrpcType)};
   connection_->submit_head(*this, headers, std::size(headers), /*last=*/false);
 }
@@ -363,8 +423,8 @@ void GrpcCall::end(Status outcome) {
   kept_ = 0;
   connection_->consume(id_, std::exchange(unconsumed_, 0));
   close_stream();
-  if (gateway_) return end_gateway(*outcome_);
-  if (headed_) return connection_->resume(*this);
+  if (json_) queue_body({json_->finish(*outcome_), nullptr});
+  if (json_ || headed_) return connection_->resume(*this);
   headed_ = true;
   if (*outcome_) {
     const nghttp2_nv headers[] = {static_header(":status", "200"), static_header("content-type", kGrpcType)};
@@ -428,6 +488,10 @@ void GrpcCall::on_deadline() {
   end(fail(Code::kDeadlineExceeded, "context deadline exceeded"));
 }
 
+void GrpcCall::sweep(IoThread::Clock::time_point now) {
+  if (json_ && !json_->check_progress(now)) end(fail(Code::kCancelled, "the request body stalled"));
+}
+
 void GrpcCall::cancel_stream(const char* why) {
   if (over() || !is_stream()) return;
   if (handler_) handler_->on_cancel();
@@ -447,11 +511,6 @@ void GrpcCall::on_closed() {
   body_.clear();
   body_bytes_ = 0;
   if (handler != nullptr) handler->on_cancel();
-}
-
-Error GrpcCall::too_large(size_t size) const {
-  return {Code::kResourceExhausted, "grpc: received message larger than max (" + std::to_string(size) + " vs. " +
-                                        std::to_string(io_->limits().message_bytes_max()) + ")"};
 }
 
 }  // namespace http

@@ -1,6 +1,6 @@
 // One gRPC call on one stream of an HTTP/2 connection: from headers and bytes to request messages, from answers to
 // bytes and trailers. A unary call is a ReplyTarget, a streaming one the front end's side of a StreamHandler.
-// A request that is not gRPC gets the same responses as over HTTP/1.1; gateway_call.cc has what differs for it.
+// A request that is not gRPC runs the same way, in the format of its JsonExchange.
 //
 // Io thread only, but for what ReplyTarget declares.
 #pragma once
@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "http/http2/http2_connection.h"
+#include "http/http2/json_exchange.h"
 #include "http/io/routing.h"
-#include "http/json/json_parse.h"
 #include "http/router/handler.h"
 
 namespace http {
@@ -32,7 +32,7 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   void answer_now(uint64_t call, const Message& response) override;
   void answer_part(uint64_t call, std::shared_ptr<const Encoded> part, bool last) override;
   bool wanted(uint64_t) const override { return wanted_.load(std::memory_order_acquire); }
-  Codec codec() const override { return gateway_ ? Codec::kJson : Codec::kGrpc; }
+  Codec codec() const override { return json_ ? Codec::kJson : Codec::kGrpc; }
   void answer_plain(uint64_t call, PlainResponse response) override;
 
   // What the client sends.
@@ -45,9 +45,10 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   void run();  // its handler, if it is unary
   void take(Letter& letter);
   void pump();
+  void sweep(IoThread::Clock::time_point now);
   void cancel_stream(const char* why);  // Unavailable; a unary call is let finish
   // etcd's clients report the end to the application, so a gRPC stream must outlast a split vote. The SDK resumes.
-  bool lost_leader() const { return needs_leader_ && io_->leaderless(gateway_ ? 1 : 3); }
+  bool lost_leader() const { return needs_leader_ && io_->leaderless(json_ ? 1 : 3); }
 
   // The response headers were written, not merely queued.
   void on_response_started() { response_started_ = true; }
@@ -56,10 +57,8 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   // The body of the answer.
   size_t body_bytes() const { return body_bytes_; }
   bool body_ends() const { return outcome_.has_value(); }
-  // curl 7.88 loses a response that a reset follows, and hangs on an error that precedes the end of its upload. A JSON
-  // request with a Content-Length is therefore read to its end, and an error response waits for that.
-  bool drains_body() const { return gateway_ && sized_body_open_; }
-  bool is_truncated() const { return gateway_ && gateway_->truncated; }
+  bool drains_body() const { return json_ && json_->drains_body(); }
+  bool is_truncated() const { return json_ && json_->is_truncated(); }
   void take_body(std::string& to, size_t bytes);  // moves its next bytes
   void submit_trailers(nghttp2_session* session);
   int32_t id() const { return id_; }
@@ -73,26 +72,12 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
     std::string_view view() const { return shared ? std::string_view(shared->bytes) : std::string_view(own); }
   };
 
-  struct Gateway {
-    std::string query;
-    int status = 0;
-    std::string head;  // of the response, in HTTP/1.1 syntax, until it is submitted
-    json::Scanner scanner;
-    bool streaming = false;  // the stream was opened; until then the request body is collected
-    bool truncated = false;  // a response in parts failed after the first part
-  };
-
-  // gateway_call.cc
-  void begin_gateway();
+  void route();
+  void start();
   void collect_body(std::string_view data);
   void complete_body();
-  Result<MessagePtr> next_json_message(size_t& end);
-  Status check_size(const Message& message, size_t json_bytes) const;
-  void submit_gateway_head(HeadOptions options);
-  void flush_gateway_head();
   void respond_plain(PlainResponse response);
-  void end_gateway(const Status& outcome);
-
+  const Message& prototype() const { return *(is_stream() ? endpoint_->stream->request : endpoint_->unary->request); }
   std::string encode(const Message& response) const;
   CallInfo call_info();
   void count(size_t event) {
@@ -114,7 +99,6 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   void refuse(int status);  // not gRPC at all
   std::unique_ptr<StreamHandler> close_stream();
   bool output_full() const { return body_bytes_ >= kStreamOutputBytesMax; }
-  Error too_large(size_t size) const;
   template <class Content>
   void dispatch(Content content);  // to take(), from any thread
 
@@ -127,11 +111,11 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   // The head of the request.
   size_t head_bytes_ = 0;
   const Router::Endpoint* requested_ = nullptr;
-  RouteRequest head_;                 // has a target only if that names no gRPC method
-  std::unique_ptr<Gateway> gateway_;  // null for gRPC; set before any handler runs
+  RouteRequest head_;                   // has a target only if that names no gRPC method
+  std::unique_ptr<JsonExchange> json_;  // null for gRPC; set before any handler runs
+  std::optional<uint64_t> content_length_;
   std::string token_;
   bool grpc_ = false;  // its content type
-  bool sized_body_open_ = false;
   bool gzip_ = false;
   bool needs_leader_ = false;
   std::string foreign_encoding_;

@@ -216,7 +216,7 @@ void Http2Connection::run_calls() {
   ready_told_ = false;
   if (closed()) return;
   size_t done = 0;
-  while (done < ready_.size() && done < kHttp2CallsAtOnce && queued_ < kUnaryOutputBytesMax) ready_[done++]->run();
+  while (done < ready_.size() && done < kHttp2CallsAtOnce && !unary_output_full()) ready_[done++]->run();
   ready_.erase(ready_.begin(), ready_.begin() + static_cast<ptrdiff_t>(done));
   unsettle();
 }
@@ -236,6 +236,11 @@ void Http2Connection::keep(size_t before, size_t after) {
 
 void Http2Connection::consume(int32_t id, size_t bytes) {
   if (bytes > 0) (void)nghttp2_session_consume_stream(session_, id, bytes);
+}
+
+Error Http2Connection::too_large(size_t size) const {
+  return {Code::kResourceExhausted, "grpc: received message larger than max (" + std::to_string(size) + " vs. " +
+                                        std::to_string(io_.limits().message_bytes_max()) + ")"};
 }
 
 // --- Answers
@@ -298,6 +303,12 @@ void Http2Connection::on_sent(const nghttp2_frame& frame) {
   (void)nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, frame.hd.stream_id, NGHTTP2_NO_ERROR);
 }
 
+void Http2Connection::reset_if_answered(const GrpcCall& call) {
+  if (nghttp2_session_get_stream_local_close(session_, call.id()) != 1) return;
+  (void)nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, call.id(), NGHTTP2_NO_ERROR);
+  unsettle();
+}
+
 void Http2Connection::before_write() {
   if (lingering_) return;
   while (out_.size() < kHttp2OutputBytesMax && pass_bytes_left_to_make() > 0) {
@@ -323,7 +334,7 @@ void Http2Connection::after_write() {
       unsettle();
     }
   }
-  if (!ready_.empty() && queued_ < kUnaryOutputBytesMax) tell_ready();
+  if (!ready_.empty() && !unary_output_full()) tell_ready();
   const bool watched = queued_ > 0 && stall_deadline_ == IoThread::Clock::time_point::max();
   if (watched || progress_) stall_deadline_ = io_.now() + io_.limits().write_timeout;
   if (queued_ == 0) stall_deadline_ = IoThread::Clock::time_point::max();
@@ -387,6 +398,8 @@ void Http2Connection::sweep(IoThread::Clock::time_point now) {
     unsettle();
   }
   if (io_.leaderless(1)) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
+  if (awaits_pass_) return;
+  for (const auto& [id, call] : calls_) call->sweep(now);  // streams close later, when their frames are written
 }
 
 }  // namespace http

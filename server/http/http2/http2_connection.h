@@ -47,6 +47,9 @@ class Http2Connection final : public Connection {
   void keep(size_t before, size_t after);  // of requests; see Connection::account
   bool crowded() const { return kept_ > kRequestBytesFree && io_.shared().crowded(); }
   void queued(size_t before, size_t after) { queued_ += after - before; }  // of unary answers
+  bool unary_output_full() const { return queued_ >= kUnaryOutputBytesMax; }
+  void reset_if_answered(const GrpcCall& call);  // closes a stream of which only the request is still open
+  Error too_large(size_t size) const;
   bool serves_gateway() const { return serves_ == Serves::kAll; }
   using Connection::secure;
   using Connection::unsettle;

@@ -53,6 +53,62 @@ TEST_F(Http2GatewayTest, BodiesAreLimited) {
   EXPECT_EQ(server_->counters().requests_bytes, 0U);
 }
 
+TEST_F(Http2GatewayTest, AStalledBodyTimesOutUnlessItIsAStream) {
+  start({.limits = {.body_progress_period = std::chrono::milliseconds(100)}});
+  test::GrpcClient client(url_);
+  const int32_t stream = post(client, "/v3/lease/keepalive", "", false);
+  const int32_t call = post(client, "/v3/kv/put", std::string(20'000, ' '), false);
+  ASSERT_TRUE(client.wait_until([&] { return client.answer(call).closed; }));
+  EXPECT_EQ(client.answer(call).header(":status"), "408");
+  EXPECT_EQ(server_->counters().requests_bytes, 0U);
+  client.send(stream, R"({"ID":1})", /*end=*/true);
+  EXPECT_THAT(client.finish(stream).body, testing::HasSubstr(R"("ID":"1")"));
+}
+
+TEST_F(Http2GatewayTest, AnUnwantedBodyIsAwaitedForALimitedTime) {
+  start({.limits = {.body_progress_period = std::chrono::milliseconds(100)}});
+  test::GrpcClient client(url_);
+  for (const auto& [method, status] : {std::pair("POST", "404"), std::pair("OPTIONS", "200")}) {
+    const int32_t call = client.begin("/v3/none", "{", false,
+                                      {{":method", method}, {"content-type", "text/plain"}, {"content-length", "2"}});
+    ASSERT_TRUE(client.wait_until([&] { return client.answer(call).closed; }));
+    EXPECT_EQ(client.answer(call).header(":status"), status);
+    EXPECT_EQ(client.answer(call).error, NGHTTP2_NO_ERROR);
+  }
+}
+
+TEST_F(Http2GatewayTest, ABodyMustHaveItsDeclaredLength) {
+  start();
+  test::GrpcClient client(url_);
+  for (const std::string length : {"13", "14", "15", "14x", ""}) {
+    const int32_t call = client.begin("/v3/kv/put", R"({"key":"YQ=="})", true,
+                                      {{"content-type", "text/plain"}, {"content-length", length}});
+    EXPECT_EQ(client.finish(call).header(":status"), length == "14" ? "200" : "400") << length;
+  }
+}
+
+TEST_F(Http2GatewayTest, ATargetCannotAddResponseHeaders) {
+  start();
+  test::GrpcClient client(url_);
+  const test::GrpcAnswer& response = client.finish(post(client, "//version?a\r\nx-added: 1", ""));
+  EXPECT_EQ(response.header(":status"), "400");
+  EXPECT_EQ(response.header("x-added"), "");
+}
+
+TEST_F(Http2GatewayTest, UnreadRedirectsAreLimited) {
+  start();
+  test::GrpcClient client(url_, /*reads=*/false);
+  std::vector<std::string> statuses;
+  for (int i = 0; i < 40; ++i) {
+    const int32_t call =
+        client.begin("//" + std::string(20'000, '&'), "", true, {{":method", "GET"}, {"content-type", "text/plain"}});
+    ASSERT_TRUE(client.wait_until([&] { return !client.answer(call).headers.empty(); }));
+    statuses.push_back(client.answer(call).header(":status"));
+  }
+  EXPECT_EQ(statuses.front(), "307");
+  EXPECT_EQ(statuses.back(), "429");
+}
+
 TEST_F(Http2GatewayTest, AStreamThatRequiresALeaderEndsWithoutOne) {
   const auto leader = std::make_shared<std::atomic<bool>>(true);
   start({.has_leader = [leader] { return leader->load(); }, .leaderless_max = std::chrono::milliseconds(10)});
