@@ -68,7 +68,7 @@ void Door::let_in(Inbound& inbound) {
   unknown_.erase(std::remove(unknown_.begin(), unknown_.end(), self), unknown_.end());
   const std::pair key{inbound.peer(), inbound.lane()};
   auto before = std::exchange(known_[key], std::move(self));
-  if (before && (before->secure() || before->is_reverse())) before.swap(superseded_[key]);
+  if (before && (before->secure() || before->is_reverse() || inbound.is_reverse())) before.swap(superseded_[key]);
   if (before) before->close();
   core_.on_life(inbound.peer());
 }
@@ -80,6 +80,8 @@ void Door::forget(Inbound& inbound) {
     const auto found = connections->find({inbound.peer(), inbound.lane()});
     if (found != connections->end() && found->second == self) connections->erase(found);
   }
+  const std::pair key{inbound.peer(), inbound.lane()};
+  if (!known_.contains(key)) known_.insert(superseded_.extract(key));
 }
 
 bool Door::has(uint64_t peer) const {

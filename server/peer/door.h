@@ -26,7 +26,8 @@ class Door {
 
   // By a connection: its hello was accepted. An older one of the same peer and lane is closed: the sender has given it
   // up, or it would not have made this one. An older TLS or reverse connection is read to its end instead, because the
-  // sender may be replacing it.
+  // sender may be replacing it. So is the predecessor of a reverse connection, whose hello may arrive after the sender
+  // has abandoned it. If the newer connection ends first, the older one takes its place again.
   void let_in(Inbound& inbound);
   void forget(Inbound& inbound);
   bool has(uint64_t peer) const;  // some connection of it

@@ -1,4 +1,7 @@
 // Member 1 cannot connect to member 2, but 2 can connect to 1.
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include "peer/frame.h"
 #include "peer/test_peer.h"
 
@@ -55,6 +58,52 @@ TEST(Reverse, ReturnsToADirectConnectionWithoutLoss) {
   to_a.thaw();
   EXPECT_TRUE(eventually([&] { return b.got().count(1, Lane::kAppend) == sent; }));
   EXPECT_EQ(a.got().unreachable(2), 0);
+}
+
+// Plays member 1: accepts the next connection of this kind on the control channel.
+Stranger accept_control(int listener, Hello::Kind kind) {
+  for (;;) {
+    int socket = -1;
+    EXPECT_TRUE(eventually([&] { return socket >= 0 || (socket = ::accept(listener, nullptr, nullptr)) >= 0; }));
+    Stranger connection(socket);
+    const Bytes preamble = connection.hear(kPreambleBytes);
+    const Bytes body = connection.hear(parse_preamble(as_bytes(preamble), Side::kHello).value().body_bytes);
+    const Hello hello = parse_hello(as_bytes(preamble), as_bytes(body)).value();
+    if (hello.kind != kind || hello.lane != Lane::kControl) continue;
+    connection.say(encode(Answer{.cluster = kCluster, .member = 1}));
+    return connection;
+  }
+}
+
+Bytes control_frame(FrameType type) {
+  const Bytes body(8, '\0');
+  Bytes header;
+  append_header(header, type, Lane::kControl, as_bytes(body));
+  return header + body;
+}
+
+TEST(Reverse, ALateHelloDoesNotCloseTheDirectConnection) {
+  const auto listener = Listener::bind({"http://127.0.0.1:0"}).value();
+  Node b(2, [](Options& options) { options.election_timeout = std::chrono::seconds(30); });
+  b.know({{.id = 1, .urls = listener->urls()}});
+  const int socket = listener->release().front().descriptor;
+  Stranger from_b = accept_control(socket, Hello::Kind::kLane);
+  from_b.say(control_frame(FrameType::kReverseRequest));
+  Stranger abandoned = accept_control(socket, Hello::Kind::kReverse);
+  ::close(socket);
+
+  Stranger direct(b.url());
+  for (Stranger* connection : {&direct, &abandoned}) {
+    connection->say(encode(Hello{.cluster = kCluster, .sender = 1, .addressee = 2}));
+    ASSERT_TRUE(connection->answer());
+  }
+  abandoned.finish();
+  ASSERT_TRUE(abandoned.closed());
+  from_b.finish();
+  ASSERT_TRUE(eventually([&] { return b.got().unreachable(1) == 1; }));
+  direct.say(control_frame(FrameType::kData));
+  EXPECT_TRUE(eventually([&] { return b.got().count(1, Lane::kControl) == 1; }));
+  EXPECT_EQ(b.got().disconnected(1), 0);
 }
 
 TEST(Reverse, TheRequesterMustPassAdmission) {

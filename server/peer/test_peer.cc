@@ -250,8 +250,9 @@ void Proxy::run() {
 
 // --- Stranger
 
-Stranger::Stranger(const std::string& url) : socket_(connect_to(url)) {
-  CHECK(socket_ >= 0, url);
+Stranger::Stranger(const std::string& url) : Stranger(connect_to(url)) {}
+Stranger::Stranger(int socket) : socket_(socket) {
+  CHECK(socket_ >= 0, "no connection");
   const timeval patience{.tv_sec = 10, .tv_usec = 0};
   ::setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 }

@@ -129,6 +129,7 @@ class Proxy {
 class Stranger {
  public:
   explicit Stranger(const std::string& url);
+  explicit Stranger(int socket);
   ~Stranger();
   Stranger(Stranger&& other) noexcept : socket_(std::exchange(other.socket_, -1)) {}
   void say(std::string_view bytes);  // what the other side does not take is lost
