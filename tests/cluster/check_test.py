@@ -1,4 +1,5 @@
 """check_test.py PROGRAM: `conclave check` predicts whether a start succeeds, and changes nothing."""
+import os
 import socket
 import subprocess
 import sys
@@ -19,8 +20,10 @@ class Check(unittest.TestCase):
         self.server.use_tls(self.authority)
 
     def run_server(self, command, flags):
+        # The server warns of unknown CONCLAVE_ variables, such as the settings of the test suite.
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("CONCLAVE_")}
         return subprocess.run([PROGRAM, *command, *self.server.command()[1:], *flags], cwd=self.directory, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30, check=False)
+                              env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30, check=False)
 
     def check(self, status, *flags):
         def files():
