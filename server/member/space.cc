@@ -9,39 +9,51 @@ namespace {
 
 constexpr int64_t kRowOverheadBytes = 64;  // of a key-value or lease row, besides key and value
 
-int64_t growth_of(const etcdserverpb::PutRequest& put) {
-  return kRowOverheadBytes + static_cast<int64_t>(put.key().size() + put.value().size());
+struct Growth {
+  int64_t bytes = 0;
+  int64_t copied_bytes = 0;  // the part that comes from the store, not from the request
+};
+
+Growth growth_of(const etcdserverpb::PutRequest& put, mvcc::Mvcc& data) {
+  // A missing or unreadable key is reported when the put is applied.
+  const mvcc::KeyValuePtr kept = put.ignore_value() ? data.reader()->get(put.key(), 0).value_or(nullptr) : nullptr;
+  const auto copied = static_cast<int64_t>(kept ? kept->value.size() : 0);
+  return {kRowOverheadBytes + static_cast<int64_t>(put.key().size() + put.value().size()) + copied, copied};
 }
 
 // Either branch may run, so the larger one counts.
-int64_t growth_of(const etcdserverpb::TxnRequest& txn) {
-  int64_t largest = 0;
+Growth growth_of(const etcdserverpb::TxnRequest& txn, mvcc::Mvcc& data) {
+  Growth largest;
   for (const auto* branch : {&txn.success(), &txn.failure()}) {
-    int64_t bytes = 0;
+    Growth sum;
     for (const auto& operation : *branch) {
-      if (operation.has_request_put()) bytes += growth_of(operation.request_put());
-      if (operation.has_request_txn()) bytes += growth_of(operation.request_txn());
+      Growth part;
+      if (operation.has_request_put()) part = growth_of(operation.request_put(), data);
+      if (operation.has_request_txn()) part = growth_of(operation.request_txn(), data);
+      sum.bytes += part.bytes;
+      sum.copied_bytes += part.copied_bytes;
     }
-    largest = std::max(largest, bytes);
+    largest = {std::max(largest.bytes, sum.bytes), std::max(largest.copied_bytes, sum.copied_bytes)};
   }
   return largest;
 }
 
 // Zero for deletes, compactions and the like: they must pass, or a full store could never shrink.
-int64_t growth_of(const conclavepb::Entry& command) {
-  if (command.has_put()) return growth_of(command.put());
-  if (command.has_txn()) return growth_of(command.txn());
-  return command.has_lease_grant() ? kRowOverheadBytes : 0;
+Growth growth_of(const conclavepb::Entry& command, mvcc::Mvcc& data) {
+  if (command.has_put()) return growth_of(command.put(), data);
+  if (command.has_txn()) return growth_of(command.txn(), data);
+  return {.bytes = command.has_lease_grant() ? kRowOverheadBytes : 0};
 }
 
 }  // namespace
 
 std::optional<int64_t> MemberOf::reserve_quota(const conclavepb::Entry& command) {
-  const int64_t growth = growth_of(command);
-  if (growth == 0) return 0;
-  // Of many competing conditional transactions only one writes. Reserving for each could raise a false alarm.
-  const int64_t reserved = command.txn().compare().empty() ? growth : 0;
-  const int64_t needed = reserved_bytes_.fetch_add(reserved) + growth;
+  const Growth growth = growth_of(command, active_);
+  if (growth.bytes == 0) return 0;
+  // Of many competing conditional transactions only one writes. Reserving for each could raise a false alarm. Copied
+  // values are always reserved, because the limits on requests in flight do not bound them.
+  const int64_t reserved = command.txn().compare().empty() ? growth.bytes : growth.copied_bytes;
+  const int64_t needed = reserved_bytes_.fetch_add(reserved) + growth.bytes;
   if (!over_quota(needed)) return reserved;
   space_recovery_.refused(needed, world_.clock.monotonic());
   reserved_bytes_.fetch_sub(reserved);

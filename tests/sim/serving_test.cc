@@ -270,15 +270,14 @@ class Quota : public testing::Test {
     ASSERT_TRUE(becomes_ready(sim_));
     service_.emplace(sim_);
   }
-  // Puts until the quota is used up; the alarm is not raised yet. A put with ignore_value stores the value again, which
-  // the size of its request does not reveal.
+  // Exceeds the quota without raising the alarm yet: conditional transactions in flight are not counted together.
   void use_up() {
-    ASSERT_TRUE(service_->call("/v3/kv/put", put_of("fill/0", std::string(20'000, 'x'))));
-    auto again = put_of("fill/0", "");
-    again.set_ignore_value(true);
-    while (sim_.member().state().store.size_in_use_bytes <= sim_.member().options().quota_bytes) {
-      ASSERT_TRUE(service_->call("/v3/kv/put", again));
-    }
+    etcdserverpb::TxnRequest fill;
+    fill.add_compare()->set_key("absent");
+    *fill.add_success()->mutable_request_put() = put_of("fill/0", std::string(20'000, 'x'));
+    for (int i = 0; i < 12; ++i) service_->send("/v3/kv/txn", fill);
+    ASSERT_TRUE(service_->call("/v3/kv/txn", fill));
+    ASSERT_GT(sim_.member().state().store.size_in_use_bytes, sim_.member().options().quota_bytes);
     ASSERT_TRUE(sim_.member().alarms().empty()) << "another seed";
   }
   // The answer that is there before any stage has done a step.
@@ -322,6 +321,19 @@ TEST_F(Quota, CountsTheRequestAndThoseInFlight) {
   ASSERT_TRUE(service_->call("/v3/kv/put", put_of("applied", value)));
   const uint64_t in_flight = service_->send("/v3/kv/put", put_of("in flight", value));
   expect_refused(service_->call("/v3/kv/put", put_of("too much", value)));
+  EXPECT_TRUE(service_->answer(in_flight).value());
+  EXPECT_LE(sim_.member().state().store.size_in_use_bytes, sim_.member().options().quota_bytes);
+}
+
+TEST_F(Quota, CountsTheValuesThatPutsKeep) {
+  ASSERT_TRUE(service_->call("/v3/kv/put", put_of("large", std::string(100'000, 'x'))));
+  auto keep = put_of("large", "");
+  keep.set_ignore_value(true);
+  etcdserverpb::TxnRequest conditional;
+  conditional.add_compare()->set_key("absent");
+  *conditional.add_success()->mutable_request_put() = keep;
+  const uint64_t in_flight = service_->send("/v3/kv/txn", conditional);
+  expect_refused(service_->call("/v3/kv/put", keep));
   EXPECT_TRUE(service_->answer(in_flight).value());
   EXPECT_LE(sim_.member().state().store.size_in_use_bytes, sim_.member().options().quota_bytes);
 }
