@@ -44,14 +44,15 @@ void History::listen(std::weak_ptr<ResetListener> listener, std::uint64_t epoch)
 void History::readable(const std::string& key, bool confirmed) {
   std::scoped_lock lock(mutex_);
   if (key_confirmed_ && !confirmed) return;
-  key_ = key.empty() ? std::string(1, '\0') : key;
+  key_ = key;
   key_confirmed_ = confirmed;
 }
 
 std::string History::probe_body(bool serializable) const {
   std::scoped_lock lock(mutex_);
   // Encoding fails only for an empty key.
-  return encode_range({.key = key_, .serializable = serializable, .count_only = true}, core_.keys())->dump();
+  const std::string key = key_ && !key_->empty() ? *key_ : std::string(1, '\0');
+  return encode_range({.key = key, .serializable = serializable, .count_only = true}, core_.keys())->dump();
 }
 
 void History::heard(Revision revision, const Known& when_sent, bool newest) {
@@ -67,7 +68,8 @@ void History::heard(Revision revision, const Known& when_sent, bool newest) {
   } else if (newest && number(revision) < when_sent.revision) {
     replaced(revision, "the history was replaced by an older one: revision " + std::to_string(when_sent.revision) +
                            " was seen, and now " + std::to_string(number(revision)) + " is the newest");
-  } else {
+  } else if (key_ || number(revision) < when_sent.revision) {
+    // A response that a concurrent one has overtaken does not justify reading a key that the user may not read.
     ask_soon();
   }
 }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,7 +72,7 @@ class History {
   std::int64_t seen_ = 0;         // the newest revision of this history
   std::uint64_t generation_ = 0;  // of the cluster, as Endpoints counts
   Reset last_;
-  std::string key_ = std::string(1, '\0');
+  std::optional<std::string> key_;  // unset until a watch or lock offers one
   bool key_confirmed_ = false;
   bool asking_ = false;
   TimePoint asked_at_{};

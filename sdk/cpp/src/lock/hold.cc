@@ -75,6 +75,7 @@ Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
     // In this order, the audit either finds the key in use, or has read it at a revision that is not adopted.
     KeyAudit::of(*session_).add(name_.key, vanished_, names_owner(kind_));
     began_at_ = session_->core().history().known().revision;
+    session_->core().history().readable(name_.key, false);
   }
   sent_ = true;
   return Request{.path = path::kTxn,

@@ -11,8 +11,10 @@
 #include "conclave/discovery.h"
 #include "conclave/informer.h"
 #include "conclave/leader_view.h"
+#include "conclave/mutex.h"
 #include "conclave/session.h"
 #include "conclave/watch.h"
+#include "support/test_auth.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -137,6 +139,33 @@ TEST_F(Reset, AMemberThatLagsIsNone) {
   EXPECT_TRUE(eventually([&] { return !history.asking(); }));
   EXPECT_EQ(history.epoch(), 0u);
   EXPECT_TRUE(session.held());
+}
+
+TEST(RestoreProbe, ReorderedResponsesCauseNoForbiddenRead) {
+  const testing::AuthServer secured;
+  testing::add_user(secured.root, "app", {{AuthAccess::kReadWrite, AuthRange::prefix("app/")}});
+  const auto allowed = std::make_shared<std::atomic<int>>(0);
+  const auto denied = std::make_shared<std::atomic<int>>(0);
+  ClientOptions options = secured.options("app");
+  options.on_call = [allowed, denied](const CallReport& report) {
+    if (report.method == "kv/range") ++*(report.error ? denied : allowed);
+  };
+  const Client client = Client::open(options).or_throw();
+  const Session session = Session::open(client, {.ttl = 60s}).or_throw();
+  auto& history = Access::core(client).history();
+  const auto deliver_overtaken_response = [&] {
+    const auto when_sent = history.known();
+    (void)client.put("app/a", "1").or_throw();
+    history.heard(Revision{when_sent.revision}, when_sent, true);
+    EXPECT_TRUE(eventually([&] { return !history.asking(); }));
+  };
+  deliver_overtaken_response();
+
+  // With a lock at stake the client does check, and reads the lock's key.
+  const Lock lock = Mutex(session, "app/lock").lock().or_throw();
+  deliver_overtaken_response();
+  EXPECT_TRUE(eventually([&] { return *allowed > 0; }, 3s));  // before the key audit's first read
+  EXPECT_EQ(*denied, 0);
 }
 
 }  // namespace
