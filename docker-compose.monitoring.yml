@@ -2,7 +2,7 @@
 #   docker-compose -f docker-compose.yml -f docker-compose.monitoring.yml up -d --build
 # The dashboard is at http://localhost:3000, and the alerts are at http://localhost:9090/alerts (override the ports with
 # CONCLAVE_GRAFANA_PORT and CONCLAVE_PROMETHEUS_PORT). Neither has a login, so both are published on 127.0.0.1 only.
-# See docs/monitoring.md.
+# See docs/operate/monitoring.md.
 services:
   prometheus:
     image: prom/prometheus:v2.53.4

@@ -6,7 +6,7 @@
 # Client ports are published on 127.0.0.1 only: 2379, 2381 and 2383 (override with CONCLAVE_PORT_1 to _3).
 # Containers on this network use the advertised URLs, such as http://conclave1:2379. Peer traffic uses port 2380.
 # `down` keeps the data; `down --volumes` deletes it. The Dockerfile defines the health check.
-# See "Containers" in docs/install.md.
+# See "Containers" in docs/operate/install.md.
 x-member: &member
   image: ${CONCLAVE_IMAGE:-conclave}
   restart: unless-stopped

@@ -1,4 +1,4 @@
-# Functions that declare tests. docs/testing.md explains the labels.
+# Functions that declare tests. docs/internals/testing.md explains the labels.
 
 # The programs that the sanitizer stages build.
 add_custom_target(threads_tests)

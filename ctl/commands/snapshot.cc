@@ -9,7 +9,7 @@ namespace ctl {
 namespace {
 
 // The manifest's revision follows the file header, the chunk header, the cluster ID, the index and the term
-// (docs/format-snapshot.md).
+// (docs/internals/format-snapshot.md).
 constexpr std::size_t kSnapshotRevisionOffset = 32 + 16 + 3 * 8;
 constexpr std::size_t kSnapshotStartBytes = kSnapshotRevisionOffset + 8;
 

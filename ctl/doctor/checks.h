@@ -1,4 +1,4 @@
-// Judges a survey. docs/ctl.md lists the checks and their thresholds.
+// Judges a survey. docs/reference/ctl.md lists the checks and their thresholds.
 #pragma once
 
 #include <cstdint>

@@ -44,12 +44,12 @@ Finding quorum_summary(const Survey& survey) {
   if (healthy == 0) {
     return {Severity::kCritical, count + "; a quorum needs " + std::to_string(quorum),
             "Start the missing members, or repair the network between them. If they are lost permanently, follow "
-            "\"Quorum loss\" in docs/backup.md."};
+            "\"Quorum loss\" in docs/operate/backup.md."};
   }
   if (healthy > quorum) return {Severity::kOk, count + leader};
   if (healthy < quorum) return {Severity::kOk, "a linearizable read confirmed the quorum" + leader};
   return {Severity::kWarning, count + leader + "; the cluster cannot lose another member",
-          healthy == voters ? "Run three members for fault tolerance; see docs/cluster.md."
+          healthy == voters ? "Run three members for fault tolerance; see docs/operate/cluster.md."
                             : "Repair the members below before you restart or upgrade another one."};
 }
 
@@ -75,24 +75,26 @@ Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64
   }
   if (id == 0) {
     return {Severity::kCritical, type + ": the members' data differs, and no majority decides; writes are rejected",
-            "Start the missing voters, or remove the member that is wrong. See \"No majority\" in docs/monitoring.md."};
+            "Start the missing voters, or remove the member that is wrong. See \"No majority\" in "
+            "docs/operate/monitoring.md."};
   }
   if (!is_member || (owner->metrics && owner->metrics->value("conclave_member_diverged") == 0.0)) {
     return {Severity::kCritical, alarm + ": the cluster rejects writes, but no member reports that it has diverged",
             "If the alarm was activated by hand and its cause is resolved, run: conclavectl alarm disarm"};
   }
-  return {Severity::kCritical, alarm + ": its data differs from that of the majority",
-          "Replace the member: run conclavectl member remove " + hex_id(id) +
-              ", move its data directory away, and add it again. See \"A diverged member\" in docs/monitoring.md."};
+  return {
+      Severity::kCritical, alarm + ": its data differs from that of the majority",
+      "Replace the member: run conclavectl member remove " + hex_id(id) +
+          ", move its data directory away, and add it again. See \"A diverged member\" in docs/operate/monitoring.md."};
 }
 
 }  // namespace
 
 Findings check_quorum(const Survey& survey) {
   if (has_two_leaders(survey)) {
-    return {
-        {Severity::kCritical, "members with the same cluster ID follow different leaders",
-         "Run doctor again. If this persists, the cluster is split: see \"Force a new cluster\" in docs/backup.md."}};
+    return {{Severity::kCritical, "members with the same cluster ID follow different leaders",
+             "Run doctor again. If this persists, the cluster is split: see \"Force a new cluster\" in "
+             "docs/operate/backup.md."}};
   }
   Findings findings = {quorum_summary(survey)};
   const bool has_quorum = findings[0].severity != Severity::kCritical;

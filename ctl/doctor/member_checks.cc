@@ -79,15 +79,16 @@ void check_other_history(const std::string& name, const MetricsPage& metrics, Fi
   const double current = metrics.value("etcd_debugging_mvcc_current_revision").value_or(saved);
   if (metrics.value("conclave_backup_store_is_empty") > 0) {
     out.push_back({Severity::kCritical, name + " has an empty store, but its backup directory holds " + backups,
-                   "Check --data-dir, or restore a backup; see docs/backup.md."});
+                   "Check --data-dir, or restore a backup; see docs/operate/backup.md."});
   } else if (saved > current) {
     out.push_back({Severity::kCritical,
                    name + " is at revision " + rounded(current) + ", but its backup of another history has revision " +
                        rounded(saved),
                    "Writes are missing. Check --data-dir, or restore that backup. If this is intended, move it away."});
   } else {
-    out.push_back({Severity::kWarning, name + ": " + backups + (files == 1 ? " is" : " are") + " never pruned",
-                   "If data is missing, restore a backup; see docs/backup.md. Otherwise move or delete these files."});
+    out.push_back(
+        {Severity::kWarning, name + ": " + backups + (files == 1 ? " is" : " are") + " never pruned",
+         "If data is missing, restore a backup; see docs/operate/backup.md. Otherwise move or delete these files."});
   }
 }
 
@@ -148,7 +149,7 @@ Findings check_space(const Survey& survey) {
   if (!unprotected.empty()) {
     findings.push_back({Severity::kWarning,
                         join(unprotected, ", ") + ": history can fill the quota and stop all writes",
-                        "Set --auto-compaction-before-quota; see docs/maintenance.md."});
+                        "Set --auto-compaction-before-quota; see docs/operate/maintenance.md."});
   }
   return findings;
 }
@@ -163,7 +164,7 @@ Findings check_certificates(const Survey& survey) {
       out.push_back({left > 0 ? Severity::kWarning : Severity::kCritical,
                      name + ": the " + expiry.label("file") + " file of the " + expiry.label("port") + " port " +
                          (left > 0 ? "expires in " + age_text(left) : "expired " + age_text(-left) + " ago"),
-                     "Replace the file; the member reloads it. See \"Rotation\" in docs/tls.md."});
+                     "Replace the file; the member reloads it. See \"Rotation\" in docs/operate/tls.md."});
     }
     for (const auto& reload : metrics.samples("conclave_tls_reload_failing")) {
       if (reload.value == 0) continue;
@@ -184,13 +185,13 @@ Findings check_access(const Survey& survey) {
   static const std::map<std::string, std::pair<std::string, std::string>> problems = {
       {"client_without_authentication",
        {"any host that reaches the client port can read and change all data",
-        "Enable authentication or --client-cert-auth; see docs/security.md."}},
+        "Enable authentication or --client-cert-auth; see docs/operate/security.md."}},
       {"client_without_tls",
        {"the client port has no TLS, so data and passwords cross the network in plain text",
-        "Use https client URLs; see docs/tls.md."}},
+        "Use https client URLs; see docs/operate/tls.md."}},
       {"peer_without_authentication",
        {"any host that reaches the peer port can act as a member",
-        "Use https peer URLs with --peer-client-cert-auth; see docs/tls.md."}}};
+        "Use https peer URLs with --peer-client-cert-auth; see docs/operate/tls.md."}}};
   std::map<std::string, std::vector<std::string>> members_by_reason;
   bool all_reported = true;
   for (const MemberSurvey& found : survey.members) {

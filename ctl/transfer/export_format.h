@@ -1,4 +1,4 @@
-// The JSON lines that export writes and import reads. docs/migration.md describes them.
+// The JSON lines that export writes and import reads. docs/operate/migration.md describes them.
 #pragma once
 
 #include <chrono>

@@ -10,7 +10,7 @@ groups:
           summary: '{{ $labels.instance }} has no leader and serves no writes or linearizable reads.'
           action: >-
             Run conclavectl doctor. Start the stopped members, or repair the network between them. If a majority is lost
-            permanently, see "Quorum loss" in docs/backup.md.
+            permanently, see "Quorum loss" in docs/operate/backup.md.
 
       - alert: ConclaveSlowWalSync
         expr: >-
@@ -39,7 +39,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} does not respond to scrapes.'
-          action: Read its log and restart it. If its data is lost, see "Replace a failed member" in docs/cluster.md.
+          action: Read its log and restart it. If its data is lost, see "Replace a failed member" in docs/operate/cluster.md.
 
       - alert: ConclaveInsufficientMembers
         expr: >-
@@ -49,7 +49,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No majority of the voters of {{ $labels.job }} responds to scrapes.
-          action: Start the stopped members. If a majority is lost permanently, see "Quorum loss" in docs/backup.md.
+          action: Start the stopped members. If a majority is lost permanently, see "Quorum loss" in docs/operate/backup.md.
 
       # Service discovery drops targets instead of marking them down, which silences every other rule.
       - alert: ConclaveNoTargets
@@ -77,7 +77,7 @@ groups:
           summary: '{{ $labels.job }} has a NOSPACE alarm and rejects writes that need space.'
           action: >-
             Delete keys and run conclavectl compaction, free disk space, or raise --quota-backend-bytes. See "Alarms" in
-            docs/maintenance.md.
+            docs/operate/maintenance.md.
 
       - alert: ConclaveCorruptAlarm
         expr: max by (job) (conclave_alarm_active{alarm="CORRUPT"}) == 1
@@ -85,14 +85,14 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has a CORRUPT alarm.'
           action: >-
-            Run conclavectl doctor, which names the member and the remedy. See "Compare members" in docs/monitoring.md.
+            Run conclavectl doctor, which names the member and the remedy. See "Compare members" in docs/operate/monitoring.md.
 
       - alert: ConclaveMemberDiverged
         expr: conclave_member_diverged == 1
         labels: {severity: critical}
         annotations:
           summary: The data of {{ $labels.instance }} differs from that of the majority, and it has stopped serving.
-          action: Replace the member and check its hardware. See "A diverged member" in docs/monitoring.md.
+          action: Replace the member and check its hardware. See "A diverged member" in docs/operate/monitoring.md.
 
       - alert: ConclaveQuotaNearlyFull
         expr: etcd_mvcc_db_total_size_in_use_in_bytes{job=~"conclave.*"} / (etcd_server_quota_backend_bytes > 0) > 0.8
@@ -146,7 +146,7 @@ groups:
           summary: >-
             The {{ $labels.file }} file of the {{ $labels.port }} port of {{ $labels.instance }} expires within 14 days,
             or has expired.
-          action: Replace the file; no restart is needed. See "Rotation" in docs/tls.md.
+          action: Replace the file; no restart is needed. See "Rotation" in docs/operate/tls.md.
 
       - alert: ConclaveCertificateReloadFailing
         expr: conclave_tls_reload_failing == 1

@@ -1,4 +1,4 @@
-# Scrapes the three members of docker-compose.yml. See docs/monitoring.md.
+# Scrapes the three members of docker-compose.yml. See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -47,7 +47,7 @@ conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS
   SOURCES ${client} tests/permissions_process_test.cc tests/faults/reset_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
-  CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/sdk/authentication.md")
+  CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc)
 

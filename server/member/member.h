@@ -119,9 +119,9 @@ class Member {
   virtual std::vector<etcdserverpb::AlarmMember> alarms() const = 0;  // see apply::public_kind()
   virtual const Options& options() const = 0;
 
-  // The whole state, at least as new as the call (docs/format-snapshot.md). Its pieces are read in order, one at a
-  // time; `offset` is the size of the earlier ones. Both `done` are called on a thread that reads the disk, or at once;
-  // not any more after stop(). kResourceExhausted: too many readers, or no space to buffer for a slow one;
+  // The whole state, at least as new as the call (docs/internals/format-snapshot.md). Its pieces are read in order, one
+  // at a time; `offset` is the size of the earlier ones. Both `done` are called on a thread that reads the disk, or at
+  // once; not any more after stop(). kResourceExhausted: too many readers, or no space to buffer for a slow one;
   // kUnavailable: no piece was read for a minute.
   virtual void save(std::function<void(Result<SavedStreamPtr>)> done) = 0;
   virtual void read_saved(const SavedStream& stream, uint64_t offset, std::function<void(Result<Bytes>)> done) = 0;

@@ -7,7 +7,7 @@
 //   apply   replaces the store between two batches and publishes the new revision
 //   switch  waits for the last user of the previous generation, then closes and removes it
 //
-// docs/format-store.md lists the recovery from a crash at each step.
+// docs/internals/format-store.md lists the recovery from a crash at each step.
 #pragma once
 
 #include <atomic>

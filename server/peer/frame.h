@@ -1,4 +1,5 @@
-// Frames on an accepted connection: a header of 16 bytes and a body. docs/format-peer.md has the layout. Pure.
+// Frames on an accepted connection: a header of 16 bytes and a body. docs/internals/format-peer.md has the layout.
+// Pure.
 #pragma once
 
 #include <cstdint>

@@ -42,7 +42,7 @@ TEST(FrameParser, PutsFramesTogetherFromAnyPieces) {
   }
 }
 
-// These bytes follow docs/format-peer.md and must never change.
+// These bytes follow docs/internals/format-peer.md and must never change.
 TEST(FrameParser, GoldenBytesOfAReverseRequest) {
   const Bytes zeros(8, '\0');
   const Bytes wire =

@@ -1,5 +1,5 @@
-// The first words on a connection: who asks for whom, and the answer. docs/format-peer.md has the layout. Pure: bytes
-// in, bytes out.
+// The first words on a connection: who asks for whom, and the answer. docs/internals/format-peer.md has the layout.
+// Pure: bytes in, bytes out.
 #pragma once
 
 #include <cstdint>

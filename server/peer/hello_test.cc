@@ -60,7 +60,7 @@ Bytes from_hex(std::string_view hex) {
   return bytes;
 }
 
-// These bytes follow docs/format-peer.md and must never change.
+// These bytes follow docs/internals/format-peer.md and must never change.
 TEST(Hello, GoldenBytesOfEachFormat) {
   const Bytes hello_body = from_hex(
       "0003000000000000010000000000000002000000000000000300000000000000"

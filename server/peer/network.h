@@ -1,7 +1,7 @@
 // base/network.h over TCP or Unix sockets, optionally with TLS. The sender dials: one connection for each peer, lane
 // and direction; the other side only reads, but for its answer to the hello and for pongs. A sender that cannot
-// connect has the receiver dial instead (link_reverse.cc). One thread carries all of it. docs/format-peer.md has the
-// bytes.
+// connect has the receiver dial instead (link_reverse.cc). One thread carries all of it. docs/internals/format-peer.md
+// has the bytes.
 #pragma once
 
 #include <array>

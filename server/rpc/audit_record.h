@@ -1,4 +1,5 @@
-// One line of the audit log (docs/security.md). Made only from an AccessPlan, which holds no values or credentials.
+// One line of the audit log (docs/operate/security.md). Made only from an AccessPlan, which holds no values or
+// credentials.
 #pragma once
 
 #include <chrono>

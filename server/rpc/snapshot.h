@@ -1,6 +1,7 @@
 // Maintenance.Snapshot: the whole state as a stream of blobs that clients put into a file, as `etcdctl snapshot save`
-// does. What is in it is docs/format-snapshot.md, filled up with zeros to a multiple of 512 bytes, and the SHA-256 of
-// all that, which is how etcd's clients tell that nothing is missing. `conclave snapshot restore` makes a member of it.
+// does. What is in it is docs/internals/format-snapshot.md, filled up with zeros to a multiple of 512 bytes, and the
+// SHA-256 of all that, which is how etcd's clients tell that nothing is missing. `conclave snapshot restore` makes a
+// member of it.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
-// What is in the file of a snapshot: docs/format-snapshot.md in code. A header, a row of chunks (manifest, leases,
-// rows) with a CRC32C each, and a trailer with the length and the CRC32C of all of it. Encoding on the way in; on the
-// way out parsers that believe nothing, although the checksums were right.
+// What is in the file of a snapshot: docs/internals/format-snapshot.md in code. A header, a row of chunks (manifest,
+// leases, rows) with a CRC32C each, and a trailer with the length and the CRC32C of all of it. Encoding on the way in;
+// on the way out parsers that believe nothing, although the checksums were right.
 //
 // The rows are those of the key-value history and of the lease table, as the store keeps them; this folder does not see
 // the store and has types of its own.

@@ -246,7 +246,7 @@ TEST_F(CheckpointTest, AFailedSyncIsFinal) {
   EXPECT_EQ(commit(*store_, 6).error(), failed.error());
 }
 
-// The rules of docs/format-store.md, one by one.
+// The rules of docs/internals/format-store.md, one by one.
 class MarkRules : public CheckpointTest {
  protected:
   // A store at commit 9, all in one log, whose first 5 are copied.

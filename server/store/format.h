@@ -1,4 +1,5 @@
-// What is fixed in the files of a store, for good or for a format version. docs/format-store.md says it in words.
+// What is fixed in the files of a store, for good or for a format version. docs/internals/format-store.md says it in
+// words.
 #pragma once
 
 #include <cstddef>

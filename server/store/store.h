@@ -4,7 +4,7 @@
 //
 // Durability: journal mode WAL, synchronous NORMAL: a commit is not synced by itself. What is lost at a power cut is
 // applied again from the Raft log, of which nothing is dropped that is not below the last StoreMark
-// (docs/format-store.md).
+// (docs/internals/format-store.md).
 #pragma once
 
 #include <cstdint>

@@ -25,8 +25,8 @@ struct WalScan {
 // `table` learns the checksums of the valid frames.
 Result<WalScan> scan_wal(File& file, FrameTable& table);
 
-// Whether what the -wal holds is at least what the database file may already have been given: see docs/format-store.md.
-// `path` is for the message.
+// Whether what the -wal holds is at least what the database file may already have been given: see
+// docs/internals/format-store.md. `path` is for the message.
 Status check_mark(const WalScan& scan, const std::optional<Mark>& mark, const std::string& path);
 
 }  // namespace store

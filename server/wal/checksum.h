@@ -10,7 +10,7 @@
 
 namespace wal {
 
-// Specified in docs/format-wal.md.
+// Specified in docs/internals/format-wal.md.
 uint64_t hash64(BytesView bytes);
 
 struct BitPosition {

@@ -1,4 +1,4 @@
-// The Raft log on disk: segment files that are only ever appended to. Format: docs/format-wal.md.
+// The Raft log on disk: segment files that are only ever appended to. Format: docs/internals/format-wal.md.
 //
 // The unit is the batch. Batch n+1 is written only after the sync of batch n returned, so at most one batch (the last)
 // can be torn by a power cut; anything else that does not match its checksums is damage, and damage is either repaired

@@ -11,7 +11,7 @@ set(python ${Python3_EXECUTABLE} -B)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME reference COMMAND doxygen docs/Doxyfile WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 add_test(NAME flag_reference COMMAND ${python} ${here}/flag_reference.py $<TARGET_FILE:conclave>
-                                     ${PROJECT_SOURCE_DIR}/docs/configuration.md)
+                                     ${PROJECT_SOURCE_DIR}/docs/reference/server-flags.md)
 add_test(NAME ci_self_test COMMAND ${python} ${here}/ci_test.py)
 add_test(NAME tests_registered COMMAND ${python} ${here}/registered_test.py ${PROJECT_BINARY_DIR})
 set_tests_properties(reference flag_reference ci_self_test tests_registered PROPERTIES TIMEOUT 300 LABELS checks)

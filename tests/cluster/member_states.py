@@ -102,7 +102,7 @@ def _crc32c(data: bytes | bytearray) -> int:
 
 
 def _alter_page(content: bytearray, offset: int) -> int:
-    """A page ends with its checksum and its number (docs/format-store.md)."""
+    """A page ends with its checksum and its number (docs/internals/format-store.md)."""
     page = content[offset:offset + PAGE]
     if GOOD_VALUE.encode() not in page:
         return 0

@@ -8,7 +8,7 @@ socket at the other end. That works for any protocol and tells a member that was
 import asyncio, errno, os, socket, struct, threading
 
 CHUNK_BYTES = 64 * 1024
-HELLO_MAGIC, KIND_OFFSET, KIND_REVERSE = b"\xc7CVp", 16, b"\x03"  # docs/format-peer.md
+HELLO_MAGIC, KIND_OFFSET, KIND_REVERSE = b"\xc7CVp", 16, b"\x03"  # docs/internals/format-peer.md
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY = 4, 20
 
 

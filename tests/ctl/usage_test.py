@@ -8,7 +8,7 @@ from ctl_harness import CTL, ClusterTest, Ctl, url
 from ports import reserve_port
 
 ctl = Ctl()
-MANUAL = Path(__file__).resolve().parents[2] / "docs/ctl.md"
+MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/ctl.md"
 
 
 def help_pages(*path):

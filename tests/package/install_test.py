@@ -63,7 +63,7 @@ def main():
         (root / "etc/hosts").write_text("127.0.0.1 localhost\n")  # Debian's installer writes it; debootstrap does not
         (root / "orders").mkdir()
         (root / "orders/main.cc").write_text(block("README.md", "cpp"))
-        (root / "orders/CMakeLists.txt").write_text(block("docs/install.md", "cmake"))
+        (root / "orders/CMakeLists.txt").write_text(block("docs/operate/install.md", "cmake"))
 
         def inside(script, *namespaces):
             subprocess.run(["unshare", "--kill-child", "--pid", f"--mount-proc={root}/proc", *namespaces, "chroot", root,

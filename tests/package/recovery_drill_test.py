@@ -25,9 +25,9 @@ from manual import commands_in
 from packaged_host import SERVICE_USER, PackagedHost
 from server import Server, b64
 
-PROCEDURES = {"restore": commands_in("backup.md", "Back up") + commands_in("backup.md", "Restore"),
-              "replace": commands_in("cluster.md", "Replace a failed member"),
-              "migrate": commands_in("migration.md", "Restore an etcd snapshot")}
+PROCEDURES = {"restore": commands_in("operate/backup.md", "Back up") + commands_in("operate/backup.md", "Restore"),
+              "replace": commands_in("operate/cluster.md", "Replace a failed member"),
+              "migrate": commands_in("operate/migration.md", "Restore an etcd snapshot")}
 SETUPS = [("restore", 1), ("restore", 3), ("replace", 3), ("migrate", 1), ("migrate", 3)]
 
 

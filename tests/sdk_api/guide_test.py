@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""guide_test.py PAGE COMPILER...: compiles the C++ examples of PAGE (docs/sdk.md) and its subpages (docs/sdk/*.md).
+"""guide_test.py PAGE COMPILER...: compiles the C++ examples of PAGE (docs/use/sdk.md) and its subpages (docs/use/sdk/*.md).
 
 All examples form one translation unit, so the SDK headers are parsed once. The first is a complete program and is
 compiled unchanged. Each later one gets its own namespace and may rely on that program's includes. Diagnostics refer to

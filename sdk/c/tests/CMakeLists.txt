@@ -30,8 +30,8 @@ add_test(NAME sdk_c_abi_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_
          ${CMAKE_NM} $<TARGET_FILE:conclave_c> ${CMAKE_CURRENT_SOURCE_DIR}/abi.txt)
 set_tests_properties(sdk_c_abi sdk_c_abi_self_test PROPERTIES TIMEOUT 60 LABELS checks)
 
-# The pieces of docs/sdk-c.md compile as they stand there, each after the first, which has the headers.
-set(page_file ${PROJECT_SOURCE_DIR}/docs/sdk-c.md)
+# The pieces of docs/use/sdk-c.md compile as they stand there, each after the first, which has the headers.
+set(page_file ${PROJECT_SOURCE_DIR}/docs/use/sdk-c.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page_file})
 file(READ ${page_file} page)
 set(head "")
@@ -57,17 +57,17 @@ while(TRUE)
   list(APPEND pieces ${file})
 endwhile()
 if(number LESS 4)
-  message(FATAL_ERROR "docs/sdk-c.md has ${number} pieces of C besides its headers")
+  message(FATAL_ERROR "docs/use/sdk-c.md has ${number} pieces of C besides its headers")
 endif()
 add_library(docs_sdk_c OBJECT ${pieces})
 target_compile_options(docs_sdk_c PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(docs_sdk_c PRIVATE conclave_c)
 
-# The fault matrix of C++ and C; docs/sdk/faults.md is made from its table.
+# The fault matrix of C++ and C; docs/use/sdk/faults.md is made from its table.
 set(cpp ${PROJECT_SOURCE_DIR}/sdk/cpp/tests/faults)
 conclave_sdk_process_test(sdk_fault_matrix_process_test
   SOURCES ${cpp}/fault_matrix_test.cc ${cpp}/fault_matrix_holds.cc ${cpp}/fault_matrix_table.cc
           ${cpp}/fault_matrix_views.cc fault_matrix_c.cc
   DEPS c_static)
 target_compile_definitions(sdk_fault_matrix_process_test PRIVATE
-  CONCLAVE_FAULTS_PAGE="${PROJECT_SOURCE_DIR}/docs/sdk/faults.md")
+  CONCLAVE_FAULTS_PAGE="${PROJECT_SOURCE_DIR}/docs/use/sdk/faults.md")

@@ -1,4 +1,4 @@
-// Checks the table in docs/sdk/authentication.md: each recipe works with exactly the permissions of its row, and is
+// Checks the table in docs/use/sdk/authentication.md: each recipe works with exactly the permissions of its row, and is
 // refused without any one of them.
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The generations of the store: one is in force, named by CURRENT; installing a snapshot builds another and puts it in
-// its place. docs/format-store.md says what is found after a crash at each step.
+// its place. docs/internals/format-store.md says what is found after a crash at each step.
 //
 //   <data-dir>/CURRENT                  one line: the generation's folder and a checksum
 //   <data-dir>/store/<term>-<index>/    one generation; 0-0 is the first one of every member

@@ -2,7 +2,7 @@
 //
 // One member's list may be stale and name an id that was removed since. But every committed membership change is in the
 // store or log of a majority. So the views of members that intersect every majority show all changes that can have been
-// committed. The encoding is in docs/format-peer.md.
+// committed. The encoding is in docs/internals/format-peer.md.
 #pragma once
 
 #include <optional>

@@ -7,7 +7,7 @@
 //   switch   put_in_force(): CURRENT names it. The next batch of the log must record the snapshot
 //   log      the wal stage (after a crash: open_data_folder()) records it; then the old generation is removed
 //
-// A crash before the switch leaves the old state, after it the new one (docs/format-store.md).
+// A crash before the switch leaves the old state, after it the new one (docs/internals/format-store.md).
 #pragma once
 
 #include <memory>

@@ -1,9 +1,9 @@
 // The `snapshot` stage: makes snapshots for members that lag, and hands them out in chunks to the members that pull.
 // It also runs the exports for clients (snapshot_export.h).
 //
-// Making one stalls nobody (docs/adr/0004-snapshots-as-rows.md): rows of the key-value history never change, so only
-// meta and leases are taken from one commit; the rows follow in slices of a ReadTxn each, beside the writes. Meanwhile
-// no row is deleted: the hold is in force before that commit is looked at, until the file is whole.
+// Making one stalls nobody (docs/internals/adr/0004-snapshots-as-rows.md): rows of the key-value history never change,
+// so only meta and leases are taken from one commit; the rows follow in slices of a ReadTxn each, beside the writes.
+// Meanwhile no row is deleted: the hold is in force before that commit is looked at, until the file is whole.
 //
 // One is made at a time. The newest is kept; older ones go when nobody has pulled from them for a while.
 #pragma once

@@ -1,4 +1,5 @@
-// The keys and records of config releases, shared by publishers and reloaders. docs/format-releases.md specifies them.
+// The keys and records of config releases, shared by publishers and reloaders. docs/internals/format-releases.md
+// specifies them.
 #pragma once
 
 #include <cstdint>

@@ -13,7 +13,7 @@
 
 namespace conclave::inline v1::internal {
 
-// The value of a lock key; see docs/sdk/locks.md.
+// The value of a lock key; see docs/use/sdk/locks.md.
 std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::system_clock::time_point since);
 std::string this_process_as_owner();
 

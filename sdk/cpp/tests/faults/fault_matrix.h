@@ -1,6 +1,6 @@
 // The fault matrix: what each object of the SDK says when something happens to the cluster, within which time, and what
 // is true afterwards. The table is data (fault_matrix_table.cc); the test holds the SDK against it, and the page
-// docs/sdk/faults.md is made from it.
+// docs/use/sdk/faults.md is made from it.
 #pragma once
 
 #include <array>
