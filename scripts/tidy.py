@@ -3,6 +3,7 @@
 clang-tidy spends most of its time in library headers, so files are checked in batches. A batch is the concatenated text of
 similar files, which keeps checks working that only look at the main file. A batch that fails, because of a finding or
 because its files define the same local name, is split. Only failures of single files are reported.
+Files that passed before with the same inputs are not checked again (tidy_cache.py).
 """
 import json
 import os
@@ -12,8 +13,9 @@ import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from itertools import chain
 from pathlib import Path
+
+from tidy_cache import TidyCache
 
 BATCH_FILES = 24
 # In a batch, a use in one file would hide an unused declaration in another, so this check also runs on single files.
@@ -32,15 +34,21 @@ class Tidy:
     def __init__(self, build: Path, files: list[Path]) -> None:
         self.build, self.files, self.flags = build, files, read_flags(build)
         self.hosts = {file: self.nearest_source(file) if file.suffix == ".h" else file for file in files}
+        # A header with a source file of the same name is checked through that file.
+        self.units = [file for file in files
+                      if file.suffix != ".h" or {file.with_suffix(".cc"), file.with_suffix(".c")}.isdisjoint(files)]
+        self.cache = TidyCache({file: self.flags[self.hosts[file]] for file in self.units if self.hosts[file] in self.flags},
+                               set(files))
 
     def nearest_source(self, header: Path) -> Path:
         return max(self.flags, key=lambda source: (len(os.path.commonpath([source, header])), source.suffix == ".cc"))
 
     def batches(self) -> list[list[Path]]:
         groups: dict[object, list[Path]] = {}
-        for file, host in self.hosts.items():
-            if file.suffix == ".h" and {file.with_suffix(".cc"), file.with_suffix(".c")}.intersection(self.files):
-                continue  # checked through its source file
+        for file in self.units:
+            if self.cache.has_passed(file):
+                continue
+            host = self.hosts[file]
             is_test = any("GTEST" in flag for flag in self.flags.get(host, []))
             kind = file.relative_to(Path.cwd()).parts[0], host.suffix, is_test
             groups.setdefault(kind if host in self.flags else file, []).append(file)
@@ -66,12 +74,17 @@ class Tidy:
 
     def check(self, files: list[Path]) -> str:
         if len(files) == 1:
-            return self.run(files[0], f"-p={self.build}")
+            return self.record(files[0], self.run(files[0], f"-p={self.build}"))
         if failure := self.run_together(files):
             cause = next((line for line in failure.splitlines() if "error: " in line), "").partition("error: ")[2]
             print(f"tidy: splitting a batch of {len(files)} files: {cause}", flush=True)
             return self.check(files[:len(files) // 2]) + self.check(files[len(files) // 2:])
-        return ""
+        return "".join(self.record(file, self.check_using_declarations(file)) for file in files)
+
+    def record(self, file: Path, findings: str) -> str:
+        if not findings:
+            self.cache.add(file)
+        return findings
 
     def check_using_declarations(self, file: Path) -> str:
         return self.run(file, f"-p={self.build}", USING_CHECK) if USING_DECLARATION.search(file.read_text()) else ""
@@ -80,9 +93,7 @@ class Tidy:
 def main() -> int:
     tidy = Tidy(Path(sys.argv[1]).resolve(), [Path(line).resolve() for line in sys.stdin.read().splitlines()])
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        batches = tidy.batches()
-        batched = [file for batch in batches if len(batch) > 1 for file in batch]
-        findings = "".join(chain(pool.map(tidy.check, batches), pool.map(tidy.check_using_declarations, batched)))
+        findings = "".join(pool.map(tidy.check, tidy.batches()))
     print(findings, end="")
     return 1 if findings else 0
 
