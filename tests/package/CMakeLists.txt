@@ -1,10 +1,15 @@
-# The installed package, used as others use it: outside this tree, from a folder of its own.
+# The installed package, used as others use it: from a project of its own.
 if(CONCLAVE_TESTS AND NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
   add_test(NAME package COMMAND ${CONCLAVE_NICE}
            ${CMAKE_CURRENT_SOURCE_DIR}/package_test.sh ${PROJECT_BINARY_DIR} ${CMAKE_CXX_COMPILER})
   add_test(NAME subproject COMMAND ${CONCLAVE_NICE}
            ${CMAKE_CURRENT_SOURCE_DIR}/subproject_test.sh $<TARGET_FILE:conclave> ${CMAKE_CXX_COMPILER})
   set_tests_properties(package subproject PROPERTIES TIMEOUT 900 LABELS checks ${CONCLAVE_CPU_BOUND})
+  if(CCACHE)
+    # Both build below the current directory, so that ccache sees the same relative paths in every run and checkout.
+    set_property(TEST package subproject PROPERTY ENVIRONMENT
+      CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CMAKE_C_COMPILER_LAUNCHER=ccache CMAKE_CXX_COMPILER_LAUNCHER=ccache)
+  endif()
 
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   set(here ${CMAKE_CURRENT_SOURCE_DIR})

@@ -6,7 +6,7 @@ set -eu
 build=$1 cxx=$2
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../.." && pwd)
-work=$(mktemp -d)
+work=$(mktemp -d -p "$PWD")
 trap 'rm -rf "$work"' EXIT
 export LD_LIBRARY_PATH=
 
@@ -49,8 +49,9 @@ foreign=$(nm -D --defined-only "$libraries/libconclave.so" | awk '{print $3}' | 
 [ -z "$foreign" ] || { echo "the shared library exports what is not its own:"; echo "$foreign" | head; exit 1; }
 
 cd "$work/prefix/include"
+: >empty.cc
 ls conclave/*.h | grep -v spdlog.h | xargs -P "$(nproc)" -I '{}' \
-  "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fsyntax-only -I. -include '{}' -x c++ /dev/null
+  ${CMAKE_CXX_COMPILER_LAUNCHER:-} "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fsyntax-only -I. -include '{}' -c empty.cc
 "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fno-exceptions -fsyntax-only -I. -include conclave/conclave.h -x c++ /dev/null
 for header in conclave/*.h; do
   "$cxx" -std=c++17 -fsyntax-only -I. -include "$header" -x c++ /dev/null 2>"$work/errors" || true

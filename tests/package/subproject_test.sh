@@ -4,7 +4,7 @@
 set -eu
 server=$1 cxx=$2
 here=$(cd "$(dirname "$0")" && pwd)
-work=$(mktemp -d)
+work=$(mktemp -d -p "$PWD")
 trap 'rm -rf "$work"' EXIT
 
 set --
