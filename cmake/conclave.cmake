@@ -27,6 +27,8 @@ endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   target_compile_options(conclave_options INTERFACE -Wthread-safety)
 endif()
+# Keeps the checkout's path out of __FILE__, so that ccache shares objects between checkouts.
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(CONCLAVE_USE_MOLD)
   add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=mold>)
   # The linker keeps the first copy of a template instantiation. Libraries go first, which mold allows, so that the
@@ -40,8 +42,7 @@ if(CONCLAVE_SANITIZE)
 endif()
 set(CONCLAVE_TEST_FLAGS -O0 -fPIC)  # for test code and its precompiled header
 if(CONCLAVE_FUZZ)
-  list(APPEND CONCLAVE_TEST_FLAGS -fno-sanitize=fuzzer-no-link)
-  add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=all)
+  add_compile_options(-fsanitize=address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
 endif()
 

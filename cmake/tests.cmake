@@ -3,6 +3,7 @@
 # The programs that the sanitizer stages build.
 add_custom_target(threads_tests)
 add_custom_target(memory_tests)
+add_custom_target(fuzzers)
 
 # Scheduling. Most tests wait for timers, so ctest runs several per core. Two kinds are restricted and start first:
 # - CPU-bound tests run one per core, at low priority, so that they do not delay tests with real deadlines.
@@ -78,23 +79,41 @@ function(conclave_long_test name)
   set_tests_properties(${name} PROPERTIES LABELS long RUN_SERIAL ON TIMEOUT 14400 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endfunction()
 
-# Registers tests that cannot run because an optional toolchain is missing, so that the summary names them.
+# The versions in scripts/releases.txt, for the compatibility tests.
+function(conclave_released_versions result)
+  set(list ${PROJECT_SOURCE_DIR}/scripts/releases.txt)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list})
+  file(STRINGS ${list} versions REGEX "^[0-9]")
+  list(TRANSFORM versions REPLACE " .*" "")
+  set(${result} ${versions} PARENT_SCOPE)
+endfunction()
+
+# Registers tests that cannot run because an optional toolchain is missing. The summary names them; with CI=true they fail.
 function(conclave_skip_tests reason)
   foreach(name ${ARGN})
-    add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: ${name}: ${reason}")
-    set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION SKIPPED)
+    add_test(NAME ${name} COMMAND sh -c [[[ "$CI" = true ] && echo "ERROR: $0 (CI=true)" || echo "SKIPPED: $0" && false]]
+                                  "${name}: ${reason}")
+    set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION SKIPPED LABELS memory_process)
   endforeach()
 endfunction()
 
-# conclave_fuzzer(NAME SOURCES ... [DEPS ...] [LIBS ...]): a libFuzzer program, built only with CONCLAVE_FUZZ.
+# conclave_fuzzer(NAME SOURCES ... DEPS ... [LIBS ...]): a libFuzzer program, built only with CONCLAVE_FUZZ.
+# Only the program and its DEPS report coverage, which slows code down. tests/fuzz/seeds.py has the initial corpus.
 function(conclave_fuzzer name)
   if(NOT CONCLAVE_FUZZ)
     return()
   endif()
+  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS;LIBS" ${ARGN})
   conclave_program(${name} ${ARGN})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  add_dependencies(memory_tests ${name})
-  add_test(NAME ${name} COMMAND ${name} -max_total_time=20 -max_len=65536 -rss_limit_mb=2048 -print_final_stats=1)
+  list(TRANSFORM ARG_DEPS PREPEND conclave_)
+  foreach(target ${name} ${ARG_DEPS})
+    target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
+    set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # they are compiled without that option
+  endforeach()
+  add_dependencies(fuzzers ${name})
+  add_test(NAME ${name} COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/fuzz/seeds.py $<TARGET_FILE:${name}>
+                                -max_total_time=20 -max_len=65536 -rss_limit_mb=2048 -print_final_stats=1)
   set_tests_properties(${name} PROPERTIES TIMEOUT 120 LABELS fuzz)
 endfunction()

@@ -39,7 +39,7 @@ conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_proces
   SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
          Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
          Session.EndsQuicklyWithoutAServer)
-conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process SOURCES ${process})
+conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process})
 
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")

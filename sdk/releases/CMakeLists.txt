@@ -23,7 +23,7 @@ if(CONCLAVE_TESTS)
   foreach(stem layout_process_test releases_process_test rollout_process_test)
     target_sources(sdk_recipe_tests PRIVATE tests/${stem}.cc)
     add_test(NAME sdk_${stem} COMMAND sdk_recipe_tests --file=${stem}.cc)
-    set_tests_properties(sdk_${stem} PROPERTIES TIMEOUT 600 LABELS "sdk_process;process"
+    set_tests_properties(sdk_${stem} PROPERTIES TIMEOUT 600 LABELS "sdk_process;process;threads"
       FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")
   endforeach()
 endif()

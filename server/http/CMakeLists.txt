@@ -10,10 +10,13 @@ conclave_library(http SOURCES ${sources} DEPS base tls LIBS protobuf::libprotobu
                 PkgConfig::nghttp2 ZLIB::ZLIB)
 
 file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc test_*.cc)
+file(GLOB parser_tests CONFIGURE_DEPENDS http1/*_test.cc json/*_test.cc)
+list(REMOVE_ITEM tests ${parser_tests})
+conclave_test(http_parser_test SOURCES ${parser_tests} DEPS http api)
 conclave_test(http_test SOURCES ${tests} DEPS http api LABELS threads)
-conclave_fuzzer(json_fuzz SOURCES json/json_fuzz.cc DEPS http api)
-conclave_fuzzer(http1_fuzz SOURCES tests/http1_fuzz.cc DEPS http api)
-conclave_fuzzer(http2_fuzz SOURCES tests/http2_fuzz.cc tests/test_grpc_client.cc tests/test_client.cc DEPS http api)
+conclave_fuzzer(json_fuzz SOURCES json/json_fuzz.cc DEPS http LIBS conclave_api)
+conclave_fuzzer(http1_fuzz SOURCES tests/http1_fuzz.cc DEPS http LIBS conclave_api)
+conclave_fuzzer(http2_fuzz SOURCES tests/http2_fuzz.cc tests/test_grpc_client.cc tests/test_client.cc DEPS http LIBS conclave_api)
 
 # Asio puts fences around handlers, which TSan does not model; nothing of ours relies on them.
 if(CONCLAVE_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)

@@ -1,6 +1,7 @@
 """Runs the real .ci/run, scripts/test and scripts/lint on a miniature project with one planted fault at a time."""
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -12,9 +13,8 @@ PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(miniature NONE)
 enable_testing()
-foreach(target memory_tests sdk_process_tests threads_tests)
-  add_custom_target(${target})
-endforeach()
+include(cmake/tests.cmake)
+add_custom_target(sdk_process_tests)
 foreach(label unit fuzz sdk_process threads threads_cluster)
   add_test(NAME ${label} COMMAND true)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
@@ -27,7 +27,7 @@ UNQUOTED_VARIABLE = "#!/bin/sh\nls $1\n"
 class CiTest(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for directory in (".ci", "scripts"):
+        for directory in (".ci", "cmake", "scripts"):
             shutil.copytree(ROOT / directory, self.root / directory)
         shutil.copy(ROOT / "CMakePresets.json", self.root)
         self.write("scripts/install-deps", "#!/bin/sh\n")
@@ -35,7 +35,8 @@ class CiTest(unittest.TestCase):
         self.write("old.sh", UNQUOTED_VARIABLE)
         self.git("init")
         self.commit()
-        self.git("tag", "c01cbfe")
+        self.git("tag", "first")
+        self.write("scripts/releases.txt", "0.1.0 first\n")
 
     def write(self, name, text):
         (self.root / name).write_text(text)
@@ -48,9 +49,9 @@ class CiTest(unittest.TestCase):
         self.git("add", "-A")
         self.git("commit", "-m", "change")
 
-    def run_ci(self, cmake="", **environment):
+    def run_ci(self, cmake="", stages=(), **environment):
         self.write("CMakeLists.txt", PROJECT + cmake)
-        return subprocess.run([self.root / ".ci/run"], env={**os.environ, **environment}, text=True,
+        return subprocess.run([self.root / ".ci/run", *stages], env={**os.environ, **environment}, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200, check=False)
 
     def run_with_test(self, script, when="TRUE", timeout=60):
@@ -68,6 +69,22 @@ class CiTest(unittest.TestCase):
         result = self.run_with_test("echo SKIPPED: planted: no privilege")
         self.assertEqual(result.returncode, 0, result.stdout)
         self.assertIn("\nSKIPPED: planted: no privilege\n", result.stdout)
+
+    def test_named_stages_only(self):
+        result = self.run_ci("add_test(NAME planted COMMAND false)", stages=("lint", "fuzz"))
+        self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout), ["packages", "lint", "fuzz-build", "fuzz"])
+
+    def test_unknown_stage_lists_the_stages_and_the_workflow_has_them_all(self):
+        workflow = re.search(r"stage: \[(.*)\]", (ROOT / ".github/workflows/ci.yml").read_text())[1].replace(",", "")
+        result = self.run_ci(stages=("lint", "test"))
+        self.assertEqual((result.returncode, result.stdout), (2, f"ci: unknown stage 'test'; the stages are: {workflow}\n"))
+
+    def test_missing_toolchain_fails_in_ci_only(self):
+        result = self.run_ci('conclave_skip_tests("Go is not installed" planted)', stages=("tests", "asan"))
+        self.expect_failure(result, "tests asan-process", "ERROR: planted: Go is not installed")
+        output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ""}, text=True, timeout=200)
+        self.assertIn("\nSKIPPED: planted: Go is not installed\n", output)
 
     def test_hang_under_a_sanitizer(self):
         self.expect_failure(self.run_with_test("sleep 100", when="CONCLAVE_SANITIZE", timeout=1), "tsan", "Timeout")
@@ -126,17 +143,22 @@ class CiTest(unittest.TestCase):
         def lint(changes):
             for name, text in clean.items():
                 self.write(f"src/{name}", text + changes.get(name, ""))
-            return subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, timeout=200, check=False)
+            return subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, timeout=200, check=False,
+                                  env={**os.environ, "XDG_CACHE_HOME": str(self.root / "build/cache")})
 
         result = lint({})
         self.assertEqual((result.returncode, result.stdout), (0, ""), result.stderr)
-        result = lint(dict.fromkeys(("a.cc", "b.cc"), "static int same_name = 0;\n"))
-        self.assertEqual(result.returncode, 0, result.stdout)
+        for cached in (False, True):
+            result = lint(dict.fromkeys(("a.cc", "b.cc"), "static int same_name = 0;\n"))
+            self.assertEqual((result.returncode, "splitting" in result.stdout), (0, not cached), result.stdout)
         for name, text, check in (*((name, "int* pointer = 0;\n", "modernize-use-nullptr") for name in clean),
                                   ("a.cc", "using lib::f;\n", "misc-unused-using-decls")):
             result = lint({name: text})
             self.assertEqual(result.returncode, 1, (name, result.stdout))
             self.assertRegex(result.stdout, rf"src/{name}:{clean[name].count(chr(10)) + 1}:\d+: error: .*{check}")
+        self.assertEqual(lint({name: text}).returncode, 1, "a failure was cached")
+        self.write(".clang-tidy", "Checks: modernize-use-trailing-return-type\n")
+        self.assertIn("trailing-return-type", lint({}).stdout)
 
 
 if __name__ == "__main__":

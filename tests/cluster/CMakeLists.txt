@@ -75,6 +75,11 @@ set_property(TEST process_cluster_kill process_cluster_stop process_snapshot_cli
 add_dependencies(threads_tests conclave history_check)
 
 process_test(rolling_restart upgrade EXCLUSIVE --restart ${server} 1)
-conclave_long_test(long_upgrade ${here}/upgrade_from_release.sh ${server} ${PROJECT_BINARY_DIR}/release-0.1.0)
+conclave_released_versions(versions)
+foreach(version ${versions})
+  conclave_long_test(long_upgrade_${version} env HISTORY_CHECK=$<TARGET_FILE:history_check>
+    sh -ec [[old=$("$0/scripts/build-release" "$1" conclave) && python3 "$0/tests/cluster/upgrade_test.py" "$old/bin/conclave" "$2"]]
+    ${PROJECT_SOURCE_DIR} ${version} ${server})
+endforeach()
 conclave_long_test(long_compose ${python} ${here}/compose_test.py)
 set_tests_properties(long_compose PROPERTIES SKIP_RETURN_CODE 77)

@@ -14,7 +14,7 @@ set(helpers ${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/ctl)
 set(environment PYTHONDONTWRITEBYTECODE=1 TEST_SERVER=$<TARGET_FILE:conclave> TEST_CTL=$<TARGET_FILE:conclavectl>)
 
 add_test(NAME console_backend COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/backend_test.py -v)
-set_tests_properties(console_backend PROPERTIES LABELS process TIMEOUT 300
+set_tests_properties(console_backend PROPERTIES LABELS "process;memory_process" TIMEOUT 300
                      ENVIRONMENT "${environment};PYTHONPATH=${helpers}")
 
 if(NOT CHROMIUM)

@@ -17,11 +17,17 @@ foreach(script ${scripts})
     continue()
   endif()
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${script} -v)
-  set_tests_properties(${name} PROPERTIES LABELS process TIMEOUT 300 ENVIRONMENT "${environment}")
+  set_tests_properties(${name} PROPERTIES LABELS "process;memory_process" TIMEOUT 300 ENVIRONMENT "${environment}")
   if(name STREQUAL ctl_etcdctl_output)
     set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED client_go)
   endif()
 endforeach()
 
-conclave_long_test(long_released_reloader ${CMAKE_CURRENT_SOURCE_DIR}/released_reloader.sh $<TARGET_FILE:conclave>
-  $<TARGET_FILE:conclavectl> ${PROJECT_BINARY_DIR}/reloader-0.1.0)
+add_dependencies(memory_tests conclave conclavectl)
+
+conclave_released_versions(versions)
+foreach(version ${versions})
+  conclave_long_test(long_released_reloader_${version} env ${environment}
+    sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload"]]
+    ${PROJECT_SOURCE_DIR} ${version})
+endforeach()

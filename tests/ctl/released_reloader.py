@@ -1,4 +1,4 @@
-"""released_reloader.py CONFIG_RELOAD: a reloader of release 0.1.0 follows live releases and never sees a canary."""
+"""released_reloader.py CONFIG_RELOAD: a reloader of an earlier release follows live releases and never sees a canary."""
 import re
 import sys
 import time

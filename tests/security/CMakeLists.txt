@@ -8,6 +8,6 @@ set(python_path ${tests}/cluster:${tests}/conformance:${CMAKE_BINARY_DIR}/tests/
 
 foreach(name advisories audit durability extremes matrix sessions warnings)
   add_test(NAME security_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(security_${name} PROPERTIES TIMEOUT 300 LABELS process FIXTURES_REQUIRED client_python
+  set_tests_properties(security_${name} PROPERTIES TIMEOUT 300 LABELS "process;memory_process" FIXTURES_REQUIRED client_python
     ENVIRONMENT "CONCLAVE_BIN=$<TARGET_FILE:conclave>;PYTHONPATH=${python_path}")
 endforeach()

@@ -1,0 +1,52 @@
+# Runs the stages of .ci/run in parallel. See docs/internals/testing.md.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  stage:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [tests, cpprestsdk, lint, asan, fuzz, tsan]
+    container:
+      image: golang:1.26-bookworm # Debian 12 with Go and git; .ci/run installs the rest
+      # Tests need orphaned processes to be reaped. The sanitizers need ptrace and personality.
+      options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined
+    env:
+      CCACHE_MAXSIZE: 1G
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # scripts/lint reads the history
+          persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache
+            ~/.npm
+            /go/pkg/mod
+          key: ${{ matrix.stage }}-${{ github.sha }}
+          restore-keys: ${{ matrix.stage }}-
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run ${{ matrix.stage }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs-${{ matrix.stage }}
+          path: |
+            build/ci
+            build/clang/**/crash-*

@@ -1,0 +1,92 @@
+"""Runs a fuzzer on a temporary corpus of well-formed inputs: seeds.py FUZZER [OPTION...].
+
+Each fuzzer's source says how it uses its input. docs/internals has the binary formats.
+"""
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from struct import pack
+
+PUT = b'{"key":"YQ==","value":"Yg==","lease":"7","prevKv":true}'
+
+
+def post(path: bytes, headers: bytes, body: bytes) -> bytes:
+    return b"POST %s HTTP/1.1\r\nHost: h\r\n%s\r\n\r\n%s" % (path, headers, body)
+
+
+def raft_message(kind: int, *entries: bytes) -> bytes:
+    header = pack("<4B9QI", 1, kind, 0, 0, 1, 2, 3, 10, 2, 9, 0, 0, 0, len(entries))
+    return header + b"".join(pack("<QBI", 3, 0, len(entry)) + entry for entry in entries)
+
+
+def wal_record(kind: int, payload: bytes) -> bytes:
+    return pack("<II", kind, len(payload)) + payload
+
+
+ROW = pack("<4Q2I", 2 << 20, 2, 1, 0, 1, 1) + b"kv"
+LEASE = pack("<3Q", 7, 60, 30)
+MANIFEST = pack("<7Q2I", 1, 10, 2, 5, 0, 0, 0, 0, 0)
+WAL_ENTRY = wal_record(6, pack("<3QB", 11, 2, 2, 0) + b"data")
+
+SEEDS: dict[str, list[bytes]] = {
+    # A key record and a lease record, as the first record of each bucket in turn.
+    "etcd_snapshot_fuzz": [bytes([bucket]) + record for bucket in range(8)
+                           for record in (b"\x0a\x01k\x10\x02\x18\x02\x20\x01\x2a\x01v", b"\x08\x07\x10\x3c")],
+    "http1_fuzz": [
+        b"\0GET /health?serializable=true HTTP/1.1\r\nHost: h\r\n\r\nHEAD /health HTTP/1.0\r\n\r\n",
+        b"\x10" + post(b"/v3/kv/put", b"Expect: 100-continue\r\nContent-Length: %d" % len(PUT), PUT),
+        b"\0" + post(b"/v3/lease/keepalive", b"Transfer-Encoding: chunked", b'8\r\n{"ID":1}\r\n' * 2 + b"0\r\n\r\n"),
+    ],
+    "http2_fuzz": [
+        bytes.fromhex("00 0000 0280"),  # a unary call
+        bytes.fromhex("09 0100 0200 0480 0200 0001 0281 0300"),  # a stream that is reset, beside a unary call
+    ],
+    "json_fuzz": [
+        b'{"compare":[{"key":"YQ==","target":"MOD","mod_revision":3}],"success":[{"request_put":%s}],'
+        b'"failure":[{"requestTxn":{}}]}' % PUT,
+        b'{"create_request":{"key":"YQ","range_end":null,"filters":["NOPUT",1],"start_revision":1e2}}',
+        rb'{"members":[{"ID":"18446744073709551615","name":"\u00e9\ud83d\ude00\n","peerURLs":["http://a:1"]}]}',
+    ],
+    # The fuzzer corrects the magic, length and checksum of a hello and of its response.
+    "peer_frame_fuzz": [
+        b"\x07\x01" + pack("<4x2H8x", 2, 1) + pack("<2B6x3QH", 0, 3, 1, 2, 3, 11) + b"http://a:1\n" + pack("<Q", 4),
+        b"\x07\x01" + pack("<4x2H8x", 2, 1) + pack("<3Q", 0, 1, 3),
+    ],
+    "raft_wire_fuzz": [raft_message(1), raft_message(3, b"", b"entry"), raft_message(12)],
+    "sdk_document_fuzzer": [
+        b'{"db": {"hosts": ["a", "b"], "port": 5432, "ratio": 0.5, "tls": true, "name": null}}',
+        b"base: &base {port: 80}\nweb:\n  <<: *base\n  hosts:\n    - 'a'\n  text: |\n    two\n    lines\n",
+        b'title = "t"\n[db]\nsince = 2026-01-02T03:04:05Z\nports = [1, 0x2]\n[[pool]]\nsize = 1.5\n',
+        b"\xef\xbb\xbf# comment\r\ndb.host : a\\\r\n  b\r\nname=\\u00e9\r\n",
+        b"export HOST='a b'\nPORT=80 # comment\nTEXT=\"a\\nb\"\n",
+        b"1h30m",
+        b"1.5 GiB",
+    ],
+    "sdk_record_fuzz": [
+        b'{"v":1,"address":"10.0.0.1","port":80,"weight":2,"zone":"a","version":"1.2","metadata":{"k":"v"}}',
+        b'{"Op":0,"Addr":"[::1]:80","Metadata":{"k":1}}',
+        b"host:80",
+    ],
+    # Choices, which the fuzzer consumes from the end.
+    "sdk_schema_fuzzer": [
+        bytes([3, 1, 1, 3, 1, 25, 3, 1, 0, 0, 9] + [3, 1, 25, 0, 3])[::-1],  # {"properties":{"a":{"type":"integer"}}}, {"a":0}
+        bytes([3, 2, 9, 0, 1, 6, 3, 1, 12, 0, 3] + [2, 2, 0, 4, 0, 4])[::-1],  # {"uniqueItems":true,"items":{"minimum":0}}, [-1,-1]
+    ],
+    "snapshot_reader_fuzz": [ROW, LEASE, MANIFEST, b"\x0c" + ROW, b"\x08" + LEASE, b"\x02" + MANIFEST],
+    "wal_record_fuzz": [
+        wal_record(1, pack("<3Q", 2, 1, 10)) + wal_record(2, pack("<Q3IB", 10, 1, 2, 3, 1)) + WAL_ENTRY,
+        wal_record(3, pack("<2Q", 10, 2) + b"state") + WAL_ENTRY,
+    ],
+}
+
+
+def main() -> int:
+    with tempfile.TemporaryDirectory() as corpus:
+        for number, seed in enumerate(SEEDS[Path(sys.argv[1]).name]):
+            Path(corpus, str(number)).write_bytes(seed)
+        return subprocess.call([*sys.argv[1:], corpus])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
