@@ -71,7 +71,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: conclave}
       containers:
         - name: conclave
-          image: conclave:0.2.0
+          image: conclave:0.3.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
