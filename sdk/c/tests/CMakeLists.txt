@@ -71,3 +71,4 @@ conclave_sdk_process_test(sdk_fault_matrix_process_test
   DEPS c_static)
 target_compile_definitions(sdk_fault_matrix_process_test PRIVATE
   CONCLAVE_FAULTS_PAGE="${PROJECT_SOURCE_DIR}/docs/use/sdk/faults.md")
+conclave_long_test(long_sdk_fault_matrix env CONCLAVE_FAULTS_STRICT=1 $<TARGET_FILE:sdk_fault_matrix_process_test>)

@@ -45,6 +45,7 @@ struct Cell {
   Verdict verdict = Verdict::kGoesOn;
   int ttls = 0;  // the limit: so many TTLs and so many seconds
   int seconds = 0;
+  bool operator==(const Cell&) const = default;
 };
 
 struct Fault {

@@ -1,67 +1,52 @@
+#include <algorithm>
+#include <utility>
+
 #include "faults/fault_matrix.h"
 
 namespace conclave::matrix {
 
 namespace {
 
-struct Phrase {
-  std::string told;
-  std::string then;
-};
+constexpr std::array<const char*, kObjects> kNames = {
+    "`Watch`",          "`Session`",  "`Mutex`", "`Candidate`",  "`Registry`",  "`Discovery`",
+    "`ConfigReloader`", "`Informer`", "C lock",  "idle `Watch`", "lock waiter", "reopening `Session`"};
 
-constexpr std::array<const char*, kObjects> kNames = {"`Watch`",
-                                                      "`Session`",
-                                                      "`Mutex`",
-                                                      "`Candidate`",
-                                                      "`Registry`",
-                                                      "`Discovery`",
-                                                      "`ConfigReloader`",
-                                                      "`Informer`",
-                                                      "C: session and lock",
-                                                      "`Watch`, in a client that makes no calls",
-                                                      "`Mutex::lock`, waiting",
-                                                      "`Session` with `reopen`"};
+constexpr const char* kIntroduction = R"(# SDK behaviour under cluster faults
 
-// What each object does, by verdict: goes on, anew, lost.
-const std::array<std::array<Phrase, 3>, kObjects>& phrases() {
-  static const std::array<std::array<Phrase, 3>, kObjects> all = {{
-      {{{"none", "every change is delivered, once and in order"},
-        {"a `gap` before the next events", "read the range again; events are complete from `gap->resume`"},
-        {}}},
-      {{{"none, or `kSuspect` followed by `kLive`", "the lease and its keys remain"},
-        {},
-        {"`lost()` fires, `held()` is false, `kLost`", "its keys are deleted; open a new session"}}},
-      {{{"none", "the lock is held, `commit` succeeds"},
-        {},
-        {"`lost()` fires, `held()` is false; `unlock` and `commit` return `kAborted`; calls in flight may return "
-         "`kDeadlineExceeded` or `kUnavailable`",
-         "the next waiter acquires the lock"}}},
-      {{{"none", "it remains leader in the same term"},
-        {"the stop token of `lead` fires", "it campaigns again and leads with a higher fencing token"},
-        {}}},
-      {{{"none", "the instance stays registered"},
-        {"`kRegistering`, then `kRegistered`", "the instance is registered again under a new lease"},
-        {}}},
-      {{{"none", "the list stays available and updates resume"}, {}, {}}},
-      {{{"none", "the configuration stays available and updates resume"}, {}, {}}},
-      {{{"none", "changed keys are reconciled"}, {"every key is reconciled again", "changed keys are reconciled"}, {}}},
-      {{{"none", "the lock is held"},
-        {},
-        {"`lost` is called, `conclave_lock_held` is 0; unlocking returns `CONCLAVE_ABORTED`; calls in flight may "
-         "return `CONCLAVE_DEADLINE_EXCEEDED` or `CONCLAVE_UNAVAILABLE`",
-         "as in C++"}}},
-      {{{"none", "every change is delivered, once and in order"},
-        {"a `gap` before the next events", "read the range again; events are complete from `gap->resume`"},
-        {}}},
-      {{{"none", "it acquires the lock once the holder releases it"},
-        {},
-        {"`kAborted`, or `lost()` fires on a lock that was granted first", "open a new session and wait again"}}},
-      {{{"none, or `kSuspect` followed by `kLive`", "the lease and its locks remain"},
-        {"`kLost`, then `kLive`; `lost()` fires on its locks", "the same `Mutex` locks again under a new lease"},
-        {}}},
-  }};
-  return all;
-}
+After a fault, each SDK object continues, recovers or is lost within the time shown. Calls in flight end by their
+deadline and report an [outcome](errors.md). You can inject these faults in [your own tests](testing.md).
+
+Times count from the end of a temporary fault, or from the start of a permanent one. A loss always counts from the
+start: a session is lost at most one TTL after its last acknowledged keepalive was sent. The client is using the
+affected member, which is one of three unless stated otherwise.
+
+| Fault | Continues | Recovers | Lost |
+|---|---|---|---|
+)";
+
+constexpr const char* kLegend = R"(
+**Continues.** Leases, locks, leadership and registrations remain. Watches deliver every change once and in order, also
+an idle `Watch`, whose client makes no calls. Cached instances and configuration stay available, and updates resume.
+The application is not notified, except that a session may report `kSuspect` and then `kLive`.
+
+**Recovers.** The application is notified, and the object works again:
+
+- A `Watch` reports a `gap`. Read the range again; events are complete from `gap->resume`.
+- A `Candidate` fires the stop token of `lead`, campaigns again and leads with a higher fencing token.
+- A `Registry` reports `kRegistering`, then `kRegistered` under a new lease.
+- An `Informer` reconciles every key again.
+- A `Session` with `reopen` reports `kLost`, then `kLive`. Its locks are lost, and the same `Mutex` can lock again.
+
+**Lost.** `lost()` fires and `held()` is false. Open a new session.
+
+- A `Session` reports `kLost`, and its keys are deleted.
+- A `Mutex` passes to the next waiter. `unlock` and `commit` return `kAborted`; calls in flight may return
+  `kDeadlineExceeded` or `kUnavailable`. In C, `lost` is called, `conclave_lock_held` is 0, and the codes correspond.
+- A lock waiter gets `kAborted`, or `lost()` fires on a lock that was granted first.
+
+`scripts/test --all -R long_sdk_fault_matrix` checks every time as published, on an idle machine. The default test run
+adds 8 s for loaded machines. This page is generated from `sdk/cpp/tests/faults/fault_matrix_table.cc`.
+)";
 
 constexpr Verdict kGoesOn = Verdict::kGoesOn;
 constexpr Verdict kAnew = Verdict::kAnew;
@@ -73,204 +58,106 @@ std::string limit(const Cell& cell) {
   return text;
 }
 
+std::array<Cell, kObjects> cells(Cell usual, const std::vector<std::pair<Cell, std::vector<Object>>>& exceptions = {}) {
+  std::array<Cell, kObjects> all;
+  all.fill(usual);
+  for (const auto& [cell, objects] : exceptions) {
+    for (const Object object : objects) all[object] = cell;
+  }
+  return all;
+}
+
+// The objects with this verdict, grouped by limit.
+std::string describe(const Fault& fault, Verdict verdict) {
+  std::string text;
+  std::string most;
+  for (const Cell& cell : fault.cells) {
+    if (cell.verdict != verdict || &*std::ranges::find(fault.cells, cell) != &cell) continue;
+    const auto count = static_cast<std::size_t>(std::ranges::count(fault.cells, cell));
+    if (count > kObjects / 2) {
+      most = (count == kObjects ? "All: " : "All others: ") + limit(cell) + ". ";
+      continue;
+    }
+    std::string names;
+    for (std::size_t object = 0; object < kObjects; ++object) {
+      if (fault.cells[object] == cell) names += (names.empty() ? "" : ", ") + std::string(kNames[object]);
+    }
+    text += names + ": " + limit(cell) + ". ";
+  }
+  return text + most;
+}
+
 }  // namespace
 
 const std::vector<Fault>& table() {
   static const std::vector<Fault> all = {
       {.id = "Restarted",
        .name = "The only member is restarted",
-       .what = "The member is killed and restarts within two thirds of the TTL. A longer outage may end sessions, as "
-               "when the whole cluster is down.",
+       .what = "It is back within two thirds of the TTL; a longer outage may end sessions.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3}}}},
+       .cells = cells({kGoesOn, 0, 3})},
       {.id = "KilledForGood",
        .name = "The leader crashes permanently",
-       .what = "The client was using the leader. The other two members keep quorum.",
+       .what = "The others keep quorum.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3}}}},
+       .cells = cells({kGoesOn, 0, 3})},
       {.id = "Paused",
        .name = "The leader stalls for 2 TTL",
-       .what =
-           "The client was using the leader of three members. The process is suspended, but its connections stay open.",
+       .what = "Its connections stay open.",
        .ttl = std::chrono::seconds(5),
-       .cells = {{{kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3}}}},
+       .cells = cells({kGoesOn, 0, 3})},
       {.id = "BlackHole",
        .name = "One of three members becomes unreachable",
-       .what = "The client was using this member. Traffic on existing and new client connections is silently dropped, "
-               "as after a routing or firewall failure.",
+       .what = "Client traffic is silently dropped, as by a firewall.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5}}}},
+       .cells = cells({kGoesOn, 0, 5})},
       {.id = "FrozenFollower",
        .name = "A follower freezes",
-       .what = "The client was using this follower. Its threads stop and do not resume; its connections stay open. The "
-               "limits count from the start of the fault.",
+       .what = "It never resumes, and its connections stay open.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5}}}},
+       .cells = cells({kGoesOn, 0, 5})},
       {.id = "Partitioned",
        .name = "A follower is partitioned from the majority",
-       .what = "The client was using this follower and can still reach it. The limits count from the start of the "
-               "partition. A write that the follower accepts before it detects the partition times out with "
+       .what = "The client still reaches it. A write that it accepts before it detects the partition times out with "
                "`kMayHaveHappened`.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kGoesOn, 0, 5},
-                  {kGoesOn, 0, 10},
-                  {kGoesOn, 0, 10},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 10},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 10}}}},
+       .cells = cells({kGoesOn, 0, 5}, {{{kGoesOn, 0, 10}, {kSession, kMutex, kC, kReopening}}})},
       {.id = "LeaderChange",
        .name = "Another member becomes the leader",
-       .what = "Leadership changes without a member failure.",
+       .what = "No member fails.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3},
-                  {kGoesOn, 0, 3}}}},
+       .cells = cells({kGoesOn, 0, 3})},
       {.id = "Down",
        .name = "The whole cluster is down for 2 TTL",
-       .what = "All members are killed and later restart with their data.",
+       .what = "It restarts with its data.",
        .ttl = std::chrono::seconds(2),
-       .cells = {{{kGoesOn, 0, 5},
-                  {kLost, 1, 0},
-                  {kLost, 1, 0},
-                  {kAnew, 1, 5},
-                  {kAnew, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kLost, 1, 0},
-                  {kGoesOn, 0, 5},
-                  {kLost, 1, 0},
-                  {kAnew, 1, 5}}}},
+       .cells = cells({kGoesOn, 0, 5}, {{{kLost, 1, 0}, {kSession, kMutex, kC, kLockWaiter}},
+                                        {{kAnew, 1, 5}, {kElection, kReopening}},
+                                        {{kAnew, 0, 5}, {kRegistry}}})},
       {.id = "Compacted",
        .name = "The history is compacted while the client is disconnected",
-       .what =
-           "While the client's only endpoint is down, other clients change keys and compact to the latest revision.",
+       .what = "The client's only endpoint is down meanwhile.",
        .ttl = std::chrono::seconds(15),
-       .cells = {{{kAnew, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kAnew, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kAnew, 0, 5},
-                  {kGoesOn, 0, 5},
-                  {kGoesOn, 0, 5}}}},
+       .cells = cells({kGoesOn, 0, 5}, {{{kAnew, 0, 5}, {kWatch, kInformer, kWatchOnly}}})},
       {.id = "Restored",
        .name = "The cluster is restored from older data",
-       .what = "All changes made after the backup are lost. The client detects this because the revision decreases. A "
-               "client that has received no response since the backup cannot detect it and continues.",
+       .what = "The client detects the lower revision, unless it has received no response since the backup.",
        .ttl = std::chrono::seconds(6),
-       .cells = {{{kAnew, 0, 10},
-                  {kLost, 1, 0},
-                  {kLost, 1, 0},
-                  {kAnew, 1, 5},
-                  {kAnew, 1, 5},
-                  {kGoesOn, 0, 10},
-                  {kGoesOn, 0, 10},
-                  {kAnew, 0, 10},
-                  {kLost, 1, 0},
-                  {kAnew, 0, 10},
-                  {kLost, 1, 0},
-                  {kAnew, 1, 5}}}},
+       .cells = cells({kGoesOn, 0, 10}, {{{kAnew, 0, 10}, {kWatch, kInformer, kWatchOnly}},
+                                         {{kLost, 1, 0}, {kSession, kMutex, kC, kLockWaiter}},
+                                         {{kAnew, 1, 5}, {kElection, kRegistry, kReopening}}})},
   };
   return all;
 }
 
 std::string page() {
-  std::string text =
-      "# SDK behaviour under cluster faults\n\n"
-      "Each table shows how the SDK notifies the application of a fault, and the resulting state. Calls in flight\n"
-      "end by their deadline and report an [outcome](errors.md). You can inject these faults in\n"
-      "[your own tests](testing.md).\n\n"
-      "*Within* counts from the end of a temporary fault, or from the start of a permanent one. For a lost session\n"
-      "or lock it always counts from the start: a session is lost at most one TTL after its last acknowledged\n"
-      "keepalive was sent.\n\n"
-      "This page is generated; edit `sdk/cpp/tests/faults/fault_matrix_table.cc` instead. The fault matrix test\n"
-      "checks every row, with a margin of 8 s for loaded machines.\n";
+  std::string text = kIntroduction;
   for (const Fault& fault : table()) {
-    text += "\n## " + fault.name + "\n\n" + fault.what +
-            "\n\n| Object | Notification | Within | Result |\n|---|---|---|---|\n";
-    for (std::size_t object = 0; object < kObjects; ++object) {
-      const Cell& cell = fault.cells[object];
-      const Phrase& phrase = phrases()[object][static_cast<std::size_t>(cell.verdict)];
-      text +=
-          std::string("| ") + kNames[object] + " | " + phrase.told + " | " + limit(cell) + " | " + phrase.then + " |\n";
-    }
+    text += "| **" + fault.name + ".** " + fault.what + " |";
+    for (const Verdict verdict : {kGoesOn, kAnew, kLost}) text += " " + describe(fault, verdict) + "|";
+    text += "\n";
   }
-  return text;
+  return text + kLegend;
 }
 
 }  // namespace conclave::matrix

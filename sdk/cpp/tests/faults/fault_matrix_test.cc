@@ -23,8 +23,11 @@ using namespace std::chrono_literals;
 using testing::Cluster;
 using testing::start_cluster;
 
+// With CONCLAVE_FAULTS_STRICT=1, for an idle machine, the faults run one at a time and the limits hold as published.
+const char* const kStrictSetting = std::getenv("CONCLAVE_FAULTS_STRICT");
+const bool kStrict = kStrictSetting != nullptr && *kStrictSetting == '1';
 constexpr auto kBusy = 8s;  // what a machine with much else to do may add to any limit
-constexpr std::size_t kAtOnce = 3;
+const std::size_t kAtOnce = kStrict ? 1 : 3;
 
 struct Times {
   Clock::time_point begin;
@@ -163,7 +166,7 @@ void check(const Fault& fault, std::ostream& report) {
     const std::string where = fault.id + ", column " + std::to_string(object);
     EXPECT_EQ(found.verdict, cell.verdict) << where;
     EXPECT_EQ(found.trouble, "") << where;
-    EXPECT_LE(seconds(found.at - limit(object)), seconds(kBusy)) << where;
+    EXPECT_LE(seconds(found.at - limit(object)), kStrict ? 0 : seconds(kBusy)) << where;
     report << " " << seconds(found.at - (cell.verdict == Verdict::kLost ? times.begin : times.end));
   }
   report << "\n";
