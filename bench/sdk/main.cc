@@ -1,4 +1,4 @@
-// What a call of the SDK takes, one at a time; compare.py sets it against another client on etcd.
+// What a call of the SDK takes, one at a time.
 //
 //   sdk_bench http://127.0.0.1:2379      a line each: name, calls/s, p50, p99
 #include <algorithm>

@@ -1,1 +1,0 @@
-conclave_program(bench_snapshot SOURCES main.cc DEPS member)

@@ -1,1 +1,0 @@
-conclave_program(bench_store SOURCES main.cc DEPS store)
