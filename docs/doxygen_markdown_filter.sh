@@ -5,4 +5,4 @@
 exec sed -E \
   -e 's|(\]\([^):]*\.md)#[^)]*\)|\1)|g' \
   -e 's|\[([^]]*)\]\(#[^)]*\)|\1|g' \
-  -e 's:\[([^]]*)\]\(\.\./[^)]*(README|CONTRIBUTING|SECURITY|tests/[^)]*)\.md\):\1:g' "$1"
+  -e 's:\[([^]]*)\]\(\.\./[^)]*(README|CHANGELOG|CONTRIBUTING|SECURITY|tests/[^)]*)\.md\):\1:g' "$1"

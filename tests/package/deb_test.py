@@ -26,7 +26,8 @@ def build_packages(build, directory):
 def check_contents(packages, work):
     expected = {
         "conclave-server": ["usr/bin/conclave", "etc/conclave/conclave.yml", "**/systemd/system/conclave.service",
-                            "usr/share/man/man1/conclave.1.gz", "usr/share/doc/conclave-server/docs/reference/ctl.md*"],
+                            "usr/share/man/man1/conclave.1.gz", "usr/share/doc/conclave-server/docs/reference/ctl.md",
+                            "usr/share/doc/conclave-server/CHANGELOG.md"],
         "conclavectl": ["usr/bin/conclavectl", "usr/share/man/man1/conclavectl.1.gz",
                         "usr/share/bash-completion/completions/conclavectl", "usr/share/zsh/*/_conclavectl",
                         "usr/share/fish/*/conclavectl.fish"],
