@@ -14,6 +14,8 @@ if(CONCLAVE_TESTS AND NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
   add_test(NAME package_kubernetes_install COMMAND ${CONCLAVE_NICE}
            sh ${here}/../etcd3gw/install.sh ${Python3_EXECUTABLE} ${modules} ${here}/requirements.txt)
   add_test(NAME package_kubernetes COMMAND ${python} ${here}/kubernetes_test.py $<TARGET_FILE:conclave> ${PROJECT_VERSION})
+  add_test(NAME tutorial COMMAND ${python} ${here}/tutorial_test.py $<TARGET_FILE_DIR:conclave>)
+  set_tests_properties(tutorial PROPERTIES TIMEOUT 300 LABELS process)
   set(drill ${python} ${here}/recovery_drill_test.py $<TARGET_FILE_DIR:conclave>)
   add_test(NAME package_recovery_drill COMMAND ${drill} 12)
   set_tests_properties(package_recovery_drill PROPERTIES LABELS process ${CONCLAVE_EXCLUSIVE})
