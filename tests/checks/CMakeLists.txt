@@ -16,6 +16,10 @@ add_test(NAME ci_self_test COMMAND ${python} ${here}/ci_test.py)
 add_test(NAME tests_registered COMMAND ${python} ${here}/registered_test.py ${PROJECT_BINARY_DIR})
 set_tests_properties(reference flag_reference ci_self_test tests_registered PROPERTIES TIMEOUT 300 LABELS checks)
 
+add_test(NAME links COMMAND ${python} ${here}/links.py ${PROJECT_SOURCE_DIR})
+add_test(NAME links_self_test COMMAND ${python} ${here}/links_test.py)
+set_tests_properties(links links_self_test PROPERTIES TIMEOUT 60 LABELS checks)
+
 # Unity builds and precompiled headers hide missing includes.
 foreach(transport cpprestsdk beast)
   conclave_long_test(long_build_${transport} ${CMAKE_CTEST_COMMAND}
