@@ -71,6 +71,7 @@ class Reader {
   // History for watchers: rows of revisions from..to (both included) in order, all rows of one revision in one batch;
   // ends early after a batch when `visit` returns false. `wanted` sees each key first; a row it refuses costs no copy.
   // kOutOfRange/kErrorCompacted when `from` is below the compacted revision (as etcd: at it is still fine).
+  // The callbacks must not read from the store.
   virtual Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                          const std::function<bool(EventBatch)>& visit) = 0;
 };

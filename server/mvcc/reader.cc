@@ -37,6 +37,14 @@ class StepReader final : public Reader, private Rows {
                  const std::function<bool(EventBatch)>& visit) override;
 
  private:
+  // Callers keep a reader while they run other code, so a view that exhausted the pool lasts for one call only.
+  struct ViewScope {
+    std::unique_ptr<store::ReadTxn>& view;
+    ~ViewScope() {
+      if (view != nullptr && view->exhausted_pool()) view.reset();
+    }
+  };
+
   template <class Attempt>
   Status attempt_at(int64_t asked, Attempt&& attempt);
   Status read_range(const etcdserverpb::RangeRequest& request, Count count, etcdserverpb::RangeResponse* response);
@@ -54,6 +62,7 @@ class StepReader final : public Reader, private Rows {
 // attempt(revision) says false when a compaction went past that revision.
 template <class Attempt>
 Status StepReader::attempt_at(int64_t asked, Attempt&& attempt) {
+  const ViewScope scope{view_};
   for (int i = 0; i < kStaleRetriesMax; ++i) {
     if (asked > at_.revision) return fail(Code::kOutOfRange, kErrorFutureRevision);
     if (asked > 0 && asked < at_.compacted) return fail(Code::kOutOfRange, kErrorCompacted);
@@ -115,6 +124,7 @@ Result<bool> StepReader::load(int64_t revision, std::span<const store::RowId> id
 
 Status StepReader::history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                            const std::function<bool(EventBatch)>& visit) {
+  const ViewScope scope{view_};
   TRY(open_view());
   from = std::max<int64_t>(from, 1);
   if (from < std::max(at_.compacted, view_compacted_)) return fail(Code::kOutOfRange, kErrorCompacted);

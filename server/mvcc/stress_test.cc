@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <future>
 #include <map>
 #include <random>
 #include <thread>
@@ -141,6 +142,31 @@ TEST_P(Stress, ReadersSeeOneRevisionWholeUnderWritesAndCompaction) {
     for (std::thread& reader : readers) reader.join();
     EXPECT_GT(reads, 0);
     EXPECT_GT(member.mvcc().published().compacted, kKeep);
+  }
+}
+
+// An I/O thread keeps its reader while it opens another, or while it waits for a thread that does.
+TEST(ReaderPool, IdleReadersNeverBlockAnotherRead) {
+  Member member({.cache_bytes = 0}, StoreKind::kReal);
+  member.put("key", "value");
+  const std::function<bool(Reader&)> reads[] = {
+      [](Reader& reader) { return reader.get("key", 0).value()->value == "value"; },
+      [](Reader& reader) {
+        const auto all = [](const auto&) { return true; };
+        return reader.history(1, 2, all, all).has_value();
+      }};
+  for (const auto& read : reads) {
+    std::vector<std::unique_ptr<Reader>> idle;
+    for (int i = 0; i < 2 * store::Options().readers_max; ++i) {
+      auto reader = member.mvcc().reader();
+      auto twice = std::async(std::launch::async, [&] { return read(*reader) && read(*reader); });
+      if (twice.wait_for(std::chrono::seconds(20)) == std::future_status::timeout) {
+        ADD_FAILURE() << "blocked by " << idle.size() << " idle readers";
+        idle.clear();
+      }
+      EXPECT_TRUE(twice.get());
+      idle.push_back(std::move(reader));
+    }
   }
 }
 

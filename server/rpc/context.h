@@ -32,11 +32,6 @@ class Readers {
     if (!slot) slot = member_->reader();
     return *slot;
   }
-  // Call it before code that opens a reader of its own, as the quota check does for a put with ignore_value. Threads
-  // that each hold one of the store's connections and wait for a second would deadlock.
-  void release(size_t io_thread) {
-    if (io_thread != http::kNoIoThread) slots_[io_thread].reader.reset();
-  }
   http::BatchHooks hooks() {
     return {.begin = [this](size_t io_thread) { slots_[io_thread].wakes.begin(); },
             .end =

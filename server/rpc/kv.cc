@@ -178,7 +178,6 @@ void put(Context& context, http::UnaryCall call) {
   context.counters.puts.add();
   conclavepb::Entry command;
   command.set_allocated_put(request.release());
-  if (command.put().ignore_value()) context.readers.release(call.info.io_thread);
   propose<PutResponse>(context, std::move(command), call);
 }
 
@@ -222,7 +221,6 @@ void txn(Context& context, http::UnaryCall call) {
   if (auto fits = check_size(context, *request); !fits) return call.reply.send(::fail(fits.error()));
   conclavepb::Entry command;
   command.set_allocated_txn(request.release());
-  context.readers.release(call.info.io_thread);
   propose<TxnResponse>(context, std::move(command), call);
 }
 

@@ -6,8 +6,8 @@ namespace store {
 
 class SqliteStore::SqliteReadTxn final : public ReadTxn {
  public:
-  SqliteReadTxn(SqliteStore& store, std::unique_ptr<Connection> connection)
-      : store_(store), connection_(std::move(connection)) {}
+  SqliteReadTxn(SqliteStore& store, std::unique_ptr<Connection> connection, bool exhausted_pool)
+      : store_(store), connection_(std::move(connection)), exhausted_pool_(exhausted_pool) {}
   ~SqliteReadTxn() override { store_.give_back(std::move(connection_)); }
 
   Status begin() {
@@ -15,6 +15,7 @@ class SqliteStore::SqliteReadTxn final : public ReadTxn {
     return {};
   }
   const Meta& meta() const override { return meta_; }
+  bool exhausted_pool() const override { return exhausted_pool_; }
   Result<std::optional<Row>> row(RowId id) override { return connection_->row(id); }
   Status scan(RowId from, RowId to, bool heads_only, const std::function<bool(const RowView&)>& visit) override {
     return connection_->scan(from, to, heads_only, visit);
@@ -33,19 +34,22 @@ class SqliteStore::SqliteReadTxn final : public ReadTxn {
  private:
   SqliteStore& store_;
   std::unique_ptr<Connection> connection_;
+  const bool exhausted_pool_;
   Meta meta_;
 };
 
 Result<std::unique_ptr<ReadTxn>> SqliteStore::read() {
   TRY(vfs_->failure().check());
   std::unique_ptr<Connection> connection;
+  bool exhausted = false;
   {
     MutexLock lock(pool_mutex_);
     while (readers_.empty()) reader_back_.wait(pool_mutex_);
     connection = std::move(readers_.back());
     readers_.pop_back();
+    exhausted = readers_.empty();
   }
-  auto txn = std::make_unique<SqliteReadTxn>(*this, std::move(connection));
+  auto txn = std::make_unique<SqliteReadTxn>(*this, std::move(connection), exhausted);
   TRY(txn->begin());
   return txn;
 }

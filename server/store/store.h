@@ -117,6 +117,9 @@ class ReadTxn {
  public:
   virtual ~ReadTxn() = default;          // gives its connection back
   virtual const Meta& meta() const = 0;  // of this view (without membership, alarms and auth: those are empty here)
+  // True if this took the pool's last idle connection. Its owner must then end it before opening another transaction or
+  // waiting for a thread that might. One connection is therefore always returned, and read() cannot deadlock.
+  virtual bool exhausted_pool() const { return false; }
   // nullopt: no such row. kDataLoss: a page does not match its checksum.
   virtual Result<std::optional<Row>> row(RowId id) = 0;
   // Rows with from <= id < to in order, until the visitor returns false. `heads_only` leaves the values out.
