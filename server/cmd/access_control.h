@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "config/options.h"
-#include "rpc/auth.h"
-#include "rpc/gate.h"
+#include "rpc/access/gate.h"
+#include "rpc/services/auth.h"
 
 // Must be destroyed after the member, which may still hold replies that are audited when they are dropped.
 class AccessControl {

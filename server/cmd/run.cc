@@ -27,9 +27,9 @@
 #include "http/server.h"
 #include "member/member.h"
 #include "peer/network.h"
-#include "rpc/context.h"
-#include "rpc/quarantine.h"
-#include "rpc/watch.h"
+#include "rpc/access/quarantine.h"
+#include "rpc/services/context.h"
+#include "rpc/services/watch.h"
 
 namespace {
 

@@ -51,7 +51,7 @@ void Clients::begin(size_t client, size_t node) {
   const bool is_single = operation.compares.empty() && operation.success.size() == 1 && operation.failure.empty();
   auto& txn = waiting_[ticket].txn;
   if (!is_single || cluster_.random.below(8) == 0) txn = txn_of(operation, cluster_.random);
-  // Transactions are routed by the server's own predicates, as in rpc/kv.cc.
+  // Transactions are routed by the server's own predicates, as in rpc/services/kv.cc.
   if (txn ? !apply::is_read_only(*txn) : may_write(operation)) {
     send_write(ticket, node, operation);
   } else {

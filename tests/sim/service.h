@@ -7,7 +7,7 @@
 #include <string>
 
 #include "http/router/handler.h"
-#include "rpc/context.h"
+#include "rpc/services/context.h"
 #include "sim/simulation.h"
 
 namespace sim {

@@ -1,5 +1,6 @@
-// Makes the data folder of a new cluster's member from a snapshot that a client saved (rpc/snapshot.h), or from a file
-// out of another member's snap folder. Every member of the new cluster is made of the same file with the same options.
+// Makes the data folder of a new cluster's member from a snapshot that a client saved (rpc/services/snapshot.h), or
+// from a file out of another member's snap folder. Every member of the new cluster is made of the same file with the
+// same options.
 //
 // The data directory is filled in place, so it can be a mount point or a symlink, or have a read-only parent. A marker
 // file exists until the contents are durable: a server refuses a marked directory, and another restore starts over in

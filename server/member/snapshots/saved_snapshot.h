@@ -1,5 +1,5 @@
-// The file that a client saved (rpc/snapshot.h): a snapshot, zeros up to a whole block, and the SHA-256 of all that.
-// One out of a member's snap folder is the snapshot alone.
+// The file that a client saved (rpc/services/snapshot.h): a snapshot, zeros up to a whole block, and the SHA-256 of all
+// that. One out of a member's snap folder is the snapshot alone.
 //
 // Errors: kDataLoss (damaged, cut off, or none of ours), kNotFound, the disk's; each names the file.
 #pragma once

@@ -1,0 +1,188 @@
+#include "rpc/access/gate.h"
+
+#include <optional>
+
+#include "api/rpc.pb.h"
+#include "apply/authorize.h"
+#include "auth/errors.h"
+#include "base/log.h"
+#include "rpc/access/guarded_stream.h"
+
+namespace rpc {
+namespace {
+
+int64_t revision_in(const http::Message& response) {
+  const auto* field = response.GetDescriptor()->FindFieldByName("header");
+  if (field == nullptr) return 0;
+  return static_cast<const etcdserverpb::ResponseHeader&>(response.GetReflection()->GetMessage(response, field))
+      .revision();
+}
+
+// Stands between a handler and its client, to check the response and to audit the outcome.
+class GuardedReply final : public http::ReplyTarget {
+ public:
+  GuardedReply(Gate& gate, const std::string& method, AccessPlan&& plan, Gate::Verdict&& verdict, http::UnaryCall& call)
+      : gate_(gate),
+        method_(method),
+        plan_(std::move(plan)),
+        verdict_(std::move(verdict)),
+        peer_(call.info.peer),
+        reply_(std::move(call.reply)) {}
+
+  void answer(uint64_t, http::Answer answer) override {
+    if (answer) recheck();
+    if (!answer && verdict_.status) verdict_.status = ::fail(std::move(answer.error()));
+    if (conclude(answer ? answer->get() : nullptr)) reply_.send(std::move(answer));
+  }
+  void answer_now(uint64_t, const http::Message& response) override {
+    recheck();
+    if (conclude(&response)) reply_.send_now(response);
+  }
+  // All parts are of one revision, so checking the first is enough.
+  void answer_part(uint64_t, std::shared_ptr<const http::Encoded> part, bool last) override {
+    if (!std::exchange(started_, true)) recheck();
+    if (last ? conclude(nullptr) : verdict_.status.has_value()) reply_.send_part(std::move(part), last);
+  }
+  void mark_wait(bool waiting) override { reply_.mark_wait(waiting); }
+  bool wanted(uint64_t) const override { return !refused_ && reply_.wanted(); }
+  bool surely_wanted(uint64_t) const override { return !refused_ && reply_.surely_wanted(); }
+  http::Codec codec() const override { return reply_.codec(); }
+
+ private:
+  void recheck() {
+    if (!plan_.recheck || gate_.authority().generation() == verdict_.generation) return;
+    verdict_.status = gate_.authorize(*gate_.authority().state(), verdict_.caller, plan_.demand);
+    refused_ = !verdict_.status;
+  }
+
+  // Records the outcome and sends an error. True: the response is to be sent.
+  bool conclude(const http::Message* response) {
+    const bool has_revision = plan_.audited && verdict_.status && response != nullptr;
+    gate_.record({verdict_.caller.user, peer_->address, method_, plan_, verdict_.status,
+                  has_revision ? revision_in(*response) : 0});
+    if (!verdict_.status) reply_.send(::fail(verdict_.status.error()));
+    return verdict_.status.has_value();
+  }
+
+  Gate& gate_;
+  const std::string& method_;
+  const AccessPlan plan_;
+  Gate::Verdict verdict_;
+  const std::shared_ptr<const http::Peer> peer_;
+  http::Reply reply_;
+  bool started_ = false;
+  std::atomic<bool> refused_{false};
+};
+
+Error missing_rule(const std::string& method) {
+  log_error("method has no access rule and refuses all calls", {{"method", method}});
+  return auth::kPermissionDenied().value();
+}
+
+}  // namespace
+
+struct Gate::Method {
+  std::string name;
+  AccessRule rule;
+  http::UnaryHandler handler;
+};
+
+Gate::Gate(member::Member& member, Authenticator& authenticator, AuditLog* audit, metrics::Registry& metrics)
+    : member_(member),
+      authority_(member.auth()),
+      authenticator_(authenticator),
+      audit_(audit),
+      refusals_(metrics.counter("conclave_auth_refusals_total", "Failed logins and calls refused by access control.")) {
+  metrics.gauge("etcd_debugging_auth_revision", "The current revision of auth store.",
+                [&member] { return static_cast<double>(member.auth().state()->revision()); });
+  metrics.gauge("conclave_auth_enabled", "1 if authentication is enabled.",
+                [&member] { return member.auth().state()->enabled() ? 1.0 : 0.0; });
+}
+
+http::UnaryHandler Gate::wrap(const std::string& method, http::UnaryHandler handler) {
+  const AccessRule* rule = find_access_rule(method);
+  if (rule == nullptr) return [error = missing_rule(method)](http::UnaryCall call) { call.reply.send(::fail(error)); };
+  if (rule->plan == nullptr) return handler;
+  return [this, kept = std::make_shared<const Method>(Method{method, *rule, std::move(handler)})](
+             http::UnaryCall&& call) { admit(*kept, std::move(call), true); };
+}
+
+http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open) {
+  using Opened = Result<std::unique_ptr<http::StreamHandler>>;
+  const AccessRule* rule = find_access_rule(method);
+  if (rule == nullptr)
+    return [error = missing_rule(method)](const http::StreamStart&) -> Opened { return ::fail(error); };
+  if (rule->plan == nullptr) return open;
+  return [this, method, rule, open = std::move(open)](http::StreamStart start) -> Opened {
+    TRY_ASSIGN(auto handler, open(start));
+    return guard_stream(*this, method, *rule, std::move(start), std::move(handler));
+  };
+}
+
+void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
+  AccessPlan plan = method.rule.plan(*call.request);
+  Verdict verdict = decide(call.info, plan.demand);
+  if (verdict.doubtful && may_defer) {
+    const auto waiting = std::make_shared<http::UnaryCall>(std::move(call));
+    const auto resume = [this, &method, waiting] {
+      waiting->info.io_thread = http::kNoIoThread;
+      admit(method, std::move(*waiting), false);
+    };
+    if (defer(*waiting->request, resume)) return;
+    call = std::move(*waiting);
+  }
+  if (!verdict.status) {
+    record({verdict.caller.user, call.info.peer->address, method.name, plan, verdict.status});
+    return call.reply.send(::fail(verdict.status.error()));
+  }
+  call.info.user = verdict.caller.user;
+  call.info.auth_revision = verdict.caller.revision;
+  // A login can still be refused by its handler. A plain write is spared the indirection.
+  if (plan.recheck || audit_ != nullptr || plan.demand.level == auth::Demand::Level::kAnyone) {
+    const http::Reply::Deadline deadline = call.reply.deadline();
+    auto guarded = std::make_shared<GuardedReply>(*this, method.name, std::move(plan), std::move(verdict), call);
+    call.reply = {std::move(guarded), 0, deadline};
+  }
+  method.handler(std::move(call));
+}
+
+Gate::Verdict Gate::decide(const http::CallInfo& info, const auth::Demand& demand, const auth::Identity& known) {
+  Verdict verdict{.generation = authority_.generation()};
+  const auth::StatePtr state = authority_.state();
+  auto caller = authenticator_.identify(info, *state);
+  if (caller) {
+    verdict.caller = std::move(*caller);
+  } else if (known.revision != 0) {
+    verdict.caller = known;
+  } else if (demand.level != auth::Demand::Level::kAnyone) {
+    verdict.status = ::fail(std::move(caller.error()));
+  }
+  if (verdict.status) verdict.status = authorize(*state, verdict.caller, demand);
+  // A token suggests that authentication is enabled, even if this member has not applied that yet.
+  verdict.doubtful = !verdict.status || (!state->enabled() && state->in_use() && !info.token.empty());
+  return verdict;
+}
+
+Status Gate::authorize(const auth::State& state, const auth::Identity& caller, const auth::Demand& demand) const {
+  return apply::authorize(state, caller, demand, member_.leases());
+}
+
+bool Gate::defer(const http::Message& request, std::function<void()> resume) {
+  constexpr size_t kCallBytes = 4096;
+  const size_t bytes = kCallBytes + request.SpaceUsedLong();
+  if (member_.linearizable_now() || deferred_bytes_.load() + bytes > kDeferredBytesMax) return false;
+  deferred_bytes_ += bytes;
+  member_.linearize([this, bytes, resume = std::move(resume)](const Status&) {
+    deferred_bytes_ -= bytes;
+    resume();
+  });
+  return true;
+}
+
+void Gate::record(const AuditRecord& record) {
+  const bool refused = !record.result && auth::is_access_error(record.result.error());
+  if (refused) refusals_.add();
+  if (audit_ != nullptr && (refused || record.plan.audited)) audit_->add(record);
+}
+
+}  // namespace rpc

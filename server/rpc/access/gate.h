@@ -1,0 +1,57 @@
+// Authenticates, authorizes and audits every call of the client port. Thread-safe.
+//
+// A write is checked here so that a refused one never reaches the log, and again in the state machine, which decides.
+// A read is checked before it starts and again when it responds. A refusal may be due to a member that lags behind a
+// login or a grant, so it is confirmed after a linearizable read barrier.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <string>
+
+#include "http/router/handler.h"
+#include "member/member.h"
+#include "metrics/registry.h"
+#include "rpc/access/access_rules.h"
+#include "rpc/access/audit_log.h"
+#include "rpc/access/authenticator.h"
+
+namespace rpc {
+
+class Gate final : public http::Interceptor {
+ public:
+  static constexpr size_t kDeferredBytesMax = 64 << 20;  // of waiting requests; beyond that, a refusal is not confirmed
+
+  Gate(member::Member& member, Authenticator& authenticator, AuditLog* audit, metrics::Registry& metrics);
+
+  http::UnaryHandler wrap(const std::string& method, http::UnaryHandler handler) override;
+  http::StreamOpener wrap(const std::string& method, http::StreamOpener open) override;
+
+  struct Verdict {
+    auth::Identity caller = {};
+    Status status = {};
+    bool doubtful = false;    // a newer state could decide differently
+    uint64_t generation = 0;  // of the state that decided
+  };
+  // `known` replaces a token that has expired since it was accepted on the same stream.
+  Verdict decide(const http::CallInfo& info, const auth::Demand& demand, const auth::Identity& known = {});
+  Status authorize(const auth::State& state, const auth::Identity& caller, const auth::Demand& demand) const;
+  // Calls `resume` once this member has caught up, or has failed to, on any thread. False: it will not be called.
+  bool defer(const http::Message& request, std::function<void()> resume);
+  // Counts a refusal, and writes the audit record if the call needs one.
+  void record(const AuditRecord& record);
+  auth::Authority& authority() const { return authority_; }
+
+ private:
+  struct Method;
+  void admit(const Method& method, http::UnaryCall&& call, bool may_defer);
+
+  member::Member& member_;
+  auth::Authority& authority_;
+  Authenticator& authenticator_;
+  AuditLog* const audit_;  // null: disabled
+  metrics::Counter& refusals_;
+  std::atomic<size_t> deferred_bytes_{0};
+};
+
+}  // namespace rpc

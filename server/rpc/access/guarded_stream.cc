@@ -1,0 +1,153 @@
+#include "rpc/access/guarded_stream.h"
+
+#include <atomic>
+#include <optional>
+
+#include "base/thread.h"
+
+namespace rpc {
+namespace {
+
+class GuardedStream final : public http::StreamHandler, private http::Sink {
+ public:
+  GuardedStream(Gate& gate, const std::string& method, AccessRule rule, http::StreamStart start,
+                std::unique_ptr<http::StreamHandler> handler)
+      : gate_(gate),
+        method_(method),
+        rule_(rule),
+        start_(std::move(start)),
+        handler_(std::move(handler)),
+        watches_(dynamic_cast<WatchSet*>(handler_.get())) {
+    if (watches_ == nullptr) return;
+    subscription_.emplace(gate_.authority(), [this](const auth::State& state) { cancel_refused_watches(state); });
+  }
+
+  bool may_receive() override { return deferred_ == nullptr && handler_->may_receive(); }
+  void on_message(http::MessagePtr request) override { admit(std::move(request), true); }
+  void on_half_close() override {
+    half_closed_ = true;
+    if (deferred_ == nullptr && !refused_) handler_->on_half_close();
+  }
+  void on_cancel() override {
+    subscription_.reset();
+    handler_->on_cancel();
+  }
+
+  void pull(http::Sink& sink) override {
+    if (deferred_ != nullptr && caught_up_->load()) {
+      admit(std::exchange(deferred_, nullptr), false);
+      if (half_closed_) on_half_close();
+      start_.stream->wake();  // to receive the next request
+    }
+    if (!reading_) return handler_->pull(sink);
+    sink_ = &sink;
+    if (still_permitted()) handler_->pull(*this);
+    sink_ = nullptr;
+  }
+
+ private:
+  // The sink of a stream that reads: each response is checked after its data was read.
+  bool full() const override { return refused_ || sink_->full(); }
+  void send(const http::Message& response) override {
+    if (still_permitted()) sink_->send(response);
+  }
+  void send(const std::shared_ptr<const http::Encoded>& response) override {
+    if (still_permitted()) sink_->send(response);
+  }
+
+  void admit(http::MessagePtr request, bool may_defer) EXCLUDES(mutex_) {
+    if (reading_) return;  // its one request has been handled
+    AccessPlan plan = rule_.plan(*request);
+    {
+      // Held until the watch exists, so that a concurrent auth change either decides here or finds the watch.
+      MutexLock lock(mutex_);
+      const Gate::Verdict verdict = gate_.decide(start_.info, plan.demand, caller_);
+      if (verdict.doubtful && may_defer && defer(*request)) {
+        deferred_ = std::move(request);
+        return;
+      }
+      caller_ = verdict.caller;
+      generation_ = verdict.generation;
+      record(plan, verdict.status);
+      if (!verdict.status) return refuse(verdict.status.error());
+      handler_->on_message(std::move(request));
+    }
+    if (!plan.recheck || watches_ != nullptr) return;
+    reading_ = std::move(plan);
+    subscription_.emplace(gate_.authority(), [stream = start_.stream](const auth::State&) { stream->wake(); });
+  }
+
+  bool defer(const http::Message& request) {
+    auto caught_up = std::make_shared<std::atomic<bool>>(false);
+    caught_up_ = caught_up;
+    return gate_.defer(request, [caught_up, stream = start_.stream] {
+      caught_up->store(true);
+      stream->wake();
+    });
+  }
+
+  void record(const AccessPlan& plan, const Status& status) REQUIRES(mutex_) {
+    gate_.record({caller_.user, start_.info.peer->address, method_, plan, status});
+  }
+
+  void refuse(const Error& error) {
+    if (watches_ != nullptr) return watches_->refuse_watch(error);
+    refused_ = true;
+    start_.stream->finish(::fail(error));
+  }
+
+  bool still_permitted() EXCLUDES(mutex_) {
+    const uint64_t generation = gate_.authority().generation();
+    if (refused_ || std::exchange(generation_, generation) == generation) return !refused_;
+    MutexLock lock(mutex_);
+    const Status status = gate_.authorize(*gate_.authority().state(), caller_, reading_->demand);
+    if (status) return true;
+    record(*reading_, status);
+    refuse(status.error());
+    return false;
+  }
+
+  // On the apply thread, before any later event is published.
+  void cancel_refused_watches(const auth::State& state) EXCLUDES(mutex_) {
+    if (!state.enabled()) return;
+    MutexLock lock(mutex_);
+    const auth::Identity caller = caller_;
+    watches_->cancel_refused([&](const Bytes& key, const Bytes& range_end) {
+      const AccessPlan plan{.demand = auth::on_keys(auth::Access::kRead, key, range_end)};
+      Status status = gate_.authorize(state, caller, plan.demand);
+      gate_.record({caller.user, start_.info.peer->address, method_, plan, status});
+      return status;
+    });
+  }
+
+  Gate& gate_;
+  const std::string& method_;
+  const AccessRule rule_;
+  const http::StreamStart start_;
+  const std::unique_ptr<http::StreamHandler> handler_;
+  WatchSet* const watches_;  // the handler, if it is one
+
+  Mutex mutex_;
+  auth::Identity caller_ GUARDED_BY(mutex_);
+
+  // The I/O thread's.
+  http::MessagePtr deferred_;  // a request that waits until the member has caught up
+  std::shared_ptr<std::atomic<bool>> caught_up_;
+  std::optional<AccessPlan> reading_;  // the permitted request of a stream that keeps sending data
+  uint64_t generation_ = 0;            // of the auth state that permitted it
+  http::Sink* sink_ = nullptr;
+  bool half_closed_ = false;
+  bool refused_ = false;
+
+  std::optional<auth::Authority::Subscription> subscription_;  // last, so that it ends first
+};
+
+}  // namespace
+
+std::unique_ptr<http::StreamHandler> guard_stream(Gate& gate, const std::string& method, AccessRule rule,
+                                                  http::StreamStart start,
+                                                  std::unique_ptr<http::StreamHandler> handler) {
+  return std::make_unique<GuardedStream>(gate, method, rule, std::move(start), std::move(handler));
+}
+
+}  // namespace rpc

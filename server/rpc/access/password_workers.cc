@@ -1,0 +1,44 @@
+#include "rpc/access/password_workers.h"
+
+namespace rpc {
+
+PasswordWorkers::PasswordWorkers(size_t threads, size_t queue_max) : queue_max_(queue_max) {
+  for (size_t i = 0; i < threads; ++i) threads_.emplace_back([this] { run(); });
+}
+
+bool PasswordWorkers::submit(std::function<void()> job) {
+  MutexLock lock(mutex_);
+  if (stopping_ || queue_.size() >= queue_max_) return false;
+  queue_.push_back(std::move(job));
+  changed_.notify_one();
+  return true;
+}
+
+void PasswordWorkers::stop() {
+  std::deque<std::function<void()>> dropped;
+  {
+    MutexLock lock(mutex_);
+    stopping_ = true;
+    dropped.swap(queue_);
+    changed_.notify_all();
+  }
+  for (std::thread& thread : threads_) thread.join();
+  threads_.clear();
+}
+
+void PasswordWorkers::run() {
+  begin_thread("passwords");
+  while (true) {
+    std::function<void()> job;
+    {
+      MutexLock lock(mutex_);
+      while (!stopping_ && queue_.empty()) changed_.wait(mutex_);
+      if (stopping_) return;
+      job = std::move(queue_.front());
+      queue_.pop_front();
+    }
+    job();
+  }
+}
+
+}  // namespace rpc

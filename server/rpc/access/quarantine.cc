@@ -1,0 +1,65 @@
+#include "rpc/access/quarantine.h"
+
+#include <algorithm>
+#include <string_view>
+
+namespace rpc {
+namespace {
+
+constexpr std::string_view kDiagnosticMethods[] = {
+    "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Alarm",  "/etcdserverpb.Maintenance/Hash",
+    "/etcdserverpb.Maintenance/HashKV", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus",
+    "/etcdserverpb.Auth/Authenticate"};
+
+// Clients send a write to another member only after a text that they know to mean "not applied".
+constexpr const char* kNotAppliedForGoClients = "there is no connection available";
+constexpr const char* kNotAppliedForSdk = "etcdserver: not capable";
+
+bool is_diagnostic(const std::string& method) {
+  return method.starts_with("/grpc.") || std::ranges::count(kDiagnosticMethods, method) > 0;
+}
+
+}  // namespace
+
+http::UnaryHandler Quarantine::wrap(const std::string& method, http::UnaryHandler handler) {
+  if (is_diagnostic(method)) return handler;
+  const bool reads = method == "/etcdserverpb.KV/Range";
+  return [this, reads, handler = std::move(handler)](http::UnaryCall&& call) {
+    const Status serving = member_->serving();
+    if (serving) return handler(std::move(call));
+    if (reads) return call.reply.send(::fail(serving.error()));
+    const bool json = call.reply.codec() == http::Codec::kJson;
+    call.reply.fail(Code::kUnavailable, json ? kNotAppliedForSdk : kNotAppliedForGoClients);
+  };
+}
+
+http::StreamOpener Quarantine::wrap(const std::string& method, http::StreamOpener open) {
+  if (is_diagnostic(method)) return open;
+  return [this, open = std::move(open)](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
+    remember(start.stream);  // first, so that either the check or end_streams() catches it
+    TRY(member_->serving());
+    return open(std::move(start));
+  };
+}
+
+void Quarantine::remember(const std::shared_ptr<http::ServerStream>& stream) {
+  MutexLock lock(mutex_);
+  if (streams_.size() >= sweep_at_) {
+    std::erase_if(streams_, [](const auto& one) { return one.expired(); });
+    sweep_at_ = 2 * streams_.size() + 16;
+  }
+  streams_.push_back(stream);
+}
+
+void Quarantine::end_streams() {
+  std::vector<std::weak_ptr<http::ServerStream>> streams;
+  {
+    MutexLock lock(mutex_);
+    streams.swap(streams_);
+  }
+  for (const auto& one : streams) {
+    if (const auto stream = one.lock()) stream->finish(::fail(Code::kUnavailable, member::kErrorDiverged));
+  }
+}
+
+}  // namespace rpc

@@ -1,0 +1,22 @@
+// The Auth service: logins, users and roles.
+#pragma once
+
+#include "base/world.h"
+#include "rpc/access/authenticator.h"
+#include "rpc/access/password_workers.h"
+#include "rpc/services/context.h"
+
+namespace rpc {
+
+// Everything here outlives the router's calls.
+struct AuthService {
+  Context& context;
+  Authenticator& authenticator;
+  PasswordWorkers& workers;
+  Random& random;
+  uint32_t bcrypt_cost = 10;
+};
+
+void add_auth(http::Router& router, const AuthService& service);
+
+}  // namespace rpc

@@ -1,0 +1,199 @@
+// Lease: grant and revoke go through the log; keepalives and remaining time are the leader's own knowledge.
+#include <deque>
+
+#include "base/thread.h"
+#include "rpc/services/context.h"
+
+namespace rpc {
+namespace {
+
+using etcdserverpb::LeaseGrantRequest;
+using etcdserverpb::LeaseGrantResponse;
+using etcdserverpb::LeaseKeepAliveRequest;
+using etcdserverpb::LeaseKeepAliveResponse;
+using etcdserverpb::LeaseLeasesRequest;
+using etcdserverpb::LeaseLeasesResponse;
+using etcdserverpb::LeaseRevokeRequest;
+using etcdserverpb::LeaseRevokeResponse;
+using etcdserverpb::LeaseTimeToLiveRequest;
+using etcdserverpb::LeaseTimeToLiveResponse;
+
+constexpr size_t kKeepAlivesInFlightMax = 1'000;  // of one stream; more stay in its socket
+
+void grant(Context& context, http::UnaryCall call) {
+  const auto request = call.take<LeaseGrantRequest>();
+  if (request->ttl() > lease::kTtlMaxSeconds) {
+    return call.reply.fail(Code::kOutOfRange, lease::kErrorTtlTooLarge);
+  }
+  context.counters.leases_granted.add();
+  conclavepb::Entry command;
+  auto& lease = *command.mutable_lease_grant();
+  lease.set_id(request->id() != 0 ? request->id() : context.member.new_lease_id());
+  lease.set_ttl(std::max(request->ttl(), context.member.options().lease_ttl_min_seconds()));
+  context.counters.lease_ttls.observe(static_cast<double>(lease.ttl()));
+  propose<LeaseGrantResponse>(context, std::move(command), call);
+}
+
+void revoke(Context& context, http::UnaryCall call) {
+  context.counters.leases_revoked.add();
+  conclavepb::Entry command;
+  command.mutable_lease_revoke()->set_id(call.take<LeaseRevokeRequest>()->id());
+  propose<LeaseRevokeResponse>(context, std::move(command), call);
+}
+
+void time_to_live(Context& context, http::UnaryCall call) {
+  const auto request = call.take<LeaseTimeToLiveRequest>();
+  const auto reply = std::make_shared<http::Reply>(std::move(call.reply));
+  const int64_t id = request->id();
+  context.member.remaining(id, [&context, reply, id, keys = request->keys()](Result<std::optional<member::Time>> time) {
+    if (!time) return reply->send(::fail(std::move(time.error())));
+    auto response = std::make_unique<LeaseTimeToLiveResponse>();
+    context.header.fill(response->mutable_header());
+    response->mutable_header()->set_revision(context.member.revision());
+    response->set_id(id);
+    const auto lease = context.member.leases().find(id);
+    if (!*time || !lease) {
+      response->set_ttl(-1);
+    } else {
+      response->set_ttl(std::chrono::duration_cast<std::chrono::seconds>(**time).count());
+      response->set_grantedttl(lease->ttl);
+      if (keys) {
+        for (auto& key : context.member.leases().keys(id)) response->add_keys(std::move(key));
+      }
+    }
+    reply->send(std::unique_ptr<const google::protobuf::Message>(std::move(response)));
+  });
+}
+
+void leases(Context& context, http::UnaryCall call) {
+  with_reader(context, call.info.io_thread, false, std::move(call.reply),
+              [&context](mvcc::Reader& reader, http::Reply reply) {
+                LeaseLeasesResponse response;
+                context.header.fill(response.mutable_header());
+                response.mutable_header()->set_revision(reader.at().revision);
+                for (const lease::Info& lease : context.member.leases().list()) response.add_leases()->set_id(lease.id);
+                reply.send_now(response);
+              });
+}
+
+// Seconds left of a lease; 0: there is none.
+struct Renewal {
+  int64_t lease = 0;
+  int64_t ttl = 0;
+};
+
+// Those that are decided later, in the order of their requests.
+class RenewalQueue {
+ public:
+  explicit RenewalQueue(std::shared_ptr<http::ServerStream> stream) : stream_(std::move(stream)) {}
+
+  uint64_t expect() {
+    MutexLock lock(mutex_);
+    renewals_.emplace_back();
+    return first_ + renewals_.size() - 1;
+  }
+  void decide(uint64_t place, Result<Renewal> renewal) {
+    {
+      MutexLock lock(mutex_);
+      if (place < first_) return;
+      renewals_[place - first_] = std::move(renewal);
+    }
+    stream_->wake();
+  }
+  // The next one, if it is decided.
+  std::optional<Result<Renewal>> take() {
+    MutexLock lock(mutex_);
+    if (renewals_.empty() || !renewals_.front()) return std::nullopt;
+    auto renewal = std::move(renewals_.front());
+    renewals_.pop_front();
+    ++first_;
+    return renewal;
+  }
+  size_t size() const {
+    MutexLock lock(mutex_);
+    return renewals_.size();
+  }
+
+ private:
+  const std::shared_ptr<http::ServerStream> stream_;
+  mutable Mutex mutex_;
+  std::deque<std::optional<Result<Renewal>>> renewals_ GUARDED_BY(mutex_);
+  uint64_t first_ GUARDED_BY(mutex_) = 0;
+};
+
+// Most clients send one keepalive on a stream, or one after the other, and most are decided at once: they cost no queue
+// and no other thread.
+class KeepAlive final : public http::StreamHandler {
+ public:
+  KeepAlive(Context& context, std::shared_ptr<http::ServerStream> stream)
+      : context_(context), stream_(std::move(stream)) {}
+
+  bool may_receive() override { return waiting() < kKeepAlivesInFlightMax; }
+  void on_message(http::MessagePtr request) override {
+    const int64_t id = static_cast<const LeaseKeepAliveRequest&>(*request).id();
+    context_.counters.leases_renewed.add();
+    if (!decided_ && waiting() == 0) {
+      if (const auto ttl = context_.member.renew_at_once(id)) {
+        decided_ = {id, *ttl};
+        return;
+      }
+    }
+    if (!later_) later_ = std::make_shared<RenewalQueue>(stream_);
+    context_.member.keep_alive(id, [queue = later_, id, place = later_->expect()](Result<int64_t> ttl) {
+      queue->decide(place, ttl ? Result<Renewal>({id, *ttl}) : ::fail(std::move(ttl.error())));
+    });
+  }
+  void on_half_close() override { half_closed_ = true; }
+  void pull(http::Sink& sink) override {
+    if (decided_ && !sink.full()) send(sink, *std::exchange(decided_, std::nullopt));
+    while (later_ && !decided_ && !sink.full()) {
+      const auto renewal = later_->take();
+      if (!renewal) break;
+      if (!*renewal) return stream_->finish(::fail(renewal->error()));
+      send(sink, **renewal);
+    }
+    if (half_closed_ && !decided_ && waiting() == 0) stream_->finish({});
+  }
+
+ private:
+  size_t waiting() const { return later_ ? later_->size() : 0; }
+  void send(http::Sink& sink, const Renewal& renewal) const {
+    LeaseKeepAliveResponse response;
+    context_.header.fill(response.mutable_header());
+    response.mutable_header()->set_revision(context_.member.revision());
+    response.set_id(renewal.lease);
+    response.set_ttl(renewal.ttl);
+    sink.send(response);
+  }
+
+  Context& context_;
+  const std::shared_ptr<http::ServerStream> stream_;
+  std::optional<Renewal> decided_;       // goes before what is in the queue
+  std::shared_ptr<RenewalQueue> later_;  // null: none had to wait yet
+  bool half_closed_ = false;
+};
+
+}  // namespace
+
+void add_lease(http::Router& router, Context& context) {
+  const auto add = [&](const char* name, std::vector<std::string> paths, const google::protobuf::Message& request,
+                       void (*handle)(Context&, http::UnaryCall)) {
+    router.unary({.name = std::string("/etcdserverpb.Lease/") + name,
+                  .paths = std::move(paths),
+                  .request = &request,
+                  .handler = [&context, handle](http::UnaryCall call) { handle(context, std::move(call)); }});
+  };
+  add("LeaseGrant", {"/v3/lease/grant"}, LeaseGrantRequest::default_instance(), grant);
+  add("LeaseRevoke", {"/v3/lease/revoke", "/v3/kv/lease/revoke"}, LeaseRevokeRequest::default_instance(), revoke);
+  add("LeaseTimeToLive", {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"},
+      LeaseTimeToLiveRequest::default_instance(), time_to_live);
+  add("LeaseLeases", {"/v3/lease/leases", "/v3/kv/lease/leases"}, LeaseLeasesRequest::default_instance(), leases);
+  router.stream({.name = "/etcdserverpb.Lease/LeaseKeepAlive",
+                 .paths = {"/v3/lease/keepalive"},
+                 .request = &LeaseKeepAliveRequest::default_instance(),
+                 .open = [&context](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
+                   return std::make_unique<KeepAlive>(context, std::move(start.stream));
+                 }});
+}
+
+}  // namespace rpc
