@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "config/duration.h"
 
@@ -74,30 +75,33 @@ Status AccessControl::load_token_keys() {
   return {};
 }
 
-Status AccessControl::install(http::Router& router, rpc::Context& context, metrics::Registry& metrics) {
+Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metrics::Registry& metrics) {
   if (!options_.audit_log.empty()) {
     auto file = RotatingFile::open(options_.audit_log, options_.audit_log_max_bytes, options_.audit_log_max_files);
     if (!file) return fail(file.error().code, "--audit-log: " + file.error().message);
     audit_.emplace(std::move(*file), world_.clock, metrics);
   }
   authenticator_.emplace(
-      context.member, world_,
+      member, world_,
       rpc::Authenticator::Options{
           .io_threads = options_.io_threads, .certificate_users = options_.client_cert_auth, .jwt = jwt_.get()});
-  gate_.emplace(context.member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics);
+  gate_.emplace(member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics);
   // Fewer than the I/O threads, so that a flood of logins cannot take every core.
   workers_.emplace(std::max<size_t>(1, options_.io_threads / 2));
   for (const Exposure* kind : {&kClientWithoutAuthentication, &kClientWithoutTls, &kPeerWithoutAuthentication}) {
-    const auto count = [this, kind, &member = context.member] {
+    const auto count = [this, kind, &member] {
       return static_cast<double>(
           std::ranges::count(open_listeners(options_, *member.auth().state()), kind, &OpenListener::kind));
     };
     metrics.gauge("conclave_open_listeners", "Listeners that other hosts can use without full protection.", count,
                   {{"reason", kind->label}});
   }
-  router.intercept(*gate_);
+  return &*gate_;
+}
+
+void AccessControl::add_auth_service(http::Router& router, rpc::Context& context) {
+  CHECK(authenticator_ && workers_);
   rpc::add_auth(router, {context, *authenticator_, *workers_, world_.random, options_.bcrypt_cost});
-  return {};
 }
 
 void AccessControl::stop() {

@@ -14,9 +14,10 @@ class AccessControl {
   AccessControl(const config::Options& options, World& world) : options_(options), world_(world) {}
 
   Status load_token_keys();  // validates --auth-token; call it before the data directory is touched
-  // Guards all methods that are registered with `router` from now on, and adds the Auth service.
-  Status install(http::Router& router, rpc::Context& context, metrics::Registry& metrics);
-  void stop();  // before the member stops
+  // Returns the interceptor that authenticates, authorizes and audits calls.
+  Result<http::Interceptor*> open_gate(member::Member& member, metrics::Registry& metrics);
+  void add_auth_service(http::Router& router, rpc::Context& context);  // after open_gate()
+  void stop();                                                         // before the member stops
 
   // Logs a warning for each listener that other hosts can use without credentials.
   void warn_about_open_listeners(const auth::State& state) const;

@@ -1,5 +1,5 @@
 // Times unary calls: latency histograms, a warning for a slow call that says where the time went, and a debug line for
-// every call. It must be the outermost interceptor, and outlive all replies.
+// every call. It must outlive all replies.
 #pragma once
 
 #include <chrono>

@@ -27,6 +27,7 @@
 #include "http/server.h"
 #include "member/member.h"
 #include "peer/network.h"
+#include "rpc/access/admission.h"
 #include "rpc/access/quarantine.h"
 #include "rpc/services/context.h"
 #include "rpc/services/watch.h"
@@ -256,12 +257,16 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Turns turns(**member, options.max_request_bytes);
   rpc::Context context{**member, header, readers, counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns};
-  client_routes.admit(rpc::admission(**member));
-  client_routes.intercept(timer);
-  client_routes.intercept(quarantine);
-  if (const Status installed = access.install(client_routes, context, metrics); !installed) {
-    return failed(installed.error());
-  }
+  rpc::LearnerAdmission admission(**member);
+  const auto gate = access.open_gate(**member, metrics);
+  if (!gate) return failed(gate.error());
+  client_routes.intercept({
+      &admission,   // first: a learner's refusals are neither timed nor audited
+      &timer,       // before the next two, so that their refusals and the gate's waiting are measured
+      &quarantine,  // before the gate, which would rely on a diverged member's users and roles
+      *gate,        // last: it may resume a call on another thread, and it guards the service's own stream handler
+  });
+  access.add_auth_service(client_routes, context);
   rpc::add_kv(client_routes, context);
   rpc::add_range_stream(client_routes, context);
   rpc::add_watch(client_routes, (*member)->watches(), header);

@@ -277,10 +277,6 @@ struct PlainRoute {
   bool get_only = true;  // other methods, HEAD too: 405
 };
 
-// Whether a call may be made at all; an error is its answer. Asked on the call's io thread; `request` is null where a
-// stream opens.
-using Admission = std::function<Status(const std::string& method, const Message* request)>;
-
 // Wraps the handlers of methods as they are registered.
 class Interceptor {
  public:
@@ -296,8 +292,8 @@ class Router {
   ~Router();
   Router(const Router&) = delete;
   Router& operator=(const Router&) = delete;
-  void admit(Admission admission);           // for methods that are registered after it; not for plain routes
-  void intercept(Interceptor& interceptor);  // likewise; it runs after the admission and must outlive the calls
+  // Call it before any method is registered. Calls pass the interceptors in this order; plain routes bypass them.
+  void intercept(const std::vector<Interceptor*>& interceptors);  // they must outlive the calls
   void unary(UnaryMethod method);
   void stream(StreamMethod method);
   void plain(PlainRoute route);

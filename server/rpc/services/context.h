@@ -91,9 +91,6 @@ struct Context {
   Turns* turns = nullptr;       // null: no locks and campaigns
 };
 
-// What a learner refuses: all but its status and reads of what is at hand, as etcd's.
-http::Admission admission(const member::Member& member);
-
 // One function a service, each in the file of its name.
 void add_kv(http::Router& router, Context& context);
 void add_range_stream(http::Router& router, Context& context);  // of KV

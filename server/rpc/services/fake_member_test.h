@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "mvcc/member_test.h"
+#include "rpc/access/admission.h"
 #include "rpc/services/auth.h"
 #include "rpc/services/context.h"
 
@@ -128,7 +129,7 @@ class Services : public testing::Test {
  protected:
   Services() {
     readers.serve(member);
-    router.admit(admission(member));
+    router.intercept({&admission});
     add_cluster(router, context);
     add_maintenance(router, context);
     add_kv(router, context);
@@ -170,6 +171,7 @@ class Services : public testing::Test {
   Context context{member, header, readers, counters, {}};
   Authenticator authenticator{member, real_world(), {}};
   PasswordWorkers workers{0};
+  LearnerAdmission admission{member};
   http::Router router;
 };
 
