@@ -7,7 +7,6 @@
 #include "api/lock.pb.h"
 #include "api/services.pb.h"
 #include "apply/shape.h"
-#include "rpc/services/turns.h"
 
 namespace rpc {
 namespace {
@@ -30,7 +29,7 @@ std::string lease_target(int64_t id) { return id == 0 ? "" : "lease " + std::to_
 std::string member_target(uint64_t id) { return "member " + std::to_string(id); }
 
 Demand on_queue(Access access, const std::string& name) {
-  return auth::on_keys(access, name + "/", end_of_prefix(name + "/"));
+  return auth::on_keys(access, name + "/", name + "0");  // '0' follows '/'
 }
 
 // A lock or campaign writes its key below "NAME/", reads the keys ahead of it, and may wait for a long time.

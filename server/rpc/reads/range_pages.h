@@ -5,8 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include "member/member.h"
 #include "mvcc/range_read.h"
-#include "rpc/services/context.h"
+#include "rpc/header.h"
 
 namespace rpc {
 
@@ -16,20 +17,21 @@ inline constexpr int64_t kSmallReadKeys = 8 * 1024;
 
 class RangePages {
  public:
-  RangePages(Context& context, std::shared_ptr<const etcdserverpb::RangeRequest> request)
-      : context_(context), read_(std::move(request)) {}
+  RangePages(const member::Member& member, const HeaderSource& header,
+             std::shared_ptr<const etcdserverpb::RangeRequest> request)
+      : member_(member), header_(header), read_(std::move(request)) {}
 
   // As RangeRead::next(), with the whole header in the first page.
   Result<bool> next(mvcc::Reader& reader, etcdserverpb::RangeResponse* part) {
     if (keys_max_ == 0) {  // the first page: like the average key
-      const member::Member::State state = context_.member.state();
+      const member::Member::State state = member_.state();
       const int64_t each = state.store.size_bytes / std::max<int64_t>(state.keys, 1);
       keys_max_ = static_cast<int>(std::clamp<int64_t>(kSmallReadBytes / std::max<int64_t>(each, 1), 1, kPageKeysMax));
       is_store_small_ = state.store.size_bytes <= kSmallStoreBytes;
     }
     TRY_ASSIGN(const bool last, read_.next(reader, keys_max_, part));
     if (part->has_header()) {
-      context_.header.fill(part->mutable_header());
+      header_.fill(part->mutable_header());
       keys_max_ = is_store_small_ ? kSmallStorePageKeysMax : kPageKeysMax;
     }
     return last;
@@ -47,7 +49,8 @@ class RangePages {
   static constexpr int kSmallStorePageKeysMax = 4096;
   static constexpr int64_t kSmallStoreBytes = 64LL << 20;
 
-  Context& context_;
+  const member::Member& member_;
+  const HeaderSource& header_;
   mvcc::RangeRead read_;
   int keys_max_ = 0;
   bool is_store_small_ = false;

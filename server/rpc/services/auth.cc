@@ -99,7 +99,7 @@ void submit_edit(const AuthService& service, const Edit& edit, const http::CallI
   auto change = change_of(edit);
   if (!change) return done(::fail(std::move(change.error())));
   if (change->ByteSizeLong() > service.context.limits.request_bytes_max) {
-    return done(::fail(Code::kInvalidArgument, kErrorTooLarge));
+    return done(::fail(Code::kInvalidArgument, member::kErrorTooLarge));
   }
   conclavepb::Entry command;
   *command.mutable_auth_change() = std::move(*change);

@@ -147,23 +147,15 @@ void member_promote(Context& context, http::UnaryCall call) {
   change<MemberPromoteResponse>(context, std::move(to), call);
 }
 
-template <class Request>
-void add(http::Router& router, Context& context, const char* name, const char* path,
-         void (*handler)(Context&, http::UnaryCall)) {
-  router.unary({.name = std::string("/etcdserverpb.Cluster/") + name,
-                .paths = {std::string("/v3/cluster/member/") + path},
-                .request = &Request::default_instance(),
-                .handler = [&context, handler](http::UnaryCall call) { handler(context, std::move(call)); }});
-}
-
 }  // namespace
 
 void add_cluster(http::Router& router, Context& context) {
-  add<MemberListRequest>(router, context, "MemberList", "list", member_list);
-  add<MemberAddRequest>(router, context, "MemberAdd", "add", member_add);
-  add<MemberRemoveRequest>(router, context, "MemberRemove", "remove", member_remove);
-  add<MemberUpdateRequest>(router, context, "MemberUpdate", "update", member_update);
-  add<MemberPromoteRequest>(router, context, "MemberPromote", "promote", member_promote);
+  const Routes routes{router, context, "/etcdserverpb.Cluster/"};
+  routes.add<MemberListRequest>("MemberList", {"/v3/cluster/member/list"}, member_list);
+  routes.add<MemberAddRequest>("MemberAdd", {"/v3/cluster/member/add"}, member_add);
+  routes.add<MemberRemoveRequest>("MemberRemove", {"/v3/cluster/member/remove"}, member_remove);
+  routes.add<MemberUpdateRequest>("MemberUpdate", {"/v3/cluster/member/update"}, member_update);
+  routes.add<MemberPromoteRequest>("MemberPromote", {"/v3/cluster/member/promote"}, member_promote);
 }
 
 }  // namespace rpc

@@ -19,8 +19,6 @@ struct Limits {
   size_t txn_ops_max = 128;                // --max-txn-ops
 };
 
-inline constexpr const char* kErrorTooLarge = "etcdserver: request is too large";
-
 // What the requests share that an io thread handles in one wake-up: one mvcc::Reader, made by the first of them, so
 // that it is never older than any of them, and one wake-up of the loop for all that they propose.
 class Readers {
@@ -89,6 +87,23 @@ struct Context {
   Limits limits;
   LargeReads* large = nullptr;  // null: every answer is made where the call is handled
   Turns* turns = nullptr;       // null: no locks and campaigns
+};
+
+// Registers the unary methods of one service.
+struct Routes {
+  http::Router& router;
+  Context& context;
+  std::string service;  // "/etcdserverpb.KV/"
+
+  template <class Request>
+  void add(const char* name, std::vector<std::string> paths, void (*handle)(Context&, http::UnaryCall),
+           bool waits = false) const {
+    router.unary({.name = service + name,
+                  .paths = std::move(paths),
+                  .request = &Request::default_instance(),
+                  .handler = [&context = context, handle](http::UnaryCall call) { handle(context, std::move(call)); },
+                  .waits = waits});
+  }
 };
 
 // One function a service, each in the file of its name.

@@ -78,7 +78,7 @@ void proclaim(Context& context, http::UnaryCall call) {
   put.set_lease(leader.lease());
   put.set_ignore_lease(leader.lease() == 0);  // it goes on as it is
   if (request->ByteSizeLong() > context.limits.request_bytes_max) {
-    return call.reply.fail(Code::kUnknown, kErrorTooLarge);
+    return call.reply.fail(Code::kUnknown, member::kErrorTooLarge);
   }
   as_leader<ProclaimResponse>(context, leader, std::move(operation), true, call);
 }
@@ -108,23 +108,14 @@ void leader(Context& context, http::UnaryCall call) {
               });
 }
 
-template <class Request>
-void add_call(http::Router& router, Context& context, const char* name, const char* path,
-              void (*handler)(Context&, http::UnaryCall), bool waits = false) {
-  router.unary({.name = std::string("/v3electionpb.Election/") + name,
-                .paths = {std::string("/v3/election/") + path},
-                .request = &Request::default_instance(),
-                .handler = [&context, handler](http::UnaryCall call) { handler(context, std::move(call)); },
-                .waits = waits});
-}
-
 }  // namespace
 
 void add_election(http::Router& router, Context& context) {
-  add_call<CampaignRequest>(router, context, "Campaign", "campaign", campaign, true);
-  add_call<ProclaimRequest>(router, context, "Proclaim", "proclaim", proclaim);
-  add_call<LeaderRequest>(router, context, "Leader", "leader", leader);
-  add_call<ResignRequest>(router, context, "Resign", "resign", resign);
+  const Routes routes{router, context, "/v3electionpb.Election/"};
+  routes.add<CampaignRequest>("Campaign", {"/v3/election/campaign"}, campaign, true);
+  routes.add<ProclaimRequest>("Proclaim", {"/v3/election/proclaim"}, proclaim);
+  routes.add<LeaderRequest>("Leader", {"/v3/election/leader"}, leader);
+  routes.add<ResignRequest>("Resign", {"/v3/election/resign"}, resign);
   router.stream({.name = "/v3electionpb.Election/Observe",
                  .paths = {"/v3/election/observe"},
                  .request = &LeaderRequest::default_instance(),

@@ -25,7 +25,7 @@ using etcdserverpb::TxnResponse;
 
 Status check_size(const Context& context, const google::protobuf::Message& request) {
   if (request.ByteSizeLong() <= context.limits.request_bytes_max) return {};
-  return ::fail(Code::kInvalidArgument, kErrorTooLarge);
+  return ::fail(Code::kInvalidArgument, member::kErrorTooLarge);
 }
 
 // What ranges take is estimated from the average key, history and all. That may be wrong, but not by much: among so few
@@ -70,7 +70,8 @@ bool is_small(SizeEstimate& estimate, const TxnRequest& request) {
 
 class LargeRange final : public LargeRead {
  public:
-  LargeRange(Context& context, std::shared_ptr<const RangeRequest> request) : pages_(context, std::move(request)) {}
+  LargeRange(Context& context, std::shared_ptr<const RangeRequest> request)
+      : pages_(context.member, context.header, std::move(request)) {}
   Result<bool> next(mvcc::Reader& reader, http::PartsEncoder& to) override {
     google::protobuf::Arena arena;  // saves three allocations per key
     auto* part = static_cast<RangeResponse*>(RangeResponse::default_instance().New(&arena));
@@ -233,18 +234,12 @@ void compact(Context& context, http::UnaryCall call) {
 }  // namespace
 
 void add_kv(http::Router& router, Context& context) {
-  const auto add = [&](const char* name, const char* path, const google::protobuf::Message& request,
-                       void (*handle)(Context&, http::UnaryCall)) {
-    router.unary({.name = std::string("/etcdserverpb.KV/") + name,
-                  .paths = {path},
-                  .request = &request,
-                  .handler = [&context, handle](http::UnaryCall call) { handle(context, std::move(call)); }});
-  };
-  add("Range", "/v3/kv/range", RangeRequest::default_instance(), range);
-  add("Put", "/v3/kv/put", PutRequest::default_instance(), put);
-  add("DeleteRange", "/v3/kv/deleterange", DeleteRangeRequest::default_instance(), delete_range);
-  add("Txn", "/v3/kv/txn", TxnRequest::default_instance(), txn);
-  add("Compact", "/v3/kv/compaction", CompactionRequest::default_instance(), compact);
+  const Routes routes{router, context, "/etcdserverpb.KV/"};
+  routes.add<RangeRequest>("Range", {"/v3/kv/range"}, range);
+  routes.add<PutRequest>("Put", {"/v3/kv/put"}, put);
+  routes.add<DeleteRangeRequest>("DeleteRange", {"/v3/kv/deleterange"}, delete_range);
+  routes.add<TxnRequest>("Txn", {"/v3/kv/txn"}, txn);
+  routes.add<CompactionRequest>("Compact", {"/v3/kv/compaction"}, compact);
 }
 
 }  // namespace rpc

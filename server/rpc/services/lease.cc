@@ -176,18 +176,12 @@ class KeepAlive final : public http::StreamHandler {
 }  // namespace
 
 void add_lease(http::Router& router, Context& context) {
-  const auto add = [&](const char* name, std::vector<std::string> paths, const google::protobuf::Message& request,
-                       void (*handle)(Context&, http::UnaryCall)) {
-    router.unary({.name = std::string("/etcdserverpb.Lease/") + name,
-                  .paths = std::move(paths),
-                  .request = &request,
-                  .handler = [&context, handle](http::UnaryCall call) { handle(context, std::move(call)); }});
-  };
-  add("LeaseGrant", {"/v3/lease/grant"}, LeaseGrantRequest::default_instance(), grant);
-  add("LeaseRevoke", {"/v3/lease/revoke", "/v3/kv/lease/revoke"}, LeaseRevokeRequest::default_instance(), revoke);
-  add("LeaseTimeToLive", {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"},
-      LeaseTimeToLiveRequest::default_instance(), time_to_live);
-  add("LeaseLeases", {"/v3/lease/leases", "/v3/kv/lease/leases"}, LeaseLeasesRequest::default_instance(), leases);
+  const Routes routes{router, context, "/etcdserverpb.Lease/"};
+  routes.add<LeaseGrantRequest>("LeaseGrant", {"/v3/lease/grant"}, grant);
+  routes.add<LeaseRevokeRequest>("LeaseRevoke", {"/v3/lease/revoke", "/v3/kv/lease/revoke"}, revoke);
+  routes.add<LeaseTimeToLiveRequest>("LeaseTimeToLive", {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"},
+                                     time_to_live);
+  routes.add<LeaseLeasesRequest>("LeaseLeases", {"/v3/lease/leases", "/v3/kv/lease/leases"}, leases);
   router.stream({.name = "/etcdserverpb.Lease/LeaseKeepAlive",
                  .paths = {"/v3/lease/keepalive"},
                  .request = &LeaseKeepAliveRequest::default_instance(),

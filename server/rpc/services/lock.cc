@@ -52,15 +52,9 @@ void unlock(Context& context, http::UnaryCall call) {
 }  // namespace
 
 void add_lock(http::Router& router, Context& context) {
-  router.unary({.name = "/v3lockpb.Lock/Lock",
-                .paths = {"/v3/lock/lock"},
-                .request = &LockRequest::default_instance(),
-                .handler = [&context](http::UnaryCall call) { lock(context, std::move(call)); },
-                .waits = true});
-  router.unary({.name = "/v3lockpb.Lock/Unlock",
-                .paths = {"/v3/lock/unlock"},
-                .request = &UnlockRequest::default_instance(),
-                .handler = [&context](http::UnaryCall call) { unlock(context, std::move(call)); }});
+  const Routes routes{router, context, "/v3lockpb.Lock/"};
+  routes.add<LockRequest>("Lock", {"/v3/lock/lock"}, lock, true);
+  routes.add<UnlockRequest>("Unlock", {"/v3/lock/unlock"}, unlock);
 }
 
 }  // namespace rpc

@@ -131,25 +131,17 @@ void downgrade(Context& context, http::UnaryCall call) {
   call.reply.send_now(response);
 }
 
-template <class Request>
-void add_maintenance_call(http::Router& router, Context& context, const char* name, const char* path,
-                          void (*handler)(Context&, http::UnaryCall)) {
-  router.unary({.name = std::string("/etcdserverpb.Maintenance/") + name,
-                .paths = {std::string("/v3/maintenance/") + path},
-                .request = &Request::default_instance(),
-                .handler = [&context, handler](http::UnaryCall call) { handler(context, std::move(call)); }});
-}
-
 }  // namespace
 
 void add_maintenance(http::Router& router, Context& context) {
-  add_maintenance_call<StatusRequest>(router, context, "Status", "status", status);
-  add_maintenance_call<AlarmRequest>(router, context, "Alarm", "alarm", alarm);
-  add_maintenance_call<HashRequest>(router, context, "Hash", "hash", hash);
-  add_maintenance_call<HashKVRequest>(router, context, "HashKV", "hashkv", hash_kv);
-  add_maintenance_call<MoveLeaderRequest>(router, context, "MoveLeader", "transfer-leadership", move_leader);
-  add_maintenance_call<DefragmentRequest>(router, context, "Defragment", "defragment", defragment);
-  add_maintenance_call<DowngradeRequest>(router, context, "Downgrade", "downgrade", downgrade);
+  const Routes routes{router, context, "/etcdserverpb.Maintenance/"};
+  routes.add<StatusRequest>("Status", {"/v3/maintenance/status"}, status);
+  routes.add<AlarmRequest>("Alarm", {"/v3/maintenance/alarm"}, alarm);
+  routes.add<HashRequest>("Hash", {"/v3/maintenance/hash"}, hash);
+  routes.add<HashKVRequest>("HashKV", {"/v3/maintenance/hashkv"}, hash_kv);
+  routes.add<MoveLeaderRequest>("MoveLeader", {"/v3/maintenance/transfer-leadership"}, move_leader);
+  routes.add<DefragmentRequest>("Defragment", {"/v3/maintenance/defragment"}, defragment);
+  routes.add<DowngradeRequest>("Downgrade", {"/v3/maintenance/downgrade"}, downgrade);
   router.stream(
       {.name = "/etcdserverpb.Maintenance/Snapshot",
        .paths = {"/v3/maintenance/snapshot"},

@@ -38,7 +38,7 @@ class Reading final : public http::ReplyTarget, public std::enable_shared_from_t
   Reading(Context& context, std::shared_ptr<const RangeRequest> request, std::shared_ptr<http::ServerStream> stream,
           ConnectionId connection)
       : context_(context),
-        pages_(context, std::move(request)),
+        pages_(context.member, context.header, std::move(request)),
         stream_(std::move(stream)),
         connection_(std::move(connection)) {}
 

@@ -160,7 +160,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
     place.key = place.prefix + hex(lease);
     Entry command = entering(place, call->candidate.value);
     if (command.txn().ByteSizeLong() > request_bytes_max_) {
-      return refuse(call, {Code::kInvalidArgument, kErrorTooLarge});
+      return refuse(call, {Code::kInvalidArgument, member::kErrorTooLarge});
     }
     const auto placed = [self = shared_from_this(), call](const Result<apply::Message>& done) {
       if (!done) return self->refuse(call, done.error());
