@@ -3,6 +3,11 @@
 #include "raft/wire.h"
 
 namespace member {
+namespace {
+
+auto overloaded() { return ::fail(Code::kResourceExhausted, kErrorTooManyRequests); }
+
+}  // namespace
 
 void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes) {
   const uint64_t id = command.request_id;
@@ -21,9 +26,7 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserve
   }
   // Checked after add(): if the disk fills up later, the waiter is failed with the others.
   if (failure_.out_of_space()) return waiters_.complete(id, ::fail(disk_full_error()));
-  if (!loop_->propose(std::move(command))) {
-    waiters_.complete(id, ::fail(Code::kResourceExhausted, kErrorTooManyRequests));
-  }
+  if (!loop_->propose(std::move(command))) waiters_.complete(id, overloaded());
 }
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
@@ -61,7 +64,7 @@ void MemberOf::change_membership(conclavepb::MembershipChange change, Done done,
 }
 
 void MemberOf::transfer_leadership(uint64_t to, std::function<void(Status)> done) {
-  if (!loop_->transfer_leadership(to, done)) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+  if (!loop_->transfer_leadership(to, done)) done(overloaded());
 }
 
 void MemberOf::linearize(std::function<void(Status)> done) {
@@ -70,11 +73,11 @@ void MemberOf::linearize(std::function<void(Status)> done) {
   auto later = [this, done, began = world_.clock.monotonic()](Status status) {
     if (!status) meters_.read_indexes_failed.add();
     if (world_.clock.monotonic() - began > options_.election_timeout) meters_.slow_read_indexes.add();
-    if (!reads_->push([done, status] { done(status); })) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+    if (!reads_->push([done, status] { done(status); })) done(overloaded());
   };
   if (loop_->read_index(std::move(later))) return;
   meters_.read_indexes_failed.add();
-  done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+  done(overloaded());
 }
 
 void MemberOf::defragment(std::function<void(Status)> done) {
@@ -88,11 +91,11 @@ void MemberOf::defragment(std::function<void(Status)> done) {
 
 void MemberOf::keep_alive(int64_t lease, KeptAlive done) {
   if (const auto ttl = renew_at_once(lease)) return done(*ttl);
-  if (!loop_->keep_alive(lease, done)) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+  if (!loop_->request_lease({.id = lease, .kept_alive = done})) done(overloaded());
 }
 
 void MemberOf::remaining(int64_t lease, Remaining done) {
-  if (!loop_->remaining(lease, done)) done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
+  if (!loop_->request_lease({.id = lease, .remaining = done})) done(overloaded());
 }
 
 // Ascending on one member, as etcd's: keys that are named after their lease then lie in the order in which they were

@@ -126,8 +126,7 @@ TABLE = [
         ("server/raft/reads.cc", "if (reads_.has_arrived() && committed_in_term()) {", "if (reads_.has_arrived()) {"),
     ]),
     Mutation("read_before_applied", "a linearizable read is served before its index is applied", CLUSTER, [
-        ("server/member/consensus/loop.cc", "if (!it->second.index || *it->second.index > applied_index_) {",
-         "if (!it->second.index) {"),
+        ("server/member/consensus/read_indexes.cc", "*index <= applied_index)", "applied_index != UINT64_MAX)"),
     ]),
     Mutation("read_opened_before_index", "a read's view is opened before its index is known", CLUSTER, [
         ("server/member/member_requests.cc",
@@ -256,8 +255,7 @@ TABLE = [
          "  auto keys", "(void)term;\n  auto keys"),
     ]),
     Mutation("keepalive_unconfirmed", "keepalives are answered without asking whether this member still leads", CLUSTER, [
-        ("server/member/consensus/loop_requests.cc", "if (leads() && node_.membership().voters.size() > 1) {",
-         "if (leads() && node_.membership().voters.size() > 100) {"),
+        ("server/member/consensus/lease_requests.cc", "voters.size() > 1)", "voters.size() > 100)"),
     ]),
     Mutation("keepalive_while_revoking", "a lease whose revocation is under way is kept alive", MEMBER, [
         ("server/member/consensus/lease_keeper.cc", "if (deadlines_.revoking(id)) {  // too late, unless the revocation fails",

@@ -7,11 +7,6 @@ namespace member {
 using conclavepb::LeaseCall;
 using conclavepb::PeerCall;
 
-void Forward::LeaseWaiter::fail(const Error& error) const {
-  if (kept_alive) return kept_alive(::fail(error));
-  remaining(::fail(error));
-}
-
 PeerCall& Forward::add_call(uint64_t to, size_t bytes) {
   Gathered& gathered = gathered_[to];
   if (gathered.bytes > 0 && gathered.bytes + bytes > kForwardFrameBytes) send(to);
@@ -29,7 +24,7 @@ void Forward::send(uint64_t to) {
     for (const PeerCall& call : gathered.frame.calls()) {
       if (call.has_proposal()) refused(call.proposal().request_id(), error);
       if (call.has_lease()) {
-        if (auto waiter = waiting_.extract(call.lease().call())) waiter.mapped().fail(error);
+        if (auto waiter = waiting_.extract(call.lease().call())) waiter.mapped().refuse(error);
       }
     }
   }
@@ -48,27 +43,14 @@ void Forward::propose(uint64_t leader, const Command& command) {
   call.set_data(*command.data);
 }
 
-bool Forward::call_leader(uint64_t leader, int64_t id, LeaseCall::Kind kind, LeaseWaiter waiter) {
-  if (waiting_.size() >= kLeaseCallsWaitingMax) return false;
-  const uint64_t number = next_call_++;
-  waiting_.emplace(number, std::move(waiter));
+void Forward::call_leader(uint64_t leader, LeaseAsk ask, Time now) {
+  if (waiting_.size() >= kLeaseCallsWaitingMax) return ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
   auto& call = *add_call(leader, 16).mutable_lease();
-  call.set_call(number);
-  call.set_id(id);
-  call.set_kind(kind);
-  return true;
-}
-
-void Forward::keep_alive(uint64_t leader, int64_t id, Time now, KeptAlive done) {
-  if (!call_leader(leader, id, LeaseCall::KEEP_ALIVE, {now + parts_.answer_within, done, {}})) {
-    done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
-  }
-}
-
-void Forward::remaining(uint64_t leader, int64_t id, Time now, Remaining done) {
-  if (!call_leader(leader, id, LeaseCall::REMAINING, {now + parts_.answer_within, {}, done})) {
-    done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
-  }
+  call.set_call(next_call_++);
+  call.set_id(ask.id);
+  call.set_kind(ask.kept_alive ? LeaseCall::KEEP_ALIVE : LeaseCall::REMAINING);
+  ask.until = now + parts_.answer_within;
+  waiting_.emplace(call.call(), std::move(ask));
 }
 
 void Forward::refused(uint64_t request_id, const Error& error) {
@@ -123,7 +105,7 @@ Result<Forward::Asked> Forward::take(uint64_t from, const Bytes& frame) {
 void Forward::take_answer(const conclavepb::LeaseAnswer& answer) {
   const auto waiter = waiting_.extract(answer.call());
   if (!waiter) return;
-  if (answer.code() != 0) return waiter.mapped().fail({static_cast<Code>(answer.code()), answer.message()});
+  if (answer.code() != 0) return waiter.mapped().refuse({static_cast<Code>(answer.code()), answer.message()});
   if (waiter.mapped().kept_alive) return waiter.mapped().kept_alive(answer.ttl());
   if (!answer.found()) return waiter.mapped().remaining(std::optional<Time>());
   waiter.mapped().remaining(std::optional<Time>(Time(answer.remaining_ns())));
@@ -150,18 +132,13 @@ void Forward::answer(const Asked::Lease& asked, const Result<std::optional<Time>
 }
 
 void Forward::leader_changed() {
-  for (const auto& [number, waiter] : std::exchange(waiting_, {})) waiter.fail({Code::kUnavailable, kErrorNoLeader});
+  for (const auto& [number, waiter] : std::exchange(waiting_, {})) waiter.refuse({Code::kUnavailable, kErrorNoLeader});
 }
 
 void Forward::expire(Time now) {
   for (auto it = waiting_.begin(); it != waiting_.end();) {
-    if (it->second.until > now) {
-      ++it;
-      continue;
-    }
-    const LeaseWaiter waiter = std::move(it->second);
-    it = waiting_.erase(it);
-    waiter.fail({Code::kUnavailable, kErrorTimeout});
+    const auto call = it++;
+    if (call->second.until <= now) waiting_.extract(call).mapped().refuse({Code::kUnavailable, kErrorTimeout});
   }
 }
 

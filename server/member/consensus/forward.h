@@ -35,8 +35,7 @@ class Forward {
 
   // To the leader. What cannot be sent is untaken, and lease calls fail at once.
   void propose(uint64_t leader, const Command& command);
-  void keep_alive(uint64_t leader, int64_t id, Time now, KeptAlive done);
-  void remaining(uint64_t leader, int64_t id, Time now, Remaining done);
+  void call_leader(uint64_t leader, LeaseAsk ask, Time now);
   // To whoever forwarded it. One of this member's own that is refused for want of a leader is untaken.
   void refuse(const Command& command, const Error& error);
   // This member's proposals since the last call that surely nobody has taken, as there was no leader.
@@ -62,15 +61,8 @@ class Forward {
   void expire(Time now);
 
  private:
-  struct LeaseWaiter {
-    Time until{};
-    KeptAlive kept_alive;  // one of the two
-    Remaining remaining;
-    void fail(const Error& error) const;
-  };
   conclavepb::PeerCall& add_call(uint64_t to, size_t bytes);
   void send(uint64_t to);
-  bool call_leader(uint64_t leader, int64_t id, conclavepb::LeaseCall::Kind kind, LeaseWaiter waiter);
   void take_answer(const conclavepb::LeaseAnswer& answer);
   void refused(uint64_t request_id, const Error& error);
 
@@ -80,7 +72,7 @@ class Forward {
     size_t bytes = 0;
   };
   std::unordered_map<uint64_t, Gathered> gathered_;
-  std::unordered_map<uint64_t, LeaseWaiter> waiting_;
+  std::unordered_map<uint64_t, LeaseAsk> waiting_;
   std::vector<uint64_t> untaken_;
   uint64_t next_call_;
 };

@@ -85,7 +85,7 @@ TEST(Forward, ProposalsThatNobodyTookAreKnown) {
   Answers answers;
   follower.wire.open = false;
   follower.forward.propose(7, command(1));
-  follower.forward.keep_alive(7, 5, seconds(0), answers.kept());
+  follower.forward.call_leader(7, {.id = 5, .kept_alive = answers.kept()}, seconds(0));
   follower.forward.flush();
   EXPECT_EQ(follower.forward.take_untaken(), std::vector<uint64_t>{1}) << "it cannot be sent";
   EXPECT_EQ(answers.texts, std::vector<std::string>{kErrorNoLeader});
@@ -114,10 +114,10 @@ TEST(Forward, LeaseCallsGetTheirAnswers) {
   Side follower;
   Side leader;
   Answers answers;
-  follower.forward.keep_alive(7, 100, seconds(0), answers.kept());
-  follower.forward.keep_alive(7, 101, seconds(0), answers.kept());
-  follower.forward.remaining(7, 100, seconds(0), answers.remaining());
-  follower.forward.remaining(7, 101, seconds(0), answers.remaining());
+  follower.forward.call_leader(7, {.id = 100, .kept_alive = answers.kept()}, seconds(0));
+  follower.forward.call_leader(7, {.id = 101, .kept_alive = answers.kept()}, seconds(0));
+  follower.forward.call_leader(7, {.id = 100, .remaining = answers.remaining()}, seconds(0));
+  follower.forward.call_leader(7, {.id = 101, .remaining = answers.remaining()}, seconds(0));
   follower.forward.flush();
   const auto asked = leader.forward.take(3, follower.wire.sent.at(0).second);
   ASSERT_EQ(asked->leases.size(), 4u);
@@ -136,10 +136,10 @@ TEST(Forward, LeaseCallsGetTheirAnswers) {
 TEST(Forward, LeaseCallsEndWithTheLeaderOrTheirTime) {
   Side follower;
   Answers answers;
-  follower.forward.keep_alive(7, 1, seconds(0), answers.kept());
+  follower.forward.call_leader(7, {.id = 1, .kept_alive = answers.kept()}, seconds(0));
   follower.forward.leader_changed();
   EXPECT_EQ(answers.texts, std::vector<std::string>{kErrorNoLeader});
-  follower.forward.keep_alive(7, 2, seconds(0), answers.kept());
+  follower.forward.call_leader(7, {.id = 2, .kept_alive = answers.kept()}, seconds(0));
   follower.forward.expire(seconds(4));
   EXPECT_EQ(answers.texts.size(), 1u);
   follower.forward.expire(seconds(5));
@@ -153,14 +153,14 @@ TEST(Forward, AnAnswerFromBeforeARestartFindsNobody) {
   Answers answers;
   Side leader;
   Forward before({.network = &wire, .waiters = waiters, .answer_within = seconds(5), .first_call = 1000});
-  before.keep_alive(7, 100, seconds(0), answers.kept());
+  before.call_leader(7, {.id = 100, .kept_alive = answers.kept()}, seconds(0));
   before.flush();
   const auto asked = leader.forward.take(3, wire.sent.at(0).second);
   leader.forward.answer(asked->leases.at(0), Result<int64_t>(60));
   leader.forward.flush();
 
   Forward after({.network = &wire, .waiters = waiters, .answer_within = seconds(5), .first_call = 5});
-  after.keep_alive(7, 101, seconds(0), answers.kept());
+  after.call_leader(7, {.id = 101, .kept_alive = answers.kept()}, seconds(0));
   ASSERT_TRUE(after.take(7, leader.wire.sent.at(0).second));
   EXPECT_TRUE(answers.texts.empty());
 }

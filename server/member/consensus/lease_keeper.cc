@@ -29,8 +29,7 @@ LeaseKeeper::LeaseKeeper(const lease::Table& table, Time answer_within)
 void LeaseKeeper::begin_term(uint64_t term, Time now) {
   term_ = term;
   deadlines_.rebuild(table_.list(), now);
-  const auto early = std::exchange(early_, {});
-  for (const Early& call : early) call.run(now, false);
+  for (const LeaseAsk& ask : std::exchange(early_, {})) serve(ask, now);
 }
 
 void LeaseKeeper::end_term() {
@@ -40,15 +39,18 @@ void LeaseKeeper::end_term() {
   for (auto& [id, waiting] : std::exchange(waiting_, {})) waiting.done(::fail(Code::kUnavailable, kErrorNoLeader));
 }
 
+void LeaseKeeper::wait_for_term(LeaseAsk ask) {
+  if (early_.size() >= kEarlyMax) return ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
+  early_.push_back(std::move(ask));
+}
+
+void LeaseKeeper::serve(const LeaseAsk& ask, Time now) {
+  if (ask.kept_alive) return keep_alive(ask.id, now, ask.kept_alive);
+  remaining(ask.id, now, ask.remaining);
+}
+
 void LeaseKeeper::keep_alive(int64_t id, Time now, KeptAlive done) {
-  if (!active()) {
-    if (early_.size() >= kEarlyMax) return done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
-    early_.push_back({now + answer_within_, [this, id, done = std::move(done)](Time at, bool refused) {
-                        if (refused) return done(::fail(Code::kUnavailable, kErrorNoLeader));
-                        keep_alive(id, at, done);
-                      }});
-    return;
-  }
+  if (!active()) return wait_for_term({.id = id, .kept_alive = std::move(done), .until = now + answer_within_});
   const auto info = table_.find(id);
   if (!info) return done(0);
   if (waiting_.size() >= kWaitingMax) return done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
@@ -71,14 +73,7 @@ std::optional<int64_t> LeaseKeeper::renew_at_once(int64_t id, Time now) {
 }
 
 void LeaseKeeper::remaining(int64_t id, Time now, Remaining done) {
-  if (!active()) {
-    if (early_.size() >= kEarlyMax) return done(::fail(Code::kResourceExhausted, kErrorTooManyRequests));
-    early_.push_back({now + answer_within_, [this, id, done = std::move(done)](Time at, bool refused) {
-                        if (refused) return done(::fail(Code::kUnavailable, kErrorNoLeader));
-                        remaining(id, at, done);
-                      }});
-    return;
-  }
+  if (!active()) return wait_for_term({.id = id, .remaining = std::move(done), .until = now + answer_within_});
   done(deadlines_.remaining(id, now));
 }
 
@@ -133,9 +128,9 @@ void LeaseKeeper::revocations_refused(const std::vector<int64_t>& ids, Time now)
 
 std::vector<conclavepb::Entry> LeaseKeeper::due(Time now) {
   while (!early_.empty() && early_.front().until <= now) {
-    const Early late = std::move(early_.front());
+    const LeaseAsk late = std::move(early_.front());
     early_.pop_front();
-    late.run(now, true);
+    late.refuse({Code::kUnavailable, kErrorNoLeader});
   }
   std::vector<conclavepb::Entry> commands;
   if (!active()) return commands;

@@ -27,6 +27,16 @@ using KeptAlive = std::function<void(Result<int64_t>)>;
 // Remaining time; nullopt: there is no such lease.
 using Remaining = std::function<void(Result<std::optional<Time>>)>;
 
+// A keepalive, or a request for the remaining time.
+struct LeaseAsk {
+  int64_t id = 0;
+  KeptAlive kept_alive = {};  // exactly one of the two is set
+  Remaining remaining = {};
+  Time until{};
+  bool forwarded = false;  // by another member: it goes no further
+  void refuse(const Error& error) const { kept_alive ? kept_alive(::fail(error)) : remaining(::fail(error)); }
+};
+
 class LeaseKeeper {
  public:
   LeaseKeeper(const lease::Table& table, Time answer_within);
@@ -35,6 +45,7 @@ class LeaseKeeper {
   void end_term();  // not the leader any more: everything that waits is refused
   bool active() const { return term_ != 0; }
 
+  void serve(const LeaseAsk& ask, Time now);
   void keep_alive(int64_t id, Time now, KeptAlive done);
   // Any thread, while nobody but this member can lead: the granted TTL of a lease that is renewed by this. None, and
   // nothing happened: keep_alive() has to tell.
@@ -62,6 +73,7 @@ class LeaseKeeper {
   void answer_reset(int64_t id, int64_t ttl);
   void answer_gone(int64_t id);
   void expire_waiting(Time now);
+  void wait_for_term(LeaseAsk ask);
 
   const lease::Table& table_;
   const Time answer_within_;
@@ -69,11 +81,7 @@ class LeaseKeeper {
   uint64_t term_ = 0;                                  // 0: not active
   std::unordered_multimap<int64_t, Waiting> waiting_;  // for a revocation's outcome, or a reset's commit
   std::vector<int64_t> resets_;
-  struct Early {
-    Time until{};
-    std::function<void(Time now, bool refused)> run;
-  };
-  std::deque<Early> early_;  // came before this member was active
+  std::deque<LeaseAsk> early_;  // came before this member was active
 };
 
 }  // namespace member

@@ -33,6 +33,9 @@ Loop::Loop(const Options& options, raft::Config config, raft::Restored restored,
                 .waiters = parts_.waiters,
                 .answer_within = options.request_timeout(),
                 .first_call = parts_.random.next()}),
+      reads_(node_, options.request_timeout()),
+      lease_requests_(
+          {parts_.clock, node_, leases_, reads_, forward_, parts_.network != nullptr, options.request_timeout()}),
       parked_(parts_.waiters),
       proposals_in_(*this, kProposalsWaitingMax),
       persisted_in_(*this, kCallsWaitingMax),
@@ -48,14 +51,15 @@ Loop::Loop(const Options& options, raft::Config config, raft::Restored restored,
 }
 
 bool Loop::read_index(std::function<void(Status)> done) {
-  return calls_in_.push([this, done = std::move(done)](Time now) { begin_read(now, true, done); });
+  return calls_in_.push(
+      [this, done = std::move(done)](Time now) { reads_.begin(now, ReadIndexes::WithoutLeader::kWait, done); });
 }
 
 void Loop::refuse(const Error& error) {
   call([this, error](Time) {
-    for (const auto& [context, read] : std::exchange(reads_, {})) read.done(::fail(error));
+    reads_.refuse(error);
     forward_.leader_changed();
-    for (const LeaseAsk& ask : std::exchange(without_leader_, {})) ask.refuse(error);  // those of before are among them
+    lease_requests_.refuse(error);  // those of before are among them
   });
 }
 
@@ -144,12 +148,12 @@ Time Loop::step() {
   calls_in_.drain(calls_);  // keepalives first: after a pause none of them may lose against an expiry
   for (const Call& call : calls_) call(now);
   take_forwarded(now);
-  serve_leases(now);
+  lease_requests_.serve(now);
   tick(now);
   take_proposals(now);
   propose_due(now);
   hand_over();
-  finish_reads();
+  reads_.finish(applied_index_);
   finish_transfer(now);
   forward_.flush();
   for (const uint64_t request_id : forward_.take_untaken()) parked_.add(request_id, now);
@@ -190,10 +194,7 @@ void Loop::tick(Time now) {
     next_tick_ += options_.heartbeat_interval;
     try_parked_ = true;
   }
-  if (!without_leader_.empty() && node_.leader() != raft::kNobody) {
-    std::move(without_leader_.begin(), without_leader_.end(), std::back_inserter(lease_asks_));
-    without_leader_.clear();
-  }
+  if (node_.leader() != raft::kNobody) lease_requests_.leader_found();
   if (now < next_sweep_) return;
   next_sweep_ = now + kSweepEvery;
   sweep(now);
@@ -207,20 +208,8 @@ void Loop::sweep(Time now) {
   parked_.drop_given_up(now);  // first: of these it is known that they do not happen
   parts_.waiters.expire(now);
   forward_.expire(now);
-  for (auto it = reads_.begin(); it != reads_.end();) {
-    if (it->second.until > now) {
-      ++it;
-      continue;
-    }
-    const auto done = std::move(it->second.done);
-    it = reads_.erase(it);
-    done(::fail(Code::kUnavailable, kErrorTimeout));
-  }
-  std::erase_if(without_leader_, [now](const LeaseAsk& ask) {
-    if (ask.until > now) return false;
-    ask.refuse({Code::kUnavailable, kErrorNoLeader});
-    return true;
-  });
+  reads_.expire(now);
+  lease_requests_.expire(now);
 }
 
 void Loop::take_applied(Time now) {
@@ -263,20 +252,7 @@ void Loop::hand_over() {
       parts_.persist(std::move(job));
     }
     if (!ready->committed.empty()) parts_.commit(std::move(ready->committed));
-    for (const raft::ReadState& read : ready->read_states) {
-      if (const auto found = reads_.find(read.context); found != reads_.end()) found->second.index = read.index;
-    }
-    for (const uint64_t context : ready->reads_dropped) {
-      const auto dropped = reads_.find(context);
-      if (dropped == reads_.end()) continue;
-      if (dropped->second.waits) {
-        ask_for_index(context);
-        continue;
-      }
-      const auto done = std::move(dropped->second.done);
-      reads_.erase(dropped);
-      done(::fail(Code::kUnavailable, kErrorNoLeader));
-    }
+    reads_.take(*ready);
     // An older snapshot may not know the member that it is for.
     const uint64_t snapshot_min = std::max(node_.log().base_index(), membership_index_);
     for (const uint64_t member : ready->snapshots_needed) parts_.snapshot_needed(member, snapshot_min);
@@ -294,44 +270,10 @@ void Loop::take_soft_state(const raft::SoftState& soft) {
   log_info("raft state", {{"role", raft::name(soft_.role)}, {"term", soft_.term}, {"leader", soft_.leader}});
   if (soft_.role != raft::Role::kLeader) leases_.end_term();
   if (soft_.leader == raft::kNobody) return;
-  for (const uint64_t context : std::exchange(reads_without_leader_, {})) ask_for_index(context);
-  for (LeaseAsk& ask : std::exchange(without_leader_, {})) lease_asks_.push_back(std::move(ask));
+  reads_.leader_found();
+  lease_requests_.leader_found();
   try_parked_ = true;
-  if (!lease_asks_.empty() || !parked_.empty()) wake();
-}
-
-void Loop::begin_read(Time now, bool waits, std::function<void(Status)> done) {
-  const uint64_t context = next_read_++;
-  reads_.emplace(context, Read{std::nullopt, now + options_.request_timeout(), waits, std::move(done)});
-  ask_for_index(context);
-}
-
-// A read changes nothing, so it may be asked for as often as leaders change.
-void Loop::ask_for_index(uint64_t context) {
-  const auto read = reads_.find(context);
-  if (read == reads_.end()) return;  // its time was up
-  const Status asked = node_.read_index(context);
-  if (asked) return;
-  const bool no_leader = asked.error().code == Code::kUnavailable;
-  if (no_leader && read->second.waits && reads_without_leader_.size() < kCallsWaitingMax) {
-    reads_without_leader_.push_back(context);
-    return;
-  }
-  const auto refused = std::move(read->second.done);
-  reads_.erase(read);
-  refused(asked);
-}
-
-void Loop::finish_reads() {
-  for (auto it = reads_.begin(); it != reads_.end();) {
-    if (!it->second.index || *it->second.index > applied_index_) {
-      ++it;
-      continue;
-    }
-    const auto done = std::move(it->second.done);
-    it = reads_.erase(it);
-    done({});
-  }
+  if (lease_requests_.has_pending() || !parked_.empty()) wake();
 }
 
 // Others must hear that the change is committed, above all when this member led.

@@ -7,7 +7,6 @@
 #include <functional>
 #include <optional>
 #include <set>
-#include <unordered_map>
 #include <variant>
 #include <vector>
 
@@ -15,7 +14,7 @@
 #include "base/network.h"
 #include "base/world.h"
 #include "member/consensus/forward.h"
-#include "member/consensus/lease_keeper.h"
+#include "member/consensus/lease_requests.h"
 #include "member/consensus/parked.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/local_view.h"
@@ -76,11 +75,10 @@ class Loop final : public Stage {
 
   // Any thread. False: too much is waiting already, nothing happened.
   bool propose(Command command) { return proposals_in_.push(std::move(command)); }
-  bool keep_alive(int64_t id, KeptAlive done);
+  bool request_lease(LeaseAsk ask);
   // Without a step of this stage: the granted TTL of a lease that is renewed by this. None, and nothing happened:
-  // keep_alive() has to tell.
+  // request_lease() has to tell.
   std::optional<int64_t> renew_at_once(int64_t id);
-  bool remaining(int64_t id, Remaining done);
   // `done` once everything that was acknowledged before this call is applied here.
   bool read_index(std::function<void(Status)> done);
   // `done` with the members if this one can tell without a leader, else with none; on this thread.
@@ -132,21 +130,6 @@ class Loop final : public Stage {
     uint64_t from = 0;
     Bytes frame;
   };
-  // A keepalive, or a question for the remaining time.
-  struct LeaseAsk {
-    int64_t id = 0;
-    KeptAlive kept_alive = {};
-    Remaining remaining = {};
-    Time until{};
-    bool forwarded = false;  // by another member: it goes no further
-    void refuse(const Error& error) const;
-  };
-  struct Read {
-    std::optional<uint64_t> index;
-    Time until{};
-    bool waits = false;  // for the next leader, when there is none or it is lost
-    std::function<void(Status)> done;
-  };
 
   void call(Call call) { CHECK(own_calls_in_.push(std::move(call)), "calls"); }
   void take_messages();
@@ -158,16 +141,8 @@ class Loop final : public Stage {
   void propose_here();
   void propose_membership(const Command& command);
   void propose_due(Time now);
-  void serve_leases(Time now);
-  void serve_lease(const LeaseAsk& ask, Time now);
-  void serve_again(const LeaseAsk& ask);
-  template <class Answer>
-  std::function<void(Answer)> or_again(const LeaseAsk& ask, std::function<void(Answer)> done);
   void hand_over();
   void take_soft_state(const raft::SoftState& soft);
-  void begin_read(Time now, bool waits, std::function<void(Status)> done);
-  void ask_for_index(uint64_t context);
-  void finish_reads();
   void finish_transfer(Time now);
   void leave_if_removed(Time now);
   void publish();
@@ -180,6 +155,8 @@ class Loop final : public Stage {
   raft::Node node_;
   LeaseKeeper leases_;
   Forward forward_;
+  ReadIndexes reads_;
+  LeaseRequests lease_requests_;
   Parked parked_;
   bool try_parked_ = true;  // somebody may take them now: a leader was found, or some time has passed
   Inbox<Command> proposals_in_;
@@ -198,9 +175,6 @@ class Loop final : public Stage {
   std::deque<Forwarded> forwarded_later_;
   std::atomic<size_t> forwarded_bytes_{0};  // of both, and in the inbox
   std::vector<Call> calls_;
-  std::vector<LeaseAsk> lease_asks_;      // of this step
-  size_t lease_asks_confirming_ = 0;      // of steps before: until the leadership is confirmed
-  std::vector<LeaseAsk> without_leader_;  // they wait for one, or for the next tick
 
   Time next_tick_{};
   Time next_sweep_{};
@@ -211,9 +185,6 @@ class Loop final : public Stage {
   uint64_t leader_changes_ = 0;
   uint64_t heartbeats_dropped_ = 0;
   uint64_t leases_expired_ = 0;
-  uint64_t next_read_ = 1;
-  std::unordered_map<uint64_t, Read> reads_;
-  std::vector<uint64_t> reads_without_leader_;  // they wait for one
   struct Transfer {
     Time until{};
     std::function<void(Status)> done;

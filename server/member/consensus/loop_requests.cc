@@ -22,15 +22,8 @@ Status check_sent(const Command& command) {
 
 }  // namespace
 
-void Loop::LeaseAsk::refuse(const Error& error) const {
-  if (kept_alive) return kept_alive(::fail(error));
-  remaining(::fail(error));
-}
-
-bool Loop::keep_alive(int64_t id, KeptAlive done) {
-  return calls_in_.push([this, id, done = std::move(done)](Time now) {
-    lease_asks_.push_back({.id = id, .kept_alive = done, .until = now + options_.request_timeout()});
-  });
+bool Loop::request_lease(LeaseAsk ask) {
+  return calls_in_.push([this, ask = std::move(ask)](Time now) { lease_requests_.add(ask, now); });
 }
 
 // Only the whole quorum is sure to lead without asking. Should others join it and one of them lead before the lease is
@@ -38,12 +31,6 @@ bool Loop::keep_alive(int64_t id, KeptAlive done) {
 std::optional<int64_t> Loop::renew_at_once(int64_t id) {
   if (!is_whole_quorum() || parts_.failure.failed()) return std::nullopt;
   return leases_.renew_at_once(id, parts_.clock.monotonic());
-}
-
-bool Loop::remaining(int64_t id, Remaining done) {
-  return calls_in_.push([this, id, done = std::move(done)](Time now) {
-    lease_asks_.push_back({.id = id, .remaining = done, .until = now + options_.request_timeout()});
-  });
 }
 
 void Loop::take_forwarded(Time now) {
@@ -64,89 +51,8 @@ void Loop::take_forwarded(Time now) {
     }
     if (asked->hash_report) parts_.hashes_reported(from.from, std::move(*asked->hash_report));
     for (Command& command : asked->proposals) proposals_forwarded_.push_back(std::move(command));
-    for (const auto& lease : asked->leases) {
-      LeaseAsk ask{.id = lease.call.id(), .until = now + options_.request_timeout(), .forwarded = true};
-      if (lease.call.kind() == conclavepb::LeaseCall::KEEP_ALIVE) {
-        ask.kept_alive = [this, lease](const Result<int64_t>& kept) { forward_.answer(lease, kept); };
-      } else {
-        ask.remaining = [this, lease](const Result<std::optional<Time>>& left) { forward_.answer(lease, left); };
-      }
-      if (lease_asks_.size() + lease_asks_confirming_ >= kCallsWaitingMax) {
-        ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
-      } else {
-        lease_asks_.push_back(std::move(ask));
-      }
-    }
+    for (const auto& lease : asked->leases) lease_requests_.add_forwarded(lease, now);
   }
-}
-
-// A leader of several answers only once its leadership was confirmed after the request came; one round of heartbeats
-// confirms all of a step.
-void Loop::serve_leases(Time now) {
-  std::vector<LeaseAsk> asks = std::exchange(lease_asks_, {});
-  if (asks.empty()) return;
-  if (leads() && node_.membership().voters.size() > 1) {
-    auto confirmed = std::make_shared<std::vector<LeaseAsk>>(std::move(asks));
-    lease_asks_confirming_ += confirmed->size();
-    return begin_read(now, false, [this, confirmed](const Status& status) {
-      lease_asks_confirming_ -= confirmed->size();
-      const Time then = parts_.clock.monotonic();
-      for (const LeaseAsk& ask : *confirmed) {
-        if (status) {
-          serve_lease({.id = ask.id,
-                       .kept_alive = or_again(ask, ask.kept_alive),
-                       .remaining = or_again(ask, ask.remaining),
-                       .until = ask.until},
-                      then);
-        } else if (ask.forwarded) {  // the member that asked goes on asking; it is not the one that stops, if one does
-          ask.refuse({Code::kUnavailable, kErrorNoLeader});
-        } else if (then >= ask.until) {
-          ask.refuse(status.error());
-        } else {
-          serve_again(ask);
-        }
-      }
-    });
-  }
-  for (const LeaseAsk& ask : asks) {
-    if (leads()) {
-      serve_lease(ask, now);
-    } else if (ask.forwarded) {
-      ask.refuse({Code::kUnavailable, kErrorNoLeader});
-    } else if (node_.leader() != raft::kNobody && parts_.network != nullptr) {
-      if (ask.kept_alive) {
-        forward_.keep_alive(node_.leader(), ask.id, now, or_again(ask, ask.kept_alive));
-      } else {
-        forward_.remaining(node_.leader(), ask.id, now, or_again(ask, ask.remaining));
-      }
-    } else {
-      serve_again(ask);
-    }
-  }
-}
-
-// When there is a leader, or a little later.
-void Loop::serve_again(const LeaseAsk& ask) {
-  if (without_leader_.size() < kCallsWaitingMax) return without_leader_.push_back(ask);
-  ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
-}
-
-// Answers `ask`, unless the leader was lost on the way: asking the next one does no harm. What another member forwarded
-// is up to that one.
-template <class Answer>
-std::function<void(Answer)> Loop::or_again(const LeaseAsk& ask, std::function<void(Answer)> done) {
-  if (ask.forwarded || !done) return done;
-  return [this, ask, done = std::move(done)](Answer answer) {
-    const bool lost = !answer && answer.error().message == kErrorNoLeader;
-    if (!lost || parts_.clock.monotonic() >= ask.until) return done(std::move(answer));
-    serve_again(ask);
-  };
-}
-
-void Loop::serve_lease(const LeaseAsk& ask, Time now) {
-  if (node_.is_barred(node_.id())) return ask.refuse({Code::kUnavailable, kErrorNoLeader});
-  if (ask.kept_alive) return leases_.keep_alive(ask.id, now, ask.kept_alive);
-  leases_.remaining(ask.id, now, ask.remaining);
 }
 
 void Loop::take_proposals(Time now) {

@@ -1,0 +1,102 @@
+#include "member/consensus/lease_requests.h"
+
+#include "member/runtime/options.h"
+
+namespace member {
+
+void LeaseRequests::add(LeaseAsk ask, Time now) {
+  ask.until = now + parts_.timeout;
+  pending_.push_back(std::move(ask));
+}
+
+void LeaseRequests::add_forwarded(const Forward::Asked::Lease& lease, Time now) {
+  LeaseAsk ask{.id = lease.call.id(), .forwarded = true};
+  const auto respond = [this, lease](const auto& result) { parts_.forward.answer(lease, result); };
+  if (lease.call.kind() == conclavepb::LeaseCall::KEEP_ALIVE) {
+    ask.kept_alive = respond;
+  } else {
+    ask.remaining = respond;
+  }
+  if (pending_.size() + confirming_ < kCallsWaitingMax) return add(std::move(ask), now);
+  ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
+}
+
+void LeaseRequests::serve(Time now) {
+  std::vector<LeaseAsk> asks = std::exchange(pending_, {});
+  if (asks.empty()) return;
+  const bool leads = parts_.node.role() == raft::Role::kLeader;
+  if (leads && parts_.node.membership().voters.size() > 1) return confirm_and_serve(std::move(asks), now);
+  for (const LeaseAsk& ask : asks) {
+    if (leads) {
+      serve_here(ask, now);
+    } else if (ask.forwarded) {
+      ask.refuse({Code::kUnavailable, kErrorNoLeader});
+    } else if (parts_.node.leader() != raft::kNobody && parts_.has_network) {
+      parts_.forward.call_leader(parts_.node.leader(), with_retry(ask), now);
+    } else {
+      wait_for_leader(ask);
+    }
+  }
+}
+
+// A quorum must confirm the leadership after the requests arrived. One round of heartbeats covers all of them.
+void LeaseRequests::confirm_and_serve(std::vector<LeaseAsk> asks, Time now) {
+  confirming_ += asks.size();
+  parts_.reads.begin(now, ReadIndexes::WithoutLeader::kFail, [this, asks = std::move(asks)](const Status& confirmed) {
+    confirming_ -= asks.size();
+    const Time then = parts_.clock.monotonic();
+    for (const LeaseAsk& ask : asks) {
+      if (confirmed) {
+        serve_here(with_retry(ask), then);
+      } else if (ask.forwarded) {  // this error makes the sender retry, also if this member is stopping
+        ask.refuse({Code::kUnavailable, kErrorNoLeader});
+      } else if (then >= ask.until) {
+        ask.refuse(confirmed.error());
+      } else {
+        wait_for_leader(ask);
+      }
+    }
+  });
+}
+
+void LeaseRequests::serve_here(const LeaseAsk& ask, Time now) {
+  if (parts_.node.is_barred(parts_.node.id())) return ask.refuse({Code::kUnavailable, kErrorNoLeader});
+  parts_.keeper.serve(ask, now);
+}
+
+void LeaseRequests::wait_for_leader(const LeaseAsk& ask) {
+  if (without_leader_.size() < kCallsWaitingMax) return without_leader_.push_back(ask);
+  ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
+}
+
+// If the leader is lost, the request is safe to repeat with the next one. A forwarded request is retried by its sender.
+LeaseAsk LeaseRequests::with_retry(const LeaseAsk& ask) {
+  if (ask.forwarded) return ask;
+  const auto retrying = [&](auto callback) {
+    return [this, ask = ask, callback](auto result) {
+      const bool lost = !result && result.error().message == kErrorNoLeader;
+      if (lost && parts_.clock.monotonic() < ask.until) return wait_for_leader(ask);
+      (ask.*callback)(std::move(result));
+    };
+  };
+  if (ask.kept_alive) return {.id = ask.id, .kept_alive = retrying(&LeaseAsk::kept_alive)};
+  return {.id = ask.id, .remaining = retrying(&LeaseAsk::remaining)};
+}
+
+void LeaseRequests::leader_found() {
+  for (LeaseAsk& ask : std::exchange(without_leader_, {})) pending_.push_back(std::move(ask));
+}
+
+void LeaseRequests::expire(Time now) {
+  std::erase_if(without_leader_, [now](const LeaseAsk& ask) {
+    if (ask.until > now) return false;
+    ask.refuse({Code::kUnavailable, kErrorNoLeader});
+    return true;
+  });
+}
+
+void LeaseRequests::refuse(const Error& error) {
+  for (const LeaseAsk& ask : std::exchange(without_leader_, {})) ask.refuse(error);
+}
+
+}  // namespace member
