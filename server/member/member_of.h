@@ -14,6 +14,8 @@
 #include <optional>
 #include <vector>
 
+#include "member/alarms/quota_compactor.h"
+#include "member/alarms/space_recovery.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/data_folder.h"
 #include "member/data/founding.h"
@@ -28,9 +30,7 @@
 #include "member/stages/apply_stage.h"
 #include "member/stages/checkpoint_stage.h"
 #include "member/stages/compactor.h"
-#include "member/stages/quota_compactor.h"
 #include "member/stages/read_stage.h"
-#include "member/stages/space_recovery.h"
 #include "member/stages/watch_stage.h"
 
 namespace member {

@@ -1,4 +1,4 @@
-#include "member/stages/history_scan.h"
+#include "member/alarms/history_scan.h"
 
 #include <algorithm>
 #include <utility>

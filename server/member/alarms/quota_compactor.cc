@@ -1,4 +1,4 @@
-#include "member/stages/quota_compactor.h"
+#include "member/alarms/quota_compactor.h"
 
 #include <algorithm>
 

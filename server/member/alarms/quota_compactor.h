@@ -9,10 +9,10 @@
 #include <functional>
 
 #include "api/entry.pb.h"
+#include "member/alarms/history_scan.h"
 #include "member/runtime/active_store.h"
 #include "member/runtime/stage.h"
 #include "member/runtime/waiters.h"
-#include "member/stages/history_scan.h"
 
 namespace member {
 
