@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/log_files.h"
+#include "base/text.h"
 #include "base/thread.h"
 #include "base/world.h"
 #include "cmd/access_control.h"
@@ -42,12 +43,6 @@ constexpr int kWakeMain = SIGUSR1;  // the member has something to tell; otherwi
 constexpr timespec kReadyPoll{.tv_sec = 0, .tv_nsec = 1'000'000};
 constexpr timespec kServingPoll{.tv_sec = 1, .tv_nsec = 0};
 constexpr auto kDataCheckInterval = std::chrono::milliseconds(500);  // at least
-
-std::string joined(const std::vector<std::string>& urls) {
-  std::string out;
-  for (const std::string& url : urls) out += (out.empty() ? "" : ",") + url;
-  return out;
-}
 
 Error with_advice(Error error, const char* flag) {
   if (error.code == Code::kUnavailable)
@@ -150,7 +145,8 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   }
   if (!is_over()) {
     if (!serving) clients.start();
-    if (member.serving()) log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
+    if (member.serving())
+      log_info("ready to serve client requests", {{"client_urls", comma_separated(clients.urls())}});
     access.warn_about_open_listeners(*member.auth().state());
     notify_service_manager("READY=1");
     while (!is_over()) wait(kServingPoll);

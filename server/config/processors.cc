@@ -6,6 +6,8 @@
 #include <optional>
 #include <sstream>
 
+#include "base/text.h"
+
 namespace config {
 namespace {
 

@@ -16,18 +16,17 @@ Time MemberOf::housekeeping(Time now) {
     failure_.report(sound.error());
     return kWhenWoken;
   }
-  watch_diverged_members();
+  if (alarms_->diverged_members_changed()) hash_check_->wake();
   if (failure_.out_of_space()) return now + kHousekeepingEvery;  // proposals would be rejected
   const RaftStatus raft = loop_->status();
   const bool in_term = active_.published().applied_term == raft.term;
   if (raft.leader == raft::kNobody || !in_term) return now + (announced_.load() ? kHousekeepingEvery : kSoon);
   announce();
-  watch_space(now);
-  clear_alarms_of_removed_members();
+  quota_->update_alarm(now);
+  alarms_->clear_for_removed_members();
   if (raft.role == raft::Role::kLeader && !hash_check_->is_diverged()) compact_automatically(now);
   if (options_.compact_before_quota && !hash_check_->is_diverged()) {
-    const int64_t alarm_bytes = has_space_alarm() ? space_recovery_.needed_bytes(now) : 0;
-    if (quota_compactor_.step(now, raft.role == raft::Role::kLeader, alarm_bytes)) return now;
+    if (quota_->compact(now, raft.role == raft::Role::kLeader)) return now;
   }
   return now + (announced_.load() ? kHousekeepingEvery : kSoon);
 }

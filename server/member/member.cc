@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "member/consensus/raft_messages.h"
 #include "member/data/forced_start.h"
 #include "member/data/log_binding.h"
@@ -201,6 +202,9 @@ Status MemberOf::checkpoint_now(wal::WalBatch batch) {
 void MemberOf::build_stages() {
   if (around_.network) network_ = around_.network(cluster_id(), member_id(), folder_.id);
   connect_auth();
+  const Propose propose = std::bind_front(&MemberOf::propose_entry, this);
+  alarms_.emplace(*applier_, propose);
+  quota_.emplace(Quota::Parts{world_.clock, active_, *alarms_, member_id(), options_.quota_bytes}, propose);
   wal_.emplace(
       std::move(folder_.wal), world_.clock, failure_, meters_.registry, around_.activity->wal_sync,
       [this](raft::BatchNumber batch) { loop_->persisted(batch); },
@@ -260,7 +264,7 @@ void MemberOf::build_hash_check() {
       .applier = *applier_,
       .data = active_,
       .loop = *loop_,
-      .set_alarm = std::bind_front(&MemberOf::set_alarm, this),
+      .set_alarm = std::bind_front(&AlarmKeeper::set, &*alarms_),
       .on_diverged = around_.on_diverged,
   });
 }
@@ -304,7 +308,7 @@ void MemberOf::build_snapshot_stages() {
 }
 
 void MemberOf::count_received_snapshot(bool succeeded) {
-  const std::vector<metrics::Label> from = {{"From", metrics::id_label(snapshot_sender_)}};
+  const std::vector<metrics::Label> from = {{"From", hex_text(snapshot_sender_.load())}};
   meters_.registry.counter("etcd_network_snapshot_receive_success", "Snapshots received from a leader.", from)
       .add(succeeded ? 1 : 0);
   meters_.registry
@@ -337,6 +341,25 @@ void MemberOf::build_loop() {
           .leader_changed =
               [this](bool has_leader) { around_.activity->no_leader.set(!has_leader, world_.clock.monotonic()); },
       });
+}
+
+void MemberOf::add_alarm_metrics(metrics::Registry& metrics) {
+  for (const auto kind : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
+    const auto active = [this, kind] {
+      const auto matches = [kind](const auto& alarm) { return apply::public_kind(alarm.alarm()) == kind; };
+      return std::ranges::any_of(alarms(), matches) ? 1.0 : 0.0;
+    };
+    metrics.gauge("conclave_alarm_active", "1 if this alarm is active for any member.", active,
+                  {{"alarm", etcdserverpb::AlarmType_Name(kind)}});
+  }
+  metrics.gauge("conclave_member_diverged", "1 if this member's data differs from the majority's.",
+                [this] { return hash_check_->is_diverged() ? 1.0 : 0.0; });
+  metrics.gauge("conclave_hash_check_verified_index",
+                "The last log index at which a majority had this member's incremental hash.",
+                [this] { return static_cast<double>(hash_check_->integrity().verified_index); });
+  metrics.gauge("conclave_hash_check_verified_revision",
+                "The last revision at which a majority had this member's hash of all rows.",
+                [this] { return static_cast<double>(hash_check_->integrity().verified_revision); });
 }
 
 std::vector<Stage*> MemberOf::stages() {

@@ -1,17 +1,15 @@
 // A member's part in authentication: tokens from the log, and keeping format 2 away from members that cannot read it.
 #include <algorithm>
-#include <array>
-#include <charconv>
 
 #include "auth/change.h"
+#include "base/text.h"
 #include "member/member_of.h"
 
 namespace member {
 namespace {
 
 std::string describe_member(const apply::Member& member) {
-  std::array<char, 16> digits{};
-  const std::string id(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), member.id, 16).ptr);
+  const std::string id = hex_text(member.id);
   return member.name.empty() ? id : id + " (" + member.name + ")";
 }
 

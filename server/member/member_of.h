@@ -4,8 +4,6 @@
 //   member_auth.cc       tokens, and the first auth change
 //   member_network.cc    what other members send
 //   housekeeping.cc      what a member does by itself from time to time
-//   member_alarms.cc     raising, clearing and presenting alarms
-//   space.cc             the quota and a full disk
 #pragma once
 
 #include <atomic>
@@ -14,8 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "member/alarms/quota_compactor.h"
-#include "member/alarms/space_recovery.h"
+#include "member/alarms/quota.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/data_folder.h"
 #include "member/data/founding.h"
@@ -114,21 +111,6 @@ class MemberOf final : public Member, private Network::Receiver {
   void announce();
   void compact_automatically(Time now);
 
-  // member_alarms.cc
-  void set_alarm(bool active, uint64_t member, etcdserverpb::AlarmType kind, Done done);
-  void propose_client_alarm(conclavepb::Entry command, Done done, Wanted wanted);
-  void watch_diverged_members();
-  void clear_alarms_of_removed_members();
-
-  // space.cc
-  // Returns the bytes added to reserved_bytes_, or nothing if the command would exceed the quota.
-  std::optional<int64_t> reserve_quota(const conclavepb::Entry& command);
-  void watch_space(Time now);
-  bool has_space_alarm() const;
-  void raise_space_alarm(std::function<void()> done);  // `done` when it is raised, or cannot be
-  bool over_quota(int64_t added_bytes) const;
-  Error disk_full_error() const;
-
   World& world_;
   const Options options_;
   const Surroundings around_;
@@ -159,20 +141,15 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<SnapshotSwitch> switch_;
   std::optional<HashCheck> hash_check_;
   Compactor compactor_;
-  QuotaCompactor quota_compactor_{options_.quota_bytes, active_, [this](conclavepb::Entry command, Done done) {
-                                    propose(std::move(command), std::move(done));
-                                  }};
-  SpaceRecovery space_recovery_{options_.quota_bytes};
+  std::optional<AlarmKeeper> alarms_;
+  std::optional<Quota> quota_;
   std::deque<StageThread> threads_;
   std::atomic<uint64_t> next_request_{1};
   uint64_t lease_prefix_ = 0;  // drawn at each start, 15 bits: other members count from somewhere else
   std::atomic<uint64_t> next_lease_{1};
-  std::atomic<int64_t> reserved_bytes_{0};  // of the quota, by writes in flight
   // Housekeeping, on the watch stage.
   std::atomic<bool> announced_{false};
   std::atomic<bool> announcing_{false};
-  std::atomic<bool> changing_alarm_{false};
-  std::vector<uint64_t> diverged_members_;
   bool stopped_ = false;
 };
 

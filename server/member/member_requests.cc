@@ -7,6 +7,12 @@ namespace {
 
 auto overloaded() { return ::fail(Code::kResourceExhausted, kErrorTooManyRequests); }
 
+// Other members may have space, and clients fail over only on kUnavailable.
+Error disk_full_error(size_t members) {
+  if (members == 1) return {Code::kResourceExhausted, kErrorNoSpace};
+  return {Code::kUnavailable, kErrorDiskFullRejected};
+}
+
 }  // namespace
 
 void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes) {
@@ -15,7 +21,7 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserve
                 .deadline = world_.clock.monotonic() + options_.request_timeout(),
                 .done =
                     [this, reserved_bytes, done = std::move(done)](Result<apply::Message> response) {
-                      reserved_bytes_.fetch_sub(reserved_bytes);
+                      quota_->release(reserved_bytes);
                       if (!response) failed_.add();
                       done(std::move(response));
                     },
@@ -25,12 +31,12 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserve
     return waiters_.complete(id, ::fail(Code::kInvalidArgument, kErrorTooLarge));
   }
   // Checked after add(): if the disk fills up later, the waiter is failed with the others.
-  if (failure_.out_of_space()) return waiters_.complete(id, ::fail(disk_full_error()));
+  if (failure_.out_of_space()) return waiters_.complete(id, ::fail(disk_full_error(members().size())));
   if (!loop_->propose(std::move(command))) waiters_.complete(id, overloaded());
 }
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
-  if (command.has_alarm()) return propose_client_alarm(std::move(command), std::move(done), std::move(wanted));
+  if (command.has_alarm()) return alarms_->propose_for_client(std::move(command), std::move(done), std::move(wanted));
   if (command.has_auth_change() && !auth().state()->in_use()) {
     return propose_first_auth_change(std::move(command), std::move(done), std::move(wanted));
   }
@@ -38,12 +44,8 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
 }
 
 void MemberOf::propose_entry(conclavepb::Entry command, Done done, Wanted wanted) {
-  const auto reserved_bytes = reserve_quota(command);
-  if (!reserved_bytes) {
-    auto refuse = [done = std::move(done)] { done(::fail(Code::kResourceExhausted, kErrorNoSpace)); };
-    // Who is refused asks for the alarms next.
-    return has_space_alarm() ? refuse() : raise_space_alarm(std::move(refuse));
-  }
+  const auto reserved_bytes = quota_->reserve(command);
+  if (!reserved_bytes) return quota_->refuse(std::move(done));
   const uint64_t id = next_request_.fetch_add(1, std::memory_order_relaxed);
   command.set_version(apply::version_of(command));
   command.set_request_id(id);

@@ -7,8 +7,6 @@
 #include <prometheus/text_serializer.h>
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <deque>
 #include <map>
 
@@ -63,11 +61,6 @@ std::vector<double> exponential_buckets(double start, double factor, int count) 
   std::vector<double> buckets;
   for (double limit = start; static_cast<int>(buckets.size()) < count; limit *= factor) buckets.push_back(limit);
   return buckets;
-}
-
-std::string id_label(uint64_t id) {
-  std::array<char, 16> digits{};
-  return {digits.data(), std::to_chars(digits.begin(), digits.end(), id, 16).ptr};
 }
 
 struct Registry::Impl {

@@ -45,8 +45,6 @@ struct Sample {
   double value = 0;
 };
 
-std::string id_label(uint64_t id);  // in hexadecimal, as etcd labels members
-
 inline double to_seconds(std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); }
 inline double to_millis(std::chrono::nanoseconds time) { return to_seconds(time) * 1000; }
 

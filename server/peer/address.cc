@@ -1,7 +1,5 @@
 #include "peer/address.h"
 
-#include <charconv>
-
 #include "base/url.h"
 
 namespace peer {
@@ -24,12 +22,6 @@ std::string address_bytes(const sockaddr* address) {
   const in6_addr& v6 = reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
   const std::string bytes(reinterpret_cast<const char*>(&v6), sizeof(v6));
   return IN6_IS_ADDR_V4MAPPED(&v6) ? bytes.substr(sizeof(v6) - sizeof(in_addr)) : bytes;
-}
-
-std::string id_text(uint64_t id) {
-  char text[16];
-  const auto end = std::to_chars(text, text + sizeof(text), id, 16).ptr;
-  return {text, end};
 }
 
 }  // namespace peer

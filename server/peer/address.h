@@ -28,7 +28,4 @@ Result<Address> parse_url(std::string_view url);
 // An IP address as certificates hold it: 4 bytes for IPv4 (also if mapped into IPv6), 16 for IPv6, else empty.
 std::string address_bytes(const sockaddr* address);
 
-// As etcd writes member and cluster ids.
-std::string id_text(uint64_t id);
-
 }  // namespace peer

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "peer/door.h"
 #include "peer/link.h"
 
@@ -161,7 +162,7 @@ void Inbound::judge() {
   if (answer.verdict != Verdict::kAccepted &&
       core_.log_limit.due("refuse " + std::to_string(static_cast<int>(answer.verdict)), since_)) {
     log_warn("refused a connection to the peer port",
-             {{"from", remote_}, {"sender", id_text(hello_.sender)}, {"reason", answer.text}});
+             {{"from", remote_}, {"sender", hex_text(hello_.sender)}, {"reason", answer.text}});
   }
   say(encode(answer), /*and_close=*/true);
 }
@@ -178,12 +179,12 @@ Answer Inbound::judge(const Hello& hello) const {
   }
   if (hello.is_question()) return answer;
   if (hello.cluster != answer.cluster) {
-    return refuse(Verdict::kWrongCluster, "the sender belongs to cluster " + id_text(hello.cluster) +
-                                              ", this is cluster " + id_text(answer.cluster));
+    return refuse(Verdict::kWrongCluster, "the sender belongs to cluster " + hex_text(hello.cluster) +
+                                              ", this is cluster " + hex_text(answer.cluster));
   }
   if (hello.addressee != answer.member) {
-    return refuse(Verdict::kWrongMember, "the sender expects member " + id_text(hello.addressee) + ", this is member " +
-                                             id_text(answer.member));
+    return refuse(Verdict::kWrongMember, "the sender expects member " + hex_text(hello.addressee) +
+                                             ", this is member " + hex_text(answer.member));
   }
   switch (core_.roster.of(hello.sender, hello.folder_id)) {
     case Roster::Standing::kPeer:
@@ -342,7 +343,7 @@ void Inbound::drop(const std::string& why) {
 void Inbound::broken(const std::string& why) {
   meters_->received_failures.add();
   log_warn("lost an inbound peer connection",
-           {{"peer", id_text(peer())}, {"lane", lane_name(lane())}, {"from", remote_}, {"reason", why}});
+           {{"peer", hex_text(peer())}, {"lane", lane_name(lane())}, {"from", remote_}, {"reason", why}});
   close();
 }
 

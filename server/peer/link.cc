@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/text.h"
 
 namespace peer {
 
@@ -91,7 +92,7 @@ void Link::choose_urls() {
     if (const auto address = parse_url(url); !address) {
       if (log_due("url " + url)) {
         log_error("a peer URL cannot be used; correct it with `member update`",
-                  {{"peer", id_text(peer_)}, {"error", address.error().message}});
+                  {{"peer", hex_text(peer_)}, {"error", address.error().message}});
       }
     } else if (usable.size() < kUrlsMax) {
       usable.push_back(url);
@@ -186,7 +187,7 @@ void Link::connected(Dialed dialed) {
   if (lane_ != Network::Lane::kControl) return;
   meters_.active.set(1);
   log_info("peer became active",
-           {{"peer", id_text(peer_)}, {"address", remote}, {"tls", wire_->tls() != nullptr}, {"reverse", reverse_}});
+           {{"peer", hex_text(peer_)}, {"address", remote}, {"tls", wire_->tls() != nullptr}, {"reverse", reverse_}});
 }
 
 void Link::on_broken(const std::string& why, bool silent) {
@@ -211,7 +212,7 @@ void Link::on_broken(const std::string& why, bool silent) {
   }
   if (control || log_due("lane"))
     log_warn(control ? "peer became inactive" : "lost a connection to a peer",
-             {{"peer", id_text(peer_)}, {"lane", lane_name(lane_)}, {"frames_lost", lost}, {"reason", why}});
+             {{"peer", hex_text(peer_)}, {"lane", lane_name(lane_)}, {"frames_lost", lost}, {"reason", why}});
   state_ = State::kWaiting;
   core_.receiver->on_unreachable(peer_);
   if (control) core_.on_control_closed(peer_);

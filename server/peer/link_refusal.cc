@@ -1,24 +1,25 @@
 // What a link says to the operator when it cannot reach its peer or is refused by it, and what to do about it.
 #include "base/log.h"
+#include "base/text.h"
 #include "peer/link.h"
 
 namespace peer {
 
 bool Link::log_due(const std::string& what) {
   // All lanes share one message.
-  return core_.log_limit.due(what + " " + id_text(peer_), SteadyClock::now());
+  return core_.log_limit.due(what + " " + hex_text(peer_), SteadyClock::now());
 }
 
 void Link::failed(const Error& error) {
   if (!log_due("dial")) return;
   const bool renewal = state_ == State::kUp && !reverse_;
   log_warn(renewal ? "cannot renew the TLS connection to a peer; retrying" : "cannot reach a peer; retrying",
-           {{"peer", id_text(peer_)}, {"url", url()}, {"error", error.message}});
+           {{"peer", hex_text(peer_)}, {"url", url()}, {"error", error.message}});
 }
 
 void Link::refused(const Answer& answer) {
-  const std::string peer = id_text(peer_);
-  const std::string own = id_text(core_.options.member_id);
+  const std::string peer = hex_text(peer_);
+  const std::string own = hex_text(core_.options.member_id);
   const TimePoint now = SteadyClock::now();
   switch (answer.verdict) {
     case Verdict::kAccepted:
@@ -31,14 +32,14 @@ void Link::refused(const Answer& answer) {
           "flag and an empty data directory",
           {{"peer", peer},
            {"url", url()},
-           {"own_cluster", id_text(core_.options.cluster_id)},
-           {"its_cluster", id_text(answer.cluster)}});
+           {"own_cluster", hex_text(core_.options.cluster_id)},
+           {"its_cluster", hex_text(answer.cluster)}});
     case Verdict::kWrongMember:
       if (!log_due("member")) return;
       return log_error(
           "another member responds at a peer's URL; correct the URL with `member update`, or start the right member "
           "there",
-          {{"peer", peer}, {"url", url()}, {"found", id_text(answer.member)}});
+          {{"peer", peer}, {"url", url()}, {"found", hex_text(answer.member)}});
     case Verdict::kUnknownSender:
       // At a start the other one may not know its cluster yet, and a new member joins before everybody heard of it.
       if (unknown_since_ == TimePoint()) unknown_since_ = now;

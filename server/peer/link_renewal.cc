@@ -3,6 +3,7 @@
 // or removed without interrupting the cluster. A reverse connection is replaced in the same way as soon as the peer can
 // be reached.
 #include "base/log.h"
+#include "base/text.h"
 #include "peer/link.h"
 
 namespace peer {
@@ -45,7 +46,7 @@ void Link::switch_to_replacement() {
   if (!std::exchange(reverse_, false)) {
     meters_.tls_renewals.add();
   } else if (lane_ == Network::Lane::kControl) {
-    log_info("reached a peer directly; closing the reverse connection", {{"peer", id_text(peer_)}, {"url", url()}});
+    log_info("reached a peer directly; closing the reverse connection", {{"peer", hex_text(peer_)}, {"url", url()}});
   }
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "peer/link.h"
 
 namespace peer {
@@ -45,7 +46,7 @@ void Link::reverse_opened(Result<Dialed> result) {
   if (log_due("reverse")) {
     const std::string error = result ? result->answer.text.substr(0, kRefusalTextBytesMax) : result.error().message;
     log_warn("cannot open a reverse connection for a peer that cannot reach this member",
-             {{"peer", id_text(peer_)}, {"url", url()}, {"error", error}});
+             {{"peer", hex_text(peer_)}, {"url", url()}, {"error", error}});
   }
   ++next_url_;  // the peer repeats its request
 }

@@ -1,15 +1,15 @@
 #include "peer/meters.h"
 
-#include "peer/address.h"
+#include "base/text.h"
 
 namespace peer {
 
 PeerMeters& Meters::of(uint64_t peer) {
   MutexLock lock(mutex_);
   if (const auto found = peers_.find(peer); found != peers_.end()) return found->second;
-  const std::vector<metrics::Label> to = {{"To", id_text(peer)}};
-  const std::vector<metrics::Label> from = {{"From", id_text(peer)}};
-  const std::vector<metrics::Label> both = {{"Local", id_text(local_)}, {"Remote", id_text(peer)}};
+  const std::vector<metrics::Label> to = {{"To", hex_text(peer)}};
+  const std::vector<metrics::Label> from = {{"From", hex_text(peer)}};
+  const std::vector<metrics::Label> both = {{"Local", hex_text(local_)}, {"Remote", hex_text(peer)}};
   const auto name = [](const char* rest) { return std::string("etcd_network_") + rest; };
   return peers_
       .emplace(

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/thread.h"
 #include "peer/dial.h"
 #include "peer/door.h"
@@ -161,7 +162,7 @@ class TcpNetwork final : public Network {
       lanes = lanes_to(hello.sender);
     }
     log_info("accepted a peer that is not yet in the local membership",
-             {{"peer", id_text(hello.sender)}, {"url", hello.urls.front()}});
+             {{"peer", hex_text(hello.sender)}, {"url", hello.urls.front()}});
     for (const auto& link : lanes) link->set_urls(hello.urls);
     return true;
   }

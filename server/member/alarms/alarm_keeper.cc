@@ -1,9 +1,10 @@
-// Alarms that the server raises and clears itself, and how clients see them.
+#include "member/alarms/alarm_keeper.h"
+
 #include <algorithm>
 #include <set>
 
 #include "base/log.h"
-#include "member/member_of.h"
+#include "base/text.h"
 
 namespace member {
 namespace {
@@ -23,36 +24,25 @@ void present_alarms(etcdserverpb::AlarmResponse& response, etcdserverpb::AlarmTy
 
 }  // namespace
 
-void MemberOf::add_alarm_metrics(metrics::Registry& metrics) {
-  for (const auto kind : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
-    const auto active = [this, kind] {
-      const auto matches = [kind](const auto& alarm) { return apply::public_kind(alarm.alarm()) == kind; };
-      return std::ranges::any_of(alarms(), matches) ? 1.0 : 0.0;
-    };
-    metrics.gauge("conclave_alarm_active", "1 if this alarm is active for any member.", active,
-                  {{"alarm", etcdserverpb::AlarmType_Name(kind)}});
-  }
-  metrics.gauge("conclave_member_diverged", "1 if this member's data differs from the majority's.",
-                [this] { return hash_check_->is_diverged() ? 1.0 : 0.0; });
-  metrics.gauge("conclave_hash_check_verified_index",
-                "The last log index at which a majority had this member's incremental hash.",
-                [this] { return static_cast<double>(hash_check_->integrity().verified_index); });
-  metrics.gauge("conclave_hash_check_verified_revision",
-                "The last revision at which a majority had this member's hash of all rows.",
-                [this] { return static_cast<double>(hash_check_->integrity().verified_revision); });
-}
-
-void MemberOf::set_alarm(bool active, uint64_t member, etcdserverpb::AlarmType kind, Done done) {
+void AlarmKeeper::set(bool active, uint64_t member, Kind kind, Done done) {
   conclavepb::Entry command;
   command.set_internal(true);
   auto& request = *command.mutable_alarm();
   request.set_action(active ? etcdserverpb::AlarmRequest::ACTIVATE : etcdserverpb::AlarmRequest::DEACTIVATE);
   request.set_memberid(member);
   request.set_alarm(kind);
-  propose_entry(std::move(command), std::move(done), {});
+  propose_(std::move(command), std::move(done), {});
 }
 
-void MemberOf::propose_client_alarm(conclavepb::Entry command, Done done, Wanted wanted) {
+void AlarmKeeper::change(bool active, uint64_t member, Kind kind, std::function<void()> on_success) {
+  if (changing_.exchange(true)) return;
+  set(active, member, kind, [this, on_success = std::move(on_success)](const Result<apply::Message>& changed) {
+    if (changed) on_success();
+    changing_ = false;
+  });
+}
+
+void AlarmKeeper::propose_for_client(conclavepb::Entry command, Done done, Wanted wanted) {
   etcdserverpb::AlarmRequest& request = *command.mutable_alarm();
   const etcdserverpb::AlarmType kind = request.alarm();
   if (kind == apply::kDivergedAlarm) {
@@ -61,7 +51,7 @@ void MemberOf::propose_client_alarm(conclavepb::Entry command, Done done, Wanted
   if (kind == etcdserverpb::CORRUPT && request.action() == etcdserverpb::AlarmRequest::GET) {
     request.set_alarm(etcdserverpb::NONE);
   } else if (kind == etcdserverpb::CORRUPT && request.action() == etcdserverpb::AlarmRequest::DEACTIVATE) {
-    const auto active = alarms();
+    const auto active = applier_.alarms();
     const uint64_t id = request.memberid();
     if (!apply::contains(active, id, kind) && apply::contains(active, id, apply::kDivergedAlarm)) {
       request.set_alarm(apply::kDivergedAlarm);
@@ -71,28 +61,27 @@ void MemberOf::propose_client_alarm(conclavepb::Entry command, Done done, Wanted
     if (response) present_alarms(static_cast<etcdserverpb::AlarmResponse&>(**response), kind);
     done(std::move(response));
   };
-  propose_entry(std::move(command), present, std::move(wanted));
+  propose_(std::move(command), present, std::move(wanted));
 }
 
-void MemberOf::watch_diverged_members() {
+bool AlarmKeeper::diverged_members_changed() {
   std::vector<uint64_t> diverged;
-  for (const auto& alarm : alarms()) {
+  for (const auto& alarm : applier_.alarms()) {
     if (alarm.alarm() == apply::kDivergedAlarm) diverged.push_back(alarm.memberid());
   }
-  if (std::exchange(diverged_members_, diverged) != diverged) hash_check_->wake();
+  return std::exchange(diverged_members_, diverged) != diverged;
 }
 
 // On every member, because the leader may run a release that does not clear alarms.
-void MemberOf::clear_alarms_of_removed_members() {
-  const auto automatic = applier_->automatic_alarms();
-  for (const auto& alarm : alarms()) {
+void AlarmKeeper::clear_for_removed_members() {
+  const auto automatic = applier_.automatic_alarms();
+  for (const auto& alarm : applier_.alarms()) {
     const uint64_t id = alarm.memberid();
     if (alarm.alarm() != apply::kDivergedAlarm && !apply::contains(automatic, id, alarm.alarm())) continue;
-    if (!std::ranges::binary_search(applier_->removed_members(), id) || changing_alarm_.exchange(true)) continue;
+    if (!std::ranges::binary_search(applier_.removed_members(), id)) continue;
     const std::string name = etcdserverpb::AlarmType_Name(apply::public_kind(alarm.alarm()));
-    set_alarm(false, id, alarm.alarm(), [this, id, name](const Result<apply::Message>& cleared) {
-      if (cleared) log_info("cleared the alarm of a removed member", {{"member_id", hex_text(id)}, {"alarm", name}});
-      changing_alarm_ = false;
+    change(false, id, alarm.alarm(), [id, name] {
+      log_info("cleared the alarm of a removed member", {{"member_id", hex_text(id)}, {"alarm", name}});
     });
   }
 }

@@ -1,8 +1,8 @@
-// Rejects writes for which there is no space: under --quota-backend-bytes, or on the disk.
+#include "member/alarms/quota.h"
+
 #include <algorithm>
 
 #include "base/log.h"
-#include "member/member_of.h"
 
 namespace member {
 namespace {
@@ -47,61 +47,50 @@ Growth growth_of(const conclavepb::Entry& command, mvcc::Mvcc& data) {
 
 }  // namespace
 
-std::optional<int64_t> MemberOf::reserve_quota(const conclavepb::Entry& command) {
-  const Growth growth = growth_of(command, active_);
+std::optional<int64_t> Quota::reserve(const conclavepb::Entry& command) {
+  const Growth growth = growth_of(command, parts_.data);
   if (growth.bytes == 0) return 0;
   // Of many competing conditional transactions only one writes. Reserving for each could raise a false alarm. Copied
   // values are always reserved, because the limits on requests in flight do not bound them.
   const int64_t reserved = command.txn().compare().empty() ? growth.bytes : growth.copied_bytes;
   const int64_t needed = reserved_bytes_.fetch_add(reserved) + growth.bytes;
-  if (!over_quota(needed)) return reserved;
-  space_recovery_.refused(needed, world_.clock.monotonic());
-  reserved_bytes_.fetch_sub(reserved);
+  if (used_bytes() + needed <= parts_.quota_bytes) return reserved;
+  recovery_.refused(needed, parts_.clock.monotonic());
+  release(reserved);
   return std::nullopt;
 }
 
-// Free pages do not count: they are reused before the file grows, so a compaction makes room immediately.
-bool MemberOf::over_quota(int64_t added_bytes) const {
-  return active_.store()->stats().size_in_use_bytes + added_bytes > options_.quota_bytes;
+void Quota::refuse(Done done) {
+  if (has_alarm()) return done(::fail(Code::kResourceExhausted, apply::kErrorNoSpace));
+  parts_.alarms.set(true, parts_.member_id, etcdserverpb::NOSPACE, [this, done = std::move(done)](const auto& raised) {
+    if (raised) log_exhausted();
+    done(::fail(Code::kResourceExhausted, apply::kErrorNoSpace));
+  });
 }
 
-void MemberOf::watch_space(Time now) {
-  const int64_t used = active_.store()->stats().size_in_use_bytes;
-  const bool recovered = space_recovery_.recovered(used, now);
-  if (changing_alarm_.load()) return;
-  if (over_quota(0) && !has_space_alarm()) {
-    changing_alarm_ = true;
-    raise_space_alarm([this] { changing_alarm_ = false; });
-  } else if (recovered && apply::contains(applier_->automatic_alarms(), member_id(), etcdserverpb::NOSPACE)) {
-    changing_alarm_ = true;
-    set_alarm(false, member_id(), etcdserverpb::NOSPACE, [this, used](const Result<apply::Message>& cleared) {
-      if (cleared) {
-        log_info("cleared this member's NOSPACE alarm: there is space again",
-                 {{"size_in_use_bytes", used}, {"quota_bytes", options_.quota_bytes}});
-      }
-      changing_alarm_ = false;
+void Quota::update_alarm(Time now) {
+  const int64_t used = used_bytes();
+  const bool recovered = recovery_.recovered(used, now);
+  if (parts_.alarms.is_changing()) return;
+  if (used > parts_.quota_bytes && !has_alarm()) {
+    parts_.alarms.change(true, parts_.member_id, etcdserverpb::NOSPACE, [this] { log_exhausted(); });
+  } else if (recovered && parts_.alarms.is_automatic(parts_.member_id, etcdserverpb::NOSPACE)) {
+    parts_.alarms.change(false, parts_.member_id, etcdserverpb::NOSPACE, [this, used] {
+      log_info("cleared this member's NOSPACE alarm: there is space again",
+               {{"size_in_use_bytes", used}, {"quota_bytes", parts_.quota_bytes}});
     });
   }
 }
 
-bool MemberOf::has_space_alarm() const { return apply::contains(alarms(), member_id(), etcdserverpb::NOSPACE); }
-
-void MemberOf::raise_space_alarm(std::function<void()> done) {
-  set_alarm(true, member_id(), etcdserverpb::NOSPACE, [this, done = std::move(done)](const auto& raised) {
-    if (raised) {
-      log_warn(
-          "--quota-backend-bytes is exhausted: writes are rejected until space is freed. Delete keys and compact, or "
-          "raise the quota",
-          {{"size_in_use_bytes", active_.store()->stats().size_in_use_bytes}, {"quota_bytes", options_.quota_bytes}});
-    }
-    done();
-  });
+bool Quota::compact(Time now, bool is_leader) {
+  return compactor_.step(now, is_leader, has_alarm() ? recovery_.needed_bytes(now) : 0);
 }
 
-// Other members may have space, and clients fail over only on kUnavailable.
-Error MemberOf::disk_full_error() const {
-  if (applier_->members().size() == 1) return {Code::kResourceExhausted, kErrorNoSpace};
-  return {Code::kUnavailable, kErrorDiskFullRejected};
+void Quota::log_exhausted() const {
+  log_warn(
+      "--quota-backend-bytes is exhausted: writes are rejected until space is freed. Delete keys and compact, or "
+      "raise the quota",
+      {{"size_in_use_bytes", used_bytes()}, {"quota_bytes", parts_.quota_bytes}});
 }
 
 }  // namespace member

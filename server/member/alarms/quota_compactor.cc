@@ -59,7 +59,7 @@ void QuotaCompactor::compact(int64_t revision, int64_t used_bytes) {
   command.mutable_compaction()->set_revision(revision);
   const int64_t kept = data_.published().revision - revision;
   proposing_ = true;
-  propose_(std::move(command), [this, revision, kept, used_bytes](const Result<apply::Message>& done) {
+  const auto finish = [this, revision, kept, used_bytes](const Result<apply::Message>& done) {
     if (done) {
       log_info("compacted the oldest history to stay below the quota", {{"revision", revision},
                                                                         {"revisions_kept", kept},
@@ -70,7 +70,8 @@ void QuotaCompactor::compact(int64_t revision, int64_t used_bytes) {
       report(done.error());
     }
     proposing_ = false;
-  });
+  };
+  propose_(std::move(command), finish, {});
 }
 
 // Logs the first failure of a series. Being overtaken by another compaction is not a failure.

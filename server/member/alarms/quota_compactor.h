@@ -6,9 +6,7 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 
-#include "api/entry.pb.h"
 #include "member/alarms/history_scan.h"
 #include "member/runtime/active_store.h"
 #include "member/runtime/stage.h"
@@ -18,7 +16,6 @@ namespace member {
 
 class QuotaCompactor {
  public:
-  using Propose = std::function<void(conclavepb::Entry, Done)>;
   QuotaCompactor(int64_t quota_bytes, ActiveStore& data, Propose propose)
       : quota_bytes_(quota_bytes), data_(data), propose_(std::move(propose)) {}
 

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "base/log.h"
-#include "member/data/founding.h"
+#include "base/text.h"
 #include "member/data/generation.h"
 #include "member/snapshots/saved_snapshot.h"
 #include "snapshot/reader.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "member/consensus/raft_messages.h"
 #include "member/data/founding.h"
-#include "metrics/registry.h"
 
 namespace member {
 namespace {
@@ -168,7 +168,7 @@ void Loop::take_messages() {
     if (const auto* closed = std::get_if<Disconnected>(&received)) {
       if (node_.disconnected(closed->peer)) {
         log_info("lost the connections to the leader; an election starts if a majority has lost them",
-                 {{"peer", metrics::id_label(closed->peer)}});
+                 {{"peer", hex_text(closed->peer)}});
       }
       continue;
     }

@@ -4,6 +4,7 @@
 
 #include "base/advice.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "member/data/founding.h"
 #include "member/data/generation.h"
 #include "member/data/log_binding.h"

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "api/rpc.pb.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "member/data/local_view.h"
 
 namespace member {
@@ -43,12 +43,6 @@ bool same_urls(std::vector<std::string> a, std::vector<std::string> b) {
   std::sort(a.begin(), a.end());
   std::sort(b.begin(), b.end());
   return a == b;
-}
-
-std::string joined(const std::vector<std::string>& urls) {
-  std::string text;
-  for (const std::string& url : urls) text += (text.empty() ? "" : ",") + url;
-  return text;
 }
 
 Founding found_new(const Options& options) {
@@ -108,7 +102,8 @@ Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
   }
   etcdserverpb::MemberListResponse list;
   if (!list.ParseFromString(*answer) || list.header().cluster_id() == 0) {
-    return ::fail(Code::kUnavailable, "the cluster at " + joined(others) + " did not return a valid member list");
+    return ::fail(Code::kUnavailable,
+                  "the cluster at " + comma_separated(others) + " did not return a valid member list");
   }
   Founding founding;
   founding.joins = true;
@@ -122,7 +117,7 @@ Result<Founding> found_existing(const Options& options, const AskCluster& ask) {
   }
   if (founding.identity.member_id == 0) {
     return ::fail(Code::kFailedPrecondition,
-                  "the cluster has no member with the peer URLs " + joined(options.peer_urls) +
+                  "the cluster has no member with the peer URLs " + comma_separated(options.peer_urls) +
                       ". Add it first (`member add`), with exactly these URLs, then start it");
   }
   return founding;
@@ -152,13 +147,6 @@ Bytes describe(uint64_t cluster_id, const std::vector<apply::Member>& members) {
   list.mutable_header()->set_cluster_id(cluster_id);
   for (const apply::Member& member : members) *list.add_members() = apply::to_message(member);
   return list.SerializeAsString();
-}
-
-std::string hex_text(uint64_t number) {
-  std::array<char, 17> text{};
-  const auto [end, error] = std::to_chars(text.data(), text.data() + text.size(), number, 16);
-  CHECK(error == std::errc());
-  return {text.data(), end};
 }
 
 std::string other_folder(uint64_t member_id) {

@@ -2,6 +2,7 @@
 
 #include "base/advice.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "member/data/data_folder.h"
 #include "member/data/generation.h"
 #include "member/data/snapshot_files.h"

@@ -4,7 +4,7 @@
 
 #include "apply/alarms.h"
 #include "base/log.h"
-#include "member/data/founding.h"
+#include "base/text.h"
 
 namespace member {
 namespace {

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "api/entry.pb.h"
 #include "apply/applier.h"
 #include "base/entry.h"
 #include "base/result.h"
@@ -20,6 +21,7 @@ namespace member {
 using Done = std::function<void(Result<apply::Message>)>;  // called once, on any thread, must not block
 // Whether somebody still waits for the answer. Any thread, as long as its `done` is kept; must not block.
 using Wanted = std::function<bool()>;
+using Propose = std::function<void(conclavepb::Entry, Done, Wanted)>;
 
 // Something for the log.
 struct Command {

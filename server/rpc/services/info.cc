@@ -6,6 +6,7 @@
 
 #include "apply/alarms.h"
 #include "base/code_name.h"
+#include "base/text.h"
 #include "config/version.h"
 #include "rpc/services/context.h"
 
@@ -59,7 +60,7 @@ void add_gauges(metrics::Registry& registry, const member::Member& member) {
   registry.gauge("etcd_cluster_version",
                  "Which version is running. 1 for 'cluster_version' label with current cluster version",
                  [] { return 1.0; }, {{"cluster_version", std::string(cluster)}});
-  const std::string id = metrics::id_label(member.member_id());
+  const std::string id = hex_text(member.member_id());
   registry.gauge("etcd_server_id",
                  "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.",
                  [] { return 1.0; }, {{"server_id", id}});
@@ -73,7 +74,7 @@ void add_gauges(metrics::Registry& registry, const member::Member& member) {
   registry.gauges("etcd_network_known_peers", "1 for each member of the cluster, including this one.", [&member, id] {
     std::vector<metrics::Sample> samples;
     for (const apply::Member& peer : member.members())
-      samples.push_back({{{"Local", id}, {"Remote", metrics::id_label(peer.id)}}, 1});
+      samples.push_back({{{"Local", id}, {"Remote", hex_text(peer.id)}}, 1});
     return samples;
   });
   registry.gauges("etcd_debugging_server_alarms", "1 for each active alarm of the cluster.", [&member] {
@@ -83,7 +84,7 @@ void add_gauges(metrics::Registry& registry, const member::Member& member) {
     for (const auto& [owner, kind] : alarms) {
       const std::string type =
           etcdserverpb::AlarmType_IsValid(kind) ? etcdserverpb::AlarmType_Name(kind) : std::to_string(kind);
-      samples.push_back({{{"alarm_type", type}, {"server_id", metrics::id_label(owner)}}, 1});
+      samples.push_back({{{"alarm_type", type}, {"server_id", hex_text(owner)}}, 1});
     }
     return samples;
   });

@@ -1,8 +1,6 @@
 #include "rpc/services/turns.h"
 
-#include <array>
 #include <atomic>
-#include <charconv>
 #include <deque>
 #include <map>
 #include <thread>
@@ -10,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "base/thread.h"
 #include "rpc/services/context.h"
 
@@ -25,12 +24,6 @@ using etcdserverpb::TxnResponse;
 constexpr int64_t kLeaseSeconds = 60;  // of a call that brings none
 constexpr std::chrono::milliseconds kLookPeriod{100};
 constexpr int kLooksPerPass = 256;
-
-// As Go's "%x" of a signed number.
-std::string hex(int64_t lease) {
-  std::array<char, 20> text{};
-  return {text.data(), std::to_chars(text.data(), text.data() + text.size(), lease, 16).ptr};
-}
 
 // If the key is new it enters the queue, else it keeps its place: answers with it and with who has the turn.
 Entry entering(const Place& place, const std::string& value) {
@@ -157,7 +150,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
     Place& place = call->place;
     place.lease = lease;
     place.prefix = call->candidate.name + "/";
-    place.key = place.prefix + hex(lease);
+    place.key = place.prefix + hex_text(lease);
     Entry command = entering(place, call->candidate.value);
     if (command.txn().ByteSizeLong() > request_bytes_max_) {
       return refuse(call, {Code::kInvalidArgument, member::kErrorTooLarge});

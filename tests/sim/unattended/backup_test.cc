@@ -1,4 +1,5 @@
 // Scheduled backups of a simulated member onto a disk that fails.
+#include "base/text.h"
 #include "member/backup/backups.h"
 #include "member/snapshots/saved_snapshot.h"
 #include "sim/unattended/support.h"
@@ -108,8 +109,8 @@ TEST_F(ScheduledBackup, AFileFromTheFutureIsRotatedLikeAnyOther) {
 }
 
 TEST_F(ScheduledBackup, OnlyItsOwnHistoryIsPruned) {
-  const std::string own = "backup-" + member::hex_text(scenario_.member(node_).member_id());
-  const std::string peers = "backup-" + member::hex_text(scenario_.member(leader_).member_id());
+  const std::string own = "backup-" + hex_text(scenario_.member(node_).member_id());
+  const std::string peers = "backup-" + hex_text(scenario_.member(leader_).member_id());
   const std::vector<std::string> kept = {own + "-000001-20200101T000000Z.snap",  // as release 0.2.0 named them
                                          own + "-000002-7c9e0a51d3f40001-20200102T000000Z.snap",
                                          "backup-1f-000009-7c9e0a51d3f40001-20200103T000000Z.snap",
