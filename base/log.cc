@@ -17,6 +17,7 @@
 
 #include "base/json_string.h"
 #include "base/log_files.h"
+#include "base/text.h"
 
 namespace {
 
@@ -42,12 +43,8 @@ struct LogFile {
 };
 
 std::vector<std::string> split_outputs(std::string_view rest) {
-  std::vector<std::string> outputs;
-  while (!rest.empty()) {
-    const std::string_view output = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(rest.size(), output.size() + 1));
-    if (!output.empty()) outputs.emplace_back(output);
-  }
+  std::vector<std::string> outputs = split_at(',', rest);
+  std::erase(outputs, "");
   return outputs;
 }
 

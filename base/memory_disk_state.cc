@@ -4,23 +4,13 @@
 #include <functional>
 
 #include "base/check.h"
+#include "base/text.h"
 
 namespace memory_disk {
 
 namespace {
 
 constexpr uint64_t kSectorBytes = 512;
-
-std::vector<std::string> split(std::string_view path) {
-  std::vector<std::string> parts;
-  for (size_t begin = 0; begin <= path.size();) {
-    const size_t end = std::min(path.find('/', begin), path.size());
-    const std::string_view part = path.substr(begin, end - begin);
-    if (!part.empty() && part != ".") parts.emplace_back(part);
-    begin = end + 1;
-  }
-  return parts;
-}
 
 // Draws the fate of single changes of one crash. A crash has a leaning of its own, so that "nearly all kept" and
 // "nearly nothing kept" come up and not only the middle.
@@ -88,7 +78,8 @@ void visit_files(const Node& directory, const std::function<void(const Node&)>& 
 }  // namespace
 
 State::Place State::find(std::string_view path) const {
-  const auto parts = split(path);
+  auto parts = split_at('/', path);
+  std::erase_if(parts, [](const std::string& part) { return part.empty() || part == "."; });
   if (parts.empty()) return {root_, "", root_};
   NodePointer directory = root_;
   for (size_t i = 0; i + 1 < parts.size(); ++i) {

@@ -17,15 +17,6 @@ using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 using etcdserverpb::TxnResponse;
 
-void fill(const mvcc::KeyValue& from, mvccpb::KeyValue* to) {
-  to->set_key(from.key);
-  to->set_value(from.value);
-  to->set_create_revision(from.create_revision);
-  to->set_mod_revision(from.mod_revision);
-  to->set_version(from.version);
-  to->set_lease(from.lease);
-}
-
 static_assert(kChangesMax == 1048575, "as the error text says");
 
 // The lease of a key as it is now; nullopt: there is no such key.
@@ -108,7 +99,7 @@ Status execute_put(Context& context, const PutRequest& request, PutResponse* res
     if (lease_before != 0) context.leases.detach(lease_before, request.key());
     if (lease != 0) context.leases.attach(lease, request.key());
   }
-  if (request.prev_kv() && previous) fill(*previous, response->mutable_prev_kv());
+  if (request.prev_kv() && previous) mvcc::fill(*previous, response->mutable_prev_kv());
   response->mutable_header()->set_revision(context.writer.revision());
   return {};
 }
@@ -120,7 +111,7 @@ Status execute_delete(Context& context, const DeleteRangeRequest& request, Delet
                                   [&](std::string_view key, int64_t lease) {
                                     if (lease != 0) context.leases.detach(lease, key);
                                   }));
-  for (const mvcc::KeyValuePtr& kv : previous) fill(*kv, response->add_prev_kvs());
+  for (const mvcc::KeyValuePtr& kv : previous) mvcc::fill(*kv, response->add_prev_kvs());
   response->set_deleted(deleted);
   response->mutable_header()->set_revision(context.writer.revision());
   return {};

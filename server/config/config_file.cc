@@ -5,6 +5,7 @@
 #include <cmath>
 #include <map>
 
+#include "base/text.h"
 #include "config/yaml_settings.h"
 
 namespace config {
@@ -105,11 +106,8 @@ std::optional<int64_t> yaml_integer(std::string value) {
 // A folded YAML string has a space after each comma.
 std::string without_spaces_at_commas(std::string_view list) {
   std::string out;
-  for (size_t comma = list.find(','); comma != std::string_view::npos; comma = list.find(',')) {
-    out += trimmed(list.substr(0, comma)) + ",";
-    list.remove_prefix(comma + 1);
-  }
-  return out + trimmed(list);
+  for (const std::string& item : split_at(',', list)) out += "," + trimmed(item);
+  return out.substr(1);
 }
 
 // The value as it would be written on the command line.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/text.h"
 #include "config/flag_table.h"
 
 namespace config {
@@ -28,15 +29,9 @@ Store store_tls_version(TlsVersion Options::*member) {
 
 // Items are trimmed; empty items are dropped.
 std::vector<std::string> split_list(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  std::vector<std::string> items;
-  while (!text.empty()) {
-    const std::string_view item = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(text.size(), item.size() + 1));
-    const size_t first = item.find_first_not_of(kSpace);
-    if (first != std::string_view::npos)
-      items.emplace_back(item.substr(first, item.find_last_not_of(kSpace) + 1 - first));
-  }
+  std::vector<std::string> items = split_at(',', text);
+  for (std::string& item : items) item = trimmed(item);
+  std::erase(items, "");
   return items;
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/text.h"
 #include "config/config_file.h"
 #include "config/duration.h"
 #include "config/flag.h"
@@ -94,14 +95,9 @@ Result<bool> store_log_format(Draft& draft, std::string_view value) {
 }
 
 Result<bool> store_log_outputs(Draft& draft, std::string_view value) {
-  std::string outputs;
-  size_t count = 0;
+  std::vector<std::string> outputs = split_at(',', value);
   bool has_default = false;
-  for (bool more = true; more; ++count) {
-    const size_t comma = value.find(',');
-    more = comma != std::string_view::npos;
-    std::string_view output = value.substr(0, comma);
-    value.remove_prefix(more ? comma + 1 : value.size());
+  for (std::string& output : outputs) {
     if (output.empty()) return false;
     if (output == "systemd/journal") {
       return fail(
@@ -110,10 +106,9 @@ Result<bool> store_log_outputs(Draft& draft, std::string_view value) {
     }
     has_default = has_default || output == "default";
     if (output == "default") output = "stderr";
-    outputs.append(outputs.empty() ? "" : ",").append(output);
   }
-  if (has_default && count > 1) return false;  // as etcd
-  draft.options.log.outputs = outputs;
+  if (has_default && outputs.size() > 1) return false;  // as etcd
+  draft.options.log.outputs = comma_separated(outputs);
   return true;
 }
 

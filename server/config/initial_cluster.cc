@@ -9,6 +9,7 @@
 #include <array>
 #include <map>
 
+#include "base/text.h"
 #include "config/flag.h"
 
 namespace config {
@@ -101,9 +102,7 @@ Status refuse_difference(const Options& options, const std::vector<Url>& listed)
 Result<std::vector<InitialMember>> parse_initial_cluster(std::string_view text) {
   std::map<std::string, std::vector<Url>> members;
   std::vector<std::string> seen;
-  for (std::string_view rest = text; !rest.empty();) {
-    const std::string_view pair = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(rest.size(), pair.size() + 1));
+  for (const std::string_view pair : split_at(',', text)) {
     if (pair.empty()) continue;
     const size_t equals = pair.find('=');
     if (equals == std::string_view::npos || equals + 1 == pair.size()) {

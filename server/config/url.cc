@@ -2,16 +2,15 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace config {
 
 Result<std::vector<Url>> parse_urls(std::string_view text) {
   std::vector<Url> urls;
-  for (bool more = true; more;) {
-    const size_t comma = text.find(',');
-    more = comma != std::string_view::npos;
-    TRY_ASSIGN(auto url, parse_url(text.substr(0, comma)));
+  for (const std::string& item : split_at(',', text)) {
+    TRY_ASSIGN(auto url, parse_url(item));
     urls.push_back(std::move(url));
-    text.remove_prefix(more ? comma + 1 : text.size());
   }
   std::sort(urls.begin(), urls.end(), [](const Url& a, const Url& b) { return a.text < b.text; });
   urls.erase(std::unique(urls.begin(), urls.end()), urls.end());

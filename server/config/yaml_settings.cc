@@ -16,6 +16,7 @@
 #include <set>
 
 #include "base/json_string.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "config/flag.h"
 
@@ -197,18 +198,6 @@ class SettingsParser {
 };
 
 }  // namespace
-
-std::string trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const size_t first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return std::string(text.substr(first, text.find_last_not_of(kBlanks) + 1 - first));
-}
-
-std::string lower_case(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
-}
 
 std::string quoted_key(std::string_view key) {
   constexpr size_t kShownMax = 100;

@@ -17,8 +17,6 @@ struct Setting {
 // Supports anchors, aliases and merge keys. Errors are kInvalidArgument and begin with "PATH:LINE:" or "PATH:".
 Result<std::vector<Setting>> read_yaml_settings(const std::string& path);
 
-std::string trimmed(std::string_view text);
-std::string lower_case(std::string text);
 std::string quoted_key(std::string_view key);  // for messages
 
 }  // namespace config

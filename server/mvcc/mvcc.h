@@ -50,6 +50,8 @@ inline constexpr const char* kErrorTooManyChanges =
     "etcdserver: one request can change 1048575 keys at most; delete larger ranges in batches";
 inline constexpr const char* kErrorSortOption = "etcdserver: invalid sort option";
 
+void fill(const KeyValue& from, mvccpb::KeyValue* to);
+
 // Reads for one io step (or one transaction). Opens its ReadTxn only when something is not in the cache; when a
 // compaction passed its step by then, an asked revision is told as kErrorCompacted, and the latest is read again at the
 // step that is published by then. Not to be kept over an io step.

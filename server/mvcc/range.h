@@ -31,7 +31,6 @@ struct Source {
 };
 
 KeyValuePtr make_key_value(const store::RowView& row);
-void fill(const KeyValue& from, mvccpb::KeyValue* to);
 // The key-value with this row id; see Rows::load for false.
 Result<bool> load_value(const Source& source, int64_t revision, const Found& found, KeyValuePtr* kv);
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cstring>
 
+#include "base/text.h"
 #include "peer/limits.h"
 #include "peer/reverse_names.h"
 
@@ -23,11 +23,6 @@ Tcp::endpoint endpoint_of(const std::string& address) {
   }
   std::memcpy(v6.data(), address.data(), std::min(v6.size(), address.size()));
   return {ip::address_v6(v6), 0};
-}
-
-std::string lowercase(std::string name) {
-  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return name;
 }
 
 bool resolves_to(const std::string& name, const std::string& address) {
@@ -50,9 +45,9 @@ bool is_named_in_dns(const std::vector<std::string>& names, const std::string& a
   if (::getnameinfo(endpoint.data(), static_cast<socklen_t>(endpoint.size()), host.data(), host.size(), nullptr, 0,
                     NI_NAMEREQD) == 0) {
     const auto is_listed = [&](const std::string& found) {
-      const std::string reverse = lowercase(found);
+      const std::string reverse = lower_case(found);
       return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-        return name.starts_with("*.") ? reverse.ends_with(lowercase(name.substr(1))) : reverse == lowercase(name);
+        return name.starts_with("*.") ? reverse.ends_with(lower_case(name.substr(1))) : reverse == lower_case(name);
       });
     };
     if (is_listed(host.data()) || std::ranges::any_of(reverse_names(address), is_listed)) return true;

@@ -7,6 +7,8 @@
 namespace raft {
 namespace {
 
+Message from_member_2(MessageType type, uint64_t term) { return {.type = type, .from = 2, .to = 1, .term = term}; }
+
 TEST(Node, WaitingReadsAreLimited) {
   TestCluster cluster(3, 1);
   cluster.members.at(1).config.waiting_reads_max = 2;
@@ -71,11 +73,7 @@ TEST(Raft, EntriesOfEarlierTermsAreNotCommittedByCounting) {
   const auto ready = node.take_ready();
   ASSERT_EQ(ready->messages_after_sync.size(), 2u);
   node.persisted(ready->batch);
-  Message vote;
-  vote.type = MessageType::kVoteResponse;
-  vote.from = 2;
-  vote.to = 1;
-  vote.term = 3;
+  Message vote = from_member_2(MessageType::kVoteResponse, 3);
   ASSERT_TRUE(node.step(vote));
   ASSERT_EQ(node.role(), Role::kLeader);
   node.persisted(node.take_ready()->batch);
@@ -92,11 +90,7 @@ TEST(Raft, EntriesOfEarlierTermsAreNotCommittedByCounting) {
 TEST(Raft, AConflictRewritesWhatWasHandedOver) {
   SeededRandom random(1);
   Node node({.id = 1}, {.membership = {.voters = {1, 2, 3}}}, random);
-  Message append;
-  append.type = MessageType::kAppend;
-  append.from = 2;
-  append.to = 1;
-  append.term = 1;
+  Message append = from_member_2(MessageType::kAppend, 1);
   append.entries = {make_entry(1, 1), make_entry(2, 1), make_entry(3, 1)};
   ASSERT_TRUE(node.step(append));
   const auto first = node.take_ready();
@@ -123,11 +117,7 @@ TEST(Raft, AConflictRewritesWhatWasHandedOver) {
 TEST(Raft, AnAcknowledgementWaitsForAllPortionsOfItsEntries) {
   SeededRandom random(1);
   Node node({.id = 1, .batch_bytes_max = 200}, {.membership = {.voters = {1, 2, 3}}}, random);
-  Message append;
-  append.type = MessageType::kAppend;
-  append.from = 2;
-  append.to = 1;
-  append.term = 1;
+  Message append = from_member_2(MessageType::kAppend, 1);
   for (uint64_t index = 1; index <= 9; ++index) append.entries.push_back(make_entry(index, 1));
   ASSERT_TRUE(node.step(append));
   size_t handed = 0;
@@ -187,11 +177,7 @@ TEST(Raft, AReadIsConfirmedByAMajority) {
 TEST(Raft, RefusesWhatNoMemberSends) {
   SeededRandom random(1);
   Node node({.id = 1}, {.membership = {.voters = {1, 2, 3}}}, random);
-  Message message;
-  message.type = MessageType::kAppend;
-  message.from = 2;
-  message.to = 1;
-  message.term = 3;
+  Message message = from_member_2(MessageType::kAppend, 3);
   message.entries = {make_entry(2, 1)};
   EXPECT_EQ(node.step(message).error().code, Code::kInvalidArgument);  // a gap
   message.entries = {make_entry(1, 4)};

@@ -3,9 +3,9 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
-#include <cctype>
 #include <ctime>
 
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace http {
@@ -60,13 +60,12 @@ bool is_ip_address(const std::string& host) {
 bool is_valid_for(X509& certificate, const std::string& host) {
   if (is_ip_address(host)) return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1;
   // X509_check_host() refuses wildcards that Go accepts, such as "*.etcd" and those with an underscore.
-  const std::string name = host.ends_with('.') ? host.substr(0, host.size() - 1) : host;
+  const std::string name = lower_case(host.ends_with('.') ? host.substr(0, host.size() - 1) : host);
   if (name.empty() || name.starts_with('.')) return false;
   const size_t dot = name.find('.');
   const std::string wildcard = dot == std::string::npos ? name : "*" + name.substr(dot);
   return std::ranges::any_of(alternative_names(certificate).dns, [&](const std::string& listed) {
-    const auto same = [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); };
-    return std::ranges::equal(listed, name, same) || std::ranges::equal(listed, wildcard, same);
+    return lower_case(listed) == name || lower_case(listed) == wildcard;
   });
 }
 

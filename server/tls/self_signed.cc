@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "base/log.h"
+#include "tls/certificate.h"
 #include "tls/tls_context.h"
 
 namespace http {
@@ -74,8 +75,7 @@ void add_extension(X509* certificate, int id, const std::string& value) {
 std::string names_of(const std::vector<std::string>& hosts) {
   std::string names;
   for (const std::string& host : hosts) {
-    const Owned<ASN1_OCTET_STRING> address(a2i_IPADDRESS(host.c_str()), ASN1_OCTET_STRING_free);
-    names += (names.empty() ? "" : ",") + std::string(address != nullptr ? "IP:" : "DNS:") + host;
+    names += (names.empty() ? "" : ",") + std::string(is_ip_address(host) ? "IP:" : "DNS:") + host;
   }
   return names;
 }

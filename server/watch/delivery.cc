@@ -12,15 +12,6 @@ namespace {
 constexpr size_t kHeadBytes = 64;
 constexpr size_t kEventFrameBytes = 6;
 
-void copy(const mvcc::KeyValue& from, mvccpb::KeyValue* to) {
-  to->set_key(from.key);
-  to->set_value(from.value);
-  to->set_create_revision(from.create_revision);
-  to->set_mod_revision(from.mod_revision);
-  to->set_version(from.version);
-  to->set_lease(from.lease);
-}
-
 }  // namespace
 
 void Delivery::add(const mvcc::Event& event) {
@@ -134,7 +125,7 @@ std::vector<ResponsePtr> ResponseBuilder::make(const Delivery& delivery, const S
       event->mutable_kv()->set_key(kv.key);
       event->mutable_kv()->set_mod_revision(kv.mod_revision);
     } else {
-      copy(kv, event->mutable_kv());
+      mvcc::fill(kv, event->mutable_kv());
     }
     bool created = !from.is_delete && kv.create_revision == kv.mod_revision;
     if (shape.prev_kv && !created) {
@@ -157,7 +148,7 @@ void ResponseBuilder::add_previous(mvcc::Reader& reader, const mvcc::KeyValue& k
     }
     return;
   }
-  if (*previous != nullptr) copy(**previous, event->mutable_prev_kv());
+  if (*previous != nullptr) mvcc::fill(**previous, event->mutable_prev_kv());
 }
 
 void ResponseBuilder::head(etcdserverpb::WatchResponse* message, int64_t revision, int64_t watch_id) const {

@@ -10,6 +10,8 @@
 #include <limits>
 #include <map>
 
+#include "base/text.h"
+
 namespace auth {
 namespace {
 
@@ -26,30 +28,22 @@ tl::unexpected<Error> bad_option(const std::string& cause) {
   return fail(Code::kInvalidArgument, "--auth-token: " + cause);
 }
 
-std::string without_spaces(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return std::string(text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1));
-}
-
 Result<JwtOptions> parse_options(std::string_view text) {
-  size_t end = std::min(text.find(','), text.size());
-  if (const std::string type = without_spaces(text.substr(0, end)); strcasecmp(type.c_str(), "jwt") != 0) {
+  const std::vector<std::string> items = split_at(',', text);
+  if (const std::string type = trimmed(items[0]); strcasecmp(type.c_str(), "jwt") != 0) {
     return bad_option("cannot use token type \"" + type + "\"; use simple, without options, or jwt");
   }
   JwtOptions options;
-  while (end < text.size()) {
-    text.remove_prefix(end + 1);
-    end = std::min(text.find(','), text.size());
-    const std::string option = without_spaces(text.substr(0, end));
+  for (size_t i = 1; i < items.size(); ++i) {
+    const std::string option = trimmed(items[i]);
     if (option.empty()) continue;
     const size_t equals = option.find('=');
-    const std::string name = without_spaces(option.substr(0, equals));
+    const std::string name = trimmed(option.substr(0, equals));
     if (name != "sign-method" && name != "priv-key" && name != "pub-key" && name != "ttl") {
       return bad_option("unknown option \"" + name + "\"; the options are sign-method, priv-key, pub-key and ttl");
     }
     if (equals == std::string::npos) return bad_option("option " + name + " has no value");
-    if (!options.emplace(name, without_spaces(option.substr(equals + 1))).second) {
+    if (!options.emplace(name, trimmed(option.substr(equals + 1))).second) {
       return bad_option("option " + name + " is given twice");
     }
   }

@@ -93,12 +93,6 @@ char* write_base64(char* to, std::string_view bytes) {
   return to;
 }
 
-void append_base64(std::string& out, std::string_view bytes) {
-  const size_t before = out.size();
-  out.resize(before + base64_size(bytes.size()));
-  write_base64(out.data() + before, bytes);
-}
-
 bool decode_base64(std::string_view text, std::string& out) {
   const bool padded = text.size() % 4 == 0;
   if (decode(kStandard, padded, text, out)) return true;

@@ -11,8 +11,6 @@ namespace http {
 
 constexpr size_t base64_size(size_t bytes) { return (bytes + 2) / 3 * 4; }
 
-// Appends the encoding of `bytes` to `out`.
-void append_base64(std::string& out, std::string_view bytes);
 // Writes base64_size(bytes.size()) characters at `to`; returns their end.
 char* write_base64(char* to, std::string_view bytes);
 

@@ -6,8 +6,8 @@ namespace http {
 namespace {
 
 std::string encoded(std::string_view bytes) {
-  std::string out;
-  append_base64(out, bytes);
+  std::string out(base64_size(bytes.size()), '\0');
+  EXPECT_EQ(write_base64(out.data(), bytes), out.data() + out.size());
   return out;
 }
 
@@ -29,9 +29,7 @@ TEST(Base64, EncodesStandardPadded) {
 TEST(Base64, EveryLengthAndByteComesBack) {
   std::string bytes;
   for (int i = 0; i < 600; ++i) {
-    std::string text;
-    append_base64(text, bytes);
-    EXPECT_EQ(text.size(), base64_size(bytes.size()));
+    std::string text = encoded(bytes);
     EXPECT_EQ(decoded(text), bytes);
     while (!text.empty() && text.back() == '=') text.pop_back();
     EXPECT_EQ(decoded(text), bytes) << "unpadded";

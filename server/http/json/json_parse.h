@@ -27,7 +27,6 @@ class Scanner {
   size_t begin() const { return begin_; }
   size_t size() const { return at_ - begin_; }
   size_t end() const { return at_; }
-  bool blank() const { return depth_ == 0; }  // after kMore: nothing has begun
   void reset() { *this = Scanner(); }
 
  private:

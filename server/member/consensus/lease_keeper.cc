@@ -79,25 +79,14 @@ void LeaseKeeper::remaining(int64_t id, Time now, Remaining done) {
 
 // Who came while the lease was being revoked goes on waiting: the revocation is behind the reset in the log.
 void LeaseKeeper::answer_reset(int64_t id, int64_t ttl) {
-  std::vector<KeptAlive> ready;
   const auto [begin, end] = waiting_.equal_range(id);
-  for (auto it = begin; it != end;) {
-    if (it->second.what != WaitsFor::kReset) {
-      ++it;
-      continue;
-    }
-    ready.push_back(std::move(it->second.done));
-    it = waiting_.erase(it);
-  }
-  for (const KeptAlive& done : ready) done(ttl);
+  const auto is_reset = [](const Waiting& waiting) { return waiting.what == WaitsFor::kReset; };
+  for (const Waiting& ready : extract_if(waiting_, begin, end, is_reset)) ready.done(ttl);
 }
 
 void LeaseKeeper::answer_gone(int64_t id) {
-  std::vector<KeptAlive> ready;
   const auto [begin, end] = waiting_.equal_range(id);
-  for (auto it = begin; it != end; ++it) ready.push_back(std::move(it->second.done));
-  waiting_.erase(begin, end);
-  for (const KeptAlive& done : ready) done(0);
+  for (const Waiting& ready : extract_if(waiting_, begin, end, [](const Waiting&) { return true; })) ready.done(0);
 }
 
 void LeaseKeeper::applied(const std::vector<apply::LeaseChange>& changes, Time now) {
@@ -168,16 +157,10 @@ void LeaseKeeper::refused(const std::vector<conclavepb::Entry>& commands, Time n
 }
 
 void LeaseKeeper::expire_waiting(Time now) {
-  std::vector<KeptAlive> late;
-  for (auto it = waiting_.begin(); it != waiting_.end();) {
-    if (it->second.until <= now) {
-      late.push_back(std::move(it->second.done));
-      it = waiting_.erase(it);
-    } else {
-      ++it;
-    }
+  const auto is_late = [now](const Waiting& waiting) { return waiting.until <= now; };
+  for (const Waiting& late : extract_if(waiting_, waiting_.begin(), waiting_.end(), is_late)) {
+    late.done(::fail(Code::kUnavailable, kErrorTimeout));
   }
-  for (const KeptAlive& done : late) done(::fail(Code::kUnavailable, kErrorTimeout));
 }
 
 Time LeaseKeeper::next() const {

@@ -83,6 +83,16 @@ inline void WakeBatch::end() {
   }
 }
 
+// Removes the matching values in [it, end) and returns them, so that their callbacks can run outside the iteration.
+template <class Map, class Predicate>
+auto extract_if(Map& map, typename Map::iterator it, typename Map::iterator end, const Predicate& matches) {
+  std::vector<typename Map::mapped_type> removed;
+  while (it != end) {
+    if (const auto entry = it++; matches(entry->second)) removed.push_back(std::move(map.extract(entry).mapped()));
+  }
+  return removed;
+}
+
 // A bounded queue between threads: push wakes the owner on empty -> non-empty, the owner drains all at once.
 template <class Item>
 class Inbox {

@@ -47,19 +47,12 @@ std::optional<Command> Waiters::untaken(uint64_t request_id, Time now) {
 }
 
 void Waiters::expire(Time now) {
-  std::vector<Done> late;
+  std::vector<Waiter> late;
   {
     MutexLock lock(mutex_);
-    for (auto it = waiters_.begin(); it != waiters_.end();) {
-      if (it->second.deadline <= now) {
-        late.push_back(std::move(it->second.done));
-        it = waiters_.erase(it);
-      } else {
-        ++it;
-      }
-    }
+    late = extract_if(waiters_, waiters_.begin(), waiters_.end(), [now](const Waiter& w) { return w.deadline <= now; });
   }
-  for (Done& done : late) done(::fail(Code::kUnavailable, kErrorTimeout));
+  for (const Waiter& waiter : late) waiter.done(::fail(Code::kUnavailable, kErrorTimeout));
 }
 
 void Waiters::forwarded(uint64_t request_id, uint64_t leader, uint64_t term) {

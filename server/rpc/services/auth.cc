@@ -13,8 +13,7 @@ using SharedReply = std::shared_ptr<http::Reply>;
 template <class Response>
 Response response_with_header(const Context& context) {
   Response response;
-  context.header.fill(response.mutable_header());
-  response.mutable_header()->set_revision(context.member.revision());
+  context.header.fill_at(context.member.revision(), response.mutable_header());
   return response;
 }
 

@@ -34,8 +34,7 @@ void campaign(Context& context, http::UnaryCall call) {
                         .won =
                             [&context](const Place& place, int64_t, http::Reply reply) {
                               CampaignResponse response;
-                              context.header.fill(response.mutable_header());
-                              response.mutable_header()->set_revision(place.entered);
+                              context.header.fill_at(place.entered, response.mutable_header());
                               LeaderKey& leader = *response.mutable_leader();
                               leader.set_name(place.prefix.substr(0, place.prefix.size() - 1));
                               leader.set_key(place.key);
@@ -101,8 +100,7 @@ void leader(Context& context, http::UnaryCall call) {
                 if (auto read = reader.range(range, &found); !read) return reply.send(::fail(read.error()));
                 if (found.kvs_size() == 0) return reply.fail(Code::kUnknown, kErrorNoLeaderElected);
                 LeaderResponse response;
-                context.header.fill(response.mutable_header());
-                response.mutable_header()->set_revision(reader.at().revision);
+                context.header.fill_at(reader.at().revision, response.mutable_header());
                 response.mutable_kv()->Swap(found.mutable_kvs(0));
                 reply.send_now(response);
               });

@@ -41,8 +41,7 @@ class HashRead final : public LargeRead {
  private:
   Response response() {
     Response response;
-    context_.header.fill(response.mutable_header());
-    response.mutable_header()->set_revision(hash_.latest());
+    context_.header.fill_at(hash_.latest(), response.mutable_header());
     finish_(context_, hash_, response);
     return response;
   }

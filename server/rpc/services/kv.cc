@@ -166,8 +166,7 @@ void range(Context& context, http::UnaryCall call) {
         if (auto read = reader.range(*shared, &response); !read) {
           return refuse_read(context, std::move(reply), read.error());
         }
-        context.header.fill(response.mutable_header());
-        response.mutable_header()->set_revision(reader.at().revision);
+        context.header.fill_at(reader.at().revision, response.mutable_header());
         sender.send<LargeRange>(shared, response, std::move(reply));
       });
 }

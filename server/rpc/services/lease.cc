@@ -48,8 +48,7 @@ void time_to_live(Context& context, http::UnaryCall call) {
   context.member.remaining(id, [&context, reply, id, keys = request->keys()](Result<std::optional<member::Time>> time) {
     if (!time) return reply->send(::fail(std::move(time.error())));
     auto response = std::make_unique<LeaseTimeToLiveResponse>();
-    context.header.fill(response->mutable_header());
-    response->mutable_header()->set_revision(context.member.revision());
+    context.header.fill_at(context.member.revision(), response->mutable_header());
     response->set_id(id);
     const auto lease = context.member.leases().find(id);
     if (!*time || !lease) {
@@ -69,8 +68,7 @@ void leases(Context& context, http::UnaryCall call) {
   with_reader(context, call.info.io_thread, false, std::move(call.reply),
               [&context](mvcc::Reader& reader, http::Reply reply) {
                 LeaseLeasesResponse response;
-                context.header.fill(response.mutable_header());
-                response.mutable_header()->set_revision(reader.at().revision);
+                context.header.fill_at(reader.at().revision, response.mutable_header());
                 for (const lease::Info& lease : context.member.leases().list()) response.add_leases()->set_id(lease.id);
                 reply.send_now(response);
               });
@@ -159,8 +157,7 @@ class KeepAlive final : public http::StreamHandler {
   size_t waiting() const { return later_ ? later_->size() : 0; }
   void send(http::Sink& sink, const Renewal& renewal) const {
     LeaseKeepAliveResponse response;
-    context_.header.fill(response.mutable_header());
-    response.mutable_header()->set_revision(context_.member.revision());
+    context_.header.fill_at(context_.member.revision(), response.mutable_header());
     response.set_id(renewal.lease);
     response.set_ttl(renewal.ttl);
     sink.send(response);

@@ -21,8 +21,7 @@ void lock(Context& context, http::UnaryCall call) {
                         .won =
                             [&context](const Place& place, int64_t revision, http::Reply reply) {
                               LockResponse response;
-                              context.header.fill(response.mutable_header());
-                              response.mutable_header()->set_revision(revision);
+                              context.header.fill_at(revision, response.mutable_header());
                               response.set_key(place.key);
                               reply.send_now(response);
                             },

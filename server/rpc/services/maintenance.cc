@@ -42,8 +42,7 @@ std::string text_of(const etcdserverpb::AlarmMember& alarm) {
 void status(Context& context, http::UnaryCall call) {
   const member::Member::State state = context.member.state();
   StatusResponse response;
-  context.header.fill(response.mutable_header());
-  response.mutable_header()->set_revision(state.published.revision);
+  context.header.fill_at(state.published.revision, response.mutable_header());
   response.set_version(std::string(config::kEtcdVersion));
   response.set_storageversion(std::string(config::kClusterVersion));
   response.set_dbsize(state.store.size_bytes);
@@ -125,8 +124,7 @@ void downgrade(Context& context, http::UnaryCall call) {
     return call.reply.fail(Code::kInvalidArgument, kErrorVersionTarget);
   }
   DowngradeResponse response;
-  context.header.fill(response.mutable_header());
-  response.mutable_header()->set_revision(context.member.revision());
+  context.header.fill_at(context.member.revision(), response.mutable_header());
   response.set_version(std::to_string(major) + "." + std::to_string(minor));
   call.reply.send_now(response);
 }

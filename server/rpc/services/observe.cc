@@ -98,8 +98,7 @@ class Observer final : public http::StreamHandler {
 
   void send(mvccpb::KeyValue kv, int64_t revision, http::Sink& sink) {
     v3electionpb::LeaderResponse response;
-    context_.header.fill(response.mutable_header());
-    response.mutable_header()->set_revision(revision);
+    context_.header.fill_at(revision, response.mutable_header());
     *response.mutable_kv() = std::move(kv);
     sink.send(response);
   }
