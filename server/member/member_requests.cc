@@ -9,7 +9,7 @@ auto overloaded() { return ::fail(Code::kResourceExhausted, kErrorTooManyRequest
 
 // Other members may have space, and clients fail over only on kUnavailable.
 Error disk_full_error(size_t members) {
-  if (members == 1) return {Code::kResourceExhausted, kErrorNoSpace};
+  if (members == 1) return {Code::kResourceExhausted, apply::kErrorNoSpace};
   return {Code::kUnavailable, kErrorDiskFullRejected};
 }
 

@@ -4,6 +4,7 @@
 
 #include "sim/cluster_clients.h"
 #include "sim/cluster_sessions.h"
+#include "sim/commands.h"
 
 namespace sim {
 namespace {
@@ -12,6 +13,14 @@ constexpr const char* kLock = "a";
 constexpr const char* kPrefix = "lock/a/";
 constexpr const char* kPrefixEnd = "lock/a0";
 constexpr const char* kProtected = "fenced/a";
+
+void require_created_at(etcdserverpb::TxnRequest& txn, const std::string& key, int64_t revision) {
+  auto& compare = *txn.add_compare();
+  compare.set_key(key);
+  compare.set_target(etcdserverpb::Compare::CREATE);
+  compare.set_result(etcdserverpb::Compare::EQUAL);
+  compare.set_create_revision(revision);
+}
 
 }  // namespace
 
@@ -86,18 +95,16 @@ void LockClients::grant(size_t place, size_t node) {
   client.lease = next_lease_++;
   client.renewal_sent = now();
   client.alive_until = now() + std::chrono::seconds(kTtlSeconds);
-  conclavepb::Entry command;
-  command.mutable_lease_grant()->set_id(client.lease);
-  command.mutable_lease_grant()->set_ttl(kTtlSeconds);
   const uint64_t request = ask(place, node);
   const size_t call = begin(client, history::LeaseCall::Kind::kGrant);
-  cluster_.member(node).propose(std::move(command), [this, place, request, call](const Result<apply::Message>& done) {
-    end(call, done ? history::Outcome::kOk : outcome_of(done.error()), done ? kTtlSeconds : 0);
-    Client* client = answered(place, request);
-    if (client == nullptr) return;
-    if (!done) return start_over(*client);
-    client->at = At::kEntering;
-  });
+  cluster_.member(node).propose(
+      command::grant(client.lease, kTtlSeconds), [this, place, request, call](const Result<apply::Message>& done) {
+        end(call, done ? history::Outcome::kOk : outcome_of(done.error()), done ? kTtlSeconds : 0);
+        Client* client = answered(place, request);
+        if (client == nullptr) return;
+        if (!done) return start_over(*client);
+        client->at = At::kEntering;
+      });
 }
 
 // Beside whatever else the client does: an answer that comes late still counts from when it was sent.
@@ -118,11 +125,7 @@ void LockClients::enter(size_t place, size_t node) {
   const Client& client = clients_[place];
   conclavepb::Entry command;
   auto& txn = *command.mutable_txn();
-  auto& compare = *txn.add_compare();
-  compare.set_key(key_of(client));
-  compare.set_target(etcdserverpb::Compare::CREATE);
-  compare.set_result(etcdserverpb::Compare::EQUAL);
-  compare.set_create_revision(0);
+  require_created_at(txn, key_of(client), 0);
   auto& put = *txn.add_success()->mutable_request_put();
   put.set_key(key_of(client));
   put.set_lease(client.lease);
@@ -172,11 +175,7 @@ void LockClients::use(size_t place, size_t node) {
   const Client& client = clients_[place];
   conclavepb::Entry command;
   auto& txn = *command.mutable_txn();
-  auto& compare = *txn.add_compare();
-  compare.set_key(key_of(client));
-  compare.set_target(etcdserverpb::Compare::CREATE);
-  compare.set_result(etcdserverpb::Compare::EQUAL);
-  compare.set_create_revision(client.token);
+  require_created_at(txn, key_of(client), client.token);
   auto& put = *txn.add_success()->mutable_request_put();
   put.set_key(kProtected);
   put.set_value(std::to_string(client.token) + "/" + std::to_string(next_request_));
@@ -196,14 +195,13 @@ void LockClients::leave(size_t place, size_t node) {
   record_.holds[client.hold - 1].until = std::min(now(), client.alive_until);
   client.hold = 0;
   client.at = At::kLeaving;
-  conclavepb::Entry command;
-  command.mutable_lease_revoke()->set_id(client.lease);
   const uint64_t request = ask(place, node);
   const size_t call = begin(client, history::LeaseCall::Kind::kRevoke);
-  cluster_.member(node).propose(std::move(command), [this, place, request, call](const Result<apply::Message>& done) {
-    end(call, done ? history::Outcome::kOk : outcome_of(done.error()), 0);
-    if (Client* client = answered(place, request)) start_over(*client);
-  });
+  cluster_.member(node).propose(command::revoke(client.lease),
+                                [this, place, request, call](const Result<apply::Message>& done) {
+                                  end(call, done ? history::Outcome::kOk : outcome_of(done.error()), 0);
+                                  if (Client* client = answered(place, request)) start_over(*client);
+                                });
 }
 
 void LockClients::finish() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/cluster_clients.h"
+#include "sim/commands.h"
 
 namespace sim {
 
@@ -187,11 +188,8 @@ void LeaseClients::act() {
 void LeaseClients::grant(size_t place, size_t node) {
   Lease& lease = leases_[place];
   const auto ttl = static_cast<int64_t>(2 + cluster_.random.below(6));
-  conclavepb::Entry command;
-  command.mutable_lease_grant()->set_id(lease.id);
-  command.mutable_lease_grant()->set_ttl(ttl);
   const size_t call = begin(lease, Call::Kind::kGrant);
-  cluster_.member(node).propose(std::move(command),
+  cluster_.member(node).propose(command::grant(lease.id, ttl),
                                 [this, place, id = lease.id, call, ttl](Result<apply::Message> done) {
                                   end(call, done ? Outcome::kOk : outcome_of(done.error()), done ? ttl : 0);
                                   if (Lease* lease = find(place, id)) {
@@ -212,25 +210,23 @@ void LeaseClients::attach(size_t place, size_t node) {
                         .lease = lease.id}};
   const size_t at = record_.operations.size();
   record_.operations.push_back(operation);
-  conclavepb::Entry command;
-  command.mutable_put()->set_key(operation.success[0].key);
-  command.mutable_put()->set_value(operation.success[0].value);
-  command.mutable_put()->set_lease(lease.id);
-  cluster_.member(node).propose(std::move(command), [this, place, id = lease.id, at](Result<apply::Message> done) {
-    history::Operation& operation = record_.operations[at];
-    operation.outcome = done ? Outcome::kOk : outcome_of(done.error());
-    if (operation.outcome != Outcome::kUnknown) operation.returned = cluster_.clock.monotonic();
-    if (done) {
-      operation.revision = static_cast<const etcdserverpb::PutResponse&>(**done).header().revision();
-      operation.answers.resize(1);
-    }
-    if (Lease* lease = find(place, id)) {
-      lease->busy = false;
-      lease->attached = done.has_value();
-      lease->ended |= !done;  // left to run out, unseen
-      lease->next_renewal = cluster_.clock.monotonic() + std::chrono::milliseconds(lease->pace_ms * lease->ttl);
-    }
-  });
+  cluster_.member(node).propose(
+      command::put(operation.success[0].key, operation.success[0].value, lease.id),
+      [this, place, id = lease.id, at](Result<apply::Message> done) {
+        history::Operation& operation = record_.operations[at];
+        operation.outcome = done ? Outcome::kOk : outcome_of(done.error());
+        if (operation.outcome != Outcome::kUnknown) operation.returned = cluster_.clock.monotonic();
+        if (done) {
+          operation.revision = static_cast<const etcdserverpb::PutResponse&>(**done).header().revision();
+          operation.answers.resize(1);
+        }
+        if (Lease* lease = find(place, id)) {
+          lease->busy = false;
+          lease->attached = done.has_value();
+          lease->ended |= !done;  // left to run out, unseen
+          lease->next_renewal = cluster_.clock.monotonic() + std::chrono::milliseconds(lease->pace_ms * lease->ttl);
+        }
+      });
 }
 
 void LeaseClients::renew(size_t place, size_t node) {
@@ -247,12 +243,10 @@ void LeaseClients::renew(size_t place, size_t node) {
 
 void LeaseClients::revoke(size_t place, size_t node) {
   Lease& lease = leases_[place];
-  conclavepb::Entry command;
-  command.mutable_lease_revoke()->set_id(lease.id);
   const size_t call = begin(lease, Call::Kind::kRevoke);
   lease.ended = true;
   // "Not found" means that it is over as well, but not by this call: that tells nothing new.
-  cluster_.member(node).propose(std::move(command), [this, call](const Result<apply::Message>& done) {
+  cluster_.member(node).propose(command::revoke(lease.id), [this, call](const Result<apply::Message>& done) {
     end(call, done ? Outcome::kOk : outcome_of(done.error()), 0);
   });
 }

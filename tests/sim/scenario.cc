@@ -6,46 +6,6 @@
 
 namespace sim {
 
-namespace command {
-
-conclavepb::Entry put(const std::string& key, const std::string& value, int64_t lease) {
-  conclavepb::Entry entry;
-  entry.mutable_put()->set_key(key);
-  entry.mutable_put()->set_value(value);
-  entry.mutable_put()->set_lease(lease);
-  return entry;
-}
-conclavepb::Entry erase(const std::string& key, const std::string& end) {
-  conclavepb::Entry entry;
-  entry.mutable_delete_range()->set_key(key);
-  entry.mutable_delete_range()->set_range_end(end);
-  return entry;
-}
-conclavepb::Entry txn(etcdserverpb::TxnRequest request) {
-  conclavepb::Entry entry;
-  *entry.mutable_txn() = std::move(request);
-  return entry;
-}
-conclavepb::Entry compaction(int64_t revision, bool physical) {
-  conclavepb::Entry entry;
-  entry.mutable_compaction()->set_revision(revision);
-  entry.mutable_compaction()->set_physical(physical);
-  return entry;
-}
-conclavepb::Entry grant(int64_t id, int64_t ttl) {
-  conclavepb::Entry entry;
-  entry.mutable_lease_grant()->set_id(id);
-  entry.mutable_lease_grant()->set_ttl(ttl);
-  return entry;
-}
-conclavepb::Entry revoke(int64_t id) {
-  conclavepb::Entry entry;
-  entry.mutable_lease_revoke()->set_id(id);
-  return entry;
-}
-
-}  // namespace command
-
 namespace {
 
 int64_t header_revision(const google::protobuf::Message& message) {

@@ -13,18 +13,10 @@
 
 #include "sim/cluster.h"
 #include "sim/cluster_invariants.h"
+#include "sim/commands.h"
 #include "sim/watch_client.h"
 
 namespace sim {
-
-namespace command {  // short ways to write them
-conclavepb::Entry put(const std::string& key, const std::string& value, int64_t lease = 0);
-conclavepb::Entry erase(const std::string& key, const std::string& end = "");
-conclavepb::Entry txn(etcdserverpb::TxnRequest request);
-conclavepb::Entry compaction(int64_t revision, bool physical = false);
-conclavepb::Entry grant(int64_t id, int64_t ttl);
-conclavepb::Entry revoke(int64_t id);
-}  // namespace command
 
 // To a request: empty until it is there, and for ever if the member went down.
 template <class T>

@@ -178,7 +178,7 @@ TEST_P(FullDiskOf, IsToldAndWritesGoOnWhenThereIsSpaceAgain) {
   EXPECT_EQ(service_->answer(first)->error(), (Error{Code::kUnavailable, member::kErrorDiskFullInFlight}));
   const uint64_t second = service_->send("/v3/kv/put", put_of("second", "2"));
   ASSERT_TRUE(service_->answer(second).has_value());
-  EXPECT_EQ(service_->answer(second)->error(), (Error{Code::kResourceExhausted, member::kErrorNoSpace}));
+  EXPECT_EQ(service_->answer(second)->error(), (Error{Code::kResourceExhausted, apply::kErrorNoSpace}));
   EXPECT_FALSE(health_becomes(200, std::chrono::seconds(10)));
   ASSERT_FALSE(sim_.failure()) << sim_.failure()->message;
   expect_told();

@@ -4,6 +4,7 @@
 
 #include "mvcc/mvcc.h"
 #include "mvcc/row_hashes.h"
+#include "sim/commands.h"
 
 namespace sim {
 namespace {
@@ -88,18 +89,12 @@ void Workload::lease() {
   if (leases_.size() < kLeasesMax || sim_.random.below(8) == 0) {
     const auto id = static_cast<int64_t>(1 + sim_.random.below(1'000'000'000));
     const auto ttl = static_cast<int64_t>(2 + sim_.random.below(5));
-    conclavepb::Entry grant;
-    grant.mutable_lease_grant()->set_id(id);
-    grant.mutable_lease_grant()->set_ttl(ttl);
-    sim_.member().propose(std::move(grant), [this, id, ttl, now, epoch = epoch_](const Result<apply::Message>& done) {
-      if (epoch != epoch_ || !done) return;
-      leases_[id] = {.ttl = ttl, .promised = now + std::chrono::seconds(ttl), .key = "lease/" + std::to_string(id)};
-      conclavepb::Entry put;
-      put.mutable_put()->set_key(leases_[id].key);
-      put.mutable_put()->set_value("held");
-      put.mutable_put()->set_lease(id);
-      sim_.member().propose(std::move(put), [](const Result<apply::Message>&) {});
-    });
+    sim_.member().propose(
+        command::grant(id, ttl), [this, id, ttl, now, epoch = epoch_](const Result<apply::Message>& done) {
+          if (epoch != epoch_ || !done) return;
+          leases_[id] = {.ttl = ttl, .promised = now + std::chrono::seconds(ttl), .key = "lease/" + std::to_string(id)};
+          sim_.member().propose(command::put(leases_[id].key, "held", id), [](const Result<apply::Message>&) {});
+        });
     return;
   }
   auto chosen = std::next(leases_.begin(), static_cast<ptrdiff_t>(sim_.random.below(leases_.size())));

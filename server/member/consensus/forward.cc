@@ -136,9 +136,9 @@ void Forward::leader_changed() {
 }
 
 void Forward::expire(Time now) {
-  for (auto it = waiting_.begin(); it != waiting_.end();) {
-    const auto call = it++;
-    if (call->second.until <= now) waiting_.extract(call).mapped().refuse({Code::kUnavailable, kErrorTimeout});
+  const auto is_late = [now](const LeaseAsk& ask) { return ask.until <= now; };
+  for (const LeaseAsk& late : extract_if(waiting_, waiting_.begin(), waiting_.end(), is_late)) {
+    late.refuse({Code::kUnavailable, kErrorTimeout});
   }
 }
 

@@ -3,15 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "base/memory_disk.h"
+#include "tests/sim/clock.h"
 
 namespace member {
 namespace {
-
-struct HandClock final : public Clock {
-  std::chrono::nanoseconds monotonic() override { return now; }
-  std::chrono::nanoseconds wall() override { return now; }
-  std::chrono::nanoseconds now = std::chrono::seconds(1);
-};
 
 // Counts the answers to calls for leases in what is sent, and keeps the ids of proposals.
 struct AnswersWire final : Network {
@@ -57,7 +52,7 @@ class LoopTest : public testing::Test {
 
   void lead() {
     for (int i = 0; i < 100 && loop_.status().role != raft::Role::kLeader; ++i) {
-      clock_.now += std::chrono::milliseconds(100);
+      clock_.advance(std::chrono::milliseconds(100));
       loop_.step();
       if (loop_.status().role != raft::Role::kCandidate) continue;
       loop_.receive({.type = raft::MessageType::kVoteResponse, .from = 2, .to = 1, .term = loop_.status().term});
@@ -99,7 +94,7 @@ class LoopTest : public testing::Test {
     return count;
   }
 
-  HandClock clock_;
+  sim::SimClock clock_;
   SeededRandom random_{1};
   Failure failure_;
   Waiters waiters_;
@@ -137,7 +132,7 @@ TEST_F(LoopTest, ALeaderThatCannotConfirmItLeadsKeepsABoundedNumberOfLeaseCalls)
     steps();
   }
   EXPECT_EQ(wire_.answers[kErrorTooManyRequests], 30 * 10'000 - kCallsWaitingMax);
-  clock_.now += Options().request_timeout() + std::chrono::seconds(1);
+  clock_.advance(Options().request_timeout() + std::chrono::seconds(1));
   loop_.step();
   EXPECT_EQ(wire_.answers[kErrorTooManyRequests], 30 * 10'000 - kCallsWaitingMax);
   size_t answered = 0;
@@ -186,7 +181,7 @@ TEST_F(LoopTest, AReadWaitsForALeaderUntilItsTimeIsUp) {
   lead();  // it was not answered, and the leader is gone
   hear_leader(loop_.status().term + 1);
   EXPECT_TRUE(answers.empty()) << "leaders came and went";
-  clock_.now += Options().request_timeout() + std::chrono::seconds(1);
+  clock_.advance(Options().request_timeout() + std::chrono::seconds(1));
   loop_.step();
   EXPECT_EQ(answers, std::vector<std::string>{kErrorTimeout});
 }
@@ -197,7 +192,7 @@ TEST_F(LoopTest, AWriteWaitsForSomebodyWhoTakesIt) {
   const auto ask = [&](uint64_t id) {
     const Command command{.request_id = id, .data = std::make_shared<const Bytes>("x")};
     waiters_.add({.command = command,
-                  .deadline = clock_.now + Options().request_timeout(),
+                  .deadline = clock_.monotonic() + Options().request_timeout(),
                   .done = [&](const Result<apply::Message>& done) { answers.push_back(done.error().message); },
                   .wanted = [&wanted, id] { return id != 6 || wanted; }});
     ASSERT_TRUE(loop_.propose(command));
@@ -215,7 +210,7 @@ TEST_F(LoopTest, AWriteWaitsForSomebodyWhoTakesIt) {
   ask(9);
   EXPECT_TRUE(wire_.proposals.empty()) << "not at once again, and nobody overtakes";
   wanted = false;
-  clock_.now += Options().heartbeat_interval;
+  clock_.advance(Options().heartbeat_interval);
   loop_.step();
   EXPECT_EQ(wire_.proposals, (std::vector<uint64_t>{5, 9}));
   EXPECT_EQ(answers, std::vector<std::string>{kErrorCancelled});

@@ -4,17 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "base/memory_disk.h"
+#include "tests/sim/clock.h"
 
 namespace member {
 namespace {
 
 using testing::HasSubstr;
-
-class StillClock final : public Clock {
- public:
-  std::chrono::nanoseconds monotonic() override { return std::chrono::seconds(1); }
-  std::chrono::nanoseconds wall() override { return std::chrono::seconds(1); }
-};
 
 class DataFolderTest : public testing::Test {
  protected:
@@ -48,7 +43,7 @@ class DataFolderTest : public testing::Test {
   }
 
   MemoryDisk disk_;
-  StillClock clock_;
+  sim::SimClock clock_;
   SeededRandom random_{1};
   World world_{clock_, random_, disk_};
   Options options_;

@@ -97,7 +97,6 @@ inline constexpr const char* kErrorRemoved =
     "its data directory until the remaining cluster is healthy and has all data. To use the machine again, add it as a "
     "new member and start it with a new --data-dir";
 inline constexpr const char* kErrorTransferTimeout = "etcdserver: request timed out, leader transfer took too long";
-inline constexpr const char* kErrorNoSpace = "etcdserver: mvcc: database space exceeded";
 inline constexpr const char* kErrorDiverged =
     "etcdserver: this member's data differs from the majority's (CORRUPT alarm); use another member and replace this "
     "one";

@@ -133,8 +133,10 @@ class SnapshotExports::Export {
   Time last_read_{};
 };
 
-SnapshotExports::SnapshotExports(Stage& stage, Parts parts)
-    : parts_(std::move(parts)), inbox_(stage, kExportRequestsMax) {}
+SnapshotExports::SnapshotExports(Stage& stage, SnapshotParts parts, std::function<void(bool)> hold_compaction)
+    : parts_(std::move(parts)), inbox_(stage, kExportRequestsMax) {
+  parts_.hold_compaction = std::move(hold_compaction);
+}
 SnapshotExports::~SnapshotExports() = default;
 
 void SnapshotExports::open(uint64_t index_min, Opened done) {

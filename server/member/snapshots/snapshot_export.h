@@ -17,22 +17,25 @@
 
 namespace member {
 
+struct SnapshotParts {
+  Clock& clock;
+  Failure& failure;
+  Disk& disk;
+  std::function<std::shared_ptr<store::Store>()> store;  // returns the active generation
+  std::string data_dir;
+  uint64_t cluster_id = 0;
+  // Applier::hold_compaction, and a wake of the apply stage's slices when it ends.
+  std::function<void(bool)> hold_compaction;
+  std::function<bool(uint64_t to, Bytes frame)> send;  // in the lane of snapshots; false: dropped
+};
+
 class SnapshotExports {
  public:
-  struct Parts {
-    Clock& clock;
-    Failure& failure;
-    Disk& disk;
-    std::function<std::shared_ptr<store::Store>()> store;  // returns the active generation
-    std::string data_dir;
-    uint64_t cluster_id = 0;
-    std::function<void(bool)> hold_compaction;
-  };
   using Opened = std::function<void(Result<SavedStreamPtr>)>;
   using Piece = std::function<void(Result<Bytes>)>;
 
-  // `stage` calls step(), and is woken for each request.
-  SnapshotExports(Stage& stage, Parts parts);
+  // `stage` calls step(), and is woken for each request. `hold_compaction` replaces the one in `parts`.
+  SnapshotExports(Stage& stage, SnapshotParts parts, std::function<void(bool)> hold_compaction);
   ~SnapshotExports();
 
   // Any thread. See Member::save() and Member::read_saved().
@@ -54,7 +57,7 @@ class SnapshotExports {
   Result<bool> blocks_others(const Export& one) const;
   void report(const Error& error);
 
-  Parts parts_;
+  SnapshotParts parts_;
   Inbox<Request> inbox_;
   std::vector<Request> drained_;
   std::vector<std::unique_ptr<Export>> exports_;

@@ -20,13 +20,7 @@ constexpr Time kUnusedFor = std::chrono::seconds(60);
 
 SnapshotMaker::SnapshotMaker(Parts parts)
     : parts_(std::move(parts)),
-      exports_(*this, {.clock = parts_.clock,
-                       .failure = parts_.failure,
-                       .disk = parts_.disk,
-                       .store = parts_.store,
-                       .data_dir = parts_.data_dir,
-                       .cluster_id = parts_.cluster_id,
-                       .hold_compaction = [this](bool held) { hold_compaction(exports_hold_, held); }}),
+      exports_(*this, parts_, [this](bool held) { hold_compaction(exports_hold_, held); }),
       chunks_(parts_.disk, parts_.data_dir),
       asks_in_(*this, kAsksWaitingMax),
       requests_in_(*this, kRequestsWaitingMax) {}

@@ -29,17 +29,7 @@ namespace member {
 
 class SnapshotMaker final : public Stage {
  public:
-  struct Parts {
-    Clock& clock;
-    Failure& failure;
-    Disk& disk;
-    std::function<std::shared_ptr<store::Store>()> store;  // returns the active generation
-    std::string data_dir;
-    uint64_t cluster_id = 0;
-    // Applier::hold_compaction, and a wake of the apply stage's slices when it ends.
-    std::function<void(bool)> hold_compaction;
-    std::function<bool(uint64_t to, Bytes frame)> send;  // in the lane of snapshots; false: dropped
-  };
+  using Parts = SnapshotParts;
   using Made = std::function<void(Result<SnapshotInfo>)>;
 
   explicit SnapshotMaker(Parts parts);

@@ -27,13 +27,9 @@ constexpr int kLooksPerPass = 256;
 
 // If the key is new it enters the queue, else it keeps its place: answers with it and with who has the turn.
 Entry entering(const Place& place, const std::string& value) {
-  Entry command;
+  Entry command = if_created_at(0, place.key, {});
   auto& txn = *command.mutable_txn();
-  auto& compare = *txn.add_compare();
-  compare.set_key(place.key);
-  compare.set_target(etcdserverpb::Compare::CREATE);
-  compare.set_create_revision(0);
-  auto& put = *txn.add_success()->mutable_request_put();
+  auto& put = *txn.mutable_success(0)->mutable_request_put();
   put.set_key(place.key);
   put.set_value(value);
   put.set_lease(place.lease);
