@@ -157,7 +157,7 @@ def self_test():
         "server/apply/applier.h": ('#include "mvcc/mvcc.h"\n', None, None),
         "server/mvcc/mvcc.h": ('\n#include "lease/table.h"\n', 2, "above or beside"),
         "server/lease/table.h": ("", None, None),
-        "server/rpc/kv.cc": ('#include "http/router/handler.h"\n#include "http/server.h"\n', 2, "above or beside"),
+        "server/rpc/services/kv.cc": ('#include "http/router/handler.h"\n#include "http/server.h"\n', 2, "above or beside"),
         "server/http/router/handler.h": ("", None, None),
         "server/http/server.h": ("#include <sqlite3.h>\n", 1, "belongs to"),
         "server/odd/odd.cc": ('#include "missing.h"\n', 1, "no file of ours"),

@@ -6,8 +6,6 @@
 #include <optional>
 #include <sstream>
 
-#include "base/text.h"
-
 namespace config {
 namespace {
 
