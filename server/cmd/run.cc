@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/log_files.h"
+#include "base/text.h"
 #include "base/thread.h"
 #include "base/world.h"
 #include "cmd/access_control.h"
@@ -27,9 +28,10 @@
 #include "http/server.h"
 #include "member/member.h"
 #include "peer/network.h"
-#include "rpc/context.h"
-#include "rpc/quarantine.h"
-#include "rpc/watch.h"
+#include "rpc/access/admission.h"
+#include "rpc/access/quarantine.h"
+#include "rpc/services/context.h"
+#include "rpc/services/watch.h"
 
 namespace {
 
@@ -41,12 +43,6 @@ constexpr int kWakeMain = SIGUSR1;  // the member has something to tell; otherwi
 constexpr timespec kReadyPoll{.tv_sec = 0, .tv_nsec = 1'000'000};
 constexpr timespec kServingPoll{.tv_sec = 1, .tv_nsec = 0};
 constexpr auto kDataCheckInterval = std::chrono::milliseconds(500);  // at least
-
-std::string joined(const std::vector<std::string>& urls) {
-  std::string out;
-  for (const std::string& url : urls) out += (out.empty() ? "" : ",") + url;
-  return out;
-}
 
 Error with_advice(Error error, const char* flag) {
   if (error.code == Code::kUnavailable)
@@ -149,7 +145,8 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   }
   if (!is_over()) {
     if (!serving) clients.start();
-    if (member.serving()) log_info("ready to serve client requests", {{"client_urls", joined(clients.urls())}});
+    if (member.serving())
+      log_info("ready to serve client requests", {{"client_urls", comma_separated(clients.urls())}});
     access.warn_about_open_listeners(*member.auth().state());
     notify_service_manager("READY=1");
     while (!is_over()) wait(kServingPoll);
@@ -256,12 +253,16 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Turns turns(**member, options.max_request_bytes);
   rpc::Context context{**member, header, readers, counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns};
-  client_routes.admit(rpc::admission(**member));
-  client_routes.intercept(timer);
-  client_routes.intercept(quarantine);
-  if (const Status installed = access.install(client_routes, context, metrics); !installed) {
-    return failed(installed.error());
-  }
+  rpc::LearnerAdmission admission(**member);
+  const auto gate = access.open_gate(**member, metrics);
+  if (!gate) return failed(gate.error());
+  client_routes.intercept({
+      &admission,   // first: a learner's refusals are neither timed nor audited
+      &timer,       // before the next two, so that their refusals and the gate's waiting are measured
+      &quarantine,  // before the gate, which would rely on a diverged member's users and roles
+      *gate,        // last: it may resume a call on another thread, and it guards the service's own stream handler
+  });
+  access.add_auth_service(client_routes, context);
   rpc::add_kv(client_routes, context);
   rpc::add_range_stream(client_routes, context);
   rpc::add_watch(client_routes, (*member)->watches(), header);

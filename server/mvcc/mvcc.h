@@ -50,6 +50,8 @@ inline constexpr const char* kErrorTooManyChanges =
     "etcdserver: one request can change 1048575 keys at most; delete larger ranges in batches";
 inline constexpr const char* kErrorSortOption = "etcdserver: invalid sort option";
 
+void fill(const KeyValue& from, mvccpb::KeyValue* to);
+
 // Reads for one io step (or one transaction). Opens its ReadTxn only when something is not in the cache; when a
 // compaction passed its step by then, an asked revision is told as kErrorCompacted, and the latest is read again at the
 // step that is published by then. Not to be kept over an io step.
@@ -71,6 +73,7 @@ class Reader {
   // History for watchers: rows of revisions from..to (both included) in order, all rows of one revision in one batch;
   // ends early after a batch when `visit` returns false. `wanted` sees each key first; a row it refuses costs no copy.
   // kOutOfRange/kErrorCompacted when `from` is below the compacted revision (as etcd: at it is still fine).
+  // The callbacks must not read from the store.
   virtual Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                          const std::function<bool(EventBatch)>& visit) = 0;
 };
