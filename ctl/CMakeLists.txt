@@ -2,7 +2,6 @@
 find_package(CLI11 2.1 REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
-find_package(OpenSSL REQUIRED)
 find_path(CONCLAVE_DTL_INCLUDE_DIR dtl/dtl.hpp REQUIRED DOC "Headers of dtl (Debian: libdtl-dev)")
 if(NOT TARGET conclave_releases)
   message(FATAL_ERROR "conclavectl needs conclave::releases; install PCRE2 (libpcre2-dev)")
@@ -10,7 +9,7 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console sdk releases
-  LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto)
+  LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")
 # The program waits for the network in the optimized SDK. Optimizing its own code would mostly add build time.

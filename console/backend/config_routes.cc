@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "conclave/config_releases.h"
+#include "conclave/text.h"
 #include "console/backend/api.h"
 
 namespace console {
@@ -22,11 +23,8 @@ Json array_of(const Items& items, Convert convert) {
   return array;
 }
 
-// Null unless the bytes are UTF-8, which is when neither way of repairing them changes anything.
 Json editable_text(const std::optional<std::string>& bytes) {
-  Json text = or_null(bytes);
-  const auto repaired = [&](Json::error_handler_t how) { return text.dump(-1, ' ', false, how).size(); };
-  return repaired(Json::error_handler_t::ignore) == repaired(Json::error_handler_t::replace) ? text : Json();
+  return bytes && conclave::is_utf8(*bytes) ? Json(*bytes) : Json();
 }
 
 Json release_json(const std::optional<conclave::Release>& release) {

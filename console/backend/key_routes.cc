@@ -1,6 +1,7 @@
 // The key browser: listing, values, history and compare-and-swap edits.
 #include <absl/strings/escaping.h>
 
+#include "conclave/text.h"
 #include "console/backend/api.h"
 #include "console/backend/key_listing.h"
 
@@ -11,7 +12,7 @@ constexpr std::size_t kVersionsPerPage = 20;
 constexpr std::size_t kHistoryBytesPerPage = std::size_t{2} << 20U;
 
 Json version_json(const conclave::KeyValue& kv) {
-  return {{"value", absl::Base64Escape(kv.value)},
+  return {{"value", conclave::base64_encode(kv.value)},
           {"create_revision", number(kv.create_revision)},
           {"mod_revision", number(kv.mod_revision)},
           {"version", kv.version},
@@ -64,7 +65,7 @@ conclave::Revision change_if_unmodified(const Call& call, conclave::Op change) {
 }
 
 Json put_key(const Call& call) {
-  std::string value;
+  std::string value;  // unlike base64_decode(), the route accepts white space and missing padding
   if (!absl::Base64Unescape(call.parameters.text("value"), &value))
     throw ApiError(HttpStatus::kBadRequest, "parameter \"value\" is not base64");
   const conclave::PutOptions keep_lease{.ignore_lease = call.parameters.integer("mod_revision") != 0};

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "conclave/fields.h"
+#include "conclave/text.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 
@@ -79,7 +79,7 @@ std::uint64_t parse_hex_id(std::string_view text, const std::string& what) {
 
 std::chrono::milliseconds parse_duration(std::string_view text, const std::string& what) {
   if (trim(text) == "0") return {};
-  const auto value = conclave::internal::parse_duration(text);
+  const auto value = conclave::duration_from_text(text);
   if (!value) throw Failure(Exit::kBadArguments, what + ": " + value.error().message);
   return std::chrono::ceil<std::chrono::milliseconds>(*value);
 }

@@ -8,18 +8,12 @@
 #include <ctime>
 #include <optional>
 
+#include "conclave/text.h"
 #include "ctl/output/text.h"
 #include "ctl/output/unified_diff.h"
 
 namespace ctl {
 namespace {
-
-bool is_config_text(const std::string& value) {
-  // The two error handlers give the same result only for valid UTF-8.
-  const Json json = value;
-  return value.find('\0') == std::string::npos && json.dump(-1, ' ', false, Json::error_handler_t::replace) ==
-                                                      json.dump(-1, ' ', false, Json::error_handler_t::ignore);
-}
 
 std::string escape_diff(std::string_view diff) {
   std::string escaped;
@@ -73,7 +67,7 @@ void print_config_changes(const std::vector<conclave::ConfigChange>& changes) {
     const std::string name = escape(change.name);
     print_line("--- " + (change.before ? "a/" + name : "/dev/null"));
     print_line("+++ " + (change.after ? "b/" + name : "/dev/null"));
-    if (is_config_text(before) && is_config_text(after)) {
+    if (is_plain_text(before) && is_plain_text(after)) {
       const std::string diff = unified_diff(before, after);
       print(::isatty(STDOUT_FILENO) == 1 ? escape_diff(diff) : diff);
     } else {
@@ -84,7 +78,7 @@ void print_config_changes(const std::vector<conclave::ConfigChange>& changes) {
 }
 
 Json config_value_json(const std::string& value) {
-  return is_config_text(value) ? Json{{"text", value}} : Json{{"base64", to_base64(value)}};
+  return is_plain_text(value) ? Json{{"text", value}} : Json{{"base64", conclave::base64_encode(value)}};
 }
 
 Json config_changes_json(const std::vector<conclave::ConfigChange>& changes) {

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "conclave/cluster_admin.h"
+#include "conclave/text.h"
 #include "ctl/cli/context.h"
 #include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
@@ -59,7 +60,7 @@ void run_lease_time_to_live(Context& context, const Arguments& arguments) {
     return;
   }
   Json keys;
-  for (const std::string& key : info.keys) keys.push_back(to_base64(key));
+  for (const std::string& key : info.keys) keys.push_back(conclave::base64_encode(key));
   std::string text = " granted with TTL(" + std::to_string(info.ttl.count()) + "s), remaining(" +
                      std::to_string(info.remaining.count()) + "s)";
   if (arguments.flag("keys")) text += ", attached keys([" + escape(join(info.keys, " ")) + "])";

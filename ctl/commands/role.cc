@@ -2,6 +2,7 @@
 #include "ctl/commands/role.h"
 
 #include "conclave/auth.h"
+#include "conclave/text.h"
 #include "ctl/commands/fields.h"
 #include "ctl/commands/response.h"
 #include "ctl/output/failure.h"
@@ -138,8 +139,8 @@ void show_role(Context& context, const std::string& role) {
     Json list = Json::array();
     for (const auto& [access, range] : permissions) {
       list.push_back(without_empty({{"permType", static_cast<int>(access)},
-                                    {"key", to_base64(range.key)},
-                                    {"range_end", to_base64(range.range_end)}}));
+                                    {"key", conclave::base64_encode(range.key)},
+                                    {"range_end", conclave::base64_encode(range.range_end)}}));
     }
     return print_response({{"perm", list}});
   }

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "conclave/lease.h"
+#include "conclave/range_pager.h"
 #include "ctl/cli/context.h"
 #include "ctl/output/atomic_file.h"
 #include "ctl/output/failure.h"
@@ -12,59 +13,36 @@
 #include "ctl/output/text.h"
 #include "ctl/transfer/export_format.h"
 #include "ctl/transfer/importer.h"
-#include "ctl/transfer/prefix_end.h"
 
 namespace ctl {
 namespace {
 
-// Reads a prefix at one revision. The API limits a page only by its number of keys, so that number follows their size.
-class ExportPages {
- public:
-  ExportPages(conclave::Client client, conclave::RangeOptions first)
-      : client_(std::move(client)), prefix_(first.key), request_(std::move(first)) {
-    request_.limit = 1;
+constexpr std::size_t kExportPageBytes = 4 << 20;
+constexpr std::int64_t kExportPageKeysMax = 8192;
+
+bool may_be_too_large(const conclave::Error& error) {
+  return error.code == conclave::Code::kResourceExhausted || error.code == conclave::Code::kDeadlineExceeded;
+}
+
+// The API limits a page only by its number of keys, so `limit` is adapted to their size.
+conclave::RangeResult next_export_page(conclave::RangePager& pager, std::int64_t& limit) {
+  auto page = pager.next({.limit = limit});
+  while (!page && limit > 1 && may_be_too_large(page.error())) {
+    limit = std::max<std::int64_t>(1, limit / 32);
+    page = pager.next({.limit = limit});
   }
-
-  // The result's revision is that of the export.
-  conclave::RangeResult next() {
-    auto page = client_.range(request_);
-    while (!page && request_.limit > 1 && may_be_too_large(page.error())) {
-      request_.limit = std::max<std::int64_t>(1, request_.limit / 32);
-      page = client_.range(request_);
-    }
-    if (!page && page.error().code == conclave::Code::kOutOfRange) {
-      throw Failure(Exit::kError, "cannot read revision " + std::to_string(number(request_.revision)) + ": " +
-                                      page.error().message + "; export a newer revision, or keep more history");
-    }
-    conclave::RangeResult result = std::move(page).or_throw();
-    if (number(request_.revision) == 0) request_.revision = result.revision;
-    result.revision = request_.revision;
-    if (!result.kvs.empty()) advance(result.kvs);
-    return result;
+  if (!page && page.error().code == conclave::Code::kOutOfRange) {
+    throw Failure(Exit::kError, "cannot read revision " + std::to_string(number(pager.revision())) + ": " +
+                                    page.error().message + "; export a newer revision, or keep more history");
   }
-
- private:
-  static constexpr std::size_t kPageBytes = 4 << 20;
-  static constexpr std::int64_t kPageKeysMax = 8192;
-
-  static bool may_be_too_large(const conclave::Error& error) {
-    return error.code == conclave::Code::kResourceExhausted || error.code == conclave::Code::kDeadlineExceeded;
-  }
-
-  void advance(const std::vector<conclave::KeyValue>& kvs) {
-    std::size_t bytes = 0;
-    for (const conclave::KeyValue& kv : kvs) bytes += kv.key.size() + kv.value.size();
-    const auto fitting = static_cast<std::int64_t>(kPageBytes * kvs.size() / std::max<std::size_t>(bytes, 1));
-    request_.limit = std::clamp<std::int64_t>(fitting, 1, std::min(4 * request_.limit, kPageKeysMax));
-    request_.key = kvs.back().key + '\0';
-    request_.range_end = range_end_of_prefix(prefix_);
-    request_.prefix = false;
-  }
-
-  const conclave::Client client_;
-  const std::string prefix_;
-  conclave::RangeOptions request_;
-};
+  conclave::RangeResult result = std::move(page).or_throw();
+  std::size_t bytes = 0;
+  for (const conclave::KeyValue& kv : result.kvs) bytes += kv.key.size() + kv.value.size();
+  const auto fitting =
+      static_cast<std::int64_t>(kExportPageBytes * result.kvs.size() / std::max<std::size_t>(bytes, 1));
+  limit = std::clamp<std::int64_t>(fitting, 1, std::min(4 * limit, kExportPageKeysMax));
+  return result;
+}
 
 std::chrono::seconds remaining_ttl(const conclave::Client& client, conclave::LeaseId lease) {
   auto info = conclave::lease_time_to_live(client, lease);
@@ -98,10 +76,11 @@ void run_export(Context& context, const Arguments& arguments) {
                                      .prefix = true,
                                      .revision = conclave::Revision{arguments.integer("rev")},
                                      .call = {.stop = context.stop()}};
-  ExportPages pages(context.client(), range);
+  conclave::RangePager pager(context.client(), range);
+  std::int64_t limit = 1;
   const auto file = names_a_file(arguments) ? std::make_unique<AtomicFile>(arguments.positional[0]) : nullptr;
   const auto emit = [&](const std::string& line) { file ? file->write(line) : print(line); };
-  conclave::RangeResult page = pages.next();
+  conclave::RangeResult page = next_export_page(pager, limit);
   const conclave::Revision store_revision = Context::header().revision;
   emit(export_header_line(page.revision, range.key));
   const auto total = static_cast<std::uint64_t>(page.count);
@@ -117,8 +96,8 @@ void run_export(Context& context, const Arguments& arguments) {
     }
     keys += page.kvs.size();
     if (shows_progress) progress.update(keys, total);
-    if (!page.more) break;
-    page = pages.next();
+    if (pager.done()) break;
+    page = next_export_page(pager, limit);
   }
   emit(export_end_line(keys));
   progress.clear();

@@ -1,7 +1,6 @@
 #include "ctl/output/json.h"
 
-#include <openssl/evp.h>
-
+#include "conclave/text.h"
 #include "ctl/output/text.h"
 
 namespace ctl {
@@ -16,13 +15,7 @@ Json without_empty(const Json& object) {
   return kept;
 }
 
-std::string to_base64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  text.resize(static_cast<std::size_t>(EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                                       reinterpret_cast<const unsigned char*>(bytes.data()),
-                                                       static_cast<int>(bytes.size()))));
-  return text;
-}
+bool is_plain_text(std::string_view bytes) { return bytes.find('\0') == bytes.npos && conclave::is_utf8(bytes); }
 
 Json header_json(const conclave::ResponseHeader& header) {
   return without_empty({{"cluster_id", header.cluster_id},
@@ -32,11 +25,11 @@ Json header_json(const conclave::ResponseHeader& header) {
 }
 
 Json key_value_json(const conclave::KeyValue& kv) {
-  return without_empty({{"key", to_base64(kv.key)},
+  return without_empty({{"key", conclave::base64_encode(kv.key)},
                         {"create_revision", number(kv.create_revision)},
                         {"mod_revision", number(kv.mod_revision)},
                         {"version", kv.version},
-                        {"value", to_base64(kv.value)},
+                        {"value", conclave::base64_encode(kv.value)},
                         {"lease", number(kv.lease)}});
 }
 

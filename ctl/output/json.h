@@ -16,7 +16,7 @@ void print_json(const Json& value);  // one line; invalid UTF-8 becomes U+FFFD
 // Removes the object's fields that are null, false, zero, "" or [].
 Json without_empty(const Json& object);
 
-std::string to_base64(std::string_view bytes);
+bool is_plain_text(std::string_view bytes);  // UTF-8 without NUL, which needs no base64
 Json header_json(const conclave::ResponseHeader& header);
 Json key_value_json(const conclave::KeyValue& kv);
 

@@ -3,29 +3,30 @@
 #include <optional>
 #include <string>
 
+#include "conclave/range_pager.h"
+#include "conclave/text.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/progress.h"
 #include "ctl/output/text.h"
-#include "ctl/transfer/prefix_end.h"
 
 namespace ctl {
 
 conclave::DeleteResult delete_in_batches(const conclave::Client& client, const conclave::Op::Delete& range,
                                          std::int64_t batch_keys, const std::stop_token& stop) {
-  const std::string end = range.options.prefix ? range_end_of_prefix(range.key) : range.options.range_end;
+  const std::string end = range.options.prefix ? conclave::prefix_end(range.key) : range.options.range_end;
   std::string next = range.key;
+  conclave::RangePager pager(client, {.key = next, .range_end = end, .keys_only = true, .call = {.stop = stop}},
+                             conclave::PageRevision::kLatest);
   conclave::DeleteResult total;
   std::optional<std::int64_t> initial_keys;
   try {
     Progress progress("Deleting", "keys");
     for (std::int64_t planned = batch_keys;; planned += batch_keys) {
-      const conclave::RangeResult batch =
-          client.range({.key = next, .range_end = end, .limit = batch_keys, .keys_only = true, .call = {.stop = stop}})
-              .or_throw();
+      const conclave::RangeResult batch = pager.next({.limit = batch_keys}).or_throw();
       if (!initial_keys) initial_keys = batch.count;
       // The initial count limits the number of batches, so that a concurrent writer cannot keep this running.
-      const bool last = !batch.more || batch.kvs.empty() || planned >= *initial_keys;
-      std::string batch_end = last ? end : batch.kvs.back().key + '\0';
+      const bool last = pager.done() || planned >= *initial_keys;
+      std::string batch_end = last ? end : pager.position();
       // Under --key-prefix a key can be empty, and its successor would mean "no end".
       if (!last && batch_end.size() == 1) batch_end += '\0';
       // Not stoppable, so that the reported count is exact after a signal.

@@ -1,13 +1,12 @@
 #include "ctl/transfer/export_format.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <set>
 #include <stdexcept>
 
+#include "conclave/text.h"
 #include "ctl/cli/arguments.h"
 #include "ctl/cli/input.h"
 #include "ctl/output/failure.h"
@@ -22,25 +21,18 @@ constexpr double kExportTtlMax = 9e9;
 
 // Text stays readable. Other bytes go to the field NAME_base64.
 void set_export_bytes(Json& record, const std::string& name, const std::string& bytes) {
-  Json text = bytes;
-  const auto dump = [&](Json::error_handler_t handler) { return text.dump(-1, ' ', false, handler); };
-  // The two handlers differ only for invalid UTF-8.
-  if (bytes.find('\0') == std::string::npos &&
-      dump(Json::error_handler_t::ignore) == dump(Json::error_handler_t::replace)) {
-    record[name] = std::move(text);
+  if (is_plain_text(bytes)) {
+    record[name] = bytes;
   } else {
-    record[name + "_base64"] = to_base64(bytes);
+    record[name + "_base64"] = conclave::base64_encode(bytes);
   }
 }
 
+// Accepts only the canonical encoding, whose unused bits are zero.
 std::optional<std::string> from_base64(const std::string& text) {
-  std::string bytes(text.size() / 4 * 3 + 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-  const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
-  bytes.resize(static_cast<std::size_t>(std::max(size - padding, 0)));
-  if (to_base64(bytes) != text) return std::nullopt;
-  return bytes;
+  auto bytes = conclave::base64_decode(text);
+  if (!bytes || conclave::base64_encode(*bytes) != text) return std::nullopt;
+  return std::move(*bytes);
 }
 
 std::string get_export_bytes(const Json& record, const std::string& name) {

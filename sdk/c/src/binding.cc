@@ -7,6 +7,8 @@
 #include <exception>
 #include <new>
 
+#include "conclave/text.h"
+
 namespace conclave::c {
 
 namespace {
@@ -20,11 +22,7 @@ constexpr std::int64_t kDefault = -1;
 
 // As much of `text` as fits before a zero byte, without half a UTF-8 character at its end.
 std::size_t cut(std::string_view text) noexcept {
-  constexpr std::size_t kMost = CONCLAVE_MESSAGE_SIZE - 1;
-  if (text.size() <= kMost) return text.size();
-  std::size_t size = kMost;
-  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xC0U) == 0x80U) --size;
-  return size;
+  return conclave::truncate_utf8(text, CONCLAVE_MESSAGE_SIZE - 1).size();
 }
 
 }  // namespace

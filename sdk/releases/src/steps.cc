@@ -12,6 +12,7 @@
 #include "client/core.h"
 #include "client/login.h"
 #include "config/text.h"
+#include "runtime/host.h"
 
 namespace conclave::inline v1::internal::releases {
 namespace {
@@ -103,8 +104,8 @@ std::string default_author(const Client& client) {
   passwd* found = nullptr;
   getpwuid_r(geteuid(), &entry, buffer.data(), buffer.size(), &found);
   const std::string user = found != nullptr ? found->pw_name : "uid " + std::to_string(geteuid());
-  std::array<char, 256> host{};
-  return config::printable(gethostname(host.data(), host.size() - 1) == 0 ? user + "@" + host.data() : user, 200);
+  const std::string host = host_name();
+  return config::printable(host.empty() ? user : user + "@" + host, 200);
 }
 
 }  // namespace conclave::inline v1::internal::releases

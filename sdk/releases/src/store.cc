@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "conclave/range_pager.h"
 #include "config/text.h"
 #include "runtime/retry.h"
 
@@ -151,18 +152,18 @@ Result<Values> Store::content(std::int64_t number, const std::string& digest) co
 
 // Reads one key per prefix, however many releases and instances it has.
 Result<std::vector<std::string>> Store::prefixes_below() const {
-  std::string from = std::string(kRoot) + prefix_;
-  std::string end = from;
-  ++end.back();  // an ASCII character; see ends_prefix()
+  RangePager pager(client_, {.key = std::string(kRoot) + prefix_, .prefix = true, .limit = 1, .keys_only = true},
+                   PageRevision::kLatest);
   std::vector<std::string> prefixes;
-  for (;;) {
-    const auto found = client_.range({.key = from, .range_end = end, .limit = 1, .keys_only = true, .call = call()});
+  while (!pager.done()) {
+    const auto found = pager.next({.call = call()});
     if (!found) return fail(found.error());
     if (found->kvs.empty()) break;
     const std::string& key = found->kvs.front().key;
     const std::size_t mark = key.find('#');
-    from = mark == std::string::npos ? key + '\0' : key.substr(0, mark) + '$';
-    if (mark != std::string::npos) prefixes.push_back(key.substr(kRoot.size(), mark - kRoot.size()));
+    if (mark == std::string::npos) continue;
+    pager.skip_past(key.substr(0, mark + 1));
+    prefixes.push_back(key.substr(kRoot.size(), mark - kRoot.size()));
   }
   std::ranges::sort(prefixes);
   return prefixes;

@@ -6,6 +6,7 @@
 
 #include "conclave/document.h"
 #include "conclave/schema.h"
+#include "conclave/text.h"
 #include "config/set_content.h"
 #include "config/text.h"
 #ifdef CONCLAVE_WITH_TOML
@@ -68,7 +69,7 @@ std::optional<std::string> name_problem(const std::string& name) {
   if (name.size() > kReleaseNameBytesMax)
     return "the name is longer than " + std::to_string(kReleaseNameBytesMax) + " bytes";
   const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
-  if (!config::is_utf8(name) || std::ranges::any_of(name, is_control))
+  if (!is_utf8(name) || std::ranges::any_of(name, is_control))
     return "the name is not UTF-8, or contains a control character";
   return std::nullopt;
 }
@@ -136,7 +137,7 @@ Status check_schema(const SchemaRecord& schema) {
 Status check_text(const std::string& what, std::string_view text, std::size_t bytes_max) {
   if (text.size() > bytes_max)
     return fail(Code::kInvalidArgument, what + " is longer than " + std::to_string(bytes_max) + " bytes");
-  if (!config::is_utf8(text)) return fail(Code::kInvalidArgument, what + " is not UTF-8");
+  if (!is_utf8(text)) return fail(Code::kInvalidArgument, what + " is not UTF-8");
   return {};
 }
 

@@ -22,6 +22,7 @@
 #include "conclave/maintenance.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"
+#include "conclave/range_pager.h"
 #include "conclave/registry.h"
 #include "conclave/result.h"
 #include "conclave/semaphore.h"

@@ -6,6 +6,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "conclave/text.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -81,7 +82,7 @@ AuthRange AuthRange::single(std::string key) { return {.key = std::move(key)}; }
 
 AuthRange AuthRange::prefix(std::string prefix) {
   if (prefix.empty()) return from({});
-  std::string range_end = internal::prefix_end(prefix);
+  std::string range_end = prefix_end(prefix);
   return {.key = std::move(prefix), .range_end = std::move(range_end)};
 }
 

@@ -8,6 +8,7 @@
 #include "client/core.h"
 #include "codec/codec.h"
 #include "conclave/client.h"
+#include "conclave/range_pager.h"
 #include "conclave/session.h"
 #include "support/test_server.h"
 
@@ -39,6 +40,55 @@ TEST(Client, PutsGetsAndDeletesAnyBytes) {
   EXPECT_EQ(gone.previous[0].value, "");
   EXPECT_EQ(client.state(), ConnectionState::kConnected);
   EXPECT_GT(number(client.status().or_throw().revision), 1);
+}
+
+// The remaining pages, as "a b |c |".
+std::string read_pages(RangePager pager) {
+  std::string text;
+  for (; !pager.done(); text += '|')
+    for (const KeyValue& kv : pager.next().or_throw().kvs) text += kv.key + ' ';
+  EXPECT_EQ(pager.next().error().code, Code::kFailedPrecondition);
+  return text;
+}
+
+TEST(RangePager, ReadsSkipsAndNarrowsPages) {
+  TestServer server;
+  const Client client = server.client();
+  for (const char* key : {"a/1", "a/2", "a/3", "b", "\xff", "\xff\xff"}) (void)client.put(key, "").or_throw();
+  EXPECT_EQ(read_pages({client, {.key = "a/", .prefix = true, .limit = 2}}), "a/1 a/2 |a/3 |");
+  EXPECT_EQ(read_pages({client, {.key = "\xff", .prefix = true, .limit = 1}}), "\xff |\xff\xff |");
+  EXPECT_EQ(read_pages({client, {.key = "b"}}), "b |");
+  EXPECT_EQ(read_pages({client, {.key = "c", .range_end = "d"}}), "|");
+  RangePager pager(client, {.prefix = true});
+  EXPECT_EQ(pager.next({.range_end = "a/2"}).or_throw().kvs.size(), 1U);
+  EXPECT_EQ(pager.next({.call = CallOptions{.timeout = 0s}}).error().code, Code::kDeadlineExceeded);
+  pager.skip_past("A");
+  EXPECT_EQ(pager.position(), "a/2");
+  pager.skip_past("a/");
+  EXPECT_EQ(read_pages(pager), "b \xff \xff\xff |");
+  pager.skip_past("\xff");
+  EXPECT_TRUE(pager.done());
+  const RangeOptions refused[] = {{.key = "a", .limit = -1},
+                                  {.key = "a", .order = SortOrder::kDescend},
+                                  {.key = "a", .sort_by = SortTarget::kMod},
+                                  {.key = "a", .count_only = true},
+                                  {.key = "a", .prefix = true, .range_end = "b"}};
+  for (const RangeOptions& range : refused)
+    EXPECT_EQ(RangePager(client, range).next().error().code, Code::kInvalidArgument);
+}
+
+TEST(RangePager, KeepsTheFirstRevisionOrFollowsTheLatest) {
+  TestServer server;
+  const Client client = server.client();
+  for (const char* key : {"a", "b"}) (void)client.put(key, "").or_throw();
+  RangePager first(client, {.prefix = true});
+  RangePager latest(client, {.prefix = true}, PageRevision::kLatest);
+  ASSERT_TRUE(first.next({.limit = 1}) && latest.next({.limit = 1}));
+  const Revision changed = client.put("c", "").or_throw().revision;
+  EXPECT_EQ(read_pages(first), "b |");
+  ASSERT_TRUE(client.compact(changed));
+  EXPECT_EQ(first.next().error().code, Code::kOutOfRange);
+  EXPECT_EQ(read_pages(latest), "b c |");
 }
 
 TEST(Client, ReadsRangesWithAllTheirOptions) {

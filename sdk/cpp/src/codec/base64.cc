@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "codec/json.h"
+#include "conclave/text.h"
 
-namespace conclave::inline v1::internal {
+namespace conclave::inline v1 {
 
 std::string base64_encode(std::string_view bytes) {
   constexpr std::size_t kBlockBytes = std::size_t{3} << 20;  // OpenSSL takes lengths as int
@@ -35,4 +35,4 @@ Result<std::string> base64_decode(std::string_view text) {
   return bytes;
 }
 
-}  // namespace conclave::inline v1::internal
+}  // namespace conclave::inline v1

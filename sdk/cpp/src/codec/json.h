@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "conclave/result.h"
+#include "conclave/text.h"
 
 namespace conclave::inline v1::internal {
 
@@ -63,7 +64,7 @@ class Json {
   std::variant<std::monostate, bool, std::int64_t, double, std::string, Array, Object> value_;
 };
 
-std::string base64_encode(std::string_view bytes);
-Result<std::string> base64_decode(std::string_view text);
+using v1::base64_decode;
+using v1::base64_encode;
 
 }  // namespace conclave::inline v1::internal

@@ -1,12 +1,8 @@
 #include "codec/key_space.h"
 
-namespace conclave::inline v1::internal {
+#include "conclave/text.h"
 
-namespace {
-const std::string kNoEnd(1, '\0');
-}
-
-std::string prefix_end(std::string prefix) {
+std::string conclave::v1::prefix_end(std::string prefix) {
   while (!prefix.empty()) {
     if (static_cast<unsigned char>(prefix.back()) < 0xff) {
       ++prefix.back();
@@ -14,7 +10,13 @@ std::string prefix_end(std::string prefix) {
     }
     prefix.pop_back();
   }
-  return kNoEnd;
+  return {'\0'};
+}
+
+namespace conclave::inline v1::internal {
+
+namespace {
+const std::string kNoEnd(1, '\0');
 }
 
 std::string KeySpace::strip(std::string key) const {

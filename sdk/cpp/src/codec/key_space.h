@@ -9,9 +9,6 @@
 
 namespace conclave::inline v1::internal {
 
-// The first key after all that begin with `prefix`; one zero byte ("no end") if there is none.
-std::string prefix_end(std::string prefix);
-
 class KeySpace {
  public:
   struct Range {

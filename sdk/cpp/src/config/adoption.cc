@@ -1,19 +1,16 @@
 #include "config/adoption.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "conclave/text.h"
 #include "config/text.h"
-#include "runtime/random.h"
+#include "runtime/host.h"
 
 namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::size_t kInstanceIdMax = 128;
-constexpr std::size_t kInstanceHostMax = 80;
 constexpr std::size_t kInstanceLabelsMax = 32;
 constexpr std::size_t kInstanceLabelBytesMax = 256;
 
@@ -21,18 +18,9 @@ constexpr std::uint64_t kCanaryBit = 1;
 constexpr std::uint64_t kDriftBit = 2;
 constexpr int kReleaseShift = 2;
 
-std::string default_instance_id() {
-  std::array<char, 256> buffer{};
-  const bool known = ::gethostname(buffer.data(), buffer.size() - 1) == 0 && buffer[0] != '\0';
-  std::string host = std::string(known ? buffer.data() : "host").substr(0, kInstanceHostMax);
-  std::ranges::replace_if(
-      host, [](char c) { return !config::is_alphanumeric(c) && c != '.'; }, '-');
-  return host + "-" + std::to_string(::getpid()) + "-" + random_hex(8);
-}
-
 Status check_report_text(const std::string& subject, const std::string& text, std::size_t bytes_max) {
   const bool control = std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
-  if (text.size() <= bytes_max && !control && config::is_utf8(text)) return {};
+  if (text.size() <= bytes_max && !control && is_utf8(text)) return {};
   return fail(Code::kInvalidArgument, "adoption: " + subject + " " + config::quote(text) + " must be at most " +
                                           std::to_string(bytes_max) + " bytes of UTF-8 without control characters");
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "conclave/document.h"
+#include "conclave/text.h"
 #include "config/reader.h"
 #include "config/tree_builder.h"
 

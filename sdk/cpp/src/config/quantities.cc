@@ -7,6 +7,7 @@
 #include <span>
 
 #include "conclave/fields.h"
+#include "conclave/text.h"
 #include "config/text.h"
 
 namespace conclave::inline v1::internal {
@@ -122,3 +123,7 @@ std::string format_duration(std::chrono::nanoseconds value) {
 std::string format_byte_size(ByteSize value) { return config::format_quantity(value.bytes, config::kSizeUnits); }
 
 }  // namespace conclave::inline v1::internal
+
+conclave::Result<std::chrono::nanoseconds> conclave::v1::duration_from_text(std::string_view text) {
+  return internal::parse_duration(text);
+}

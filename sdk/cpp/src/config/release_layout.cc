@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "codec/json.h"
+#include "conclave/text.h"
 #include "config/text.h"
 
 namespace conclave::inline v1::internal::releases {
@@ -228,7 +229,7 @@ std::string encode_content(const Values& values) {
   Json::Object members;
   for (const auto& [name, value] : values) {
     // Text whose escapes would outgrow base64 is stored as base64, which bounds the size of the record.
-    const bool as_text = config::is_utf8(value) && Json(value).dump().size() <= value.size() / 3 * 4 + 64;
+    const bool as_text = is_utf8(value) && Json(value).dump().size() <= value.size() / 3 * 4 + 64;
     members.emplace_back(
         name, as_text ? Json::object().set("text", value) : Json::object().set("base64", base64_encode(value)));
   }

@@ -2,33 +2,10 @@
 
 #include <algorithm>
 
+#include "codec/utf8.h"
+
 namespace conclave::inline v1::internal::config {
 namespace {
-
-bool is_continuation(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80; }
-
-// The length of the UTF-8 character at the start of `text`, or 0 if it is malformed, overlong or a surrogate.
-std::size_t character_length(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  if (first < 0x80) return 1;
-  if (first < 0xC2 || first > 0xF4) return 0;
-  const std::size_t length = first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
-  if (text.size() < length || !std::ranges::all_of(text.substr(1, length - 1), is_continuation)) return 0;
-  const auto second = static_cast<unsigned char>(text[1]);
-  const bool overlong = (first == 0xE0 && second < 0xA0) || (first == 0xF0 && second < 0x90);
-  const bool not_a_character = (first == 0xED && second > 0x9F) || (first == 0xF4 && second > 0x8F);
-  return overlong || not_a_character ? 0 : length;
-}
-
-std::size_t valid_prefix_length(std::string_view text) {
-  std::size_t offset = 0;
-  while (offset < text.size()) {
-    const std::size_t length = character_length(text.substr(offset));
-    if (length == 0) break;
-    offset += length;
-  }
-  return offset;
-}
 
 void append_escaped(std::string& out, std::string_view bytes) {
   constexpr std::string_view kHex = "0123456789abcdef";
@@ -76,7 +53,7 @@ Position PositionFinder::at(std::size_t offset) {
     const char c = text_[offset_];
     if (c == '\n' || (c == '\r' && text_.substr(offset_, 2) != "\r\n")) {
       position_ = {position_.line + 1, 1};
-    } else if (!is_continuation(c)) {
+    } else if (!is_utf8_continuation(c)) {
       ++position_.column;
     }
   }
@@ -96,7 +73,7 @@ std::string line_prefix(std::uint32_t line) { return line == 0 ? "" : "line " + 
 std::string printable(std::string_view text, std::size_t bytes_max) {
   std::string out;
   for (std::size_t offset = 0; offset < text.size();) {
-    const std::size_t length = character_length(text.substr(offset));
+    const std::size_t length = utf8_character_length(text.substr(offset));
     const std::string_view character = text.substr(offset, std::max<std::size_t>(length, 1));
     offset += character.size();
     if (offset > bytes_max) return out + "...";
@@ -123,8 +100,6 @@ std::string utf8_from_utf16(std::u16string_view units) {
   return out;
 }
 
-bool is_utf8(std::string_view text) { return valid_prefix_length(text) == text.size(); }
-
 Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_max) {
   if (bytes.size() > bytes_max) return error_at({}, "larger than " + std::to_string(bytes_max) + " bytes");
   const bool big_endian = bytes.starts_with("\xFE\xFF");
@@ -134,7 +109,7 @@ Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_ma
   while (std::string_view(text).substr(start).starts_with(kByteOrderMark)) start += kByteOrderMark.size();
   text.erase(0, start);
 
-  if (const std::size_t valid = valid_prefix_length(text); valid < text.size()) {
+  if (const std::size_t valid = utf8_prefix_length(text); valid < text.size()) {
     return error_at(PositionFinder(text).at(valid),
                     "not UTF-8 (byte " + printable(text.substr(valid, 1)) + "); save the document as UTF-8");
   }

@@ -46,7 +46,6 @@ std::string quote(std::string_view text);  // printable, in double quotes
 
 // Converts UTF-16 to UTF-8. An unpaired surrogate yields bytes that are not valid UTF-8.
 std::string utf8_from_utf16(std::u16string_view units);
-bool is_utf8(std::string_view text);
 
 // The first step of every reader. Returns UTF-8 without a byte order mark; UTF-16 with one is converted. Rejects text
 // that is too large, blank, in another encoding, or contains a NUL character.

@@ -5,6 +5,7 @@
 
 #include "client/address.h"
 #include "codec/json.h"
+#include "conclave/text.h"
 #include "discovery/foreign_record.h"
 
 namespace conclave {
@@ -125,7 +126,7 @@ Result<Json> parse_any_record(std::string_view text) {
   if (text.empty()) return bad("the value is empty");
   auto value = text.starts_with('{') || text.starts_with('"') ? Json::parse(text) : Result<Json>(Json(text));
   if (!value || value->has("v")) return value;
-  if (!valid_utf8(text)) return bad("the value is not UTF-8");
+  if (!is_utf8(text)) return bad("the value is not UTF-8");
   return convert_foreign_record(*value);
 }
 
@@ -134,42 +135,6 @@ Result<Json> parse_any_record(std::string_view text) {
 bool valid_name(std::string_view name) {
   return !name.empty() && name.size() <= kNameMax && alphanumeric(name.front()) &&
          std::ranges::all_of(name, [](char c) { return alphanumeric(c) || c == '.' || c == '_' || c == '-'; });
-}
-
-// As Unicode defines it (table 3-7): no overlong forms, no surrogates, nothing above U+10FFFF.
-bool valid_utf8(std::string_view text) {
-  for (std::size_t i = 0; i < text.size();) {
-    const auto first = static_cast<unsigned char>(text[i]);
-    std::size_t more = 0;
-    unsigned char low = 0x80;
-    unsigned char high = 0xBF;
-    if (first < 0x80) {
-      ++i;
-      continue;
-    }
-    if (first >= 0xC2 && first <= 0xDF) {
-      more = 1;
-    } else if (first >= 0xE0 && first <= 0xEF) {
-      more = 2;
-      if (first == 0xE0) low = 0xA0;
-      if (first == 0xED) high = 0x9F;
-    } else if (first >= 0xF0 && first <= 0xF4) {
-      more = 3;
-      if (first == 0xF0) low = 0x90;
-      if (first == 0xF4) high = 0x8F;
-    } else {
-      return false;
-    }
-    if (i + more >= text.size()) return false;
-    for (std::size_t k = 1; k <= more; ++k) {
-      const auto next = static_cast<unsigned char>(text[i + k]);
-      if (next < low || next > high) return false;
-      low = 0x80;
-      high = 0xBF;
-    }
-    i += more + 1;
-  }
-  return true;
 }
 
 std::string_view to_string(HealthLevel level) {
@@ -232,7 +197,7 @@ Result<Instance> decode_record(std::string_view text) {
 
 Result<Instance> decode_record(std::string_view key, std::string_view text) {
   const auto name = parse_record_key(key);
-  if (!name || !valid_utf8(key)) return bad("the key is not /services/<service>/<id> in UTF-8");
+  if (!name || !is_utf8(key)) return bad("the key is not /services/<service>/<id> in UTF-8");
   auto record = parse_any_record(text);
   if (!record) return fail(std::move(record.error()));
   if (!record->has("service")) record->set("service", name->service);

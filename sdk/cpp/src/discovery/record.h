@@ -19,7 +19,6 @@ constexpr std::size_t kReasonBytesMax = 512;
 constexpr int kWeightMax = 65535;
 
 bool valid_name(std::string_view name);  // of a service or an instance: [A-Za-z0-9][A-Za-z0-9._-]{0,127}
-bool valid_utf8(std::string_view text);
 
 constexpr std::string_view kServicesPrefix = "/services/";
 

@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "conclave/text.h"
 #include "discovery/health_filter.h"
 
 namespace conclave {
@@ -209,10 +210,10 @@ TEST(Record, NamesHaveNoSlash) {
 
 TEST(Record, KnowsUtf8) {
   for (const char* text : {"", "abc", "\xC3\xA4", "\xE2\x82\xAC", "\xF0\x9F\x98\x80"})
-    EXPECT_TRUE(internal::valid_utf8(text)) << text;
+    EXPECT_TRUE(is_utf8(text)) << text;
   for (const char* text :
        {"\x80", "\xC3", "\xC0\xAF", "\xE0\x80\x80", "\xED\xA0\x80", "\xF4\x90\x80\x80", "\xFF", "a\xE2\x82"})
-    EXPECT_FALSE(internal::valid_utf8(text)) << text;
+    EXPECT_FALSE(is_utf8(text)) << text;
 }
 
 TEST(HealthFilter, TakesTheFirstAnswerAtOnceAndThenWaitsForARow) {

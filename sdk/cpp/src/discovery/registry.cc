@@ -1,15 +1,14 @@
 #include "conclave/registry.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "client/address.h"
 #include "client/proxy_reply.h"
+#include "conclave/text.h"
 #include "discovery/record.h"
 #include "discovery/registry_core.h"
-#include "runtime/random.h"
+#include "runtime/host.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -17,25 +16,18 @@ inline namespace v1 {
 namespace {
 
 constexpr std::chrono::milliseconds kEveryMin{10};
-constexpr std::size_t kHostMax = 80;  // leaves room for "-<pid>-<8 hex digits>"
 
 tl::unexpected<Error> bad(std::string why) { return fail(Code::kInvalidArgument, std::move(why)); }
 
 std::string default_id() {
-  char host[256] = {};
-  if (::gethostname(host, sizeof host - 1) != 0 || host[0] == '\0') std::snprintf(host, sizeof host, "host");
-  std::string name(host);
-  name.resize(std::min(name.size(), kHostMax));
-  std::ranges::replace_if(
-      name, [](char c) { return !internal::valid_name(std::string(1, c)) && c != '.' && c != '-'; }, '-');
-  const std::string id = name + "-" + std::to_string(::getpid()) + "-" + internal::random_hex(8);
+  const std::string id = internal::default_instance_id();
   return internal::valid_name(id) ? id : "host" + id;
 }
 
 Status check_texts(const ServiceOptions& options) {
   for (const auto& [name, text] : {std::pair{"address", &options.address}, std::pair{"version", &options.version},
                                    std::pair{"zone", &options.zone}})
-    if (!internal::valid_utf8(*text)) return bad(std::string(name) + ": not UTF-8");
+    if (!is_utf8(*text)) return bad(std::string(name) + ": not UTF-8");
   return {};
 }
 
@@ -69,7 +61,7 @@ std::size_t fixed_bytes_of(const ServiceOptions& options) {
 Status check_metadata(const std::map<std::string, std::string>& metadata, std::size_t fixed_bytes) {
   std::size_t bytes = fixed_bytes;
   for (const auto& [name, value] : metadata) {
-    if (!internal::valid_utf8(name) || !internal::valid_utf8(value)) return bad("metadata: not UTF-8");
+    if (!is_utf8(name) || !is_utf8(value)) return bad("metadata: not UTF-8");
     bytes += name.size() + value.size();
   }
   if (bytes > internal::kRecordBytesMax)

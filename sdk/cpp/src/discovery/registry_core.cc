@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/text.h"
 #include "discovery/record.h"
 #include "runtime/random.h"
 #include "runtime/thread.h"
@@ -270,12 +271,8 @@ void RegistryCore::check_health(const std::stop_token& stop) {
     } catch (...) {
       answer = Health::critical("the check threw");
     }
-    if (!valid_utf8(answer.reason)) answer.reason = "(the reason is not UTF-8)";
-    if (answer.reason.size() > kReasonBytesMax) {
-      std::size_t cut = kReasonBytesMax;
-      while ((static_cast<unsigned char>(answer.reason[cut]) & 0xC0) == 0x80) --cut;  // not inside a character
-      answer.reason.resize(cut);
-    }
+    if (!is_utf8(answer.reason)) answer.reason = "(the reason is not UTF-8)";
+    answer.reason.resize(truncate_utf8(answer.reason, kReasonBytesMax).size());
     lock.lock();
     checking_ = nullptr;
     due->check_at = after(due->check.every);

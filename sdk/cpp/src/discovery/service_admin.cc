@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "codec/json.h"
-#include "codec/key_space.h"
+#include "conclave/range_pager.h"
 #include "discovery/instance_table.h"
 #include "discovery/record.h"
 
@@ -21,16 +21,14 @@ using KeysByService = std::map<std::string, std::vector<KeyValue>>;
 // Reads the keys below `root + scope` at `revision`, which the first response sets if it is zero.
 Result<KeysByService> read_by_service(const Client& client, std::string_view root, const std::string& scope,
                                       Revision& revision, const CallOptions& call) {
-  RangeOptions page{.key = std::string(root) + scope, .limit = kServiceKeysPerPage, .call = call};
-  page.range_end = internal::prefix_end(page.key);
+  const std::string prefix = std::string(root) + scope;
+  RangePager pager(client,
+                   {.key = prefix, .prefix = true, .limit = kServiceKeysPerPage, .revision = revision, .call = call});
   KeysByService keys;
-  for (bool more = true; more;) {
-    page.revision = revision;
-    auto found = client.range(page);
+  while (!pager.done()) {
+    auto found = pager.next();
     if (!found) return fail(std::move(found.error()));
-    if (revision == Revision{}) revision = found->revision;
-    more = found->more && !found->kvs.empty();
-    if (more) page.key = found->kvs.back().key + '\0';
+    revision = found->revision;
     for (KeyValue& kv : found->kvs) {
       const std::size_t slash = kv.key.find('/', root.size());
       const std::string service = kv.key.substr(root.size(), slash - root.size());

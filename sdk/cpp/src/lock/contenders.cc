@@ -7,6 +7,8 @@
 #include <ctime>
 
 #include "codec/json.h"
+#include "conclave/text.h"
+#include "runtime/host.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -27,11 +29,7 @@ std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::s
   return Json::object().set("host", ascii).set("pid", pid).set("since_unix_ms", millis).dump();
 }
 
-std::string this_process_as_owner() {
-  std::array<char, 256> host{};
-  if (::gethostname(host.data(), host.size() - 1) != 0) host[0] = '\0';
-  return encode_owner(host.data(), ::getpid(), std::chrono::system_clock::now());
-}
+std::string this_process_as_owner() { return encode_owner(host_name(), ::getpid(), std::chrono::system_clock::now()); }
 
 Contender decode_contender(const KeyValue& kv) {
   Contender contender{.key = kv.key, .lease = kv.lease, .token = Token{number(kv.create_revision)}};
@@ -69,8 +67,7 @@ Error blocked_by_data_key(const std::string& name, const KeyValue& kv) {
 
 std::string quote_name(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
-  std::size_t size = std::min(text.size(), kQuotedNameMax);
-  while (size > 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;  // keeps UTF-8 sequences whole
+  const std::size_t size = truncate_utf8(text, kQuotedNameMax).size();
   std::string quoted = "\"";
   for (const char c : text.substr(0, size)) {
     const auto byte = static_cast<unsigned char>(c);

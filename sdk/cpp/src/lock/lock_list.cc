@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "codec/key_space.h"
+#include "conclave/range_pager.h"
 #include "lock/contenders.h"
 
 namespace conclave {
@@ -37,17 +37,11 @@ void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
 
 Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view prefix, const CallOptions& call) {
   QueuesByName queues;
-  RangeOptions page{.key = prefix.empty() ? std::string(1, '\0') : std::string(prefix),
-                    .range_end = internal::prefix_end(std::string(prefix)),
-                    .limit = kLockKeysPerPage,
-                    .call = call};
-  for (bool more = true; more;) {
-    auto found = client.range(page);
+  RangePager pager(client, {.key = std::string(prefix), .prefix = true, .limit = kLockKeysPerPage, .call = call});
+  while (!pager.done()) {
+    auto found = pager.next();
     if (!found) return fail(std::move(found.error()));
     for (const KeyValue& kv : found->kvs) add_lock_key(queues, kv);
-    more = found->more && !found->kvs.empty();
-    if (more) page.key = found->kvs.back().key + '\0';
-    if (page.revision == Revision{}) page.revision = found->revision;
   }
   std::vector<LockQueue> locks;
   for (auto& [lock, queue] : queues) {
@@ -57,7 +51,7 @@ Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view
     std::ranges::sort(contenders, {}, &Contender::token);
     std::size_t limit = 1;
     if (lock.second == LockKind::kSemaphore) {
-      auto stored = client.get(lock.first + "/limit", {.revision = page.revision, .call = call});
+      auto stored = client.get(lock.first + "/limit", {.revision = pager.revision(), .call = call});
       if (!stored) return fail(std::move(stored.error()));
       const std::string text = (*stored).value_or(KeyValue{}).value;
       std::from_chars(text.data(), text.data() + text.size(), limit);  // leaves it unchanged if there is no number
