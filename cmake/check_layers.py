@@ -145,7 +145,7 @@ def check(root):
                         match = pattern.search(line)
                         if match and not within(source, places):
                             found.append(f"{source}:{number}: {match.group(0).strip()} is for {', '.join(places)} alone "
-                                         "(take the time, the random numbers and the disk from the World)")
+                                         "(server code uses the World, and clients use the public SDK)")
     return found, files
 
 
@@ -167,6 +167,8 @@ def self_test():
         "server/wal/dice.cc": ("int operand(int);\nint a = operand(1);\nint b = rand();\n", 3, "rand("),
         "server/wal/wal_test.cc": ('#include "tests/sim/disk.h"\nvoid f() { usleep(1); }\n', None, None),
         "server/watch/hub_test.cc": ('#include "store/store.h"\n#include "apply/applier.h"\n', 2, "above or beside"),
+        "ctl/cli/private.cc": ("auto a = conclave::internal::parse_int(text);\n", 1, "::internal"),
+        "console/backend/private.cc": ("using namespace conclave;\ninternal::Access a;\n", 2, "internal::"),
         "server/store/store.h": ("", None, None),
         "tests/sim/disk.h": ("", None, None),
         "base/fine.h": ("inline auto f() { return std::chrono::system_clock::now(); }\n", None, None),

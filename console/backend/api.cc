@@ -15,10 +15,9 @@ constexpr int kBodyDepthMax = 8;
 
 // etcd reports the first three with the code of an invalid argument.
 bool needs_login(const conclave::Error& error) {
-  return error.message == "etcdserver: user name is empty" ||
-         error.message == "etcdserver: revision of auth store is old" ||
-         error.message.starts_with("etcdserver: authentication failed") ||
-         error.code == conclave::Code::kUnauthenticated;
+  const conclave::ErrorCause cause = error.detail.cause;
+  return cause == conclave::ErrorCause::kLoginRequired || cause == conclave::ErrorCause::kOutdatedToken ||
+         cause == conclave::ErrorCause::kLoginFailed || error.code == conclave::Code::kUnauthenticated;
 }
 
 HttpStatus status_of(const conclave::Error& error) {

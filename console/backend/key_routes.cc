@@ -43,7 +43,7 @@ Json get_key_history(const Call& call) {
   const auto ending = [&](const char* end) { return Json{{"versions", versions}, {"end", end}}; };
   for (std::size_t bytes = 0; versions.size() < kVersionsPerPage && bytes < kHistoryBytesPerPage;) {
     auto read = call.client.get(key, {.revision = conclave::Revision{before == 0 ? 0 : before - 1}});
-    if (!read && read.error().message.find("compacted") != std::string::npos) return ending("compacted");
+    if (!read && read.error().detail.cause == conclave::ErrorCause::kCompacted) return ending("compacted");
     const auto kv = std::move(read).or_throw();
     if (kv) versions.push_back(version_json(*kv));
     if (!kv || kv->version == 1) return ending("created");

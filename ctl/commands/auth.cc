@@ -12,9 +12,9 @@ namespace {
 void run_auth_enable(Context& context, const Arguments&) {
   const conclave::AuthAdmin admin(context.client());
   conclave::Status enabled = admin.enable();
-  if (!enabled && enabled.error().message == "etcdserver: root user does not have root role") {
+  if (!enabled && enabled.error().detail.cause == conclave::ErrorCause::kRootRoleMissing) {
     conclave::Status added = admin.add_role("root");
-    if (!added && added.error().message != "etcdserver: role name already exists") std::move(added).or_throw();
+    if (!added && added.error().detail.cause != conclave::ErrorCause::kRoleExists) std::move(added).or_throw();
     admin.grant_role("root", "root").or_throw();
     enabled = admin.enable();
   }

@@ -21,7 +21,7 @@ conclave::Result<EndpointHealth> check_endpoint_health(const conclave::Maintenan
   const auto started = std::chrono::steady_clock::now();
   const auto read = member.client().get("health");
   EndpointHealth health{.took = human_duration(std::chrono::steady_clock::now() - started)};
-  if (!read && read.error().message != "etcdserver: permission denied") {
+  if (!read && read.error().detail.cause != conclave::ErrorCause::kRoleLacksAccess) {
     health.error = read.error().message;
   } else if (const auto alarms = conclave::ClusterAdmin(member.client()).alarms(); !alarms) {
     health.error = "Unable to fetch the alarm list: " + alarms.error().message;

@@ -140,12 +140,6 @@ std::int64_t delete_batch_keys(const Arguments& arguments, const conclave::Op::D
   return keys;
 }
 
-// The second text is that of release 0.1.0.
-bool exceeds_one_revision(const conclave::Error& error) {
-  return error.message.starts_with("etcdserver: one request can change ") ||
-         error.message == "etcdserver: too many operations in txn request";
-}
-
 void run_del(Context& context, const Arguments& arguments) {
   const conclave::Op::Delete del = del_request(arguments);
   const std::int64_t batch_keys = delete_batch_keys(arguments, del);
@@ -157,7 +151,7 @@ void run_del(Context& context, const Arguments& arguments) {
   }
   if (batch_keys > 0) return show_kv_result(context, {delete_in_batches(client, del, batch_keys, context.stop())});
   auto deleted = client.del(del.key, del.options);
-  if (!deleted && exceeds_one_revision(deleted.error())) {
+  if (!deleted && deleted.error().detail.cause == conclave::ErrorCause::kTooManyChanges) {
     throw Failure(Exit::kError, deleted.error().message +
                                     ". Nothing was deleted; pass --batch-size 10000 to delete in several revisions");
   }

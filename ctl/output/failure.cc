@@ -7,7 +7,7 @@
 
 namespace ctl {
 
-constexpr std::string_view kNoSuchRoute = "Not Found";  // the HTTP status text; a missing key is no error
+using conclave::ErrorCause;
 
 Failure io_failure(const std::string& action) {
   const std::string cause = std::generic_category().message(errno);
@@ -15,7 +15,7 @@ Failure io_failure(const std::string& action) {
 }
 
 Exit exit_code(const conclave::Error& error) {
-  if (error.message == kNoSuchRoute) return Exit::kBadConnection;
+  if (error.detail.cause == ErrorCause::kNoSuchRoute) return Exit::kBadConnection;
   if (error.outcome == conclave::Outcome::kMayHaveHappened) return Exit::kMayHaveHappened;
   switch (error.code) {
     case conclave::Code::kUnavailable:
@@ -30,14 +30,16 @@ Exit exit_code(const conclave::Error& error) {
 
 std::string describe(const conclave::Error& error) {
   const Exit code = exit_code(error);
+  const conclave::ErrorDetail& detail = error.detail;
+  std::string text = error.message;
   // The retry budget matters to a program that keeps running. Here it would read like a limit of the server.
-  std::string text = error.message.substr(0, error.message.find(" (not retried: "));
+  if (!detail.retry_note.empty()) text = text.substr(0, text.find(detail.retry_note));
   if (!error.endpoint.empty() && (code == Exit::kBadConnection || code == Exit::kMayHaveHappened))
     text = error.endpoint + ": " + text;
   if (code == Exit::kMayHaveHappened) text += "; the change may have been applied, so check before repeating it";
-  if (error.message == kNoSuchRoute) text += "; this is not a client port, or the server lacks this call";
-  if (text.ends_with("user name is empty")) text += "; authentication is enabled, so log in with --user";
-  if (text.find("wrong version number") != std::string::npos) text += "; the port may not use TLS, so try http://";
+  if (detail.cause == ErrorCause::kNoSuchRoute) text += "; this is not a client port, or the server lacks this call";
+  if (detail.cause == ErrorCause::kLoginRequired) text += "; authentication is enabled, so log in with --user";
+  if (detail.cause == ErrorCause::kNotTls) text += "; the port may not use TLS, so try http://";
   return text;
 }
 

@@ -1,7 +1,6 @@
 #include "validation.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "conclave/document.h"
@@ -49,19 +48,13 @@ DocumentReader reader_for(std::string_view name) {
   return nullptr;
 }
 
-// The messages of readers and schemas begin with "line 3: " or "line 3, column 7: " if the position is known.
-ConfigProblem problem_from(std::string name, std::string_view message) {
-  constexpr std::string_view kLine = "line ";
-  ConfigProblem problem{.name = std::move(name), .message = std::string(message)};
-  if (problem.name.empty() || !message.starts_with(kLine)) return problem;
-  int line = 0;
-  const char* const end = message.data() + message.size();
-  const std::string_view rest(std::from_chars(message.data() + kLine.size(), end, line).ptr, end);
-  if (line > 0 && (rest.starts_with(": ") || rest.starts_with(", "))) {
-    problem.line = line;
-    problem.message = rest.substr(2);
-  }
-  return problem;
+ConfigProblem problem_from(std::string name, const Error& error) {
+  const std::uint32_t line = error.detail.line;
+  if (line == 0) return {.name = std::move(name), .message = error.message};
+  // Drops "line 3: ", or "line 3, " before a column.
+  return {.name = std::move(name),
+          .line = static_cast<int>(line),
+          .message = error.message.substr(config::line_prefix(line).size())};
 }
 
 std::optional<std::string> name_problem(const std::string& name) {
@@ -104,7 +97,7 @@ std::optional<ConfigProblem> find_violation(const std::string& prefix, const Val
   }
   const Status checked = set ? parsed->check(*set) : Status(fail(set.error()));
   if (checked) return std::nullopt;
-  return problem_from(schema.document, checked.error().message);
+  return problem_from(schema.document, checked.error());
 }
 
 std::vector<ConfigProblem> find_problems(const std::string& prefix, const Values& values,
@@ -115,7 +108,7 @@ std::vector<ConfigProblem> find_problems(const std::string& prefix, const Values
     if (auto problem = name_problem(name)) {
       problems.push_back({.name = name, .message = std::move(*problem)});
     } else if (const DocumentReader read = reader_for(name)) {
-      if (const auto set = read(value, {}, {}); !set) problems.push_back(problem_from(name, set.error().message));
+      if (const auto set = read(value, {}, {}); !set) problems.push_back(problem_from(name, set.error()));
     }
   }
   if (!schema || std::ranges::count(problems, schema->document, &ConfigProblem::name) != 0) return problems;

@@ -62,7 +62,7 @@ Status Checker::check(const Value& document) {
   if (pattern_failure_) return fail(Code::kInvalidArgument, *pattern_failure_);
   if (spent_ > kWorkMax)
     return fail(Code::kInvalidArgument, "the schema recurses infinitely or exceeds the validation work limit");
-  if (fault) return fail(Code::kInvalidArgument, config::line_prefix(fault->line) + fault->message);
+  if (fault) return config::error_at({.line = fault->line}, fault->message);
   return {};
 }
 

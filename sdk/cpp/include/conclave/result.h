@@ -2,11 +2,13 @@
 // `or_throw()` turns it into a value or an exception for those who prefer that. The library itself never throws.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <exception>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <tuple>
 #include <utility>
 
 #include "conclave/language.h"
@@ -41,12 +43,50 @@ enum class Outcome : std::uint8_t {
   kNeverWorks,       // not as sent: the arguments or the permission are wrong
 };
 
+// Distinguishes errors that share a Code. Later versions may add values.
+enum class ErrorCause : std::uint8_t {
+  kOther,
+  kMemberCannotServe,  // it has no leader, is overloaded, is a learner or lacks the capability
+  kQuorumAtRisk,       // a membership change was refused
+  kCompacted,
+  kTooManyChanges,  // in one request
+  kLeaseExists,
+  kLeaseNotFound,
+  kAuthDisabled,
+  kLoginRequired,
+  kLoginFailed,
+  kInvalidToken,
+  kOutdatedToken,    // users or roles changed after the login
+  kRoleLacksAccess,  // kPermissionDenied from a member, not from a proxy
+  kRootRoleMissing,
+  kRoleExists,
+  kNoSuchRoute,  // the port does not serve this call
+  kNotTls,       // an https endpoint responded without TLS
+};
+
+// What a program would otherwise have to parse out of the message.
+struct ErrorDetail {
+  ErrorCause cause = ErrorCause::kOther;
+  int http_status = 0;               // of a response that is not in etcd's format, such as a proxy's
+  std::uint32_t line = 0;            // set by the document readers and Schema::check, if it is known
+  std::string_view retry_note = {};  // if the retry budget was exhausted, the part of the message that says so
+};
+
 struct Error {
   Code code = Code::kUnknown;
   Outcome outcome = Outcome::kNothingHappened;
   std::string message = {};   // the server's text where it gave one
   std::string endpoint = {};  // which member said so; empty if none did
-  friend bool operator==(const Error&, const Error&) = default;
+  ErrorDetail detail = {};
+
+  // Comparisons and structured bindings cover the first four fields.
+  friend bool operator==(const Error& a, const Error& b) noexcept {
+    return a.code == b.code && a.outcome == b.outcome && a.message == b.message && a.endpoint == b.endpoint;
+  }
+  template <std::size_t Index>
+  friend auto& get(std::convertible_to<Error> auto&& error) noexcept {
+    return std::get<Index>(std::tie(error.code, error.outcome, error.message, error.endpoint));
+  }
 };
 
 std::string_view to_string(Code code) noexcept;        // "unavailable"
@@ -128,3 +168,9 @@ using Status = Result<void>;
 
 }  // namespace v1
 }  // namespace conclave
+
+template <>
+struct std::tuple_size<conclave::Error> : std::integral_constant<std::size_t, 4> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, conclave::Error>
+    : std::tuple_element<Index, std::tuple<conclave::Code, conclave::Outcome, std::string, std::string>> {};

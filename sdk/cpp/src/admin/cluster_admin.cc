@@ -45,8 +45,7 @@ Result<internal::Reply> change_members(const Client& client, const char* path, R
   if (reply) return reply;
   // These checks precede the proposal, but come with codes that would leave the outcome open.
   Error& error = reply.error();
-  if (error.message == "etcdserver: unhealthy cluster" ||
-      error.message == "etcdserver: re-configuration failed due to not enough started members") {
+  if (error.detail.cause == ErrorCause::kQuorumAtRisk) {
     error.code = Code::kFailedPrecondition;
     error.outcome = Outcome::kNothingHappened;
   }

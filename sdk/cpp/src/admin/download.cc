@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "codec/codec.h"
 #include "http/transport.h"
 #include "runtime/guarded.h"
 
@@ -65,9 +66,7 @@ void Download::stream(const char* path) {
 }
 
 Result<Download::Part> Download::next(TimePoint deadline, const std::stop_token& stop) {
-  const auto failure = [endpoint = core_.endpoints().url(0)](Code code, std::string message) {
-    return fail(Error{.code = code, .message = std::move(message), .endpoint = endpoint});
-  };
+  const std::string endpoint = core_.endpoints().url(0);
   Inbox& inbox = *inbox_;
   const std::stop_callback on_stop(stop, [&inbox] { inbox.wake(); });
   Part part;
@@ -77,10 +76,12 @@ Result<Download::Part> Download::next(TimePoint deadline, const std::stop_token&
       if (core_.closed()) return fail(core_.why_closed());
       if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
       const auto left = deadline - BootClock::now();
-      if (left.count() <= 0) return failure(Code::kDeadlineExceeded, "timed out waiting for a response");
+      if (left.count() <= 0)
+        return fail(
+            {.code = Code::kDeadlineExceeded, .message = "timed out waiting for a response", .endpoint = endpoint});
       if (!inbox.bytes.empty()) break;
       if (auto& end = inbox.end) {
-        if (!end->failure.empty()) return failure(Code::kUnavailable, end->failure);
+        if (!end->failure.empty()) return fail(transport_error(end->failure, endpoint));
         return Part{.bytes = std::move(end->body), .status = end->status};
       }
       inbox.changed.wait_for(inbox.mutex, std::min<std::chrono::nanoseconds>(left, kDownloadWaitMax));

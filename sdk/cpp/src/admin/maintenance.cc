@@ -65,7 +65,7 @@ Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& 
   internal::Core& core = internal::Access::core(client_);
   const Json body = Json::object().set("revision", internal::int64(number(revision)));
   const auto reply = core.call("/v3/maintenance/hashkv", body, internal::Effect::kNone, call);
-  if (!reply && reply.error().message.starts_with("HTTP status 404 "))
+  if (!reply && reply.error().detail.http_status == 404)
     return fail(Code::kUnimplemented, "the server has no /v3/maintenance/hashkv; etcd 3.4 offers it only over gRPC");
   if (!reply) return fail(reply.error());
   return KeyValueHash{.header = internal::decode_header(reply->json),

@@ -13,7 +13,6 @@ namespace {
 // A call that is refused for its token is repeated with a new one. A watch would end for good, and be told no more than
 // that it has no permission: so its token is tried first, by a small read, unless it is as new as this.
 constexpr std::chrono::seconds kSureFor{1};
-constexpr const char* kNoAuthentication = "etcdserver: authentication is not enabled";
 constexpr int kHttpBadRequest = 400;
 
 // What a request is told that could not get a token: the server's own words, or that nobody could be asked.
@@ -26,8 +25,9 @@ HttpReply refusal(const Error& error) {
 }  // namespace
 
 bool Login::concerns(const Error& error) {
-  return error.message == "etcdserver: invalid auth token" || error.message == "etcdserver: user name is empty" ||
-         error.message == "etcdserver: revision of auth store is old";
+  const ErrorCause cause = error.detail.cause;
+  return cause == ErrorCause::kInvalidToken || cause == ErrorCause::kLoginRequired ||
+         cause == ErrorCause::kOutdatedToken;
 }
 
 void Login::get(const std::string& path, bool lasting, Then then) {
@@ -90,7 +90,7 @@ void Login::ask(const std::string& password) {
 }
 
 void Login::on_answer(Result<Reply> reply) {
-  const bool unwanted = !reply && reply.error().message == kNoAuthentication;
+  const bool unwanted = !reply && reply.error().detail.cause == ErrorCause::kAuthDisabled;
   Answer answer;
   std::string failure;
   if (reply) {

@@ -27,7 +27,8 @@ Error proxy_error(int status, std::string_view body) {
   return {.code = code,
           .outcome = usual_outcome(code),
           .message = "HTTP status " + std::to_string(status) + " without an etcd response, probably from a proxy: \"" +
-                     printable_excerpt(body) + '"'};
+                     printable_excerpt(body) + '"',
+          .detail = {.http_status = status}};
 }
 
 std::string printable_excerpt(std::string_view text) {

@@ -16,12 +16,6 @@ constexpr std::chrono::milliseconds kTooLate{5};         // less than this left:
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::string_view kVersionPath = "/v3/";        // all paths begin with it
 
-// Texts with which etcd refuses before it proposes anything.
-bool refused_before_proposal(const Error& error) {
-  return error.message == "etcdserver: no leader" || error.message == "etcdserver: too many requests" ||
-         error.message == "etcdserver: not capable" || error.message == "etcdserver: rpc not supported for learner";
-}
-
 bool is_success(const Json& response, const Request& request) {
   if (has_header(response)) return !decode_error(response);
   return request.headerless_field != nullptr && response.is_object() &&
@@ -92,10 +86,8 @@ void Call::wait_on(int attempt) {
 Call::Failure Call::classify(const HttpReply& reply) const {
   const std::string endpoint = core_->endpoints().url(endpoint_);
   Failure failure;
-  failure.error.endpoint = endpoint;
   if (reply.status == 0 || !reply.failure.empty()) {
-    failure.error.code = Code::kUnavailable;
-    failure.error.message = reply.failure;
+    failure.error = transport_error(reply.failure, endpoint);
     failure.repeat = true;
     failure.bad_member = true;
     failure.may_have_happened = reply.sent;
@@ -120,7 +112,7 @@ Call::Failure Call::classify(const HttpReply& reply) const {
   failure.error.endpoint = endpoint;
   failure.inconclusive = !reply.sent;  // the error of a failed login
   failure.unknown = core_->login() != nullptr && Login::concerns(failure.error);
-  const bool refused = refused_before_proposal(failure.error);
+  const bool refused = failure.error.detail.cause == ErrorCause::kMemberCannotServe;  // before any proposal
   const bool transient = failure.error.code == Code::kUnavailable || failure.error.code == Code::kDeadlineExceeded;
   failure.repeat = refused || transient;
   failure.bad_member = transient;
@@ -177,7 +169,8 @@ void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
   // the middle of many calls must not cost those that others can answer.
   const bool free = failure.unsent || (failure.dead && core_->endpoints().any_untried(tried_));
   if (request_.budgeted && !free && !core_->budget().take(now)) {
-    failure.error.message += " (not retried: too many retries in this minute)";
+    failure.error.detail.retry_note = " (not retried: too many retries in this minute)";
+    failure.error.message += failure.error.detail.retry_note;
     return finish(lock, fail(std::move(failure.error)));
   }
   ++attempt_;

@@ -158,16 +158,6 @@ std::vector<std::string> decode_texts(const Json& array) {
   return texts;
 }
 
-std::optional<Error> decode_error(const Json& answer) {
-  constexpr std::int64_t kLastCode = 16;
-  const Json& error = answer["error"].is_object() ? answer["error"] : answer;
-  const std::int64_t code = error["code"].integer();
-  if (code < 1 || code > kLastCode || !error["message"].is_string()) return std::nullopt;
-  Error result{.code = static_cast<Code>(code), .message = error["message"].text()};
-  result.outcome = result.code == Code::kNotFound ? Outcome::kNeverWorks : usual_outcome(result.code);
-  return result;
-}
-
 namespace {
 const Json& header(const Json& answer) {
   const Json& message = answer.has("result") ? answer["result"] : answer;

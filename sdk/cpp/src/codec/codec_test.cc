@@ -7,6 +7,17 @@ namespace {
 
 const std::string kNul(1, '\0');
 
+TEST(Codec, ClassifiesErrorTexts) {
+  const auto cause = [](const std::string& text) {
+    return decode_error(Json::object().set("code", 3).set("message", text))->detail.cause;
+  };
+  EXPECT_EQ(cause("Not Found"), ErrorCause::kNoSuchRoute);
+  EXPECT_EQ(cause("etcdserver: mvcc: required revision has been compacted"), ErrorCause::kCompacted);
+  EXPECT_EQ(cause("etcdserver: mvcc: required revision is a future revision"), ErrorCause::kOther);
+  EXPECT_EQ(decode_cancel_reason("rpc error: code = X desc = etcdserver: user name is empty").detail.cause,
+            ErrorCause::kLoginRequired);
+}
+
 TEST(KeySpace, WritesRangesAsTheServerWantsThem) {
   const KeySpace keys("t/");
   EXPECT_EQ(keys.range("a", false, "")->key, "t/a");

@@ -196,7 +196,7 @@ Result<Json> Json::parse(std::string_view text) {
     if (auto json = JsonBuilder(false, skeleton.strings).parse(skeleton.text)) return json;
   }
   auto json = JsonBuilder(false).parse(text);
-  if (json || json.error().message.find("UTF-8") == std::string::npos) return json;
+  if (json || is_utf8(text)) return json;
   return JsonBuilder(true).parse(mask_high_bytes(text));
 }
 

@@ -61,11 +61,13 @@ Position PositionFinder::at(std::size_t offset) {
 }
 
 tl::unexpected<Error> error_at(Position position, std::string_view problem) {
-  std::string message;
-  if (position.line != 0) {
+  std::string message = line_prefix(position.line);
+  if (position.line != 0 && position.column != 0) {
     message = "line " + std::to_string(position.line) + ", column " + std::to_string(position.column) + ": ";
   }
-  return fail(Code::kInvalidArgument, message.append(problem));
+  auto error = fail(Code::kInvalidArgument, message.append(problem));
+  error.value().detail.line = position.line;
+  return error;
 }
 
 std::string line_prefix(std::uint32_t line) { return line == 0 ? "" : "line " + std::to_string(line) + ": "; }

@@ -116,7 +116,7 @@ std::shared_ptr<ListWatch> DiscoveryCore::watch_records() {
     const auto self = weak.lock();
     if (!self) return;
     Lock lock(self->mutex_);
-    self->trouble_ = error.message;
+    self->trouble_ = error;
   };
   return std::make_shared<ListWatch>(core_, service_prefix(options_.service), std::move(hooks));
 }
@@ -277,8 +277,10 @@ Status DiscoveryCore::wait_ready(const CallOptions& call) {
   if (list_->source != ViewSource::kNone) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, options_.service + ": the instance list is not loaded yet: " +
-                                           (trouble_.empty() ? "no member has responded" : trouble_) + copy_trouble_);
+  return fail(
+      {.code = Code::kDeadlineExceeded,
+       .message = options_.service + ": the instance list is not loaded yet: " + trouble_.message + copy_trouble_,
+       .detail = trouble_.detail});
 }
 
 std::shared_ptr<const InstanceList> DiscoveryCore::snapshot() const {

@@ -62,7 +62,7 @@ class DiscoveryCore : public std::enable_shared_from_this<DiscoveryCore> {
   std::shared_ptr<const InstanceList> list_ = std::make_shared<const InstanceList>();
   std::shared_ptr<const InstanceList> unfiltered_ = list_;  // the cache file does not depend on the filter
   std::uint64_t resets_ = 0;
-  std::string trouble_;
+  Error trouble_{.message = "no member has responded"};
   std::string copy_trouble_;
   std::shared_ptr<void> from_disk_;  // held while the list is a copy from disk
   std::optional<Error> closed_;

@@ -11,7 +11,6 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr const char* kLeaseNotFound = "etcdserver: requested lease not found";
 constexpr std::chrono::seconds kFarewellCall{2};
 constexpr std::size_t kMarksOfATxn = 100;          // etcd allows 128 operations
 constexpr std::chrono::seconds kSecondPass{1};     // after a removal that an unanswered put may follow
@@ -150,7 +149,7 @@ Result<TxnResult> RegistryCore::commit(Lock& lock, const Txn& txn, const std::st
 }
 
 void RegistryCore::failed(RegistrationCore& registration, const Error& error) {
-  if (error.code == Code::kNotFound || error.message == kLeaseNotFound) {
+  if (error.code == Code::kNotFound || error.detail.cause == ErrorCause::kLeaseNotFound) {
     lease_lost_ = true;
     return;
   }

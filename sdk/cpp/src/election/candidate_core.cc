@@ -1,5 +1,6 @@
 #include "election/candidate_core.h"
 
+#include <optional>
 #include <utility>
 
 #include "lock/claim.h"
@@ -155,16 +156,17 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
     ownership_ = ownership;
     set_state(lock, CandidateState::kLeading, "elected, token " + std::to_string(number(mine.token())));
   }
-  std::string why = "`lead` returned";
+  std::optional<std::string> thrown;
   try {
     const AnyStop either{stop, ownership->lost()};
     options_.lead(mine, either.token());
   } catch (const std::exception& e) {
-    why = std::string("`lead` threw: ") + e.what();
+    thrown = std::string("`lead` threw: ") + e.what();
   } catch (...) {
-    why = "`lead` threw";
+    thrown = "`lead` threw";
   }
-  if (why.starts_with("`lead` threw")) core_->log(LogLevel::kWarning, "election " + options_.election + ": " + why);
+  std::string why = thrown.value_or("`lead` returned");
+  if (thrown) core_->log(LogLevel::kWarning, "election " + options_.election + ": " + why);
   if (stop.stop_requested()) return;
   if (ownership->lost().stop_requested() || !session_->held()) why = "leadership was lost: " + ownership->why();
   Lock lock(mutex_);

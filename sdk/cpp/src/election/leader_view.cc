@@ -63,7 +63,7 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
   std::shared_ptr<const LeaderSnapshot> told_;
   std::uint64_t resets_ = 0;
   std::string named_;  // the key below this name that was logged last
-  std::string trouble_;
+  std::optional<Error> trouble_;
   std::optional<Error> closed_;
   bool telling_ = false;  // a callback waits, and will see the newest
 };
@@ -114,7 +114,7 @@ void LeaderCore::on_batch(const WatchBatch& batch) {
 
 void LeaderCore::on_trouble(const Error& error) {
   std::scoped_lock lock(mutex_);
-  trouble_ = to_string(error);
+  trouble_ = error;
 }
 
 void LeaderCore::put(const KeyValue& kv) {
@@ -181,8 +181,10 @@ Status LeaderCore::wait_ready(const CallOptions& call) {
   if (number(now_->revision) != 0) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, options_.election + ": the leader is not known yet" +
-                                           (trouble_.empty() ? std::string() : ": " + trouble_));
+  return fail(
+      {.code = Code::kDeadlineExceeded,
+       .message = options_.election + ": the leader is not known yet" + (trouble_ ? ": " + to_string(*trouble_) : ""),
+       .detail = trouble_.value_or(Error{}).detail});
 }
 
 }  // namespace internal

@@ -14,6 +14,16 @@ namespace {
 Result<std::unique_ptr<int>> seven() { return std::make_unique<int>(7); }
 Result<std::unique_ptr<int>> nothing() { return fail(Code::kUnavailable, "no member answers"); }
 
+TEST(Result, ErrorInitializesComparesAndDestructuresWithFourFields) {
+  const Error plain{Code::kAborted, Outcome::kNeverWorks, "text", "url"};
+  const auto& [code, outcome, message, endpoint] = plain;
+  EXPECT_EQ(&message, &plain.message);
+  EXPECT_EQ(plain, (Error{code, outcome, message, endpoint, {.cause = ErrorCause::kCompacted}}));
+  auto [own_code, own_outcome, own_message, own_endpoint] = plain;
+  own_endpoint += "2";
+  EXPECT_NE(plain, (Error{own_code, own_outcome, own_message, own_endpoint}));
+}
+
 TEST(Result, HandsOutMoveOnlyValues) {
   const auto value = seven().or_throw();
   EXPECT_EQ(*value, 7);

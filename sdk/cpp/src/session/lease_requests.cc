@@ -9,7 +9,6 @@
 namespace conclave::inline v1::internal {
 
 namespace {
-constexpr const char* kLeaseExists = "etcdserver: lease already exists";
 constexpr std::chrono::milliseconds kLeaseAttemptMin{300};
 constexpr std::chrono::seconds kRevokeMin{10};
 constexpr std::chrono::seconds kRevokeTtlMax{86400};  // a longer TTL does not prolong the retries
@@ -35,7 +34,7 @@ Result<GrantedLease> request_grant(Core& core, std::chrono::seconds ttl, TimePoi
   auto reply = send(path::kLeaseGrant, grant_body(lease, ttl));
   const bool may_exist = reply || reply.error().outcome == Outcome::kMayHaveHappened;
   std::int64_t granted = reply ? reply->json["TTL"].integer() : 0;
-  if (!reply && may_exist && reply.error().message == kLeaseExists) {
+  if (!reply && may_exist && reply.error().detail.cause == ErrorCause::kLeaseExists) {
     reply = send(path::kLeaseKeepAlive, lease_body(lease));
     granted = reply ? reply->json["result"]["TTL"].integer() : 0;
   }

@@ -33,7 +33,9 @@ Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condit
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   lock.unlock();  // the hub's mutex comes before a watch's
   const std::string cause = hub.last_failure();
-  return fail(Code::kDeadlineExceeded, cause.empty() ? "timed out waiting for watch events" : "timed out: " + cause);
+  if (cause.empty()) return fail(Code::kDeadlineExceeded, "timed out waiting for watch events");
+  return fail(
+      {.code = Code::kDeadlineExceeded, .message = "timed out: " + cause, .detail = transport_error(cause, {}).detail});
 }
 
 }  // namespace

@@ -17,19 +17,6 @@ bool permanent(Code code) {
   return usual_outcome(code) == Outcome::kNeverWorks || code == Code::kNotFound || code == Code::kFailedPrecondition;
 }
 
-// A refusal reads "rpc error: code = PermissionDenied desc = etcdserver: permission denied", or has only the last part.
-Error cancel_error(const Json& result) {
-  constexpr std::string_view kDescription = " desc = ";
-  Error error{
-      .code = Code::kInvalidArgument, .outcome = Outcome::kNeverWorks, .message = result["cancel_reason"].text()};
-  if (const auto at = error.message.find(kDescription);
-      error.message.starts_with("rpc error: ") && at != std::string::npos)
-    error.message.erase(0, at + kDescription.size());
-  if (error.message == "etcdserver: permission denied") error.code = Code::kPermissionDenied;
-  if (error.message == "etcdserver: invalid auth token") error.code = Code::kUnauthenticated;
-  return error;
-}
-
 }  // namespace
 
 void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
@@ -122,7 +109,7 @@ bool WatchHub::on_created(Carrier& carrier, const Json& result) {
   if (!core_.endpoints().belongs(carrier.endpoint, header_cluster(result)))
     return unusable(carrier, {.cause = "reached a member of another cluster"});
   core_.endpoints().good(carrier.endpoint);
-  if (const Error refusal = cancel_error(result); needs_login(refusal))
+  if (const Error refusal = decode_cancel_reason(result["cancel_reason"].text()); needs_login(refusal))
     return reopen_with_valid_token(carrier, refusal);
   const Revision revision = header_revision(result);
   core_.history().heard(revision, carrier.known, false);
@@ -159,7 +146,7 @@ bool WatchHub::on_cancelled(Carrier& carrier, const Json& result) {
     watch->on_compacted(carrier.id, compacted);
     return true;
   }
-  Error error = cancel_error(result);
+  Error error = decode_cancel_reason(result["cancel_reason"].text());
   if (!result["created"].boolean()) {
     // A new login may restore access, for example after authentication was enabled. If not, the new stream refuses.
     if (error.code == Code::kPermissionDenied || Login::concerns(error)) return reopen_with_valid_token(carrier, error);
