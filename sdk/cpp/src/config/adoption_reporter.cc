@@ -6,7 +6,6 @@
 #include "codec/codec.h"
 #include "config/text.h"
 #include "runtime/random.h"
-#include "session/lease_requests.h"
 
 namespace conclave::inline v1::internal {
 
@@ -16,8 +15,10 @@ AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string
       keys_(prefix),
       name_("configuration " + config::quote(prefix)),
       given_id_(std::move(id)),
-      ttl_(ttl),
       on_change_(std::move(on_change)),
+      opener_(std::make_shared<SessionOpener>(
+          core_, *this,
+          SessionOpener::Options{.ttl = ttl, .urgent = true, .refused_backoff = Backoff(kRefusedPauseMax)})),
       id_(given_id_) {}
 
 Loop::Task AdoptionReporter::task(void (AdoptionReporter::*method)()) {
@@ -37,6 +38,7 @@ void AdoptionReporter::set(std::optional<std::string> record) {
 }
 
 void AdoptionReporter::end() {
+  opener_->end();
   const MutexGuard lock(mutex_);
   ended_ = true;
   drop_session("the reloader was closed");
@@ -75,36 +77,26 @@ void AdoptionReporter::advance_locked() {
     drop_session("no keepalive was acknowledged within its TTL");
     return pause(backoff_.next());
   }
-  if (!session_) return grant();
+  if (!session_) return opener_->open();
   check_foreign_changes();
   if (stored_ != record) write(record);
 }
 
-// Each attempt uses a new ID. A lease whose response was lost has no keys and expires by itself.
-void AdoptionReporter::grant() {
-  busy_ = true;
-  const LeaseId lease = random_lease_id();
-  Request request = lease_request(path::kLeaseGrant, lease, ttl_, after(core_->call_timeout()));
-  request.body = grant_body(lease, ttl_).dump();
-  core_->start(std::move(request), [self = shared_from_this(), lease](Result<Reply> reply) {
-    self->core_->loop().post([self, lease, reply = std::move(reply)] { self->on_granted(lease, reply); });
-  });
+bool AdoptionReporter::needs_session() {
+  const MutexGuard lock(mutex_);
+  return wanted_ && !session_;
 }
 
-void AdoptionReporter::on_granted(LeaseId lease, const Result<Reply>& reply) {
+void AdoptionReporter::on_session(std::shared_ptr<SessionCore> session) {
   const MutexGuard lock(mutex_);
-  busy_ = false;
-  if (!reply) return retry_after(reply.error());
-  const std::chrono::seconds ttl(reply->json["TTL"].integer());
-  if (ttl.count() <= 0) return retry_after({.code = Code::kUnavailable, .message = "the server granted no TTL"});
-  if (ended_ || !wanted_) return revoke_lease_in_background(*core_, lease, ttl);
-  session_ = std::make_shared<SessionCore>(
-      core_, GrantedLease{{lease, ttl}, reply->sent_at},
-      [loop = &core_->loop(), next = task(&AdoptionReporter::advance)](SessionState state, const std::string&) {
-        if (state == SessionState::kLost) loop->post(next);
-      });
-  session_->start();
+  session_ = std::move(session);
+  if (!wanted_) drop_session("the release data is not readable");
   advance_locked();
+}
+
+void AdoptionReporter::on_grant_failed(const Error& error) {
+  const MutexGuard lock(mutex_);
+  note_failure(error);
 }
 
 void AdoptionReporter::write(const std::string& record) {
@@ -135,7 +127,10 @@ void AdoptionReporter::on_written(LeaseId lease, const std::string& record, std:
     drop_session("the server reports that the lease is gone");
     return pause(backoff_.next());
   }
-  if (!reply) return retry_after(reply.error());
+  if (!reply) {
+    note_failure(reply.error());
+    return pause((usual_outcome(reply.error().code) == Outcome::kNeverWorks ? refused_backoff_ : backoff_).next());
+  }
   stored_ = record;
   stored_at_ = header_revision(reply->json);
   backoff_.reset();
@@ -175,7 +170,7 @@ void AdoptionReporter::change_id() {
   become(Standing::kInterrupted);
 }
 
-void AdoptionReporter::retry_after(const Error& error) {
+void AdoptionReporter::note_failure(const Error& error) {
   if (ended_ || core_->closed()) return;
   const bool refused = usual_outcome(error.code) == Outcome::kNeverWorks;
   if (!std::exchange(warned_, true) || (refused && standing_ != Standing::kRefused)) {
@@ -187,7 +182,6 @@ void AdoptionReporter::retry_after(const Error& error) {
   }
   if (refused && stored_at_ != Revision{}) drop_session("the report can no longer be updated");
   if (standing_ != Standing::kRefused) become(refused ? Standing::kRefused : Standing::kInterrupted);
-  pause((refused ? refused_backoff_ : backoff_).next());
 }
 
 void AdoptionReporter::pause(std::chrono::milliseconds delay) {

@@ -15,11 +15,11 @@
 #include "config/release_layout.h"
 #include "config/scoped_watch.h"
 #include "runtime/guarded.h"
-#include "session/session_core.h"
+#include "session/session_opener.h"
 
 namespace conclave::inline v1::internal {
 
-class AdoptionReporter : public std::enable_shared_from_this<AdoptionReporter> {
+class AdoptionReporter final : public SessionOwner, public std::enable_shared_from_this<AdoptionReporter> {
  public:
   enum class Standing : std::uint8_t {
     kUntried,
@@ -41,16 +41,20 @@ class AdoptionReporter : public std::enable_shared_from_this<AdoptionReporter> {
   std::string id() const;  // in a forked child, the ID given to the constructor
 
  private:
+  static constexpr std::chrono::seconds kRefusedPauseMax{10};  // the server audits each refusal
+
   Loop::Task task(void (AdoptionReporter::*method)());
   void advance();
   void advance_locked() CONCLAVE_REQUIRES(mutex_);
-  void grant() CONCLAVE_REQUIRES(mutex_);
-  void on_granted(LeaseId lease, const Result<Reply>& reply);
+  bool needs_session() override;
+  void on_session(std::shared_ptr<SessionCore> session) override;
+  void on_grant_failed(const Error& error) override;
+  void on_session_lost(LeaseId /*lease*/) override { advance(); }
   void write(const std::string& record) CONCLAVE_REQUIRES(mutex_);
   void on_written(LeaseId lease, const std::string& record, std::uint64_t epoch, const Result<Reply>& reply);
   void check_foreign_changes() CONCLAVE_REQUIRES(mutex_);
   void change_id() CONCLAVE_REQUIRES(mutex_);
-  void retry_after(const Error& error) CONCLAVE_REQUIRES(mutex_);
+  void note_failure(const Error& error) CONCLAVE_REQUIRES(mutex_);
   void pause(std::chrono::milliseconds delay) CONCLAVE_REQUIRES(mutex_);
   void resume();
   void drop_session(const std::string& why) CONCLAVE_REQUIRES(mutex_);
@@ -60,15 +64,15 @@ class AdoptionReporter : public std::enable_shared_from_this<AdoptionReporter> {
   const releases::Keys keys_;
   const std::string name_;  // for the log
   const std::string given_id_;
-  const std::chrono::seconds ttl_;
   const Loop::Task on_change_;
+  const std::shared_ptr<SessionOpener> opener_;
 
   mutable AnnotatedMutex mutex_;
   std::condition_variable_any progress_;
   std::string id_ CONCLAVE_GUARDED_BY(mutex_);
   Standing standing_ CONCLAVE_GUARDED_BY(mutex_) = Standing::kUntried;
   bool ended_ CONCLAVE_GUARDED_BY(mutex_) = false;
-  bool busy_ CONCLAVE_GUARDED_BY(mutex_) = false;  // with a request or a pause
+  bool busy_ CONCLAVE_GUARDED_BY(mutex_) = false;  // with a write or a pause
   bool warned_ CONCLAVE_GUARDED_BY(mutex_) = false;
   std::optional<std::string> wanted_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<std::string> stored_ CONCLAVE_GUARDED_BY(mutex_);
@@ -77,7 +81,7 @@ class AdoptionReporter : public std::enable_shared_from_this<AdoptionReporter> {
   LeaseId former_lease_ CONCLAVE_GUARDED_BY(mutex_){};
   std::optional<ScopedWatch> watch_ CONCLAVE_GUARDED_BY(mutex_);  // of the report's key
   Backoff backoff_ CONCLAVE_GUARDED_BY(mutex_);
-  Backoff refused_backoff_ CONCLAVE_GUARDED_BY(mutex_){std::chrono::seconds(10)};  // the server audits each refusal
+  Backoff refused_backoff_ CONCLAVE_GUARDED_BY(mutex_){kRefusedPauseMax};
 };
 
 }  // namespace conclave::inline v1::internal

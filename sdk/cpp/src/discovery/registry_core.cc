@@ -29,7 +29,9 @@ RegistrationCore::RegistrationCore(ServiceOptions options, Instance instance, st
   if (!health_known) why = "waiting for the result of the first health check";
 }
 
-RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl) : core_(std::move(core)), ttl_(ttl) {}
+RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl)
+    : core_(std::move(core)),
+      opener_(std::make_shared<SessionOpener>(core_, *this, SessionOpener::Options{.ttl = ttl})) {}
 
 void RegistryCore::start() {
   worker_ = start_thread("conclave-reg", [self = shared_from_this(), stop = stop_.get_token()] { self->work(stop); });
@@ -43,10 +45,10 @@ void RegistryCore::end(const std::string& why) {
     if (ended_) return;
     ended_ = true;
   }
+  opener_->end();
   stop_.request_stop();
   join_or_detach(worker_);
   join_or_detach(health_);
-  on_lost_.reset();
   {
     Lock lock(mutex_);
     session = leaving_ = std::move(session_);

@@ -1,6 +1,6 @@
 // Declared registrations, and the thread that makes the cluster agree with them.
 //
-// The worker thread has all the calls: it holds one lease (a session that is replaced whenever it is lost) and brings
+// The worker thread has all calls on keys: it uses one lease (a session that is replaced when it is lost) and brings
 // one registration after the other to what is wanted. It never assumes: after anything uncertain it reads the key
 // again. The health thread, started with the first check, runs the user's checks and nothing else, so that a check that
 // hangs delays no lease.
@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -20,7 +19,7 @@
 #include "conclave/discovery.h"
 #include "conclave/registry.h"
 #include "discovery/health_filter.h"
-#include "session/session_core.h"
+#include "session/session_opener.h"
 #include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
@@ -65,7 +64,7 @@ struct RegistrationCore {
 
 using RegistrationPtr = std::shared_ptr<RegistrationCore>;
 
-class RegistryCore : public std::enable_shared_from_this<RegistryCore> {
+class RegistryCore final : public SessionOwner, public std::enable_shared_from_this<RegistryCore> {
  public:
   RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl);
 
@@ -88,7 +87,10 @@ class RegistryCore : public std::enable_shared_from_this<RegistryCore> {
   using Lock = std::unique_lock<std::mutex>;
 
   void work(const std::stop_token& stop);
-  bool hold_lease(Lock& lock, const std::stop_token& stop);  // false: not now
+  bool needs_session() override;
+  void on_session(std::shared_ptr<SessionCore> session) override;
+  void on_grant_failed(const Error& error) override;
+  void on_session_lost(LeaseId lease) override;
   void give_up_lease(Lock& lock);
   RegistrationPtr next(TimePoint& wake_at) const;
   void settle(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
@@ -109,7 +111,7 @@ class RegistryCore : public std::enable_shared_from_this<RegistryCore> {
   Result<TxnResult> commit(Lock& lock, const Txn& txn, const std::stop_token& stop);  // unlocked meanwhile
 
   const std::shared_ptr<Core> core_;
-  const std::chrono::seconds ttl_;
+  const std::shared_ptr<SessionOpener> opener_;
 
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;  // with changed()
@@ -120,9 +122,6 @@ class RegistryCore : public std::enable_shared_from_this<RegistryCore> {
   std::shared_ptr<SessionCore> leaving_;  // after the end: whose lease is given back then
   std::shared_ptr<SessionCore> session_;
   bool lease_lost_ = false;
-  std::optional<std::stop_callback<std::function<void()>>> on_lost_;  // worker thread only, without the mutex
-  Backoff lease_backoff_;
-  TimePoint lease_retry_at_{};
   RegistrationPtr checking_;  // whose health check runs now, on the health thread
   std::stop_source stop_;
   std::thread worker_;

@@ -37,11 +37,11 @@ void RegistryCore::work(const std::stop_token& stop) {
     for (const auto& registration : registrations_) read_watch(*registration);
     TimePoint wake_at = kNever;
     if (const RegistrationPtr due = next(wake_at)) {
-      if (due->removal || hold_lease(lock, stop)) {
+      if (due->removal || session_) {
         settle(lock, due, stop);
         continue;
       }
-      wake_at = std::min(wake_at, lease_retry_at_);
+      opener_->open();
     }
     (void)wait(lock, wake_at, stop, [&] { return changes_ != seen; });
   }
@@ -66,33 +66,29 @@ RegistrationPtr RegistryCore::next(TimePoint& wake_at) const {
   return nullptr;
 }
 
-bool RegistryCore::hold_lease(Lock& lock, const std::stop_token& stop) {
-  if (session_) return true;
-  if (BootClock::now() < lease_retry_at_) return false;
-  lock.unlock();
-  auto opened = SessionCore::open(core_, {.ttl = ttl_, .call = {.timeout = core_->call_timeout(), .stop = stop}});
-  lock.lock();
-  if (!opened) {
-    lease_retry_at_ = after(lease_backoff_.next());
-    for (const auto& registration : registrations_)
-      if (registration->health_known) registration->why = to_string(opened.error());
-    return false;
-  }
-  lease_backoff_.reset();
-  session_ = std::move(*opened);
-  const auto session = session_;
-  lock.unlock();
-  session->start();
-  on_lost_.emplace(session->lost(), [weak = weak_from_this(), lease = session->lease()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock inner(self->mutex_);
-    if (!self->session_ || self->session_->lease() != lease) return;
-    self->lease_lost_ = true;
-    self->changed();
-  });
-  lock.lock();
-  return true;
+bool RegistryCore::needs_session() {
+  const Lock lock(mutex_);
+  TimePoint unused = kNever;
+  return !session_ && next(unused);
+}
+
+void RegistryCore::on_session(std::shared_ptr<SessionCore> session) {
+  const Lock lock(mutex_);
+  session_ = std::move(session);
+  changed();
+}
+
+void RegistryCore::on_grant_failed(const Error& error) {
+  const Lock lock(mutex_);
+  for (const auto& registration : registrations_)
+    if (registration->health_known) registration->why = to_string(error);
+}
+
+void RegistryCore::on_session_lost(LeaseId lease) {
+  const Lock lock(mutex_);
+  if (!session_ || session_->lease() != lease) return;
+  lease_lost_ = true;
+  changed();
 }
 
 // All registrations start over, under the next lease.
@@ -101,7 +97,6 @@ void RegistryCore::give_up_lease(Lock& lock) {
   const auto session = std::move(session_);
   session_ = nullptr;
   lock.unlock();
-  on_lost_.reset();
   if (session) session->lose("the lease was not found on the server", false);
   lock.lock();
   for (const auto& registration : registrations_) {

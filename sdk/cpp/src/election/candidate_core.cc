@@ -15,7 +15,8 @@ constexpr std::chrono::seconds kShortRound{1};  // what ends earlier is followed
 CandidateCore::CandidateCore(std::shared_ptr<Core> core, CandidateOptions options)
     : core_(std::move(core)),
       options_(std::move(options)),
-      callbacks_(core_->callback_queue("candidate for " + options_.election)) {}
+      callbacks_(core_->callback_queue("candidate for " + options_.election)),
+      opener_(std::make_shared<SessionOpener>(core_, *this, SessionOpener::Options{.ttl = options_.ttl})) {}
 
 void CandidateCore::start() {
   Lock lock(mutex_);
@@ -58,10 +59,7 @@ Status CandidateCore::close(const CallOptions& call) {
     session = session_;
   }
   if (!session) return {};
-  CallOptions rest{.stop = call.stop};
-  if (deadline != kNever)
-    rest.timeout = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - BootClock::now());
-  auto revoked = session->revoke(rest);
+  auto revoked = session->revoke(rest_of(deadline, call.stop));
   if (!revoked) revoked.error().outcome = Outcome::kMayHaveHappened;  // it is being revoked anyway
   return revoked;
 }
@@ -125,10 +123,9 @@ void CandidateCore::work(const std::stop_token& stop) {
 
 // One round, as far as it gets.
 void CandidateCore::stand(const std::stop_token& stop) {
-  const auto session = hold_session(stop);
-  if (!session) return trouble(to_string(session.error()), stop);
+  if (!wait_for_session(stop)) return;
   const LockSpec spec{.name = options_.election, .kind = HoldKind::kLeadership, .value = options_.value};
-  auto hold = acquire_hold(*session, spec, kNever, stop, [this] {
+  auto hold = acquire_hold(session_, spec, kNever, stop, [this] {
     Lock lock(mutex_);
     set_state(lock, CandidateState::kWaiting, "in the queue");
   });
@@ -136,16 +133,22 @@ void CandidateCore::stand(const std::stop_token& stop) {
   lead(std::move(*hold), stop);
 }
 
-Result<std::shared_ptr<SessionCore>> CandidateCore::hold_session(const std::stop_token& stop) {
-  if (session_ && session_->held()) return session_;
+bool CandidateCore::wait_for_session(const std::stop_token& stop) {
+  if (session_ && session_->held()) return true;
   if (session_) session_->lose("no keepalive was acknowledged within its TTL", true);
-  auto opened =
-      SessionCore::open(core_, {.ttl = options_.ttl, .call = {.timeout = core_->call_timeout(), .stop = stop}});
   Lock lock(mutex_);
-  session_ = opened ? *opened : nullptr;
-  if (opened) session_->start();
-  return opened;
+  session_ = nullptr;
+  opener_->open();
+  return wait(lock, kNever, stop, [this] { return session_ != nullptr; });
 }
+
+void CandidateCore::on_session(std::shared_ptr<SessionCore> session) {
+  const Lock lock(mutex_);
+  session_ = std::move(session);
+  wake_.notify_all();
+}
+
+void CandidateCore::on_grant_failed(const Error& error) { trouble(to_string(error), stop_.get_token()); }
 
 // `lead`, and the end of the term: the key is removed in the background, and the next campaign waits for that.
 void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop) {
@@ -174,6 +177,7 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
 }
 
 void CandidateCore::leave() {
+  opener_->end();
   if (session_) session_->lose("the candidate was closed", true, LogLevel::kInfo);
   std::shared_ptr<void> farewell;  // after the mutex is free
   Lock lock(mutex_);

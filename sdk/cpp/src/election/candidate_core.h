@@ -13,11 +13,11 @@
 #include "conclave/candidate.h"
 #include "lock/hold.h"
 #include "lock/ownership.h"
-#include "session/session_core.h"
+#include "session/session_opener.h"
 
 namespace conclave::inline v1::internal {
 
-class CandidateCore : public std::enable_shared_from_this<CandidateCore> {
+class CandidateCore final : public SessionOwner, public std::enable_shared_from_this<CandidateCore> {
  public:
   CandidateCore(std::shared_ptr<Core> core, CandidateOptions options);
 
@@ -35,7 +35,9 @@ class CandidateCore : public std::enable_shared_from_this<CandidateCore> {
 
   void work(const std::stop_token& stop);
   void stand(const std::stop_token& stop);
-  Result<std::shared_ptr<SessionCore>> hold_session(const std::stop_token& stop);
+  bool wait_for_session(const std::stop_token& stop);
+  void on_session(std::shared_ptr<SessionCore> session) override;
+  void on_grant_failed(const Error& error) override;
   void lead(std::unique_ptr<Hold> hold, const std::stop_token& stop);
   void leave();
   void set_state(Lock& lock, CandidateState state, const std::string& why);
@@ -47,6 +49,7 @@ class CandidateCore : public std::enable_shared_from_this<CandidateCore> {
   const std::shared_ptr<Core> core_;
   const CandidateOptions options_;
   const std::unique_ptr<CallbackQueue> callbacks_;
+  const std::shared_ptr<SessionOpener> opener_;
 
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;
@@ -54,7 +57,7 @@ class CandidateCore : public std::enable_shared_from_this<CandidateCore> {
   std::string why_;                       // of the state, or the last obstacle
   std::string end_why_;                   // it was asked to stop
   std::shared_ptr<Ownership> ownership_;  // of the present term
-  std::shared_ptr<SessionCore> session_;  // written by the thread; the last one stays for close()
+  std::shared_ptr<SessionCore> session_;  // cleared only by the thread; the last one stays for close()
   std::shared_ptr<void> farewell_;        // keeps the client's end waiting
   std::stop_source stop_;
   std::thread thread_;

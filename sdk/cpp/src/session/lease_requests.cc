@@ -22,37 +22,50 @@ std::string lease_name(LeaseId lease) { return hex(static_cast<std::uint64_t>(nu
 
 Json lease_body(LeaseId lease) { return Json::object().set("ID", int64(number(lease))); }
 
-Json grant_body(LeaseId lease, std::chrono::seconds ttl) { return lease_body(lease).set("TTL", int64(ttl.count())); }
+Request grant_request(LeaseId lease, std::chrono::seconds ttl, TimePoint deadline, bool confirming) {
+  Json body = lease_body(lease);
+  if (!confirming) body.set("TTL", int64(ttl.count()));
+  const char* const method = confirming ? path::kLeaseKeepAlive : path::kLeaseGrant;
+  return {.path = method, .body = body.dump(), .effect = Effect::kIdempotent, .deadline = deadline};
+}
 
-// The client chooses the ID, so a grant without a response can be repeated: "already exists" then means granted.
+bool may_have_granted(const Result<Reply>& reply) {
+  return reply || reply.error().outcome == Outcome::kMayHaveHappened;
+}
+
+bool grant_needs_confirming(const Result<Reply>& reply) {
+  return !reply && may_have_granted(reply) && reply.error().detail.cause == ErrorCause::kLeaseExists;
+}
+
+Result<GrantedLease> decode_grant(LeaseId lease, const Result<Reply>& reply, bool confirming) {
+  if (!reply) return fail(reply.error());
+  const std::chrono::seconds ttl((confirming ? reply->json["result"] : reply->json)["TTL"].integer());
+  if (ttl.count() <= 0) return fail(Code::kUnavailable, "the lease was granted but is gone already");
+  return GrantedLease{{lease, ttl}, reply->sent_at};
+}
+
 Result<GrantedLease> request_grant(Core& core, std::chrono::seconds ttl, TimePoint deadline,
                                    const std::stop_token& stop) {
   const LeaseId lease = random_lease_id();
-  const auto send = [&](const char* path, const Json& body) {
-    return core.call({.path = path, .body = body.dump(), .effect = Effect::kIdempotent, .deadline = deadline}, stop);
-  };
-  auto reply = send(path::kLeaseGrant, grant_body(lease, ttl));
-  const bool may_exist = reply || reply.error().outcome == Outcome::kMayHaveHappened;
-  std::int64_t granted = reply ? reply->json["TTL"].integer() : 0;
-  if (!reply && may_exist && reply.error().detail.cause == ErrorCause::kLeaseExists) {
-    reply = send(path::kLeaseKeepAlive, lease_body(lease));
-    granted = reply ? reply->json["result"]["TTL"].integer() : 0;
-  }
-  if (granted > 0) return GrantedLease{{lease, std::chrono::seconds(granted)}, reply->sent_at};
-  if (may_exist) revoke_lease_in_background(core, lease, ttl);
-  if (!reply) return fail(std::move(reply.error()));
-  return fail(Code::kUnavailable, "the lease was granted but is gone already");
+  auto reply = core.call(grant_request(lease, ttl, deadline, false), stop);
+  const bool confirming = grant_needs_confirming(reply);
+  if (confirming) reply = core.call(grant_request(lease, ttl, deadline, true), stop);
+  auto granted = decode_grant(lease, reply, confirming);
+  if (!granted && (confirming || may_have_granted(reply))) revoke_lease_in_background(core, lease, ttl);
+  return granted;
+}
+
+Request paced_for_ttl(Request request, std::chrono::seconds ttl) {
+  const std::chrono::milliseconds millis = ttl;
+  request.attempt_max = std::max(millis / 6, kLeaseAttemptMin);
+  request.pause_max = std::max(millis / 20, std::chrono::milliseconds(50));
+  request.budgeted = false;
+  return request;
 }
 
 Request lease_request(const char* path, LeaseId lease, std::chrono::seconds ttl, TimePoint deadline) {
-  const std::chrono::milliseconds millis = ttl;
-  return {.path = path,
-          .body = lease_body(lease).dump(),
-          .effect = Effect::kIdempotent,
-          .deadline = deadline,
-          .attempt_max = std::max(millis / 6, kLeaseAttemptMin),
-          .pause_max = std::max(millis / 20, std::chrono::milliseconds(50)),
-          .budgeted = false};
+  return paced_for_ttl(
+      {.path = path, .body = lease_body(lease).dump(), .effect = Effect::kIdempotent, .deadline = deadline}, ttl);
 }
 
 void revoke_lease_in_background(Core& core, LeaseId lease, std::chrono::seconds ttl, std::shared_ptr<void> pending) {

@@ -19,13 +19,20 @@ struct GrantedLease {
 LeaseId random_lease_id();
 std::string lease_name(LeaseId lease);  // hexadecimal, as etcdctl prints it
 Json lease_body(LeaseId lease);
-Json grant_body(LeaseId lease, std::chrono::seconds ttl);
+
+// The client chooses the ID, so a grant without a response can be repeated. "Already exists" then means granted, and a
+// second, `confirming` request obtains the TTL.
+Request grant_request(LeaseId lease, std::chrono::seconds ttl, TimePoint deadline, bool confirming);
+bool may_have_granted(const Result<Reply>& reply);
+bool grant_needs_confirming(const Result<Reply>& reply);
+Result<GrantedLease> decode_grant(LeaseId lease, const Result<Reply>& reply, bool confirming);
 
 // Blocks. If it fails after the lease may have been granted, that lease is revoked in the background.
 Result<GrantedLease> request_grant(Core& core, std::chrono::seconds ttl, TimePoint deadline,
                                    const std::stop_token& stop);
 
-// A keepalive or revocation whose attempts and pauses are short enough for `ttl`.
+Request paced_for_ttl(Request request, std::chrono::seconds ttl);  // with attempts and pauses short enough for `ttl`
+// A keepalive or revocation that is paced so.
 Request lease_request(const char* path, LeaseId lease, std::chrono::seconds ttl, TimePoint deadline);
 
 // Retries for a bounded time; after that the lease expires by itself. `pending` is released when the request ends.

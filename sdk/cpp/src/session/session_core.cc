@@ -24,13 +24,6 @@ Status check_ttl(std::chrono::seconds ttl) {
   return fail(Code::kInvalidArgument, "ttl: must be 1 s to " + std::to_string(kTtlMax.count()) + " s");
 }
 
-Result<std::shared_ptr<SessionCore>> SessionCore::open(const std::shared_ptr<Core>& core,
-                                                       const SessionOptions& options) {
-  auto granted = request_grant(*core, options.ttl, deadline_of(options.call, core->call_timeout()), options.call.stop);
-  if (!granted) return fail(std::move(granted.error()));
-  return std::make_shared<SessionCore>(core, *granted, nullptr);
-}
-
 SessionCore::SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener)
     : core_(std::move(core)),
       lease_(granted.lease.id),

@@ -33,9 +33,6 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   // Called on each change of state with the session's mutex held: it may only post work elsewhere.
   using Listener = std::function<void(SessionState, const std::string& why)>;
 
-  // Grants the lease, in the caller's thread. Uses `options.ttl` and `options.call` only.
-  static Result<std::shared_ptr<SessionCore>> open(const std::shared_ptr<Core>& core, const SessionOptions& options);
-
   SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener);
 
   SessionGroup& group() { return *group_; }

@@ -13,11 +13,11 @@
 #include "conclave/session.h"
 #include "runtime/guarded.h"
 #include "runtime/retry.h"
-#include "session/session_core.h"
+#include "session/session_opener.h"
 
 namespace conclave::inline v1::internal {
 
-class SessionSource : public std::enable_shared_from_this<SessionSource> {
+class SessionSource final : public SessionOwner, public std::enable_shared_from_this<SessionSource> {
  public:
   struct Current {
     std::shared_ptr<SessionCore> session;
@@ -36,25 +36,23 @@ class SessionSource : public std::enable_shared_from_this<SessionSource> {
   Result<std::shared_ptr<SessionCore>> wait_live(TimePoint deadline, const std::stop_token& stop) const;
   // Whether a waiter that failed with `error` queues again. A deleted key is often the first sign of a lost lease.
   bool requeues_after(const Error& error) const { return error.code == Code::kAborted && current().reopens; }
-  // Stops reopening and returns the last session.
+  // Stops reopening and returns the last session. Must be called before destruction.
   std::shared_ptr<SessionCore> stop_reopening();
   void end_callbacks() { callbacks_->close(); }  // none runs or starts afterwards
 
   std::atomic<std::size_t>& async_acquisitions() { return async_acquisitions_; }  // how many are pending
 
  private:
-  SessionCore::Listener listener();
   void report(SessionState state, const std::string& why);
-  // On the timer thread:
-  void on_lost();
-  void grant_later();
-  void grant();
-  void on_grant(const Result<GrantedLease>& granted);
+  void on_session(std::shared_ptr<SessionCore> session) override;
+  void on_grant_failed(const Error& error) override;
+  void on_session_lost(LeaseId lease) override;
 
   const std::shared_ptr<Core> core_;
   const SessionOptions options_;
   const std::unique_ptr<CallbackQueue> callbacks_;
-  std::shared_ptr<SessionCore> first_;  // set by open()
+  std::shared_ptr<SessionOpener> opener_;  // set by open()
+  std::shared_ptr<SessionCore> first_;     // set by open()
   std::atomic<std::size_t> async_acquisitions_{0};
 
   // Used on the timer thread only.
