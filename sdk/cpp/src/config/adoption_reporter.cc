@@ -4,10 +4,44 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "conclave/text.h"
 #include "config/text.h"
+#include "runtime/host.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
+namespace {
+
+constexpr std::size_t kInstanceIdMax = 128;
+constexpr std::size_t kInstanceLabelsMax = 32;
+constexpr std::size_t kInstanceLabelBytesMax = 256;
+
+Status check_report_text(const std::string& subject, const std::string& text, std::size_t bytes_max) {
+  const bool control = std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
+  if (text.size() <= bytes_max && !control && is_utf8(text)) return {};
+  return fail(Code::kInvalidArgument, "adoption: " + subject + " " + config::quote(text) + " must be at most " +
+                                          std::to_string(bytes_max) + " bytes of UTF-8 without control characters");
+}
+
+}  // namespace
+
+Status prepare_adoption(std::string& prefix, AdoptionOptions& options) {
+  auto managed = releases::managed_prefix(prefix);
+  if (!managed) return fail(std::move(managed.error()));
+  prefix = std::move(*managed);
+  if (options.id.empty()) options.id = default_instance_id();
+  if (auto valid = check_report_text("the id", options.id, kInstanceIdMax); !valid) return valid;
+  if (auto valid = check_ttl(options.ttl); !valid)
+    return fail(Code::kInvalidArgument, "adoption: " + valid.error().message);
+  if (options.labels.size() > kInstanceLabelsMax)
+    return fail(Code::kInvalidArgument, "adoption: more than " + std::to_string(kInstanceLabelsMax) + " labels");
+  for (const auto& [name, value] : options.labels) {
+    if (name.empty()) return fail(Code::kInvalidArgument, "adoption: a label has an empty name");
+    if (auto valid = check_report_text("the label name", name, kInstanceLabelBytesMax); !valid) return valid;
+    if (auto valid = check_report_text("the label value", value, kInstanceLabelBytesMax); !valid) return valid;
+  }
+  return {};
+}
 
 AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string& prefix, std::string id,
                                    std::chrono::seconds ttl, Loop::Task on_change)

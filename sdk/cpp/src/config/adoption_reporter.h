@@ -12,12 +12,16 @@
 #include <string>
 
 #include "client/core.h"
+#include "conclave/config.h"
 #include "config/release_layout.h"
 #include "config/scoped_watch.h"
 #include "runtime/guarded.h"
 #include "session/session_opener.h"
 
 namespace conclave::inline v1::internal {
+
+// Validates the options, fills in the default ID, and completes the prefix as publishers do.
+Status prepare_adoption(std::string& prefix, AdoptionOptions& options);
 
 class AdoptionReporter final : public SessionOwner, public std::enable_shared_from_this<AdoptionReporter> {
  public:

@@ -41,13 +41,21 @@ Result<releases::Values> canary_values(const RangeResult& stored, const releases
 
 }  // namespace
 
-ReleaseFollower::ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, std::chrono::milliseconds settle,
-                                 Hooks hooks)
-    : core_(std::move(core)), prefix_(std::move(prefix)), keys_(prefix_), hooks_(std::move(hooks)), settle_(settle) {}
+ReleaseFollower::ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, Selected selected, Hooks hooks)
+    : core_(std::move(core)),
+      prefix_(std::move(prefix)),
+      keys_(prefix_),
+      selected_(std::move(selected)),
+      hooks_(std::move(hooks)) {}
 
 void ReleaseFollower::refresh() {
   const MutexGuard lock(mutex_);
   read_by(BootClock::now());
+}
+
+ConfigView ReleaseFollower::view() {
+  const MutexGuard lock(mutex_);
+  return view_;
 }
 
 void ReleaseFollower::end() {
@@ -71,7 +79,6 @@ void ReleaseFollower::on_timer() {
   {
     const MutexGuard lock(mutex_);
     timer_ = 0;
-    settle_.over();
     read_again_ = std::exchange(reading_, true);
     if (read_again_) return;
   }
@@ -90,7 +97,8 @@ void ReleaseFollower::on_watch_news() {
     ended = true;
   }
   if (changed) {
-    read_by(settle_.again(BootClock::now()));
+    read_by(kNever);  // postpones retries until refresh()
+    hooks_.on_change();
   } else if (ended && timer_ == 0) {
     read_by(after(kRewatchDelay));
   }
@@ -126,7 +134,7 @@ void ReleaseFollower::send(Query query, Throttle::Pass pass) {
 
 void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result<TxnResult>& response) {
   std::optional<Query> next;
-  ReleaseView view;
+  ConfigView view;
   {
     const MutexGuard lock(mutex_);
     call_ = nullptr;
@@ -148,11 +156,12 @@ void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result
       newest_ = {epoch, response->revision};
       first_epoch_ = first_epoch_.value_or(epoch);
       view.live.resets = epoch - *first_epoch_;
+      view_ = std::move(view);
       keep_watching(query, response->revision, epoch);
     }
   }
   if (next) return enqueue(*next);
-  response ? hooks_.on_view(std::move(view)) : hooks_.on_trouble(response.error());
+  response ? hooks_.on_view() : hooks_.on_trouble(response.error());
 }
 
 void ReleaseFollower::on_failure(const Error& error) {
@@ -161,7 +170,7 @@ void ReleaseFollower::on_failure(const Error& error) {
   read_by(after((error.code == Code::kPermissionDenied ? denied_backoff_ : backoff_).next()));
 }
 
-std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response, ReleaseView& view) {
+std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response, ConfigView& view) {
   const std::string consequence = "; following the live keys without adoption reports or canaries";
   if (!query.with_state) {
     warn_once("no permission to read the release data below " + config::printable(keys_.base(), 400) + consequence);
@@ -176,7 +185,7 @@ std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response,
   if (!std::exchange(warning_, {}).empty()) core_->log(LogLevel::kInfo, prefix_ + ": the release data is readable");
   view.state = *state;
   const std::optional<releases::CanaryRecord>& canary = state->canary;
-  if (!canary || !hooks_.selected(canary->selector)) {
+  if (!canary || !selected_(canary->selector)) {
     canary_ = nullptr;
     return 0;
   }

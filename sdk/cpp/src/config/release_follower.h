@@ -11,34 +11,22 @@
 #include <utility>
 
 #include "client/core.h"
-#include "config/config_values.h"
-#include "config/release_layout.h"
+#include "config/config_source.h"
 #include "config/scoped_watch.h"
 #include "runtime/guarded.h"
-#include "runtime/settle.h"
 
 namespace conclave::inline v1::internal {
 
-struct ReleaseView {
-  ConfigValues live = {};
-  std::optional<releases::StateRecord> state = std::nullopt;  // unset if it is denied or unreadable
-  // Set if the canary selects this instance: its values, or why they are unreadable.
-  std::shared_ptr<const Result<releases::Values>> canary = nullptr;
-};
-
-class ReleaseFollower : public std::enable_shared_from_this<ReleaseFollower> {
+class ReleaseFollower final : public ConfigSource, public std::enable_shared_from_this<ReleaseFollower> {
  public:
-  // They run on the timer thread and must not block. One may still run while end() returns.
-  struct Hooks {
-    std::function<bool(const releases::Selector&)> selected;  // must not call this object
-    std::function<void(ReleaseView)> on_view;
-    std::function<void(const Error&)> on_trouble;  // the read is retried
-  };
+  using Selected = std::function<bool(const releases::Selector&)>;  // whether a canary selects this instance
 
-  ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, std::chrono::milliseconds settle, Hooks hooks);
+  ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, Selected selected, Hooks hooks);
 
-  void refresh();  // reads now; the first call starts the follower
-  void end();
+  void start() override { refresh(); }
+  void refresh() override;
+  ConfigView view() override;
+  void end() override;
 
  private:
   struct Query {
@@ -54,13 +42,14 @@ class ReleaseFollower : public std::enable_shared_from_this<ReleaseFollower> {
   void on_response(Query query, std::uint64_t epoch, const Result<TxnResult>& response);
   void on_failure(const Error& error) CONCLAVE_REQUIRES(mutex_);
   // Returns the number of a release whose content must be read first, or 0 if `view` is complete.
-  std::int64_t read_state(Query query, const TxnResult& response, ReleaseView& view) CONCLAVE_REQUIRES(mutex_);
+  std::int64_t read_state(Query query, const TxnResult& response, ConfigView& view) CONCLAVE_REQUIRES(mutex_);
   void keep_watching(Query query, Revision revision, std::uint64_t epoch) CONCLAVE_REQUIRES(mutex_);
   void warn_once(std::string message) CONCLAVE_REQUIRES(mutex_);
 
   const std::shared_ptr<Core> core_;
   const std::string prefix_;
   const releases::Keys keys_;
+  const Selected selected_;
   const Hooks hooks_;
 
   AnnotatedMutex mutex_;
@@ -68,7 +57,7 @@ class ReleaseFollower : public std::enable_shared_from_this<ReleaseFollower> {
   bool reading_ CONCLAVE_GUARDED_BY(mutex_) = false;
   bool read_again_ CONCLAVE_GUARDED_BY(mutex_) = false;  // a read became due during the current one
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
-  Settle settle_ CONCLAVE_GUARDED_BY(mutex_);
+  ConfigView view_ CONCLAVE_GUARDED_BY(mutex_);
   std::shared_ptr<Call> call_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<ScopedWatch> live_watch_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<ScopedWatch> state_watch_ CONCLAVE_GUARDED_BY(mutex_);

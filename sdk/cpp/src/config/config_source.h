@@ -1,0 +1,42 @@
+// Where a ConfigReloader gets its values: the live keys alone, or together with their release state.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/core.h"
+#include "config/config_values.h"
+#include "config/release_layout.h"
+
+namespace conclave::inline v1::internal {
+
+struct ConfigView {
+  ConfigValues live = {};
+  std::optional<releases::StateRecord> state = std::nullopt;  // unset if it is not followed, denied or unreadable
+  // Set if the canary selects this instance: its values, or why they are unreadable.
+  std::shared_ptr<const Result<releases::Values>> canary = nullptr;
+};
+
+class ConfigSource {
+ public:
+  // They must not block or call the source. One may still run while end() returns.
+  struct Hooks {
+    std::function<void()> on_change;               // the owner calls refresh() when the changes have settled
+    std::function<void()> on_view;                 // view() is ready to be applied
+    std::function<void(const Error&)> on_trouble;  // the read is retried
+  };
+
+  virtual ~ConfigSource() = default;
+  virtual void start() = 0;
+  virtual void refresh() = 0;  // brings the view up to date, then calls on_view
+  virtual ConfigView view() = 0;
+  virtual void end() = 0;  // must precede destruction
+};
+
+// Follows the live keys with one watch, and needs no permission outside `prefix`.
+std::shared_ptr<ConfigSource> make_live_source(std::shared_ptr<Core> core, const std::string& prefix,
+                                               ConfigSource::Hooks hooks);
+
+}  // namespace conclave::inline v1::internal

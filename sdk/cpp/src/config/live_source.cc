@@ -1,0 +1,51 @@
+#include <utility>
+
+#include "config/config_source.h"
+#include "runtime/guarded.h"
+#include "watch/list_watch.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+class LiveSource final : public ConfigSource {
+ public:
+  LiveSource(std::shared_ptr<Core> core, const std::string& prefix, Hooks hooks) : hooks_(std::move(hooks)) {
+    const auto on_list = [this, prefix](const RangeResult& all, std::uint64_t resets) {
+      const MutexGuard lock(mutex_);
+      live_ = ConfigValues::of(prefix, all);
+      live_.resets = resets;
+      hooks_.on_change();
+    };
+    const auto on_batch = [this, prefix](const WatchBatch& batch) {
+      const MutexGuard lock(mutex_);
+      live_.apply(prefix, batch);
+      hooks_.on_change();
+    };
+    keys_ =
+        std::make_shared<ListWatch>(std::move(core), prefix, ListWatch::Hooks{on_list, on_batch, hooks_.on_trouble});
+  }
+
+  void start() override { keys_->start(); }
+  void refresh() override { hooks_.on_view(); }
+  void end() override { keys_->end(); }
+  ConfigView view() override {
+    const MutexGuard lock(mutex_);
+    return {.live = live_};
+  }
+
+ private:
+  const Hooks hooks_;
+  std::shared_ptr<ListWatch> keys_;
+  AnnotatedMutex mutex_;
+  ConfigValues live_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+std::shared_ptr<ConfigSource> make_live_source(std::shared_ptr<Core> core, const std::string& prefix,
+                                               ConfigSource::Hooks hooks) {
+  return std::make_shared<LiveSource>(std::move(core), prefix, std::move(hooks));
+}
+
+}  // namespace conclave::inline v1::internal
