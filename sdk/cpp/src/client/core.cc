@@ -95,6 +95,15 @@ void Core::log(LogLevel level, std::string text) {
   });
 }
 
+Request Core::persistent_request(const char* path, std::string body, Effect effect) const {
+  return {.path = path,
+          .body = std::move(body),
+          .effect = effect,
+          .deadline = after(call_timeout_),
+          .attempt_max = call_timeout_ / 2,
+          .budgeted = false};
+}
+
 std::shared_ptr<Call> Core::start(Request request, Done done) {
   Done heard = [this, known = history_.known(), newest = newest_answer(request),
                 done = std::move(done)](Result<Reply> reply) {  // the call holds us

@@ -91,6 +91,8 @@ class Core : public std::enable_shared_from_this<Core> {
   std::unique_ptr<CallbackQueue> callback_queue(std::string name) const;
   void log(LogLevel level, std::string text);
 
+  // A request of a component that retries until it succeeds: outside the retry budget, with time for two attempts.
+  Request persistent_request(const char* path, std::string body, Effect effect) const;
   // Asynchronous. The call can be cancelled as long as it is kept.
   std::shared_ptr<Call> start(Request request, Done done);
   // Waits in the caller's thread; request.deadline and call.stop end it. Not for the timer thread.

@@ -86,12 +86,7 @@ void History::ask() {
   std::unique_lock lock(mutex_);
   asked_at_ = BootClock::now();
   lock.unlock();
-  core_.start({.path = path::kRange,
-               .body = probe_body(false),
-               .effect = Effect::kNone,
-               .deadline = after(core_.call_timeout()),
-               .attempt_max = core_.call_timeout() / 2,
-               .budgeted = false},
+  core_.start(core_.persistent_request(path::kRange, probe_body(false), Effect::kNone),
               [weak = core_.weak_from_this()](const Result<Reply>& reply) {  // heard() was told of it already
                 if (const auto core = weak.lock()) core->history().answered(reply);
               });

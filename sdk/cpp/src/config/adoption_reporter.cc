@@ -137,12 +137,9 @@ void AdoptionReporter::write(const std::string& record) {
   busy_ = true;
   stored_.reset();  // unknown until the response arrives
   const LeaseId lease = session_->lease();
-  Request request{.path = path::kPut,
-                  .body = encode_put(keys_.instance(id_), record, {.lease = lease}, core_->keys())->dump(),
-                  .effect = Effect::kIdempotent,
-                  .deadline = after(core_->call_timeout()),
-                  .attempt_max = core_->call_timeout() / 2,
-                  .budgeted = false};
+  Request request = core_->persistent_request(
+      path::kPut, encode_put(keys_.instance(id_), record, {.lease = lease}, core_->keys())->dump(),
+      Effect::kIdempotent);
   core_->start(std::move(request),
                [self = shared_from_this(), lease, record, epoch = core_->history().epoch()](Result<Reply> reply) {
                  self->core_->loop().post([self, lease, record, epoch, reply = std::move(reply)] {

@@ -116,12 +116,8 @@ void ReleaseFollower::send(Query query, Throttle::Pass pass) {
   if (query.with_state) txn.then(op::get(keys_.state()));
   if (query.content != 0) txn.then(op::get(keys_.content(query.content)));
   const std::uint64_t epoch = core_->history().epoch();
-  Request request{.path = path::kTxn,
-                  .body = encode_txn(txn, core_->keys())->dump(),  // fails only for an empty key
-                  .effect = Effect::kNone,
-                  .deadline = after(core_->call_timeout()),
-                  .attempt_max = core_->call_timeout() / 2,
-                  .budgeted = false};
+  // Encoding fails only for an empty key.
+  Request request = core_->persistent_request(path::kTxn, encode_txn(txn, core_->keys())->dump(), Effect::kNone);
   const MutexGuard lock(mutex_);
   if (ended_) return;
   call_ = core_->start(std::move(request), [core = core_.get(), weak = weak_from_this(), query, epoch,

@@ -5,6 +5,7 @@
 
 #include "codec/cache_file.h"
 #include "discovery/record.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -269,11 +270,7 @@ Status DiscoveryCore::wait_ready(const CallOptions& call) {
       lock.lock();
     }
   }
-  if (until == kNever) {
-    wake_.wait(lock, call.stop, ready);
-  } else {
-    wake_.wait_until(lock, call.stop, until, ready);
-  }
+  wait_until(wake_, lock, until, call.stop, ready);
   if (list_->source != ViewSource::kNone) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");

@@ -7,6 +7,7 @@
 #include "discovery/record.h"
 #include "runtime/random.h"
 #include "runtime/thread.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -159,11 +160,7 @@ void RegistryCore::set_state(RegistrationCore& registration, RegistrationState s
 
 Status RegistryCore::wait(Lock& lock, TimePoint until, const std::stop_token& stop,
                           const std::function<bool()>& ready) {
-  if (until == kNever) {
-    wake_.wait(lock, stop, ready);
-  } else {
-    wake_.wait_until(lock, stop, until, ready);
-  }
+  wait_until(wake_, lock, until, stop, ready);
   if (ready()) return {};
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   return fail(Code::kDeadlineExceeded, "timed out waiting for the cluster to confirm the registration change");

@@ -107,7 +107,6 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
 
   void check_health(const std::stop_token& stop);
 
-  Request request(const char* path, std::string body, Effect effect) const;
   Result<TxnResult> commit(Lock& lock, const Txn& txn, const std::stop_token& stop);  // unlocked meanwhile
 
   const std::shared_ptr<Core> core_;

@@ -124,20 +124,12 @@ void RegistryCore::settle(Lock& lock, const RegistrationPtr& registration, const
   if (registration->write && !registration->final() && session_) write(lock, registration, stop);
 }
 
-Request RegistryCore::request(const char* path, std::string body, Effect effect) const {
-  return {.path = path,
-          .body = std::move(body),
-          .effect = effect,
-          .deadline = after(core_->call_timeout()),
-          .attempt_max = core_->call_timeout() / 2,
-          .budgeted = false};
-}
-
 Result<TxnResult> RegistryCore::commit(Lock& lock, const Txn& txn, const std::stop_token& stop) {
   lock.unlock();
   auto body = encode_txn(txn, core_->keys());
   Result<Reply> reply =
-      body ? core_->call(request(path::kTxn, body->dump(), Effect::kIdempotent), stop) : fail(std::move(body.error()));
+      body ? core_->call(core_->persistent_request(path::kTxn, body->dump(), Effect::kIdempotent), stop)
+           : fail(std::move(body.error()));
   lock.lock();
   if (!reply) return fail(std::move(reply.error()));
   return decode_txn(reply->json, core_->keys());
@@ -165,8 +157,8 @@ bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const s
   RegistrationCore& own = *registration;
   lock.unlock();
   auto body = encode_range({.key = own.key}, core_->keys());
-  Result<Reply> reply =
-      body ? core_->call(request(path::kRange, body->dump(), Effect::kNone), stop) : fail(std::move(body.error()));
+  Result<Reply> reply = body ? core_->call(core_->persistent_request(path::kRange, body->dump(), Effect::kNone), stop)
+                             : fail(std::move(body.error()));
   lock.lock();
   if (!reply) {
     failed(own, reply.error());

@@ -5,6 +5,7 @@
 
 #include "lock/claim.h"
 #include "runtime/thread.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -52,7 +53,7 @@ Status CandidateCore::close(const CallOptions& call) {
   ask_to_stop("the candidate was closed");
   {
     Lock lock(mutex_);
-    if (!wait(lock, deadline, call.stop, [this] { return state_ == CandidateState::kClosed; }))
+    if (!wait_until(wake_, lock, deadline, call.stop, [this] { return state_ == CandidateState::kClosed; }))
       return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
                   options_.election + ": `lead` has not returned yet; it resigns when it does",
                   Outcome::kMayHaveHappened);
@@ -74,19 +75,13 @@ CandidateState CandidateCore::state() const {
 Status CandidateCore::wait_ready(const CallOptions& call) {
   if (core_->forked()) return fail(Core::forked_error());
   Lock lock(mutex_);
-  const bool ready =
-      wait(lock, deadline_of(call, std::nullopt), call.stop, [this] { return state_ != CandidateState::kJoining; });
+  const bool ready = wait_until(wake_, lock, deadline_of(call, std::nullopt), call.stop,
+                                [this] { return state_ != CandidateState::kJoining; });
   if (ready && state_ != CandidateState::kClosed) return {};
   if (ready) return fail(Code::kFailedPrecondition, end_why_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   return fail(Code::kDeadlineExceeded,
               options_.election + ": not in the queue yet" + (why_.empty() ? std::string() : ": " + why_));
-}
-
-template <class Ready>
-bool CandidateCore::wait(Lock& lock, TimePoint until, const std::stop_token& stop, Ready ready) {
-  if (until == kNever) return wake_.wait(lock, stop, ready);
-  return wake_.wait_until(lock, stop, until, ready);
 }
 
 void CandidateCore::set_state(Lock&, CandidateState state, const std::string& why) {
@@ -107,7 +102,7 @@ void CandidateCore::trouble(const std::string& why, const std::stop_token& stop)
 
 void CandidateCore::pause(std::chrono::milliseconds time, const std::stop_token& stop) {
   Lock lock(mutex_);
-  (void)wait(lock, after(time), stop, [] { return false; });
+  wait_until(wake_, lock, after(time), stop, [] { return false; });
 }
 
 void CandidateCore::work(const std::stop_token& stop) {
@@ -139,7 +134,7 @@ bool CandidateCore::wait_for_session(const std::stop_token& stop) {
   Lock lock(mutex_);
   session_ = nullptr;
   opener_->open();
-  return wait(lock, kNever, stop, [this] { return session_ != nullptr; });
+  return wait_until(wake_, lock, kNever, stop, [this] { return session_ != nullptr; });
 }
 
 void CandidateCore::on_session(std::shared_ptr<SessionCore> session) {

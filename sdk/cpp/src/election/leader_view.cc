@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "runtime/wait_for_stop.h"
 #include "watch/list_watch.h"
 
 namespace conclave {
@@ -173,11 +174,7 @@ Status LeaderCore::wait_ready(const CallOptions& call) {
   const auto ready = [this] { return number(now_->revision) != 0 || closed_.has_value(); };
   const TimePoint until = deadline_of(call, std::nullopt);
   std::unique_lock lock(mutex_);
-  if (until == kNever) {
-    wake_.wait(lock, call.stop, ready);
-  } else {
-    wake_.wait_until(lock, call.stop, until, ready);
-  }
+  wait_until(wake_, lock, until, call.stop, ready);
   if (number(now_->revision) != 0) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/thread.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -245,11 +246,7 @@ Status InformerCore::wait_ready(const CallOptions& call) {
   const auto over = [this] { return state_.ready || closed_.has_value(); };
   const TimePoint until = deadline_of(call, std::nullopt);
   Lock lock(mutex_);
-  if (until == kNever) {
-    ready_.wait(lock, call.stop, over);
-  } else {
-    ready_.wait_until(lock, call.stop, until, over);
-  }
+  wait_until(ready_, lock, until, call.stop, over);
   if (state_.ready) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "runtime/clock.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -47,8 +48,7 @@ class LocalQueue {
   bool wait(const std::string& name, Ticket ticket, TimePoint deadline, const std::stop_token& stop) {
     std::unique_lock lock(mutex_);
     const auto turn = [&] { return names_.at(name).front().ticket == ticket; };
-    if (deadline == kNever) return turn_.wait(lock, stop, turn);
-    return turn_.wait_until(lock, stop, deadline, turn);
+    return wait_until(turn_, lock, deadline, stop, turn);
   }
 
   void leave(const std::string& name, Ticket ticket) {

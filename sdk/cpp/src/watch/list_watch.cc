@@ -41,12 +41,7 @@ void ListWatch::ask(Throttle::Pass pass) {
   auto body = encode_range({.key = prefix_, .prefix = true}, core_->keys());
   const std::uint64_t epoch = core_->history().epoch();
   if (!body) return listed(fail(std::move(body.error())), epoch);
-  Request request{.path = path::kRange,
-                  .body = body->dump(),
-                  .effect = Effect::kNone,
-                  .deadline = after(core_->call_timeout()),
-                  .attempt_max = core_->call_timeout() / 2,
-                  .budgeted = false};
+  Request request = core_->persistent_request(path::kRange, body->dump(), Effect::kNone);
   auto call =
       core_->start(std::move(request), [weak = weak_from_this(), epoch, pass = std::move(pass)](Result<Reply> reply) {
         if (const auto self = weak.lock()) self->listed(std::move(reply), epoch);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -24,11 +25,7 @@ std::size_t weight(const WatchBatch& batch) {
 template <class Ready>
 Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condition_variable_any& wake,
             TimePoint deadline, const std::stop_token& stop, Ready ready) {
-  if (deadline == kNever) {
-    wake.wait(lock, stop, ready);
-  } else {
-    wake.wait_until(lock, stop, deadline, ready);
-  }
+  wait_until(wake, lock, deadline, stop, ready);
   if (ready()) return {};
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   lock.unlock();  // the hub's mutex comes before a watch's

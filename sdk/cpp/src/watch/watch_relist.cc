@@ -25,12 +25,8 @@ void WatchCore::ask(Throttle::Pass pass) {
   }
   const std::uint64_t epoch = core_->history().epoch();
   auto body = encode_range(range, core_->keys());
-  auto call = core_->start({.path = path::kRange,
-                            .body = body->dump(),  // was encoded once before, by open
-                            .effect = Effect::kNone,
-                            .deadline = after(core_->call_timeout()),
-                            .attempt_max = core_->call_timeout() / 2,
-                            .budgeted = false},
+  // open() has already checked that the body can be encoded.
+  auto call = core_->start(core_->persistent_request(path::kRange, body->dump(), Effect::kNone),
                            [weak = weak_from_this(), turn, epoch, pass = std::move(pass)](const Result<Reply>& reply) {
                              if (const auto self = weak.lock()) self->listed(reply, turn, epoch);
                            });
