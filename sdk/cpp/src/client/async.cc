@@ -41,9 +41,9 @@ struct Call {
   Result<Json> body;
 };
 
-template <class T>
+template <class T, class Decoded>
 void start(const std::shared_ptr<Core>& core, Call call, const CallOptions& options,
-           Result<T> (*decode)(const Json&, const KeySpace&), Callback<T> done) {
+           Decoded (*decode)(const Json&, const KeySpace&), Callback<T> done) {
   if (core->forked()) return done(fail(Core::forked_error()));
   if (!call.body) return done(fail(std::move(call.body.error())));
   AsyncCalls::of(core)->start(core,
@@ -62,13 +62,6 @@ Result<std::optional<KeyValue>> decode_get(const Json& answer, const KeySpace& k
   if (found.kvs.empty()) return std::optional<KeyValue>();
   return std::optional<KeyValue>(std::move(found.kvs.front()));
 }
-Result<RangeResult> decode_range(const Json& answer, const KeySpace& keys) {
-  return internal::decode_range(answer, keys);
-}
-Result<PutResult> decode_put(const Json& answer, const KeySpace& keys) { return internal::decode_put(answer, keys); }
-Result<DeleteResult> decode_delete(const Json& answer, const KeySpace& keys) {
-  return internal::decode_delete(answer, keys);
-}
 
 void start_get(const std::shared_ptr<Core>& core, std::string_view key, const GetOptions& options,
                Callback<std::optional<KeyValue>> done) {
@@ -79,19 +72,19 @@ void start_get(const std::shared_ptr<Core>& core, std::string_view key, const Ge
 
 void start_range(const std::shared_ptr<Core>& core, const RangeOptions& options, Callback<RangeResult> done) {
   start(core, {internal::path::kRange, Effect::kNone, internal::encode_range(options, core->keys())}, options.call,
-        &decode_range, std::move(done));
+        &internal::decode_range, std::move(done));
 }
 
 void start_put(const std::shared_ptr<Core>& core, std::string_view key, std::string_view value,
                const PutOptions& options, Callback<PutResult> done) {
   start(core, {internal::path::kPut, Effect::kOnce, internal::encode_put(key, value, options, core->keys())},
-        options.call, &decode_put, std::move(done));
+        options.call, &internal::decode_put, std::move(done));
 }
 
 void start_remove(const std::shared_ptr<Core>& core, std::string_view key, const DeleteOptions& options,
                   Callback<DeleteResult> done) {
   start(core, {internal::path::kDelete, Effect::kOnce, internal::encode_delete(key, options, core->keys())},
-        options.call, &decode_delete, std::move(done));
+        options.call, &internal::decode_delete, std::move(done));
 }
 
 void start_commit(const std::shared_ptr<Core>& core, const Txn& txn, const CallOptions& call,

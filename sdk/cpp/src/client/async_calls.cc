@@ -7,6 +7,7 @@
 
 #include "client/core.h"
 #include "runtime/fork.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -146,11 +147,7 @@ void AsyncCalls::call_back(std::function<void()> callback) {
   if (!std::exchange(posted_, true)) post();
 }
 
-void AsyncCalls::post() {
-  callbacks_->post([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->run_callback();
-  });
-}
+void AsyncCalls::post() { callbacks_->post(weak_call(this, &AsyncCalls::run_callback)); }
 
 void AsyncCalls::run_callback() {
   struct Again {  // also when the callback throws

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -21,9 +22,7 @@ ConnectionState Connection::state() const {
 void Connection::changed() {
   look_later();
   if (!on_state_) return;
-  queue_->post([weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) core->connection().tell();
-  });
+  queue_->post(weak_call(&core_, [](Core& core) { core.connection().tell(); }));
 }
 
 void Connection::tell() {

@@ -8,6 +8,7 @@
 
 #include "codec/codec.h"
 #include "runtime/thread.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1 {
 namespace {
@@ -54,14 +55,8 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
   core->endpoints_.set_logger(
       [raw = core.get()](LogLevel level, std::string text) { raw->log(level, std::move(text)); });
   if (core->login_) core->login_->attach(core);
-  if (core->secrets_) {
-    core->secrets_->set_reporter([weak = std::weak_ptr<Core>(core)](LogLevel level, std::string text) {
-      if (const auto core = weak.lock()) core->log(level, std::move(text));
-    });
-  }
-  core->callbacks_->set_reporter([weak = std::weak_ptr<Core>(core)](const std::string& problem) {
-    if (const auto core = weak.lock()) core->log(LogLevel::kWarning, problem);
-  });
+  if (core->secrets_) core->secrets_->set_reporter(weak_call(core.get(), &Core::log));
+  core->callbacks_->set_reporter(weak_call(core.get(), &Core::log, LogLevel::kWarning));
   core->connection_.start();
   if (core->follower_) core->follower_->start();
   return core;
@@ -160,9 +155,7 @@ Result<Reply> Core::call(const char* path, Result<Json> body, Effect effect, con
 void Core::finished(const CallReport& report, bool by_caller) {
   metrics_.finished(report);
   if (!on_call_ || by_caller) return;
-  call_queue_->post([weak = weak_from_this(), report] {
-    if (const auto core = weak.lock()) core->tell(report);
-  });
+  call_queue_->post(weak_call(this, &Core::tell, report));
 }
 
 void Core::tell(const CallReport& report) {

@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -77,9 +78,8 @@ void History::heard(Revision revision, const Known& when_sent, bool newest) {
 void History::ask_soon() {
   if (asking_ || listeners_.empty()) return;
   asking_ = true;
-  core_.loop().at(std::max(BootClock::now(), asked_at_ + kAskEvery), [weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) core->history().ask();
-  });
+  core_.loop().at(std::max(BootClock::now(), asked_at_ + kAskEvery),
+                  weak_call(&core_, [](Core& core) { core.history().ask(); }));
 }
 
 void History::ask() {

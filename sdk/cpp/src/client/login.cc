@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -65,9 +66,7 @@ void Login::get(const std::string& path, bool lasting, Then then) {
   waiting_.push_back({lasting, std::move(then)});
   if (std::exchange(asking_, true)) return;
   lock.unlock();
-  secrets_->password([weak = weak_from_this()](const std::string& password) {
-    if (const auto self = weak.lock()) self->ask(password);
-  });
+  secrets_->password(weak_call(this, &Login::ask));
 }
 
 void Login::stream_broke() {
@@ -84,9 +83,7 @@ void Login::ask(const std::string& password) {
                .deadline = after(core->call_timeout()),
                .budgeted = false,
                .background = true},  // an end in good order needs a token, too
-              [weak = weak_from_this()](Result<Reply> reply) {
-                if (const auto self = weak.lock()) self->on_answer(std::move(reply));
-              });
+              weak_call(this, &Login::on_answer));
 }
 
 void Login::on_answer(Result<Reply> reply) {

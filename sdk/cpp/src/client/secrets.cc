@@ -6,6 +6,8 @@
 #include <iterator>
 #include <utility>
 
+#include "runtime/weak_call.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -93,11 +95,7 @@ void Secrets::stop() {
   if (loop_) loop_->stop();
 }
 
-void Secrets::look_later() {
-  loop_->at(after(kLookEvery), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->look();
-  });
-}
+void Secrets::look_later() { loop_->at(after(kLookEvery), weak_call(this, &Secrets::look)); }
 
 void Secrets::look() {
   auto texts = read_tls(files_);

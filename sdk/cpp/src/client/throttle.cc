@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -20,9 +21,7 @@ void Throttle::enter(Go go) {
 }
 
 Throttle::Pass Throttle::pass() {
-  return {nullptr, [weak = core_.weak_from_this()](std::nullptr_t) {
-            if (const auto core = weak.lock()) core->lists().left();
-          }};
+  return {nullptr, weak_call(&core_, [](Core& core, std::nullptr_t) { core.lists().left(); })};
 }
 
 void Throttle::left() {
@@ -36,9 +35,7 @@ void Throttle::left() {
     next = std::move(waiting_.front());
     waiting_.pop_front();
   }
-  core_.loop().post([weak = core_.weak_from_this(), next = std::move(next)] {
-    if (const auto core = weak.lock()) next(core->lists().pass());
-  });
+  core_.loop().post(weak_call(&core_, [next = std::move(next)](Core& core) { next(core.lists().pass()); }));
 }
 
 }  // namespace conclave::inline v1::internal

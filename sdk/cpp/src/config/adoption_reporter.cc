@@ -8,6 +8,7 @@
 #include "config/text.h"
 #include "runtime/host.h"
 #include "runtime/random.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 namespace {
@@ -54,12 +55,6 @@ AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string
           core_, *this,
           SessionOpener::Options{.ttl = ttl, .urgent = true, .refused_backoff = Backoff(kRefusedPauseMax)})),
       id_(given_id_) {}
-
-Loop::Task AdoptionReporter::task(void (AdoptionReporter::*method)()) {
-  return [weak = weak_from_this(), method] {
-    if (const auto self = weak.lock()) ((*self).*method)();
-  };
-}
 
 void AdoptionReporter::set(std::optional<std::string> record) {
   const MutexGuard lock(mutex_);
@@ -169,7 +164,7 @@ void AdoptionReporter::on_written(LeaseId lease, const std::string& record, std:
   if (std::exchange(warned_, false)) core_->log(LogLevel::kInfo, name_ + ": reporting adoption again");
   if (!watch_) {
     watch_.emplace(core_, WatchOptions{.key = keys_.instance(id_), .from = Revision{number(stored_at_) + 1}}, epoch,
-                   task(&AdoptionReporter::advance));
+                   weak_call(this, &AdoptionReporter::advance));
   }
   become(Standing::kVisible);
   advance_locked();
@@ -217,7 +212,7 @@ void AdoptionReporter::note_failure(const Error& error) {
 
 void AdoptionReporter::pause(std::chrono::milliseconds delay) {
   busy_ = true;
-  core_->loop().at(after(delay), task(&AdoptionReporter::resume));
+  core_->loop().at(after(delay), weak_call(this, &AdoptionReporter::resume));
 }
 
 void AdoptionReporter::resume() {

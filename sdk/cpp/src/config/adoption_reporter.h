@@ -47,7 +47,6 @@ class AdoptionReporter final : public SessionOwner, public std::enable_shared_fr
  private:
   static constexpr std::chrono::seconds kRefusedPauseMax{10};  // the server audits each refusal
 
-  Loop::Task task(void (AdoptionReporter::*method)());
   void advance();
   void advance_locked() CONCLAVE_REQUIRES(mutex_);
   bool needs_session() override;

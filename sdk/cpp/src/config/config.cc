@@ -13,6 +13,8 @@
 #include "config/release_follower.h"
 #include "runtime/callbacks.h"
 #include "runtime/settle.h"
+#include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -32,13 +34,6 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
 
  private:
   Core& core() const { return *handle_->core(); }
-  // A callback that calls `method` if this object still exists.
-  template <class Return, class... Args>
-  std::function<void(Args...)> weakly(Return (Impl::*method)(Args...)) {
-    return [weak = weak_from_this(), method](Args... args) {
-      if (const auto self = weak.lock()) (void)((*self).*method)(args...);
-    };
-  }
   void start();
   void on_change();
   void on_view();
@@ -67,11 +62,12 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
 };
 
 void Reloader::Impl::start() {
-  const ConfigSource::Hooks hooks{weakly(&Impl::on_change), weakly(&Impl::on_view), weakly(&Impl::on_trouble)};
+  const ConfigSource::Hooks hooks{weak_call(this, &Impl::on_change), weak_call(this, &Impl::on_view),
+                                  weak_call(this, &Impl::on_trouble)};
   if (const auto& adoption = hooks_.adoption) {
     // The current view may be from before an outage, or selected by a former ID, so the state is read again.
     reporter_ = std::make_shared<AdoptionReporter>(handle_->core(), hooks_.prefix, adoption->id, adoption->ttl,
-                                                   weakly(&Impl::refresh));
+                                                   weak_call(this, &Impl::refresh));
     const auto selected = [reporter = reporter_, labels = adoption->labels](const releases::Selector& selector) {
       return releases::selects(selector, reporter->id(), labels);
     };
@@ -100,12 +96,7 @@ Status Reloader::Impl::open() {
     bool has_news = false;
     {
       std::unique_lock lock(mutex_);
-      const auto came = [this] { return news_; };
-      if (until == kNever) {
-        news_came_.wait(lock, hooks_.call.stop, came);
-      } else {
-        news_came_.wait_for(lock, hooks_.call.stop, until - BootClock::now(), came);
-      }
+      wait_until(news_came_, lock, until, hooks_.call.stop, [this] { return news_; });
       has_news = std::exchange(news_, false);
     }
     if (hooks_.call.stop.stop_requested()) return fail(Code::kCancelled, hooks_.prefix + ": cancelled");
@@ -114,13 +105,9 @@ Status Reloader::Impl::open() {
       if (!built) continue;
       if (*built) break;
       why = built->error();
-      if (!has_file) continue;
-      if (applier_->apply_cache_file()) break;  // the server's set is no good: the copy need not wait
-      until = deadline;
-      continue;
     }
-    if (until < deadline) {
-      if (applier_->apply_cache_file()) break;
+    if (has_news || until < deadline) {  // after a rejection, the copy need not wait
+      if (has_file && applier_->apply_cache_file()) break;
       until = deadline;
       continue;
     }
@@ -163,7 +150,7 @@ void Reloader::Impl::on_change() {
     return news_came_.notify_all();
   }
   core().loop().cancel(timer_);
-  timer_ = core().loop().at(settle_.again(BootClock::now()), weakly(&Impl::refresh));
+  timer_ = core().loop().at(settle_.again(BootClock::now()), weak_call(this, &Impl::refresh));
 }
 
 void Reloader::Impl::refresh() {
@@ -177,7 +164,7 @@ void Reloader::Impl::refresh() {
 
 void Reloader::Impl::on_view() {
   const std::lock_guard lock(mutex_);
-  if (open_) queue_->post(weakly(&Impl::apply));
+  if (open_) queue_->post(weak_call(this, &Impl::apply));
   news_ = true;
   news_came_.notify_all();
 }

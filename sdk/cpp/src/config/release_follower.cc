@@ -4,6 +4,7 @@
 
 #include "codec/codec.h"
 #include "config/text.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 namespace {
@@ -70,9 +71,7 @@ void ReleaseFollower::end() {
 void ReleaseFollower::read_by(TimePoint when) {
   if (ended_ || core_->closed()) return;
   core_->loop().cancel(timer_);
-  timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_timer();
-  });
+  timer_ = core_->loop().at(when, weak_call(this, &ReleaseFollower::on_timer));
 }
 
 void ReleaseFollower::on_timer() {
@@ -104,11 +103,7 @@ void ReleaseFollower::on_watch_news() {
   }
 }
 
-void ReleaseFollower::enqueue(Query query) {
-  core_->lists().enter([weak = weak_from_this(), query](Throttle::Pass pass) {
-    if (const auto self = weak.lock()) self->send(query, std::move(pass));
-  });
-}
+void ReleaseFollower::enqueue(Query query) { core_->lists().enter(weak_call(this, &ReleaseFollower::send, query)); }
 
 void ReleaseFollower::send(Query query, Throttle::Pass pass) {
   Txn txn;
@@ -200,9 +195,7 @@ void ReleaseFollower::keep_watching(Query query, Revision revision, std::uint64_
   reading_ = false;
   backoff_.reset();
   const Revision from{number(revision) + 1};
-  const auto on_news = [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_watch_news();
-  };
+  const auto on_news = weak_call(this, &ReleaseFollower::on_watch_news);
   if (!live_watch_)
     live_watch_.emplace(core_, WatchOptions{.key = prefix_, .prefix = true, .from = from}, epoch, on_news);
   if (query.with_state) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/view_handle.h"
 #include "discovery/discovery_core.h"
 #include "discovery/record.h"
 
@@ -39,30 +40,8 @@ Pick::~Pick() = default;
 const Instance& Pick::instance() const { return impl_->choice.instance(); }
 void Pick::failed() { impl_->failed(); }
 
-class Discovery::Impl {
- public:
-  Impl(std::shared_ptr<internal::Handle> handle, DiscoveryOptions options)
-      : handle_(std::move(handle)),
-        discovery(std::make_shared<internal::DiscoveryCore>(handle_->core(), std::move(options))) {
-    discovery->start();
-    closer_ = handle_->core()->on_close([discovery = discovery] { discovery->close(internal::Core::closed_error()); });
-  }
-  ~Impl() {
-    handle_->core()->forget_close(closer_);
-    discovery->close({.code = Code::kFailedPrecondition, .message = "the discovery is closed"});
-    discovery->end_callbacks();
-  }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-
- private:
-  const std::shared_ptr<internal::Handle> handle_;
-
- public:
-  const std::shared_ptr<internal::DiscoveryCore> discovery;
-
- private:
-  std::uint64_t closer_ = 0;
+class Discovery::Impl : public internal::ViewHandle<internal::DiscoveryCore> {
+  using ViewHandle::ViewHandle;
 };
 
 Discovery::Discovery(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -86,13 +65,13 @@ Result<Discovery> Discovery::open(const Client& client, DiscoveryOptions options
   return Discovery(internal::make_homebound<Impl>(handle, std::move(options)));
 }
 
-Status Discovery::wait_ready(CallOptions call) const { return impl_->discovery->wait_ready(call); }
-std::shared_ptr<const InstanceList> Discovery::snapshot() const { return impl_->discovery->snapshot(); }
+Status Discovery::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
+std::shared_ptr<const InstanceList> Discovery::snapshot() const { return impl_->view().snapshot(); }
 
 Result<Pick> Discovery::pick(PickOptions options) const {
-  auto choice = impl_->discovery->pick(options);
+  auto choice = impl_->view().pick(options);
   if (!choice) return fail(std::move(choice.error()));
-  return Pick(std::make_unique<Pick::Impl>(impl_->discovery->picker(), std::move(*choice)));
+  return Pick(std::make_unique<Pick::Impl>(impl_->view().picker(), std::move(*choice)));
 }
 
 }  // namespace v1

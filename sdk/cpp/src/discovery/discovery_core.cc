@@ -6,6 +6,7 @@
 #include "codec/cache_file.h"
 #include "discovery/record.h"
 #include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -71,9 +72,7 @@ void DiscoveryCore::start() {
   core_->loop().at(after(core_->call_timeout() / 2), [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self || self->snapshot()->source != ViewSource::kNone) return;
-    self->disk_->post([weak] {
-      if (const auto inner = weak.lock()) inner->load();
-    });
+    self->disk_->post(weak_call(self.get(), &DiscoveryCore::load));
   });
 }
 
@@ -93,56 +92,42 @@ void DiscoveryCore::end_callbacks() {
 }
 
 std::shared_ptr<ListWatch> DiscoveryCore::watch_records() {
-  const auto weak = weak_from_this();
   ListWatch::Hooks hooks;
-  hooks.on_list = [weak](const RangeResult& all, std::uint64_t resets) {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->resets_ = resets;
-    self->table_.set_records(all.kvs, BootClock::now());
-    self->revision_ = all.revision;
-    self->records_known_ = true;
-    self->changed(lock);
-  };
-  hooks.on_batch = [weak](const WatchBatch& batch) {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->table_.apply_records(batch.events, BootClock::now());
-    self->revision_ = batch.revision;
-    self->changed(lock);
-  };
-  hooks.on_trouble = [weak](const Error& error) {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->trouble_ = error;
-  };
+  hooks.on_list = weak_call(this, [](DiscoveryCore& self, const RangeResult& all, std::uint64_t resets) {
+    Lock lock(self.mutex_);
+    self.resets_ = resets;
+    self.table_.set_records(all.kvs, BootClock::now());
+    self.revision_ = all.revision;
+    self.records_known_ = true;
+    self.changed(lock);
+  });
+  hooks.on_batch = weak_call(this, [](DiscoveryCore& self, const WatchBatch& batch) {
+    Lock lock(self.mutex_);
+    self.table_.apply_records(batch.events, BootClock::now());
+    self.revision_ = batch.revision;
+    self.changed(lock);
+  });
+  hooks.on_trouble = weak_call(this, [](DiscoveryCore& self, const Error& error) {
+    Lock lock(self.mutex_);
+    self.trouble_ = error;
+  });
   return std::make_shared<ListWatch>(core_, service_prefix(options_.service), std::move(hooks));
 }
 
 std::shared_ptr<ListWatch> DiscoveryCore::watch_overrides() {
-  const auto weak = weak_from_this();
   ListWatch::Hooks hooks;
-  hooks.on_list = [weak](const RangeResult& all, std::uint64_t) {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->table_.set_overrides(all.kvs);
-    self->overrides_known_ = true;
-    self->changed(lock);
-  };
-  hooks.on_batch = [weak](const WatchBatch& batch) {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->table_.apply_overrides(batch.events);
-    self->changed(lock);
-  };
-  hooks.on_trouble = [weak](const Error& error) {
-    if (const auto self = weak.lock()) self->no_overrides(error);
-  };
+  hooks.on_list = weak_call(this, [](DiscoveryCore& self, const RangeResult& all, std::uint64_t) {
+    Lock lock(self.mutex_);
+    self.table_.set_overrides(all.kvs);
+    self.overrides_known_ = true;
+    self.changed(lock);
+  });
+  hooks.on_batch = weak_call(this, [](DiscoveryCore& self, const WatchBatch& batch) {
+    Lock lock(self.mutex_);
+    self.table_.apply_overrides(batch.events);
+    self.changed(lock);
+  });
+  hooks.on_trouble = weak_call(this, &DiscoveryCore::no_overrides);
   return std::make_shared<ListWatch>(core_, override_prefix(options_.service), std::move(hooks));
 }
 
@@ -165,14 +150,12 @@ void DiscoveryCore::publish_at(Lock& lock, TimePoint when) {
   if (when >= publish_next_ || closed_) return;
   if (publish_timer_ != 0) core_->loop().cancel(publish_timer_);
   publish_next_ = when;
-  publish_timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock inner(self->mutex_);
-    self->publish_timer_ = 0;
-    self->publish_next_ = kNever;
-    self->publish(inner, ViewSource::kServer);
-  });
+  publish_timer_ = core_->loop().at(when, weak_call(this, [](DiscoveryCore& self) {
+                                      Lock inner(self.mutex_);
+                                      self.publish_timer_ = 0;
+                                      self.publish_next_ = kNever;
+                                      self.publish(inner, ViewSource::kServer);
+                                    }));
 }
 
 void DiscoveryCore::publish(Lock& lock, ViewSource source) {
@@ -196,16 +179,12 @@ void DiscoveryCore::publish(Lock& lock, ViewSource source) {
 void DiscoveryCore::tell_soon(Lock&) {
   if (telling_ || closed_) return;
   if (tell_timer_ != 0) core_->loop().cancel(tell_timer_);
-  tell_timer_ = core_->loop().at(settle_.again(BootClock::now()), [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock inner(self->mutex_);
-    self->tell_timer_ = 0;
-    self->settle_.over();
-    self->telling_ = self->callbacks_->post([weak] {
-      if (const auto again = weak.lock()) again->tell();
-    });
-  });
+  tell_timer_ = core_->loop().at(settle_.again(BootClock::now()), weak_call(this, [](DiscoveryCore& self) {
+                                   Lock inner(self.mutex_);
+                                   self.tell_timer_ = 0;
+                                   self.settle_.over();
+                                   self.telling_ = self.callbacks_->post(weak_call(&self, &DiscoveryCore::tell));
+                                 }));
 }
 
 void DiscoveryCore::tell() {
@@ -221,13 +200,9 @@ void DiscoveryCore::tell() {
 void DiscoveryCore::save_soon() {
   if (saving_) return;
   saving_ = true;
-  core_->loop().at(std::max(BootClock::now(), saved_at_ + kSaveEvery), [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    self->disk_->post([weak] {
-      if (const auto inner = weak.lock()) inner->save();
-    });
-  });
+  core_->loop().at(std::max(BootClock::now(), saved_at_ + kSaveEvery), weak_call(this, [](DiscoveryCore& self) {
+                     self.disk_->post(weak_call(&self, &DiscoveryCore::save));
+                   }));
 }
 
 void DiscoveryCore::save() {

@@ -18,6 +18,7 @@ namespace conclave::inline v1::internal {
 
 class DiscoveryCore : public std::enable_shared_from_this<DiscoveryCore> {
  public:
+  static constexpr const char* kClosedMessage = "the discovery is closed";
   DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions options);
 
   void start();

@@ -8,6 +8,7 @@
 #include "runtime/random.h"
 #include "runtime/thread.h"
 #include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -63,13 +64,11 @@ void RegistryCore::end(const std::string& why) {
     changed();
   }
   if (!session) return;
-  say_farewell(core_, std::move(session), leaving, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->left_ = true;
-    self->changed();
-  });
+  say_farewell(core_, std::move(session), leaving, weak_call(this, [](RegistryCore& self) {
+                 Lock lock(self.mutex_);
+                 self.left_ = true;
+                 self.changed();
+               }));
 }
 
 Status RegistryCore::close(const CallOptions& call) {

@@ -100,18 +100,13 @@ void CandidateCore::trouble(const std::string& why, const std::stop_token& stop)
   set_state(lock, CandidateState::kJoining, why);
 }
 
-void CandidateCore::pause(std::chrono::milliseconds time, const std::stop_token& stop) {
-  Lock lock(mutex_);
-  wait_until(wake_, lock, after(time), stop, [] { return false; });
-}
-
 void CandidateCore::work(const std::stop_token& stop) {
   Backoff backoff;
   while (!stop.stop_requested()) {
     const TimePoint start = BootClock::now();
     stand(stop);
     if (BootClock::now() - start >= kShortRound) backoff.reset();
-    pause(backoff.next(), stop);
+    pause_until(after(backoff.next()), stop);
   }
   leave();
 }

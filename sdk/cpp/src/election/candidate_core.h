@@ -42,7 +42,6 @@ class CandidateCore final : public SessionOwner, public std::enable_shared_from_
   void leave();
   void set_state(Lock& lock, CandidateState state, const std::string& why);
   void trouble(const std::string& why, const std::stop_token& stop);
-  void pause(std::chrono::milliseconds time, const std::stop_token& stop);
 
   const std::shared_ptr<Core> core_;
   const CandidateOptions options_;

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "election/leadership_impl.h"
 #include "lock/claim.h"
+#include "lock/held_key.h"
 #include "session/session_core.h"
 
 namespace conclave {
@@ -15,23 +15,16 @@ namespace {
 constexpr const char* kGivenBack = "the leadership was released";
 }
 
-Leadership::Impl::Impl(std::shared_ptr<internal::Handle> handle, std::unique_ptr<Hold> hold)
-    : handle_(std::move(handle)),
-      token_(Token{hold->revision()}),
-      key_(hold->key()),
-      ownership_(std::make_shared<internal::Ownership>(*hold)),
-      hold_(std::move(hold)) {
-  ownership_->start();
-}
-
-Leadership::Impl::~Impl() { ownership_->end(); }
+class Leadership::Impl : public internal::HeldKey {
+  using HeldKey::HeldKey;
+};
 
 Leadership internal::Access::leadership(std::shared_ptr<Handle> handle, std::unique_ptr<Hold> hold) {
   return Leadership(make_homebound<Leadership::Impl>(std::move(handle), std::move(hold)));
 }
 
 const std::shared_ptr<internal::Ownership>& internal::Access::ownership(const Leadership& leadership) {
-  return leadership.impl_->ownership_;
+  return leadership.impl_->ownership;
 }
 
 Leadership::Leadership(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -39,30 +32,24 @@ Leadership::Leadership(Leadership&&) noexcept = default;
 Leadership& Leadership::operator=(Leadership&&) noexcept = default;
 Leadership::~Leadership() = default;
 
-Token Leadership::token() const { return impl_->token_; }
-const std::string& Leadership::key() const { return impl_->key_; }
-std::stop_token Leadership::lost() const { return impl_->ownership_->lost(); }
-bool Leadership::held() const { return impl_->hold_ != nullptr && impl_->ownership_->held(); }
+Token Leadership::token() const { return impl_->token; }
+const std::string& Leadership::key() const { return impl_->key; }
+std::stop_token Leadership::lost() const { return impl_->ownership->lost(); }
+bool Leadership::held() const { return impl_->hold != nullptr && impl_->ownership->held(); }
 
 Status Leadership::proclaim(std::string value, CallOptions call) {
-  if (impl_->forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, kGivenBack);
-  return impl_->ownership_->observe(impl_->hold_->proclaim(value, call));
+  if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
+  return impl_->ownership->observe(impl_->hold->proclaim(value, call));
 }
 
 Result<TxnResult> Leadership::commit(const Txn& txn, CallOptions call) const {
-  if (impl_->forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, kGivenBack);
-  return impl_->ownership_->observe(impl_->hold_->commit(txn, call));
+  if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
+  return impl_->ownership->observe(impl_->hold->commit(txn, call));
 }
 
 Status Leadership::resign(CallOptions call) {
-  if (impl_->forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, kGivenBack);
-  impl_->ownership_->end();
-  auto removed = impl_->hold_->remove(call);
-  impl_->hold_ = nullptr;  // what is not certain goes on in the background
-  return impl_->ownership_->observe(std::move(removed));
+  if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
+  return impl_->release(call);
 }
 
 class Election::Impl {

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/view_handle.h"
 #include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 #include "watch/list_watch.h"
 
 namespace conclave {
@@ -22,6 +24,7 @@ bool same(const LeaderSnapshot& a, const LeaderSnapshot& b) { return a.leader ==
 // All candidates of one election, in the order of their turn.
 class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
  public:
+  static constexpr const char* kClosedMessage = "the view is closed";
   LeaderCore(const std::shared_ptr<Core>& core, LeaderViewOptions options)
       : core_(core),
         options_(std::move(options)),
@@ -70,17 +73,10 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
 };
 
 void LeaderCore::start() {
-  const auto weak = weak_from_this();
   ListWatch::Hooks hooks;
-  hooks.on_list = [weak](const RangeResult& all, std::uint64_t resets) {
-    if (const auto self = weak.lock()) self->on_list(all, resets);
-  };
-  hooks.on_batch = [weak](const WatchBatch& batch) {
-    if (const auto self = weak.lock()) self->on_batch(batch);
-  };
-  hooks.on_trouble = [weak](const Error& error) {
-    if (const auto self = weak.lock()) self->on_trouble(error);
-  };
+  hooks.on_list = weak_call(this, &LeaderCore::on_list);
+  hooks.on_batch = weak_call(this, &LeaderCore::on_batch);
+  hooks.on_trouble = weak_call(this, &LeaderCore::on_trouble);
   list_watch_ = std::make_shared<ListWatch>(core_, range_, std::move(hooks));
   list_watch_->start();
 }
@@ -153,9 +149,7 @@ void LeaderCore::publish(Revision revision) {
   if (!options_.on_change || telling_) return;
   if (told_ && same(*told_, *now_)) return;
   telling_ = true;
-  callbacks_->post([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->tell();
-  });
+  callbacks_->post(weak_call(this, &LeaderCore::tell));
 }
 
 void LeaderCore::tell() {
@@ -186,29 +180,8 @@ Status LeaderCore::wait_ready(const CallOptions& call) {
 
 }  // namespace internal
 
-class LeaderView::Impl {
- public:
-  Impl(std::shared_ptr<internal::Handle> handle, LeaderViewOptions options)
-      : handle_(std::move(handle)), view(std::make_shared<internal::LeaderCore>(handle_->core(), std::move(options))) {
-    view->start();
-    closer_ = handle_->core()->on_close([view = view] { view->close(internal::Core::closed_error()); });
-  }
-  ~Impl() {
-    handle_->core()->forget_close(closer_);
-    view->close({.code = Code::kFailedPrecondition, .message = "the view is closed"});
-    view->end_callbacks();
-  }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-
- private:
-  const std::shared_ptr<internal::Handle> handle_;  // ends last
-
- public:
-  const std::shared_ptr<internal::LeaderCore> view;
-
- private:
-  std::uint64_t closer_ = 0;
+class LeaderView::Impl : public internal::ViewHandle<internal::LeaderCore> {
+  using ViewHandle::ViewHandle;
 };
 
 LeaderView::LeaderView(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -223,8 +196,8 @@ Result<LeaderView> LeaderView::open(const Client& client, LeaderViewOptions opti
   return LeaderView(internal::make_homebound<Impl>(handle, std::move(options)));
 }
 
-Status LeaderView::wait_ready(CallOptions call) const { return impl_->view->wait_ready(call); }
-std::shared_ptr<const LeaderSnapshot> LeaderView::snapshot() const { return impl_->view->snapshot(); }
+Status LeaderView::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
+std::shared_ptr<const LeaderSnapshot> LeaderView::snapshot() const { return impl_->view().snapshot(); }
 std::optional<Leader> LeaderView::leader() const { return snapshot()->leader; }
 
 }  // namespace v1

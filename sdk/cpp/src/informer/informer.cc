@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/view_handle.h"
 #include "informer/informer_core.h"
 
 namespace conclave {
@@ -26,29 +27,8 @@ Status check(const InformerHooks& hooks) {
 
 }  // namespace
 
-class InformerHandle::Impl {
- public:
-  Impl(std::shared_ptr<Handle> handle, InformerHooks hooks)
-      : handle_(std::move(handle)), informer(std::make_shared<InformerCore>(handle_->core(), std::move(hooks))) {
-    informer->start();
-    closer_ = handle_->core()->on_close([informer = informer] { informer->close(Core::closed_error()); });
-  }
-  ~Impl() {
-    handle_->core()->forget_close(closer_);
-    informer->close({.code = Code::kFailedPrecondition, .message = "the informer is closed"});
-    informer->join();
-  }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-
- private:
-  const std::shared_ptr<Handle> handle_;
-
- public:
-  const std::shared_ptr<InformerCore> informer;
-
- private:
-  std::uint64_t closer_ = 0;
+class InformerHandle::Impl : public ViewHandle<InformerCore> {
+  using ViewHandle::ViewHandle;
 };
 
 InformerHandle::InformerHandle(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -56,9 +36,9 @@ InformerHandle::InformerHandle(InformerHandle&&) noexcept = default;
 InformerHandle& InformerHandle::operator=(InformerHandle&&) noexcept = default;
 InformerHandle::~InformerHandle() = default;
 
-Status InformerHandle::wait_ready(const CallOptions& call) const { return impl_->informer->wait_ready(call); }
-std::shared_ptr<const InformerState> InformerHandle::snapshot() const { return impl_->informer->snapshot(); }
-std::shared_ptr<const void> InformerHandle::get(std::string_view key) const { return impl_->informer->get(key); }
+Status InformerHandle::wait_ready(const CallOptions& call) const { return impl_->view().wait_ready(call); }
+std::shared_ptr<const InformerState> InformerHandle::snapshot() const { return impl_->view().snapshot(); }
+std::shared_ptr<const void> InformerHandle::get(std::string_view key) const { return impl_->view().get(key); }
 
 Result<InformerHandle> InformerHandle::open(const Client& client, InformerHooks hooks) {
   if (auto checked = check(hooks); !checked) return fail(std::move(checked.error()));

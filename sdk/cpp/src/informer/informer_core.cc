@@ -5,6 +5,7 @@
 
 #include "runtime/thread.h"
 #include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -14,20 +15,13 @@ InformerCore::InformerCore(std::shared_ptr<Core> core, InformerHooks hooks)
       callbacks_(core_->callback_queue("informer of " + hooks_.prefix)) {}
 
 void InformerCore::start() {
-  const auto weak = weak_from_this();
   ListWatch::Hooks hooks;
-  hooks.on_list = [weak](const RangeResult& all, std::uint64_t resets) {
-    if (const auto self = weak.lock()) self->on_list(all, resets);
-  };
-  hooks.on_batch = [weak](const WatchBatch& batch) {
-    if (const auto self = weak.lock()) self->on_batch(batch);
-  };
-  hooks.on_trouble = [weak](const Error& error) {
-    const auto self = weak.lock();
-    if (!self) return;
-    const std::scoped_lock lock(self->mutex_);
-    self->trouble_ = to_string(error);
-  };
+  hooks.on_list = weak_call(this, &InformerCore::on_list);
+  hooks.on_batch = weak_call(this, &InformerCore::on_batch);
+  hooks.on_trouble = weak_call(this, [](InformerCore& self, const Error& error) {
+    const std::scoped_lock lock(self.mutex_);
+    self.trouble_ = to_string(error);
+  });
   list_watch_ = std::make_shared<ListWatch>(core_, hooks_.prefix, std::move(hooks));
   for (int i = 0; i < hooks_.workers; ++i) {
     workers_.push_back(
@@ -45,7 +39,7 @@ void InformerCore::close(Error why) {
   ready_.notify_all();
 }
 
-void InformerCore::join() {
+void InformerCore::end_callbacks() {
   callbacks_->close();
   for (std::thread& worker : workers_) join_or_detach(worker);
 }
@@ -76,17 +70,13 @@ void InformerCore::on_batch(const WatchBatch& batch) {
 
 void InformerCore::came(Lock&) {
   if (closed_) return;
-  const bool posted = callbacks_->post([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->take_in();
-  });
+  const bool posted = callbacks_->post(weak_call(this, &InformerCore::take_in));
   if (posted) return;
   // So many errors wait to be told: news_ keeps what came, and the loop tries again.
-  core_->loop().at(after(std::chrono::milliseconds(100)), [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->came(lock);
-  });
+  core_->loop().at(after(std::chrono::milliseconds(100)), weak_call(this, [](InformerCore& self) {
+                     Lock lock(self.mutex_);
+                     self.came(lock);
+                   }));
 }
 
 void InformerCore::take_in() {
@@ -169,15 +159,13 @@ void InformerCore::publish(const InformerNews& news, std::vector<Decoded> decode
 // With the mutex held.
 void InformerCore::resync_later() {
   if (hooks_.resync <= std::chrono::milliseconds::zero()) return;
-  resync_timer_ = core_->loop().at(after(hooks_.resync), [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    const std::scoped_lock lock(self->mutex_);
-    if (self->closed_) return;
-    for (const auto& [key, object] : self->state_.objects) self->queue_.add(key);
-    self->work_came_.notify_all();
-    self->resync_later();
-  });
+  resync_timer_ = core_->loop().at(after(hooks_.resync), weak_call(this, [](InformerCore& self) {
+                                     const std::scoped_lock lock(self.mutex_);
+                                     if (self.closed_) return;
+                                     for (const auto& [key, object] : self.state_.objects) self.queue_.add(key);
+                                     self.work_came_.notify_all();
+                                     self.resync_later();
+                                   }));
 }
 
 void InformerCore::tell(const std::string& key, const Error& error) {

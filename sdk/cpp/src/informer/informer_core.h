@@ -32,11 +32,12 @@ struct InformerNews {
 
 class InformerCore : public std::enable_shared_from_this<InformerCore> {
  public:
+  static constexpr const char* kClosedMessage = "the informer is closed";
   InformerCore(std::shared_ptr<Core> core, InformerHooks hooks);
 
   void start();
   void close(Error why);  // nothing new starts; what waits gets `why`
-  void join();            // after close(): none of the user's code runs any more, except what called this
+  void end_callbacks();   // after close(): none of the user's code runs any more, except what called this
 
   Status wait_ready(const CallOptions& call);
   std::shared_ptr<const InformerState> snapshot();

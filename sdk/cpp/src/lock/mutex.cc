@@ -3,36 +3,18 @@
 #include <utility>
 
 #include "lock/claim.h"
+#include "lock/held_key.h"
 #include "lock/hold.h"
 #include "lock/lock_impl.h"
-#include "lock/ownership.h"
 #include "session/session_core.h"
 
 namespace conclave {
 inline namespace v1 {
 
 using internal::Hold;
-using internal::SessionCore;
 
-class Lock::Impl {
- public:
-  Impl(std::shared_ptr<internal::Handle> handle, std::unique_ptr<Hold> hold)
-      : handle_(std::move(handle)),
-        session_(hold->session().shared_from_this()),
-        token_(Token{hold->revision()}),
-        key_(hold->key()),
-        ownership_(std::make_shared<internal::Ownership>(*hold)),
-        hold_(std::move(hold)) {
-    ownership_->start();
-  }
-  ~Impl() { ownership_->end(); }
-
-  const std::shared_ptr<internal::Handle> handle_;
-  const std::shared_ptr<SessionCore> session_;
-  const Token token_;
-  const std::string key_;
-  const std::shared_ptr<internal::Ownership> ownership_;
-  std::unique_ptr<Hold> hold_;  // null once given back
+class Lock::Impl : public internal::HeldKey {
+  using HeldKey::HeldKey;
 };
 
 Lock internal::LockAccess::make(std::shared_ptr<Handle> handle, std::unique_ptr<Hold> hold) {
@@ -44,24 +26,19 @@ Lock::Lock(Lock&&) noexcept = default;
 Lock& Lock::operator=(Lock&&) noexcept = default;
 Lock::~Lock() = default;
 
-Token Lock::token() const { return impl_->token_; }
-const std::string& Lock::key() const { return impl_->key_; }
-std::stop_token Lock::lost() const { return impl_->ownership_->lost(); }
-bool Lock::held() const { return impl_->hold_ != nullptr && impl_->ownership_->held(); }
+Token Lock::token() const { return impl_->token; }
+const std::string& Lock::key() const { return impl_->key; }
+std::stop_token Lock::lost() const { return impl_->ownership->lost(); }
+bool Lock::held() const { return impl_->hold != nullptr && impl_->ownership->held(); }
 
 Result<TxnResult> Lock::commit(const Txn& txn, CallOptions call) const {
-  if (impl_->session_->core().forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, "the lock was released");
-  return impl_->ownership_->observe(impl_->hold_->commit(txn, call));
+  if (auto usable = impl_->check_usable("the lock was released"); !usable) return fail(usable.error());
+  return impl_->ownership->observe(impl_->hold->commit(txn, call));
 }
 
 Status Lock::unlock(CallOptions call) {
-  if (impl_->session_->core().forked()) return fail(internal::Core::forked_error());
-  if (!impl_->hold_) return fail(Code::kAborted, "the lock was released");
-  impl_->ownership_->end();
-  auto removed = impl_->hold_->remove(call);
-  impl_->hold_ = nullptr;  // what is not certain goes on in the background
-  return impl_->ownership_->observe(std::move(removed));
+  if (auto usable = impl_->check_usable("the lock was released"); !usable) return fail(usable.error());
+  return impl_->release(call);
 }
 
 Result<Lock> internal::LockAccess::lock(const Claim& claim, const CallOptions& call) {

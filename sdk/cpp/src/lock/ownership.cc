@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -20,21 +21,15 @@ Ownership::Ownership(const Hold& hold)
 
 void Ownership::start() {
   on_session_lost_.emplace(session_->lost(), Fire{weak_from_this()});
-  on_vanished_.emplace(vanished_, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->gone();
-  });
+  on_vanished_.emplace(vanished_, weak_call(this, &Ownership::gone));
   std::scoped_lock lock(mutex_);
-  timer_ = session_->core().loop().at(after(kWatchKeyAfter), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->watch();
-  });
+  timer_ = session_->core().loop().at(after(kWatchKeyAfter), weak_call(this, &Ownership::watch));
 }
 
 void Ownership::watch() {
   const auto watch = std::make_shared<WatchCore>(session_->core().shared_from_this(),
                                                  WatchOptions{.key = key_, .from = watch_from_, .puts = false});
-  watch->set_listener([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->follow();
-  });
+  watch->set_listener(weak_call(this, &Ownership::follow));
   {
     std::scoped_lock lock(mutex_);
     if (ended_ || gone_) return;

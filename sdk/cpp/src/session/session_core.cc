@@ -1,10 +1,10 @@
 #include "session/session_core.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -58,9 +58,7 @@ std::string SessionCore::explained(const std::string& why) const {
 
 Error SessionCore::loss() {
   lose(kSilent, true);
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any().wait_for(lock, lost(), kToldWithin, [] { return false; });
+  pause_until(after(kToldWithin), lost());
   return loss_error();
 }
 
@@ -79,9 +77,7 @@ void SessionCore::arm() {
   core_->loop().cancel(check_timer_);
   const TimePoint suspect = acknowledged_ + BootClock::duration(ttl_) * 2 / 3;
   const TimePoint when = state_ == SessionState::kLive && !orphaned_ ? suspect : deadline_;
-  check_timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_timer();
-  });
+  check_timer_ = core_->loop().at(when, weak_call(this, &SessionCore::on_timer));
 }
 
 void SessionCore::on_timer() {
@@ -101,9 +97,7 @@ void SessionCore::on_timer() {
 void SessionCore::keep_alive_at(TimePoint when) {
   if (state_ == SessionState::kLost || orphaned_) return;
   core_->loop().cancel(keep_timer_);
-  keep_timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->keep_alive();
-  });
+  keep_timer_ = core_->loop().at(when, weak_call(this, &SessionCore::keep_alive));
 }
 
 void SessionCore::keep_alive() {
@@ -115,9 +109,7 @@ void SessionCore::keep_alive() {
     deadline = deadline_;
   }
   auto call = core_->start(lease_request(path::kLeaseKeepAlive, lease_, ttl_, deadline),
-                           [weak = weak_from_this()](Result<Reply> reply) {
-                             if (const auto self = weak.lock()) self->on_answer(std::move(reply));
-                           });
+                           weak_call(this, &SessionCore::on_answer));
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 #include "session/lease_requests.h"
 
 namespace conclave::inline v1::internal {
@@ -16,9 +17,7 @@ Result<std::shared_ptr<SessionSource>> SessionSource::open(const std::shared_ptr
   if (!granted) return fail(std::move(granted.error()));
   auto source = std::make_shared<SessionSource>(core, std::move(options));
   SessionOpener::Options opening{.ttl = source->options_.ttl, .urgent = true};
-  opening.on_state = [weak = std::weak_ptr(source)](SessionState state, const std::string& why) {
-    if (const auto self = weak.lock()) self->report(state, why);
-  };
+  opening.on_state = weak_call(source.get(), &SessionSource::report);
   source->opener_ = std::make_shared<SessionOpener>(core, *source, std::move(opening));
   source->first_ = source->opener_->make_session(*granted);
   {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -31,11 +32,7 @@ void ListWatch::end() {
   watch->end({.code = Code::kFailedPrecondition, .message = "it is not needed any more"});
 }
 
-void ListWatch::list() {
-  core_->lists().enter([weak = weak_from_this()](Throttle::Pass pass) {
-    if (const auto self = weak.lock()) self->ask(std::move(pass));
-  });
-}
+void ListWatch::list() { core_->lists().enter(weak_call(this, &ListWatch::ask)); }
 
 void ListWatch::ask(Throttle::Pass pass) {
   auto body = encode_range({.key = prefix_, .prefix = true}, core_->keys());
@@ -51,9 +48,7 @@ void ListWatch::ask(Throttle::Pass pass) {
 }
 
 void ListWatch::list_later(std::chrono::milliseconds delay) {
-  core_->loop().at(after(delay), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->list();
-  });
+  core_->loop().at(after(delay), weak_call(this, &ListWatch::list));
 }
 
 void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
@@ -83,9 +78,7 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
       watch_ = std::make_shared<WatchCore>(
           core_, WatchOptions{.key = prefix_, .prefix = true, .from = Revision{at_ + 1}}, epoch);
       fresh = watch_;
-      fresh->set_listener([weak = weak_from_this()] {
-        if (const auto self = weak.lock()) self->follow();
-      });
+      fresh->set_listener(weak_call(this, &ListWatch::follow));
     }
   }
   if (fresh) fresh->start();

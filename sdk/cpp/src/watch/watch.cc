@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 #include "watch/watch_core.h"
 
 namespace conclave {
@@ -86,9 +87,7 @@ class Subscription::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void start() {
-    (*watch_)->set_listener([weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->post();
-    });
+    (*watch_)->set_listener(internal::weak_call(this, &Impl::post));
     (*watch_)->start();
   }
 
@@ -105,9 +104,7 @@ class Subscription::Impl : public std::enable_shared_from_this<Impl> {
   // At most one callback waits or runs.
   void post() {
     if (posted_.exchange(true)) return;
-    queue_->post([weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->run();
-    });
+    queue_->post(internal::weak_call(this, &Impl::run));
   }
 
   void run() {

@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 #include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
@@ -177,9 +178,7 @@ void WatchHub::begin(After& after, bool renewal) {
 void WatchHub::open_later(std::chrono::nanoseconds delay) {
   if (opening_ != 0) return;
   const TimePoint when = std::max(BootClock::now() + delay, not_before_);
-  opening_ = core_.loop().at(when, [weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) watch_hub(*core).open();
-  });
+  opening_ = core_.loop().at(when, weak_call(&core_, [](Core& core) { watch_hub(core).open(); }));
 }
 
 void WatchHub::open() {
@@ -257,9 +256,7 @@ void WatchHub::check_later() {
   if (next == kNever || (checking_ != 0 && checking_at_ <= next)) return;
   if (checking_ != 0) core_.loop().cancel(checking_);
   checking_at_ = next;
-  checking_ = core_.loop().at(next, [weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) watch_hub(*core).check();
-  });
+  checking_ = core_.loop().at(next, weak_call(&core_, [](Core& core) { watch_hub(core).check(); }));
 }
 
 void WatchHub::check() {

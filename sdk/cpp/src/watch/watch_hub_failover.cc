@@ -2,15 +2,14 @@
 #include <algorithm>
 
 #include "client/core.h"
+#include "runtime/weak_call.h"
 #include "watch/watch_hub.h"
 
 namespace conclave::inline v1::internal {
 
 void WatchHub::endpoints_changed() {
   if (core_.endpoints().size() == 1) return;
-  core_.loop().post([weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) watch_hub(*core).mark_suspects();
-  });
+  core_.loop().post(weak_call(&core_, [](Core& core) { watch_hub(core).mark_suspects(); }));
 }
 
 void WatchHub::mark_suspects() {

@@ -2,15 +2,12 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 #include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
 
-void WatchCore::list() {
-  core_->lists().enter([weak = weak_from_this()](Throttle::Pass pass) {
-    if (const auto self = weak.lock()) self->ask(std::move(pass));
-  });
-}
+void WatchCore::list() { core_->lists().enter(weak_call(this, &WatchCore::ask)); }
 
 // What there is before the first event must be known: as it was just before `from`, or as it is.
 void WatchCore::ask(Throttle::Pass pass) {
@@ -35,9 +32,7 @@ void WatchCore::ask(Throttle::Pass pass) {
 }
 
 void WatchCore::list_later(std::chrono::milliseconds delay) {
-  core_->loop().at(after(delay), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->list();
-  });
+  core_->loop().at(after(delay), weak_call(this, &WatchCore::list));
 }
 
 void WatchCore::listed(const Result<Reply>& reply, std::uint64_t turn, std::uint64_t epoch) {
