@@ -59,9 +59,10 @@ class Security(unittest.TestCase):
         plain = list(self.enterContext(Cluster(SERVER, 1)))[0]
         not_tls = Ctl((), "--endpoints", f"https://127.0.0.1:{plain.port}", "--cacert", self.authority.cert)
         sync = ["config", "sync", "p/", self.folder / "synced", "--once"]
-        for command in (["get", "k"], ["watch", "k"], ["elect", "--listen", "e"], sync):
+        for command in (["get", "k"], ["watch", "k"]):
             self.assertIn("try http://", not_tls.fails(2, *command, "--command-timeout=2s"))
-        self.assertIn("log in with --user", self.ctl.fails(2, *sync, "--command-timeout=2s"))
+        for command in (sync, ["elect", "--listen", "e"]):
+            self.assertIn("log in with --user", self.ctl.fails(2, *command, "--command-timeout=2s"))
 
     def test_login_prompt_hides_the_password(self):
         terminal = Terminal(self, self.ctl, "--user", "root", "put", "k", "v")

@@ -56,14 +56,6 @@ void close_fd(int& fd) {
 
 }  // namespace
 
-sockaddr_in loopback(std::uint16_t port) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  address.sin_port = htons(port);
-  return address;
-}
-
 Wires::Wires(std::function<int(std::uint16_t, std::uint16_t)> who)
     : who_(std::move(who)), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (wake_ < 0) no_socket();

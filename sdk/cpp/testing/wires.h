@@ -13,11 +13,11 @@
 #include <thread>
 #include <vector>
 
+#include "reserved_port.h"
+
 namespace conclave::testing {
 
 constexpr int kClient = -1;  // who dials, where it is no member
-
-sockaddr_in loopback(std::uint16_t port);
 
 class Wires {
  public:

@@ -16,6 +16,7 @@
 #include "client/endpoints.h"
 #include "conclave/shutdown.h"
 #include "support/test_log.h"
+#include "support/test_server.h"
 #include "support/test_wait.h"
 
 namespace conclave {
@@ -135,9 +136,7 @@ TEST(Client, FailsUnavailableWhenNobodyAnswersInTime) {
 class HangsUp {
  public:
   HangsUp() : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    sockaddr_in address = testing::loopback(0);
     socklen_t size = sizeof(address);
     EXPECT_EQ(::bind(socket_, reinterpret_cast<sockaddr*>(&address), size), 0);
     EXPECT_EQ(::listen(socket_, 64), 0);

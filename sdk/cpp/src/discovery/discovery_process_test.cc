@@ -9,18 +9,19 @@
 #include <mutex>
 #include <optional>
 #include <set>
-#include <thread>
 
 #include "client/core.h"
 #include "codec/codec.h"
 #include "conclave/conclave.h"
 #include "discovery/record.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::discovery_test {
 namespace {
 
 using namespace std::chrono_literals;
+using testing::eventually;
 using testing::TestServer;
 
 ServiceOptions pay(std::string id) {
@@ -31,16 +32,6 @@ std::set<std::string> ids(const InstanceList& list) {
   std::set<std::string> result;
   for (const Instance& instance : list.instances) result.insert(instance.id);
   return result;
-}
-
-template <class Ready>
-bool eventually(Ready ready, std::chrono::milliseconds limit = 10s) {
-  const auto until = std::chrono::steady_clock::now() + limit;
-  while (std::chrono::steady_clock::now() < until) {
-    if (ready()) return true;
-    std::this_thread::sleep_for(5ms);
-  }
-  return ready();
 }
 
 void put_record(const Client& client, const std::string& id, const std::string& more = "") {

@@ -2,9 +2,7 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <future>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -22,7 +20,10 @@ namespace conclave::registry_test {
 namespace {
 
 using namespace std::chrono_literals;
+using testing::eventually;
+using testing::revoke;
 using testing::TestServer;
+using Told = testing::StateLog<RegistrationState, 10>;
 
 ServiceOptions orders(std::string id = {}) {
   return {.service = "orders", .id = std::move(id), .address = "127.0.0.1", .port = 8080, .metadata = {{"a", "b"}}};
@@ -34,56 +35,21 @@ std::optional<Instance> stored(const Client& client, const std::string& id) {
   return internal::decode_record(kv->key, kv->value).or_throw();
 }
 
-template <class Ready>
-bool eventually(Ready ready, std::chrono::milliseconds limit = 10s) {
-  const auto until = std::chrono::steady_clock::now() + limit;
-  while (std::chrono::steady_clock::now() < until) {
-    if (ready()) return true;
-    std::this_thread::sleep_for(5ms);
-  }
-  return ready();
-}
-
-// What on_state told, in order.
-class Told {
- public:
-  auto listener() {
-    return [this](RegistrationState state, const std::string& why) {
-      std::scoped_lock lock(mutex_);
-      states_.push_back(state);
-      why_ = why;
-      wake_.notify_all();
-    };
-  }
-  bool wait_for(RegistrationState state, std::chrono::milliseconds limit = 10s) {
-    std::unique_lock lock(mutex_);
-    return wake_.wait_for(lock, limit, [&] { return !states_.empty() && states_.back() == state; });
-  }
-  std::vector<RegistrationState> states() {
-    std::scoped_lock lock(mutex_);
-    return states_;
-  }
-  std::string why() {
-    std::scoped_lock lock(mutex_);
-    return why_;
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::vector<RegistrationState> states_;
-  std::string why_;
-};
-
 LeaseId lease_of(const Client& client, const std::string& id) {
   return client.get("/services/orders/" + id).or_throw()->lease;
 }
 
-void revoke(const Client& client, LeaseId lease) {
-  (void)internal::Access::core(client)
-      .call(internal::path::kLeaseRevoke, internal::Json::object().set("ID", internal::int64(number(lease))),
-            internal::Effect::kOnce, {})
-      .or_throw();
+TEST(Registry, RequestsOneLeaseForAllRegistrationsThatWaitForIt) {
+  TestServer server;
+  const Client client = Client::open({.endpoints = {server.endpoint()}, .call_timeout = 60s}).or_throw();
+  Registry registry(client, {.ttl = 60s});
+  server.pause();
+  std::vector<Registration> waiting;
+  for (const char* id : {"a", "b", "c"})
+    EXPECT_FALSE(waiting.emplace_back(registry.add(orders(id)).or_throw()).wait_ready({.timeout = 50ms}));
+  server.resume();
+  for (const Registration& registration : waiting) registration.wait_ready({.timeout = 30s}).or_throw();
+  EXPECT_EQ(ClusterAdmin(client).leases().or_throw().size(), 1U);
 }
 
 TEST(Registry, RegistersUnderOneLeaseAndGoesWithDraining) {

@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <future>
 #include <mutex>
 #include <optional>
@@ -21,28 +20,10 @@ using testing::keys_become;
 using testing::TestServer;
 
 // What on_change told, in order; "" is nobody.
-class Told {
- public:
+struct Told : testing::StateLog<std::string, 10> {
   auto listener() {
-    return [this](const std::optional<Leader>& now) {
-      std::scoped_lock lock(mutex_);
-      values_.push_back(now ? now->value : "");
-      wake_.notify_all();
-    };
+    return [add = StateLog::listener()](const std::optional<Leader>& now) { add(now ? now->value : "", ""); };
   }
-  bool wait_for(const std::string& value, std::chrono::milliseconds limit = 10s) {
-    std::unique_lock lock(mutex_);
-    return wake_.wait_for(lock, limit, [&] { return !values_.empty() && values_.back() == value; });
-  }
-  std::vector<std::string> values() {
-    std::scoped_lock lock(mutex_);
-    return values_;
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::vector<std::string> values_;
 };
 
 TEST(LeaderView, SeesLeadersComeProclaimAndGo) {
@@ -70,7 +51,7 @@ TEST(LeaderView, SeesLeadersComeProclaimAndGo) {
   theirs.resign().or_throw();
   ASSERT_TRUE(told.wait_for(""));
   // Each once, and nothing for the one who only joined the queue.
-  EXPECT_EQ(told.values(), (std::vector<std::string>{"", "one", "one again", "two", ""}));
+  EXPECT_EQ(told.states(), (std::vector<std::string>{"", "one", "one again", "two", ""}));
 }
 
 TEST(LeaderView, PublishesFirstAndTellsTheNewest) {
@@ -144,7 +125,7 @@ TEST(LeaderView, StartsByItselfOnceTheClusterIsThere) {
   ASSERT_FALSE(early);
   EXPECT_EQ(early.error().code, Code::kDeadlineExceeded);
   EXPECT_EQ(number(view.snapshot()->revision), 0);
-  EXPECT_TRUE(told.values().empty());
+  EXPECT_TRUE(told.states().empty());
   server.start();
   ASSERT_TRUE(view.wait_ready({.timeout = 10s}));
   EXPECT_TRUE(told.wait_for(""));

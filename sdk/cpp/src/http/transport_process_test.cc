@@ -50,10 +50,7 @@ TEST(Transport, BusyThreadsReuseTheirConnections) {
 TEST(Transport, LeavesTheApplicationsSocketsAlone) {
   const TestServer server;
   const int own = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  address.sin_port = htons(server.port());
+  sockaddr_in address = testing::loopback(server.port());
   ASSERT_EQ(::connect(own, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
   EXPECT_TRUE(server.client().put("k", "v"));
   EXPECT_EQ(::fcntl(own, F_GETFD), 0);

@@ -10,18 +10,16 @@
 #include "conclave/mutex.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::mutex_test {
 namespace {
 
 using namespace std::chrono_literals;
+using testing::keys_below;
 using testing::TestProxy;
 using testing::TestServer;
 using Clock = std::chrono::steady_clock;
-
-std::int64_t keys_below(const Client& client, const std::string& prefix) {
-  return client.range({.key = prefix, .prefix = true, .count_only = true}).or_throw().count;
-}
 
 // Waits until so many keys are there: the others have arrived in the queue.
 void await_keys(const Client& client, const std::string& prefix, std::int64_t count) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/cluster_admin.h"
 #include "conclave/lease.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -15,11 +16,7 @@ using namespace std::chrono_literals;
 
 class PlainLease : public ::testing::Test {
  protected:
-  std::size_t lease_count() const {
-    auto reply =
-        internal::Access::core(client).call("/v3/lease/leases", internal::Json::object(), internal::Effect::kNone, {});
-    return std::move(reply).or_throw().json["leases"].items().size();
-  }
+  std::size_t lease_count() const { return ClusterAdmin(client).leases().or_throw().size(); }
 
   testing::TestServer server;
   const Client client = server.client();

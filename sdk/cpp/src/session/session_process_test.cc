@@ -1,9 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <condition_variable>
 #include <mutex>
-#include <optional>
 #include <thread>
 #include <vector>
 
@@ -14,6 +12,7 @@
 #include "conclave/watch.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::session_test {
 namespace {
@@ -24,40 +23,8 @@ using internal::Json;
 using testing::TestProxy;
 using testing::TestServer;
 using Clock = std::chrono::steady_clock;
-
-// When a token was stopped.
-class StoppedAt {
- public:
-  explicit StoppedAt(const std::stop_token& token) : callback_(token, Note{this}) {}
-  std::optional<Clock::time_point> wait(Clock::duration limit) {
-    std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, limit, [this] { return at_.has_value(); });
-    return at_;
-  }
-
- private:
-  struct Note {
-    StoppedAt* self;
-    void operator()() const {
-      std::scoped_lock lock(self->mutex_);
-      self->at_ = Clock::now();
-      self->wake_.notify_all();
-    }
-  };
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::optional<Clock::time_point> at_;
-  std::stop_callback<Note> callback_;
-};
-
-bool eventually(const std::function<bool()>& condition, Clock::duration limit) {
-  const auto until = Clock::now() + limit;
-  while (Clock::now() < until) {
-    if (condition()) return true;
-    std::this_thread::sleep_for(10ms);
-  }
-  return false;
-}
+using StoppedAt = testing::StopTime<Clock>;
+using testing::eventually;
 
 TEST(Session, OutlivesItsTtlAndTakesItsKeysAlongWhenDestroyed) {
   TestServer server;

@@ -22,6 +22,7 @@
 #include "runtime/clock.h"
 #include "runtime/random.h"
 #include "support/test_cluster.h"
+#include "support/test_wait.h"
 
 namespace conclave {
 namespace {
@@ -37,39 +38,15 @@ constexpr auto kTtl = 2s;
 constexpr auto kLatenessMax = 400ms;  // of a thread that has to be woken on a busy machine
 constexpr auto kPatience = 30s;
 
-class LostAt {
- public:
-  explicit LostAt(const Session& session) : callback_(session.lost(), Note{this}) {}
-  std::optional<TimePoint> wait() {
-    std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, kPatience, [this] { return at_.has_value(); });
-    return at_;
-  }
-
- private:
-  struct Note {
-    LostAt* self;
-    void operator()() const {
-      const std::scoped_lock lock(self->mutex_);
-      self->at_ = BootClock::now();
-      self->wake_.notify_all();
-    }
-  };
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::optional<TimePoint> at_;
-  std::stop_callback<Note> callback_;
-};
-
 // A session with a key, which is written on another way.
 struct Holder {
   Holder(const Client& client, const Client& outside)
       : session(Session::open(client, {.ttl = kTtl, .call = {.timeout = kPatience}}).or_throw()),
-        lost(session),
+        lost(session.lost()),
         key("held/" + std::to_string(number(session.lease()))),
         stored(outside.put(key, "", {.lease = session.lease(), .call = {.timeout = kPatience}}).has_value()) {}
   Session session;
-  LostAt lost;
+  testing::StopTime<BootClock> lost;
   const std::string key;
   const bool stored;
 };
@@ -127,7 +104,7 @@ TEST(BlackHole, EndsSessionsInTime) {
     std::erase_if(holders, [](const auto& holder) { return !holder->stored || !holder->session.held(); });
     EXPECT_GT(holders.size(), kClients * kSessionsEach / 2u);
     for (const auto& holder : holders) {
-      const auto lost = holder->lost.wait();
+      const auto lost = holder->lost.wait(kPatience);
       ASSERT_TRUE(lost) << "never told";
       EXPECT_FALSE(holder->session.held());
       const auto after = *lost - begin;

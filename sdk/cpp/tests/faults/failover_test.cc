@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "conclave/client.h"
+#include "sdk/cpp/testing/reserved_port.h"
 #include "support/test_log.h"
 #include "support/test_wait.h"
 
@@ -40,9 +41,7 @@ class FakeMember {
   };
 
   explicit FakeMember(int family = AF_INET) : listener_(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    sockaddr_in v4{};
-    v4.sin_family = AF_INET;
-    v4.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    sockaddr_in v4 = testing::loopback(0);
     sockaddr_in6 v6{};
     v6.sin6_family = AF_INET6;
     v6.sin6_addr = in6addr_loopback;
@@ -212,9 +211,7 @@ TEST_F(Failover, ManyCallsUnderWayAllReachTheOtherMember) {
 // A port whose queue of connections is full: the system answers no further one.
 TEST_F(Failover, WritesToAnotherMemberWhenOneCannotBeReached) {
   const int full = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  sockaddr_in address = testing::loopback(0);
   socklen_t size = sizeof address;
   ASSERT_EQ(::bind(full, reinterpret_cast<sockaddr*>(&address), size), 0);
   ASSERT_EQ(::listen(full, 0), 0);

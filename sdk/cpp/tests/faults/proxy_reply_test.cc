@@ -14,6 +14,7 @@
 
 #include "conclave/mutex.h"
 #include "conclave/watch.h"
+#include "sdk/cpp/testing/reserved_port.h"
 #include "session/session_core.h"
 #include "support/test_log.h"
 #include "support/test_wait.h"
@@ -45,9 +46,7 @@ class ScriptedProxy {
           return Response{status, body};
         }) {}
   explicit ScriptedProxy(Script script) : script_(std::move(script)) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    sockaddr_in address = testing::loopback(0);
     socklen_t size = sizeof address;
     EXPECT_EQ(::bind(listener_, reinterpret_cast<sockaddr*>(&address), size), 0);
     EXPECT_EQ(::listen(listener_, 64), 0);

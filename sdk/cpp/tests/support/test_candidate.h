@@ -11,17 +11,14 @@
 #include <vector>
 
 #include "conclave/candidate.h"
+#include "runtime/wait_for_stop.h"
+#include "support/test_wait.h"
 
 namespace conclave::testing {
 
 using namespace std::chrono_literals;
 
-inline void wait_for_stop(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any wake;
-  std::unique_lock lock(mutex);
-  wake.wait(lock, stop, [] { return false; });
-}
+using internal::wait_for_stop;
 
 // The terms of one candidate, each until it is told to stop or to return.
 class Terms {
@@ -71,36 +68,7 @@ class Terms {
   bool stopped_ = false;
 };
 
-// What on_state told, in order.
-class Told {
- public:
-  auto listener() {
-    return [this](CandidateState state, const std::string& why) {
-      std::scoped_lock lock(mutex_);
-      states_.push_back(state);
-      why_ = why;
-      wake_.notify_all();
-    };
-  }
-  bool wait_for(CandidateState state, std::chrono::milliseconds limit = 15s) {
-    std::unique_lock lock(mutex_);
-    return wake_.wait_for(lock, limit, [&] { return !states_.empty() && states_.back() == state; });
-  }
-  std::vector<CandidateState> states() {
-    std::scoped_lock lock(mutex_);
-    return states_;
-  }
-  std::string why() {
-    std::scoped_lock lock(mutex_);
-    return why_;
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::vector<CandidateState> states_;
-  std::string why_;
-};
+using Told = StateLog<CandidateState, 15>;
 
 inline CandidateOptions standing(Terms& terms, std::string value = "v") {
   return {.election = "e", .value = std::move(value), .ttl = 5s, .lead = terms.lead()};

@@ -10,19 +10,13 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "sdk/cpp/testing/reserved_port.h"
+
 namespace conclave::testing {
 
 namespace {
 
 constexpr int kPollMs = 20;
-
-sockaddr_in loopback(std::uint16_t port) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  address.sin_port = htons(port);
-  return address;
-}
 
 int connect_to(std::uint16_t port) {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

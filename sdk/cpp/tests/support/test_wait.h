@@ -1,10 +1,14 @@
-// What the tests of elections wait for and look at.
+// What the tests wait for and look at.
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "client/core.h"
 #include "codec/codec.h"
@@ -21,6 +25,64 @@ bool eventually(Ready ready, std::chrono::milliseconds limit = std::chrono::seco
   }
   return ready();
 }
+
+// The states that on_state reported, in order.
+template <class State, int WaitSeconds>
+class StateLog {
+ public:
+  auto listener() {
+    return [this](State state, const std::string& why) {
+      std::scoped_lock lock(mutex_);
+      states_.push_back(state);
+      why_ = why;
+      wake_.notify_all();
+    };
+  }
+  bool wait_for(State state, std::chrono::milliseconds limit = std::chrono::seconds(WaitSeconds)) {
+    std::unique_lock lock(mutex_);
+    return wake_.wait_for(lock, limit, [&] { return !states_.empty() && states_.back() == state; });
+  }
+  std::vector<State> states() {
+    std::scoped_lock lock(mutex_);
+    return states_;
+  }
+  std::string why() {
+    std::scoped_lock lock(mutex_);
+    return why_;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  std::vector<State> states_;
+  std::string why_;
+};
+
+// When a token was stopped.
+template <class Clock>
+class StopTime {
+ public:
+  explicit StopTime(const std::stop_token& token) : callback_(token, Note{this}) {}
+  std::optional<typename Clock::time_point> wait(std::chrono::nanoseconds limit) {
+    std::unique_lock lock(mutex_);
+    wake_.wait_for(lock, limit, [this] { return at_.has_value(); });
+    return at_;
+  }
+
+ private:
+  struct Note {
+    StopTime* self;
+    void operator()() const {
+      std::scoped_lock lock(self->mutex_);
+      self->at_ = Clock::now();
+      self->wake_.notify_all();
+    }
+  };
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  std::optional<typename Clock::time_point> at_;
+  std::stop_callback<Note> callback_;
+};
 
 inline std::int64_t keys_below(const Client& client, const std::string& prefix) {
   return client.range({.key = prefix, .prefix = true, .count_only = true}).or_throw().count;

@@ -1,0 +1,37 @@
+// Owns the state behind a Discovery, LeaderView or Informer, and closes it with the client or on destruction.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "client/core.h"
+
+namespace conclave::inline v1::internal {
+
+template <class View>
+class ViewHandle {
+ public:
+  template <class Options>
+  ViewHandle(std::shared_ptr<Handle> handle, Options options)
+      : handle_(std::move(handle)), view_(std::make_shared<View>(handle_->core(), std::move(options))) {
+    view_->start();
+    closer_ = handle_->core()->on_close([view = view_] { view->close(Core::closed_error()); });
+  }
+  ~ViewHandle() {
+    handle_->core()->forget_close(closer_);
+    view_->close({.code = Code::kFailedPrecondition, .message = View::kClosedMessage});
+    view_->end_callbacks();
+  }
+  ViewHandle(const ViewHandle&) = delete;
+  ViewHandle& operator=(const ViewHandle&) = delete;
+
+  View& view() const { return *view_; }
+
+ private:
+  const std::shared_ptr<Handle> handle_;  // destroyed last
+  const std::shared_ptr<View> view_;
+  std::uint64_t closer_ = 0;
+};
+
+}  // namespace conclave::inline v1::internal
