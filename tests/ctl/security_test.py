@@ -56,7 +56,7 @@ class Security(unittest.TestCase):
         self.assertRegex(self.ctl.fails(1, "get", "k"), "user name is empty; .* --user")
 
     def test_hints_survive_the_timeout_of_a_view(self):
-        plain = list(self.enterContext(Cluster(SERVER, 1)))[0]
+        [plain] = self.enterContext(Cluster(SERVER, 1))
         not_tls = Ctl((), "--endpoints", f"https://127.0.0.1:{plain.port}", "--cacert", self.authority.cert)
         sync = ["config", "sync", "p/", self.folder / "synced", "--once"]
         for command in (["get", "k"], ["watch", "k"]):
