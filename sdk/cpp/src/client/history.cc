@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -77,21 +78,15 @@ void History::heard(Revision revision, const Known& when_sent, bool newest) {
 void History::ask_soon() {
   if (asking_ || listeners_.empty()) return;
   asking_ = true;
-  core_.loop().at(std::max(BootClock::now(), asked_at_ + kAskEvery), [weak = core_.weak_from_this()] {
-    if (const auto core = weak.lock()) core->history().ask();
-  });
+  core_.loop().at(std::max(BootClock::now(), asked_at_ + kAskEvery),
+                  weak_call(&core_, [](Core& core) { core.history().ask(); }));
 }
 
 void History::ask() {
   std::unique_lock lock(mutex_);
   asked_at_ = BootClock::now();
   lock.unlock();
-  core_.start({.path = path::kRange,
-               .body = probe_body(false),
-               .effect = Effect::kNone,
-               .deadline = after(core_.call_timeout()),
-               .attempt_max = core_.call_timeout() / 2,
-               .budgeted = false},
+  core_.start(core_.persistent_request(path::kRange, probe_body(false), Effect::kNone),
               [weak = core_.weak_from_this()](const Result<Reply>& reply) {  // heard() was told of it already
                 if (const auto core = weak.lock()) core->history().answered(reply);
               });

@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -13,7 +14,6 @@ namespace {
 // A call that is refused for its token is repeated with a new one. A watch would end for good, and be told no more than
 // that it has no permission: so its token is tried first, by a small read, unless it is as new as this.
 constexpr std::chrono::seconds kSureFor{1};
-constexpr const char* kNoAuthentication = "etcdserver: authentication is not enabled";
 constexpr int kHttpBadRequest = 400;
 
 // What a request is told that could not get a token: the server's own words, or that nobody could be asked.
@@ -26,8 +26,9 @@ HttpReply refusal(const Error& error) {
 }  // namespace
 
 bool Login::concerns(const Error& error) {
-  return error.message == "etcdserver: invalid auth token" || error.message == "etcdserver: user name is empty" ||
-         error.message == "etcdserver: revision of auth store is old";
+  const ErrorCause cause = error.detail.cause;
+  return cause == ErrorCause::kInvalidToken || cause == ErrorCause::kLoginRequired ||
+         cause == ErrorCause::kOutdatedToken;
 }
 
 void Login::get(const std::string& path, bool lasting, Then then) {
@@ -65,9 +66,7 @@ void Login::get(const std::string& path, bool lasting, Then then) {
   waiting_.push_back({lasting, std::move(then)});
   if (std::exchange(asking_, true)) return;
   lock.unlock();
-  secrets_->password([weak = weak_from_this()](const std::string& password) {
-    if (const auto self = weak.lock()) self->ask(password);
-  });
+  secrets_->password(weak_call(this, &Login::ask));
 }
 
 void Login::stream_broke() {
@@ -84,13 +83,11 @@ void Login::ask(const std::string& password) {
                .deadline = after(core->call_timeout()),
                .budgeted = false,
                .background = true},  // an end in good order needs a token, too
-              [weak = weak_from_this()](Result<Reply> reply) {
-                if (const auto self = weak.lock()) self->on_answer(std::move(reply));
-              });
+              weak_call(this, &Login::on_answer));
 }
 
 void Login::on_answer(Result<Reply> reply) {
-  const bool unwanted = !reply && reply.error().message == kNoAuthentication;
+  const bool unwanted = !reply && reply.error().detail.cause == ErrorCause::kAuthDisabled;
   Answer answer;
   std::string failure;
   if (reply) {

@@ -4,11 +4,45 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "conclave/text.h"
 #include "config/text.h"
+#include "runtime/host.h"
 #include "runtime/random.h"
-#include "session/lease_requests.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
+namespace {
+
+constexpr std::size_t kInstanceIdMax = 128;
+constexpr std::size_t kInstanceLabelsMax = 32;
+constexpr std::size_t kInstanceLabelBytesMax = 256;
+
+Status check_report_text(const std::string& subject, const std::string& text, std::size_t bytes_max) {
+  const bool control = std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
+  if (text.size() <= bytes_max && !control && is_utf8(text)) return {};
+  return fail(Code::kInvalidArgument, "adoption: " + subject + " " + config::quote(text) + " must be at most " +
+                                          std::to_string(bytes_max) + " bytes of UTF-8 without control characters");
+}
+
+}  // namespace
+
+Status prepare_adoption(std::string& prefix, AdoptionOptions& options) {
+  auto managed = releases::managed_prefix(prefix);
+  if (!managed) return fail(std::move(managed.error()));
+  prefix = std::move(*managed);
+  if (options.id.empty()) options.id = default_instance_id();
+  if (auto valid = check_report_text("the id", options.id, kInstanceIdMax); !valid) return valid;
+  if (auto valid = check_ttl(options.ttl); !valid)
+    return fail(Code::kInvalidArgument, "adoption: " + valid.error().message);
+  if (options.labels.size() > kInstanceLabelsMax)
+    return fail(Code::kInvalidArgument, "adoption: more than " + std::to_string(kInstanceLabelsMax) + " labels");
+  for (const auto& [name, value] : options.labels) {
+    if (name.empty()) return fail(Code::kInvalidArgument, "adoption: a label has an empty name");
+    if (auto valid = check_report_text("the label name", name, kInstanceLabelBytesMax); !valid) return valid;
+    if (auto valid = check_report_text("the label value", value, kInstanceLabelBytesMax); !valid) return valid;
+  }
+  return {};
+}
 
 AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string& prefix, std::string id,
                                    std::chrono::seconds ttl, Loop::Task on_change)
@@ -16,15 +50,11 @@ AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string
       keys_(prefix),
       name_("configuration " + config::quote(prefix)),
       given_id_(std::move(id)),
-      ttl_(ttl),
       on_change_(std::move(on_change)),
+      opener_(std::make_shared<SessionOpener>(
+          core_, *this,
+          SessionOpener::Options{.ttl = ttl, .urgent = true, .refused_backoff = Backoff(kRefusedPauseMax)})),
       id_(given_id_) {}
-
-Loop::Task AdoptionReporter::task(void (AdoptionReporter::*method)()) {
-  return [weak = weak_from_this(), method] {
-    if (const auto self = weak.lock()) ((*self).*method)();
-  };
-}
 
 void AdoptionReporter::set(std::optional<std::string> record) {
   const MutexGuard lock(mutex_);
@@ -37,6 +67,7 @@ void AdoptionReporter::set(std::optional<std::string> record) {
 }
 
 void AdoptionReporter::end() {
+  opener_->end();
   const MutexGuard lock(mutex_);
   ended_ = true;
   drop_session("the reloader was closed");
@@ -75,48 +106,35 @@ void AdoptionReporter::advance_locked() {
     drop_session("no keepalive was acknowledged within its TTL");
     return pause(backoff_.next());
   }
-  if (!session_) return grant();
+  if (!session_) return opener_->open();
   check_foreign_changes();
   if (stored_ != record) write(record);
 }
 
-// Each attempt uses a new ID. A lease whose response was lost has no keys and expires by itself.
-void AdoptionReporter::grant() {
-  busy_ = true;
-  const LeaseId lease = random_lease_id();
-  Request request = lease_request(path::kLeaseGrant, lease, ttl_, after(core_->call_timeout()));
-  request.body = grant_body(lease, ttl_).dump();
-  core_->start(std::move(request), [self = shared_from_this(), lease](Result<Reply> reply) {
-    self->core_->loop().post([self, lease, reply = std::move(reply)] { self->on_granted(lease, reply); });
-  });
+bool AdoptionReporter::needs_session() {
+  const MutexGuard lock(mutex_);
+  return wanted_ && !session_;
 }
 
-void AdoptionReporter::on_granted(LeaseId lease, const Result<Reply>& reply) {
+void AdoptionReporter::on_session(std::shared_ptr<SessionCore> session) {
   const MutexGuard lock(mutex_);
-  busy_ = false;
-  if (!reply) return retry_after(reply.error());
-  const std::chrono::seconds ttl(reply->json["TTL"].integer());
-  if (ttl.count() <= 0) return retry_after({.code = Code::kUnavailable, .message = "the server granted no TTL"});
-  if (ended_ || !wanted_) return revoke_lease_in_background(*core_, lease, ttl);
-  session_ = std::make_shared<SessionCore>(
-      core_, GrantedLease{{lease, ttl}, reply->sent_at},
-      [loop = &core_->loop(), next = task(&AdoptionReporter::advance)](SessionState state, const std::string&) {
-        if (state == SessionState::kLost) loop->post(next);
-      });
-  session_->start();
+  session_ = std::move(session);
+  if (!wanted_) drop_session("the release data is not readable");
   advance_locked();
+}
+
+void AdoptionReporter::on_grant_failed(const Error& error) {
+  const MutexGuard lock(mutex_);
+  note_failure(error);
 }
 
 void AdoptionReporter::write(const std::string& record) {
   busy_ = true;
   stored_.reset();  // unknown until the response arrives
   const LeaseId lease = session_->lease();
-  Request request{.path = path::kPut,
-                  .body = encode_put(keys_.instance(id_), record, {.lease = lease}, core_->keys())->dump(),
-                  .effect = Effect::kIdempotent,
-                  .deadline = after(core_->call_timeout()),
-                  .attempt_max = core_->call_timeout() / 2,
-                  .budgeted = false};
+  Request request = core_->persistent_request(
+      path::kPut, encode_put(keys_.instance(id_), record, {.lease = lease}, core_->keys())->dump(),
+      Effect::kIdempotent);
   core_->start(std::move(request),
                [self = shared_from_this(), lease, record, epoch = core_->history().epoch()](Result<Reply> reply) {
                  self->core_->loop().post([self, lease, record, epoch, reply = std::move(reply)] {
@@ -135,7 +153,10 @@ void AdoptionReporter::on_written(LeaseId lease, const std::string& record, std:
     drop_session("the server reports that the lease is gone");
     return pause(backoff_.next());
   }
-  if (!reply) return retry_after(reply.error());
+  if (!reply) {
+    note_failure(reply.error());
+    return pause((usual_outcome(reply.error().code) == Outcome::kNeverWorks ? refused_backoff_ : backoff_).next());
+  }
   stored_ = record;
   stored_at_ = header_revision(reply->json);
   backoff_.reset();
@@ -143,7 +164,7 @@ void AdoptionReporter::on_written(LeaseId lease, const std::string& record, std:
   if (std::exchange(warned_, false)) core_->log(LogLevel::kInfo, name_ + ": reporting adoption again");
   if (!watch_) {
     watch_.emplace(core_, WatchOptions{.key = keys_.instance(id_), .from = Revision{number(stored_at_) + 1}}, epoch,
-                   task(&AdoptionReporter::advance));
+                   weak_call(this, &AdoptionReporter::advance));
   }
   become(Standing::kVisible);
   advance_locked();
@@ -175,7 +196,7 @@ void AdoptionReporter::change_id() {
   become(Standing::kInterrupted);
 }
 
-void AdoptionReporter::retry_after(const Error& error) {
+void AdoptionReporter::note_failure(const Error& error) {
   if (ended_ || core_->closed()) return;
   const bool refused = usual_outcome(error.code) == Outcome::kNeverWorks;
   if (!std::exchange(warned_, true) || (refused && standing_ != Standing::kRefused)) {
@@ -187,12 +208,11 @@ void AdoptionReporter::retry_after(const Error& error) {
   }
   if (refused && stored_at_ != Revision{}) drop_session("the report can no longer be updated");
   if (standing_ != Standing::kRefused) become(refused ? Standing::kRefused : Standing::kInterrupted);
-  pause((refused ? refused_backoff_ : backoff_).next());
 }
 
 void AdoptionReporter::pause(std::chrono::milliseconds delay) {
   busy_ = true;
-  core_->loop().at(after(delay), task(&AdoptionReporter::resume));
+  core_->loop().at(after(delay), weak_call(this, &AdoptionReporter::resume));
 }
 
 void AdoptionReporter::resume() {

@@ -4,6 +4,7 @@
 
 #include "codec/codec.h"
 #include "config/text.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 namespace {
@@ -41,13 +42,21 @@ Result<releases::Values> canary_values(const RangeResult& stored, const releases
 
 }  // namespace
 
-ReleaseFollower::ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, std::chrono::milliseconds settle,
-                                 Hooks hooks)
-    : core_(std::move(core)), prefix_(std::move(prefix)), keys_(prefix_), hooks_(std::move(hooks)), settle_(settle) {}
+ReleaseFollower::ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, Selected selected, Hooks hooks)
+    : core_(std::move(core)),
+      prefix_(std::move(prefix)),
+      keys_(prefix_),
+      selected_(std::move(selected)),
+      hooks_(std::move(hooks)) {}
 
 void ReleaseFollower::refresh() {
   const MutexGuard lock(mutex_);
   read_by(BootClock::now());
+}
+
+ConfigView ReleaseFollower::view() {
+  const MutexGuard lock(mutex_);
+  return view_;
 }
 
 void ReleaseFollower::end() {
@@ -62,16 +71,13 @@ void ReleaseFollower::end() {
 void ReleaseFollower::read_by(TimePoint when) {
   if (ended_ || core_->closed()) return;
   core_->loop().cancel(timer_);
-  timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_timer();
-  });
+  timer_ = core_->loop().at(when, weak_call(this, &ReleaseFollower::on_timer));
 }
 
 void ReleaseFollower::on_timer() {
   {
     const MutexGuard lock(mutex_);
     timer_ = 0;
-    settle_.over();
     read_again_ = std::exchange(reading_, true);
     if (read_again_) return;
   }
@@ -90,17 +96,14 @@ void ReleaseFollower::on_watch_news() {
     ended = true;
   }
   if (changed) {
-    read_by(settle_.again(BootClock::now()));
+    read_by(kNever);  // postpones retries until refresh()
+    hooks_.on_change();
   } else if (ended && timer_ == 0) {
     read_by(after(kRewatchDelay));
   }
 }
 
-void ReleaseFollower::enqueue(Query query) {
-  core_->lists().enter([weak = weak_from_this(), query](Throttle::Pass pass) {
-    if (const auto self = weak.lock()) self->send(query, std::move(pass));
-  });
-}
+void ReleaseFollower::enqueue(Query query) { core_->lists().enter(weak_call(this, &ReleaseFollower::send, query)); }
 
 void ReleaseFollower::send(Query query, Throttle::Pass pass) {
   Txn txn;
@@ -108,12 +111,8 @@ void ReleaseFollower::send(Query query, Throttle::Pass pass) {
   if (query.with_state) txn.then(op::get(keys_.state()));
   if (query.content != 0) txn.then(op::get(keys_.content(query.content)));
   const std::uint64_t epoch = core_->history().epoch();
-  Request request{.path = path::kTxn,
-                  .body = encode_txn(txn, core_->keys())->dump(),  // fails only for an empty key
-                  .effect = Effect::kNone,
-                  .deadline = after(core_->call_timeout()),
-                  .attempt_max = core_->call_timeout() / 2,
-                  .budgeted = false};
+  // Encoding fails only for an empty key.
+  Request request = core_->persistent_request(path::kTxn, encode_txn(txn, core_->keys())->dump(), Effect::kNone);
   const MutexGuard lock(mutex_);
   if (ended_) return;
   call_ = core_->start(std::move(request), [core = core_.get(), weak = weak_from_this(), query, epoch,
@@ -126,7 +125,7 @@ void ReleaseFollower::send(Query query, Throttle::Pass pass) {
 
 void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result<TxnResult>& response) {
   std::optional<Query> next;
-  ReleaseView view;
+  ConfigView view;
   {
     const MutexGuard lock(mutex_);
     call_ = nullptr;
@@ -148,11 +147,12 @@ void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result
       newest_ = {epoch, response->revision};
       first_epoch_ = first_epoch_.value_or(epoch);
       view.live.resets = epoch - *first_epoch_;
+      view_ = std::move(view);
       keep_watching(query, response->revision, epoch);
     }
   }
   if (next) return enqueue(*next);
-  response ? hooks_.on_view(std::move(view)) : hooks_.on_trouble(response.error());
+  response ? hooks_.on_view() : hooks_.on_trouble(response.error());
 }
 
 void ReleaseFollower::on_failure(const Error& error) {
@@ -161,7 +161,7 @@ void ReleaseFollower::on_failure(const Error& error) {
   read_by(after((error.code == Code::kPermissionDenied ? denied_backoff_ : backoff_).next()));
 }
 
-std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response, ReleaseView& view) {
+std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response, ConfigView& view) {
   const std::string consequence = "; following the live keys without adoption reports or canaries";
   if (!query.with_state) {
     warn_once("no permission to read the release data below " + config::printable(keys_.base(), 400) + consequence);
@@ -176,7 +176,7 @@ std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response,
   if (!std::exchange(warning_, {}).empty()) core_->log(LogLevel::kInfo, prefix_ + ": the release data is readable");
   view.state = *state;
   const std::optional<releases::CanaryRecord>& canary = state->canary;
-  if (!canary || !hooks_.selected(canary->selector)) {
+  if (!canary || !selected_(canary->selector)) {
     canary_ = nullptr;
     return 0;
   }
@@ -195,9 +195,7 @@ void ReleaseFollower::keep_watching(Query query, Revision revision, std::uint64_
   reading_ = false;
   backoff_.reset();
   const Revision from{number(revision) + 1};
-  const auto on_news = [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_watch_news();
-  };
+  const auto on_news = weak_call(this, &ReleaseFollower::on_watch_news);
   if (!live_watch_)
     live_watch_.emplace(core_, WatchOptions{.key = prefix_, .prefix = true, .from = from}, epoch, on_news);
   if (query.with_state) {

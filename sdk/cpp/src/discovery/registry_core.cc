@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/text.h"
 #include "discovery/record.h"
 #include "runtime/random.h"
 #include "runtime/thread.h"
+#include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -28,7 +31,9 @@ RegistrationCore::RegistrationCore(ServiceOptions options, Instance instance, st
   if (!health_known) why = "waiting for the result of the first health check";
 }
 
-RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl) : core_(std::move(core)), ttl_(ttl) {}
+RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl)
+    : core_(std::move(core)),
+      opener_(std::make_shared<SessionOpener>(core_, *this, SessionOpener::Options{.ttl = ttl})) {}
 
 void RegistryCore::start() {
   worker_ = start_thread("conclave-reg", [self = shared_from_this(), stop = stop_.get_token()] { self->work(stop); });
@@ -42,10 +47,10 @@ void RegistryCore::end(const std::string& why) {
     if (ended_) return;
     ended_ = true;
   }
+  opener_->end();
   stop_.request_stop();
   join_or_detach(worker_);
   join_or_detach(health_);
-  on_lost_.reset();
   {
     Lock lock(mutex_);
     session = leaving_ = std::move(session_);
@@ -59,13 +64,11 @@ void RegistryCore::end(const std::string& why) {
     changed();
   }
   if (!session) return;
-  say_farewell(core_, std::move(session), leaving, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock lock(self->mutex_);
-    self->left_ = true;
-    self->changed();
-  });
+  say_farewell(core_, std::move(session), leaving, weak_call(this, [](RegistryCore& self) {
+                 Lock lock(self.mutex_);
+                 self.left_ = true;
+                 self.changed();
+               }));
 }
 
 Status RegistryCore::close(const CallOptions& call) {
@@ -156,11 +159,7 @@ void RegistryCore::set_state(RegistrationCore& registration, RegistrationState s
 
 Status RegistryCore::wait(Lock& lock, TimePoint until, const std::stop_token& stop,
                           const std::function<bool()>& ready) {
-  if (until == kNever) {
-    wake_.wait(lock, stop, ready);
-  } else {
-    wake_.wait_until(lock, stop, until, ready);
-  }
+  wait_until(wake_, lock, until, stop, ready);
   if (ready()) return {};
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   return fail(Code::kDeadlineExceeded, "timed out waiting for the cluster to confirm the registration change");
@@ -270,12 +269,8 @@ void RegistryCore::check_health(const std::stop_token& stop) {
     } catch (...) {
       answer = Health::critical("the check threw");
     }
-    if (!valid_utf8(answer.reason)) answer.reason = "(the reason is not UTF-8)";
-    if (answer.reason.size() > kReasonBytesMax) {
-      std::size_t cut = kReasonBytesMax;
-      while ((static_cast<unsigned char>(answer.reason[cut]) & 0xC0) == 0x80) --cut;  // not inside a character
-      answer.reason.resize(cut);
-    }
+    if (!is_utf8(answer.reason)) answer.reason = "(the reason is not UTF-8)";
+    answer.reason.resize(truncate_utf8(answer.reason, kReasonBytesMax).size());
     lock.lock();
     checking_ = nullptr;
     due->check_at = after(due->check.every);

@@ -11,7 +11,6 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr const char* kLeaseNotFound = "etcdserver: requested lease not found";
 constexpr std::chrono::seconds kFarewellCall{2};
 constexpr std::size_t kMarksOfATxn = 100;          // etcd allows 128 operations
 constexpr std::chrono::seconds kSecondPass{1};     // after a removal that an unanswered put may follow
@@ -38,11 +37,11 @@ void RegistryCore::work(const std::stop_token& stop) {
     for (const auto& registration : registrations_) read_watch(*registration);
     TimePoint wake_at = kNever;
     if (const RegistrationPtr due = next(wake_at)) {
-      if (due->removal || hold_lease(lock, stop)) {
+      if (due->removal || session_) {
         settle(lock, due, stop);
         continue;
       }
-      wake_at = std::min(wake_at, lease_retry_at_);
+      opener_->open();
     }
     (void)wait(lock, wake_at, stop, [&] { return changes_ != seen; });
   }
@@ -67,33 +66,29 @@ RegistrationPtr RegistryCore::next(TimePoint& wake_at) const {
   return nullptr;
 }
 
-bool RegistryCore::hold_lease(Lock& lock, const std::stop_token& stop) {
-  if (session_) return true;
-  if (BootClock::now() < lease_retry_at_) return false;
-  lock.unlock();
-  auto opened = SessionCore::open(core_, {.ttl = ttl_, .call = {.timeout = core_->call_timeout(), .stop = stop}});
-  lock.lock();
-  if (!opened) {
-    lease_retry_at_ = after(lease_backoff_.next());
-    for (const auto& registration : registrations_)
-      if (registration->health_known) registration->why = to_string(opened.error());
-    return false;
-  }
-  lease_backoff_.reset();
-  session_ = std::move(*opened);
-  const auto session = session_;
-  lock.unlock();
-  session->start();
-  on_lost_.emplace(session->lost(), [weak = weak_from_this(), lease = session->lease()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    Lock inner(self->mutex_);
-    if (!self->session_ || self->session_->lease() != lease) return;
-    self->lease_lost_ = true;
-    self->changed();
-  });
-  lock.lock();
-  return true;
+bool RegistryCore::needs_session() {
+  const Lock lock(mutex_);
+  TimePoint unused = kNever;
+  return !session_ && next(unused);
+}
+
+void RegistryCore::on_session(std::shared_ptr<SessionCore> session) {
+  const Lock lock(mutex_);
+  session_ = std::move(session);
+  changed();
+}
+
+void RegistryCore::on_grant_failed(const Error& error) {
+  const Lock lock(mutex_);
+  for (const auto& registration : registrations_)
+    if (registration->health_known) registration->why = to_string(error);
+}
+
+void RegistryCore::on_session_lost(LeaseId lease) {
+  const Lock lock(mutex_);
+  if (!session_ || session_->lease() != lease) return;
+  lease_lost_ = true;
+  changed();
 }
 
 // All registrations start over, under the next lease.
@@ -102,7 +97,6 @@ void RegistryCore::give_up_lease(Lock& lock) {
   const auto session = std::move(session_);
   session_ = nullptr;
   lock.unlock();
-  on_lost_.reset();
   if (session) session->lose("the lease was not found on the server", false);
   lock.lock();
   for (const auto& registration : registrations_) {
@@ -130,27 +124,19 @@ void RegistryCore::settle(Lock& lock, const RegistrationPtr& registration, const
   if (registration->write && !registration->final() && session_) write(lock, registration, stop);
 }
 
-Request RegistryCore::request(const char* path, std::string body, Effect effect) const {
-  return {.path = path,
-          .body = std::move(body),
-          .effect = effect,
-          .deadline = after(core_->call_timeout()),
-          .attempt_max = core_->call_timeout() / 2,
-          .budgeted = false};
-}
-
 Result<TxnResult> RegistryCore::commit(Lock& lock, const Txn& txn, const std::stop_token& stop) {
   lock.unlock();
   auto body = encode_txn(txn, core_->keys());
   Result<Reply> reply =
-      body ? core_->call(request(path::kTxn, body->dump(), Effect::kIdempotent), stop) : fail(std::move(body.error()));
+      body ? core_->call(core_->persistent_request(path::kTxn, body->dump(), Effect::kIdempotent), stop)
+           : fail(std::move(body.error()));
   lock.lock();
   if (!reply) return fail(std::move(reply.error()));
   return decode_txn(reply->json, core_->keys());
 }
 
 void RegistryCore::failed(RegistrationCore& registration, const Error& error) {
-  if (error.code == Code::kNotFound || error.message == kLeaseNotFound) {
+  if (error.code == Code::kNotFound || error.detail.cause == ErrorCause::kLeaseNotFound) {
     lease_lost_ = true;
     return;
   }
@@ -171,8 +157,8 @@ bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const s
   RegistrationCore& own = *registration;
   lock.unlock();
   auto body = encode_range({.key = own.key}, core_->keys());
-  Result<Reply> reply =
-      body ? core_->call(request(path::kRange, body->dump(), Effect::kNone), stop) : fail(std::move(body.error()));
+  Result<Reply> reply = body ? core_->call(core_->persistent_request(path::kRange, body->dump(), Effect::kNone), stop)
+                             : fail(std::move(body.error()));
   lock.lock();
   if (!reply) {
     failed(own, reply.error());

@@ -1,9 +1,11 @@
 #include "election/candidate_core.h"
 
+#include <optional>
 #include <utility>
 
 #include "lock/claim.h"
 #include "runtime/thread.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -14,7 +16,8 @@ constexpr std::chrono::seconds kShortRound{1};  // what ends earlier is followed
 CandidateCore::CandidateCore(std::shared_ptr<Core> core, CandidateOptions options)
     : core_(std::move(core)),
       options_(std::move(options)),
-      callbacks_(core_->callback_queue("candidate for " + options_.election)) {}
+      callbacks_(core_->callback_queue("candidate for " + options_.election)),
+      opener_(std::make_shared<SessionOpener>(core_, *this, SessionOpener::Options{.ttl = options_.ttl})) {}
 
 void CandidateCore::start() {
   Lock lock(mutex_);
@@ -50,17 +53,14 @@ Status CandidateCore::close(const CallOptions& call) {
   ask_to_stop("the candidate was closed");
   {
     Lock lock(mutex_);
-    if (!wait(lock, deadline, call.stop, [this] { return state_ == CandidateState::kClosed; }))
+    if (!wait_until(wake_, lock, deadline, call.stop, [this] { return state_ == CandidateState::kClosed; }))
       return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
                   options_.election + ": `lead` has not returned yet; it resigns when it does",
                   Outcome::kMayHaveHappened);
     session = session_;
   }
   if (!session) return {};
-  CallOptions rest{.stop = call.stop};
-  if (deadline != kNever)
-    rest.timeout = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - BootClock::now());
-  auto revoked = session->revoke(rest);
+  auto revoked = session->revoke(rest_of(deadline, call.stop));
   if (!revoked) revoked.error().outcome = Outcome::kMayHaveHappened;  // it is being revoked anyway
   return revoked;
 }
@@ -75,19 +75,13 @@ CandidateState CandidateCore::state() const {
 Status CandidateCore::wait_ready(const CallOptions& call) {
   if (core_->forked()) return fail(Core::forked_error());
   Lock lock(mutex_);
-  const bool ready =
-      wait(lock, deadline_of(call, std::nullopt), call.stop, [this] { return state_ != CandidateState::kJoining; });
+  const bool ready = wait_until(wake_, lock, deadline_of(call, std::nullopt), call.stop,
+                                [this] { return state_ != CandidateState::kJoining; });
   if (ready && state_ != CandidateState::kClosed) return {};
   if (ready) return fail(Code::kFailedPrecondition, end_why_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   return fail(Code::kDeadlineExceeded,
               options_.election + ": not in the queue yet" + (why_.empty() ? std::string() : ": " + why_));
-}
-
-template <class Ready>
-bool CandidateCore::wait(Lock& lock, TimePoint until, const std::stop_token& stop, Ready ready) {
-  if (until == kNever) return wake_.wait(lock, stop, ready);
-  return wake_.wait_until(lock, stop, until, ready);
 }
 
 void CandidateCore::set_state(Lock&, CandidateState state, const std::string& why) {
@@ -106,28 +100,22 @@ void CandidateCore::trouble(const std::string& why, const std::stop_token& stop)
   set_state(lock, CandidateState::kJoining, why);
 }
 
-void CandidateCore::pause(std::chrono::milliseconds time, const std::stop_token& stop) {
-  Lock lock(mutex_);
-  (void)wait(lock, after(time), stop, [] { return false; });
-}
-
 void CandidateCore::work(const std::stop_token& stop) {
   Backoff backoff;
   while (!stop.stop_requested()) {
     const TimePoint start = BootClock::now();
     stand(stop);
     if (BootClock::now() - start >= kShortRound) backoff.reset();
-    pause(backoff.next(), stop);
+    pause_until(after(backoff.next()), stop);
   }
   leave();
 }
 
 // One round, as far as it gets.
 void CandidateCore::stand(const std::stop_token& stop) {
-  const auto session = hold_session(stop);
-  if (!session) return trouble(to_string(session.error()), stop);
+  if (!wait_for_session(stop)) return;
   const LockSpec spec{.name = options_.election, .kind = HoldKind::kLeadership, .value = options_.value};
-  auto hold = acquire_hold(*session, spec, kNever, stop, [this] {
+  auto hold = acquire_hold(session_, spec, kNever, stop, [this] {
     Lock lock(mutex_);
     set_state(lock, CandidateState::kWaiting, "in the queue");
   });
@@ -135,16 +123,22 @@ void CandidateCore::stand(const std::stop_token& stop) {
   lead(std::move(*hold), stop);
 }
 
-Result<std::shared_ptr<SessionCore>> CandidateCore::hold_session(const std::stop_token& stop) {
-  if (session_ && session_->held()) return session_;
+bool CandidateCore::wait_for_session(const std::stop_token& stop) {
+  if (session_ && session_->held()) return true;
   if (session_) session_->lose("no keepalive was acknowledged within its TTL", true);
-  auto opened =
-      SessionCore::open(core_, {.ttl = options_.ttl, .call = {.timeout = core_->call_timeout(), .stop = stop}});
   Lock lock(mutex_);
-  session_ = opened ? *opened : nullptr;
-  if (opened) session_->start();
-  return opened;
+  session_ = nullptr;
+  opener_->open();
+  return wait_until(wake_, lock, kNever, stop, [this] { return session_ != nullptr; });
 }
+
+void CandidateCore::on_session(std::shared_ptr<SessionCore> session) {
+  const Lock lock(mutex_);
+  session_ = std::move(session);
+  wake_.notify_all();
+}
+
+void CandidateCore::on_grant_failed(const Error& error) { trouble(to_string(error), stop_.get_token()); }
 
 // `lead`, and the end of the term: the key is removed in the background, and the next campaign waits for that.
 void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop) {
@@ -155,16 +149,17 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
     ownership_ = ownership;
     set_state(lock, CandidateState::kLeading, "elected, token " + std::to_string(number(mine.token())));
   }
-  std::string why = "`lead` returned";
+  std::optional<std::string> thrown;
   try {
     const AnyStop either{stop, ownership->lost()};
     options_.lead(mine, either.token());
   } catch (const std::exception& e) {
-    why = std::string("`lead` threw: ") + e.what();
+    thrown = std::string("`lead` threw: ") + e.what();
   } catch (...) {
-    why = "`lead` threw";
+    thrown = "`lead` threw";
   }
-  if (why.starts_with("`lead` threw")) core_->log(LogLevel::kWarning, "election " + options_.election + ": " + why);
+  std::string why = thrown.value_or("`lead` returned");
+  if (thrown) core_->log(LogLevel::kWarning, "election " + options_.election + ": " + why);
   if (stop.stop_requested()) return;
   if (ownership->lost().stop_requested() || !session_->held()) why = "leadership was lost: " + ownership->why();
   Lock lock(mutex_);
@@ -172,6 +167,7 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
 }
 
 void CandidateCore::leave() {
+  opener_->end();
   if (session_) session_->lose("the candidate was closed", true, LogLevel::kInfo);
   std::shared_ptr<void> farewell;  // after the mutex is free
   Lock lock(mutex_);

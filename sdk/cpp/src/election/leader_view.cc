@@ -7,6 +7,9 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/view_handle.h"
+#include "runtime/wait_for_stop.h"
+#include "runtime/weak_call.h"
 #include "watch/list_watch.h"
 
 namespace conclave {
@@ -21,6 +24,7 @@ bool same(const LeaderSnapshot& a, const LeaderSnapshot& b) { return a.leader ==
 // All candidates of one election, in the order of their turn.
 class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
  public:
+  static constexpr const char* kClosedMessage = "the view is closed";
   LeaderCore(const std::shared_ptr<Core>& core, LeaderViewOptions options)
       : core_(core),
         options_(std::move(options)),
@@ -63,23 +67,16 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
   std::shared_ptr<const LeaderSnapshot> told_;
   std::uint64_t resets_ = 0;
   std::string named_;  // the key below this name that was logged last
-  std::string trouble_;
+  std::optional<Error> trouble_;
   std::optional<Error> closed_;
   bool telling_ = false;  // a callback waits, and will see the newest
 };
 
 void LeaderCore::start() {
-  const auto weak = weak_from_this();
   ListWatch::Hooks hooks;
-  hooks.on_list = [weak](const RangeResult& all, std::uint64_t resets) {
-    if (const auto self = weak.lock()) self->on_list(all, resets);
-  };
-  hooks.on_batch = [weak](const WatchBatch& batch) {
-    if (const auto self = weak.lock()) self->on_batch(batch);
-  };
-  hooks.on_trouble = [weak](const Error& error) {
-    if (const auto self = weak.lock()) self->on_trouble(error);
-  };
+  hooks.on_list = weak_call(this, &LeaderCore::on_list);
+  hooks.on_batch = weak_call(this, &LeaderCore::on_batch);
+  hooks.on_trouble = weak_call(this, &LeaderCore::on_trouble);
   list_watch_ = std::make_shared<ListWatch>(core_, range_, std::move(hooks));
   list_watch_->start();
 }
@@ -114,7 +111,7 @@ void LeaderCore::on_batch(const WatchBatch& batch) {
 
 void LeaderCore::on_trouble(const Error& error) {
   std::scoped_lock lock(mutex_);
-  trouble_ = to_string(error);
+  trouble_ = error;
 }
 
 void LeaderCore::put(const KeyValue& kv) {
@@ -152,9 +149,7 @@ void LeaderCore::publish(Revision revision) {
   if (!options_.on_change || telling_) return;
   if (told_ && same(*told_, *now_)) return;
   telling_ = true;
-  callbacks_->post([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->tell();
-  });
+  callbacks_->post(weak_call(this, &LeaderCore::tell));
 }
 
 void LeaderCore::tell() {
@@ -173,43 +168,20 @@ Status LeaderCore::wait_ready(const CallOptions& call) {
   const auto ready = [this] { return number(now_->revision) != 0 || closed_.has_value(); };
   const TimePoint until = deadline_of(call, std::nullopt);
   std::unique_lock lock(mutex_);
-  if (until == kNever) {
-    wake_.wait(lock, call.stop, ready);
-  } else {
-    wake_.wait_until(lock, call.stop, until, ready);
-  }
+  wait_until(wake_, lock, until, call.stop, ready);
   if (number(now_->revision) != 0) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, options_.election + ": the leader is not known yet" +
-                                           (trouble_.empty() ? std::string() : ": " + trouble_));
+  return fail(
+      {.code = Code::kDeadlineExceeded,
+       .message = options_.election + ": the leader is not known yet" + (trouble_ ? ": " + to_string(*trouble_) : ""),
+       .detail = trouble_.value_or(Error{}).detail});
 }
 
 }  // namespace internal
 
-class LeaderView::Impl {
- public:
-  Impl(std::shared_ptr<internal::Handle> handle, LeaderViewOptions options)
-      : handle_(std::move(handle)), view(std::make_shared<internal::LeaderCore>(handle_->core(), std::move(options))) {
-    view->start();
-    closer_ = handle_->core()->on_close([view = view] { view->close(internal::Core::closed_error()); });
-  }
-  ~Impl() {
-    handle_->core()->forget_close(closer_);
-    view->close({.code = Code::kFailedPrecondition, .message = "the view is closed"});
-    view->end_callbacks();
-  }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-
- private:
-  const std::shared_ptr<internal::Handle> handle_;  // ends last
-
- public:
-  const std::shared_ptr<internal::LeaderCore> view;
-
- private:
-  std::uint64_t closer_ = 0;
+class LeaderView::Impl : public internal::ViewHandle<internal::LeaderCore> {
+  using ViewHandle::ViewHandle;
 };
 
 LeaderView::LeaderView(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -224,8 +196,8 @@ Result<LeaderView> LeaderView::open(const Client& client, LeaderViewOptions opti
   return LeaderView(internal::make_homebound<Impl>(handle, std::move(options)));
 }
 
-Status LeaderView::wait_ready(CallOptions call) const { return impl_->view->wait_ready(call); }
-std::shared_ptr<const LeaderSnapshot> LeaderView::snapshot() const { return impl_->view->snapshot(); }
+Status LeaderView::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
+std::shared_ptr<const LeaderSnapshot> LeaderView::snapshot() const { return impl_->view().snapshot(); }
 std::optional<Leader> LeaderView::leader() const { return snapshot()->leader; }
 
 }  // namespace v1

@@ -1,10 +1,10 @@
 #include "session/session_core.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -22,13 +22,6 @@ constexpr std::chrono::milliseconds kToldEarly{20};
 Status check_ttl(std::chrono::seconds ttl) {
   if (ttl >= kTtlMin && ttl <= kTtlMax) return {};
   return fail(Code::kInvalidArgument, "ttl: must be 1 s to " + std::to_string(kTtlMax.count()) + " s");
-}
-
-Result<std::shared_ptr<SessionCore>> SessionCore::open(const std::shared_ptr<Core>& core,
-                                                       const SessionOptions& options) {
-  auto granted = request_grant(*core, options.ttl, deadline_of(options.call, core->call_timeout()), options.call.stop);
-  if (!granted) return fail(std::move(granted.error()));
-  return std::make_shared<SessionCore>(core, *granted, nullptr);
 }
 
 SessionCore::SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener)
@@ -65,9 +58,7 @@ std::string SessionCore::explained(const std::string& why) const {
 
 Error SessionCore::loss() {
   lose(kSilent, true);
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any().wait_for(lock, lost(), kToldWithin, [] { return false; });
+  pause_until(after(kToldWithin), lost());
   return loss_error();
 }
 
@@ -86,9 +77,7 @@ void SessionCore::arm() {
   core_->loop().cancel(check_timer_);
   const TimePoint suspect = acknowledged_ + BootClock::duration(ttl_) * 2 / 3;
   const TimePoint when = state_ == SessionState::kLive && !orphaned_ ? suspect : deadline_;
-  check_timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_timer();
-  });
+  check_timer_ = core_->loop().at(when, weak_call(this, &SessionCore::on_timer));
 }
 
 void SessionCore::on_timer() {
@@ -108,9 +97,7 @@ void SessionCore::on_timer() {
 void SessionCore::keep_alive_at(TimePoint when) {
   if (state_ == SessionState::kLost || orphaned_) return;
   core_->loop().cancel(keep_timer_);
-  keep_timer_ = core_->loop().at(when, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->keep_alive();
-  });
+  keep_timer_ = core_->loop().at(when, weak_call(this, &SessionCore::keep_alive));
 }
 
 void SessionCore::keep_alive() {
@@ -122,9 +109,7 @@ void SessionCore::keep_alive() {
     deadline = deadline_;
   }
   auto call = core_->start(lease_request(path::kLeaseKeepAlive, lease_, ttl_, deadline),
-                           [weak = weak_from_this()](Result<Reply> reply) {
-                             if (const auto self = weak.lock()) self->on_answer(std::move(reply));
-                           });
+                           weak_call(this, &SessionCore::on_answer));
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -24,16 +25,14 @@ std::size_t weight(const WatchBatch& batch) {
 template <class Ready>
 Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condition_variable_any& wake,
             TimePoint deadline, const std::stop_token& stop, Ready ready) {
-  if (deadline == kNever) {
-    wake.wait(lock, stop, ready);
-  } else {
-    wake.wait_until(lock, stop, deadline, ready);
-  }
+  wait_until(wake, lock, deadline, stop, ready);
   if (ready()) return {};
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   lock.unlock();  // the hub's mutex comes before a watch's
   const std::string cause = hub.last_failure();
-  return fail(Code::kDeadlineExceeded, cause.empty() ? "timed out waiting for watch events" : "timed out: " + cause);
+  if (cause.empty()) return fail(Code::kDeadlineExceeded, "timed out waiting for watch events");
+  return fail(
+      {.code = Code::kDeadlineExceeded, .message = "timed out: " + cause, .detail = transport_error(cause, {}).detail});
 }
 
 }  // namespace
