@@ -18,8 +18,9 @@ void decode_records(BytesView input) {
     const auto records = wal::decode(input, skip_unknown);
     if (!records || records->entries.empty()) continue;
     wal::WalBatch batch{.hard_state = records->hard_state, .snapshot = records->snapshot, .mark = records->mark};
+    const uint64_t base = batch.snapshot ? batch.snapshot->index : 0;  // Wal::append encodes only later entries
     for (const auto& record : records->entries) {
-      if (record.entry.index > 0) batch.entries.push_back(record.entry);
+      if (record.entry.index > base) batch.entries.push_back(record.entry);
     }
     wal::Terms terms;
     Bytes again;

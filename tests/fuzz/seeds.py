@@ -77,6 +77,7 @@ SEEDS: dict[str, list[bytes]] = {
     "wal_record_fuzz": [
         wal_record(1, pack("<3Q", 2, 1, 10)) + wal_record(2, pack("<Q3IB", 10, 1, 2, 3, 1)) + WAL_ENTRY,
         wal_record(3, pack("<2Q", 10, 2) + b"state") + WAL_ENTRY,
+        wal_record(3, pack("<2Q", 20, 2)) + WAL_ENTRY,  # an entry that the snapshot covers
     ],
 }
 
