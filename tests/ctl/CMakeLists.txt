@@ -28,6 +28,6 @@ add_dependencies(memory_tests conclave conclavectl)
 conclave_released_versions(versions)
 foreach(version ${versions})
   conclave_long_test(long_released_reloader_${version} env ${environment}
-    sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload"]]
+    sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload" "$1"]]
     ${PROJECT_SOURCE_DIR} ${version})
 endforeach()

@@ -1,4 +1,7 @@
-"""released_reloader.py CONFIG_RELOAD: a reloader of an earlier release follows live releases and never sees a canary."""
+"""released_reloader.py CONFIG_RELOAD VERSION: the sample of a released version follows config releases.
+
+That of 0.1.0 has no adoption and must never see a canary. Later ones must run it.
+"""
 import re
 import sys
 import time
@@ -16,7 +19,8 @@ class ReleasedReloader(ClusterTest):
     def publish(self, workers: int, *options: str) -> None:
         self.ctl("config", "publish", PREFIX, "--set", f"workers={workers}", "--set", "banks=north", "-m", "test", *options)
 
-    def test_follows_promoted_releases_only(self) -> None:
+    def test_follows_releases(self) -> None:
+        adopts = sys.argv[2] != "0.1.0"
         self.publish(1)
         sample = Ctl(program=sys.argv[1], env={"CONCLAVE_ENDPOINTS": ",".join(map(url, self.members))}).start(self)
         assert sample.stdout
@@ -28,6 +32,7 @@ class ReleasedReloader(ClusterTest):
         self.publish(3, "--canary", "100")
         time.sleep(SETTLE_MAX)  # otherwise debouncing could hide a canary that reached the live keys
         self.ctl("config", "abort", PREFIX)
+        time.sleep(SETTLE_MAX)
         self.publish(4, "--canary", "100")
         time.sleep(SETTLE_MAX)
         before_promotion = self.ctl.json("get", PREFIX)["header"]["revision"]
@@ -37,9 +42,9 @@ class ReleasedReloader(ClusterTest):
         self.ctl("compaction", before_promotion)
         self.ctl("config", "rollback", PREFIX, 1)
         seen = read_until(output, b"changed: 1 workers", seen)
-        self.assertEqual(re.findall(rb"(\d+) workers", seen), [b"1", b"2", b"4", b"1"])
-        revisions = re.findall(rb"revision (\d+)", seen)
-        self.assertGreater(int(revisions[2]), int(before_promotion))
+        self.assertEqual(b" ".join(re.findall(rb"(\d+) workers", seen)), b"1 2 3 2 4 1" if adopts else b"1 2 4 1")
+        if not adopts:
+            self.assertGreater(int(re.findall(rb"revision (\d+)", seen)[2]), int(before_promotion))
 
 
 if __name__ == "__main__":
