@@ -275,9 +275,17 @@ class ThreeMembers(unittest.TestCase):
             for member in cluster:
                 member.read(name)  # Waits until the member has applied the put, so that the hashes are comparable.
             self.cluster_wide(cluster, ctl)
-            with Running(env, "watch", name, "--rev=1") as watch:
+            # etcdctl's watch requires a leader, so it ends if it reconnects during an election, as with etcd. It uses
+            # the followers, so that it resumes while there is a leader and stays connected through the election.
+            followers = cluster.followers()
+            with Running(environment(*[member.port for member in followers]), "watch", name, "--rev=1") as watch:
                 ctl("put", name, "1")
                 self.assertEqual([watch.line() for _ in range(6)], ["PUT", name, "0", "PUT", name, "1"])
+                for member in followers:
+                    member.kill()
+                    ctl("put", name, "1")
+                    self.assertEqual([watch.line() for _ in range(3)], ["PUT", name, "1"])
+                    member.start()
                 with Running(env, "lock", name + "/lock") as lock:
                     lock.line()
                     cluster.leader().kill()
