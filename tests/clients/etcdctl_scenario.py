@@ -41,7 +41,9 @@ def administer() -> None:
 def main() -> None:
     lease = etcdctl("lease grant 60").split()[1]
     etcdctl(f"put ctl/key before --lease {lease}")
-    with Running(CLIENT, "watch", "ctl/key", "--rev", "1") as watch, Running(CLIENT, "lock", "ctl/lock") as lock:
+    # etcdctl's watch requires a leader and ends if it reconnects during an election, so it uses the surviving members.
+    survivors = {**CLIENT, "ETCDCTL_ENDPOINTS": ",".join(ENDPOINTS[1:])}
+    with Running(survivors, "watch", "ctl/key", "--rev", "1") as watch, Running(CLIENT, "lock", "ctl/lock") as lock:
         assert [watch.line() for _ in range(3)] == ["PUT", "ctl/key", "before"]
         held = lock.line()
         print("ready", flush=True)
