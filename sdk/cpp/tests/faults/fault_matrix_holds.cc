@@ -66,29 +66,7 @@ class WatchProbe : public Probe {
   bool jumped_ = false;  // the last thing was a gap
 };
 
-class StoppedAt {
- public:
-  explicit StoppedAt(const std::stop_token& token) : callback_(token, Note{this}) {}
-  std::optional<Clock::time_point> wait(Clock::time_point until) {
-    std::unique_lock lock(mutex_);
-    wake_.wait_until(lock, until, [this] { return at_.has_value(); });
-    return at_;
-  }
-
- private:
-  struct Note {
-    StoppedAt* self;
-    void operator()() const {
-      std::scoped_lock lock(self->mutex_);
-      self->at_ = Clock::now();
-      self->wake_.notify_all();
-    }
-  };
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::optional<Clock::time_point> at_;
-  std::stop_callback<Note> callback_;
-};
+using StoppedAt = testing::StopTime<Clock>;
 
 class SessionProbe : public Probe {
  public:
@@ -100,7 +78,7 @@ class SessionProbe : public Probe {
   Seen look(Verdict expected, const Client&, Clock::time_point until) override {
     Seen seen;
     if (expected == Verdict::kLost) {
-      if (const auto at = lost_.wait(until)) {
+      if (const auto at = lost_.wait(until - Clock::now())) {
         seen = {.verdict = Verdict::kLost, .at = *at};
         if (session_.held() || session_.state() != SessionState::kLost) seen.trouble = "it is held";
       }
@@ -133,7 +111,7 @@ class MutexProbe : public Probe {
   Seen look(Verdict expected, const Client& other, Clock::time_point until) override {
     Seen seen;
     if (expected == Verdict::kLost) {
-      const auto at = lost_.wait(until);
+      const auto at = lost_.wait(until - Clock::now());
       if (!at) return seen;
       seen = {.verdict = Verdict::kLost, .at = *at};
       if (lock_.held()) seen.trouble = "it is held";
@@ -177,7 +155,8 @@ class LockWaiterProbe : public Probe {
     Seen seen = seen_.get();
     if (expected != Verdict::kLost || !acquired_) return seen;
     // A restored cluster can grant the lock before the client has detected the restore.
-    if (const auto at = StoppedAt(acquired_->lost()).wait(until)) seen = {.verdict = Verdict::kLost, .at = *at};
+    if (const auto at = StoppedAt(acquired_->lost()).wait(until - Clock::now()))
+      seen = {.verdict = Verdict::kLost, .at = *at};
     return seen;
   }
 
@@ -212,7 +191,8 @@ class ReopeningProbe : public Probe {
 
   Seen look(Verdict expected, const Client&, Clock::time_point until) override {
     Seen seen;
-    if (expected == Verdict::kAnew && !StoppedAt(first_->lost()).wait(until)) seen.trouble = "the lock was not lost; ";
+    if (expected == Verdict::kAnew && !StoppedAt(first_->lost()).wait(until - Clock::now()))
+      seen.trouble = "the lock was not lost; ";
     first_.reset();
     const auto next = lock_async(mutex_, rest(until)).get();
     if (!next) seen.trouble += to_string(next.error());
