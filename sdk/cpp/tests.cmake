@@ -3,7 +3,7 @@
 add_library(conclave_sdk_test_support STATIC tests/support/test_server.cc tests/support/test_proxy.cc)
 target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing)
 target_include_directories(conclave_sdk_test_support PUBLIC src tests)
-target_compile_definitions(conclave_sdk_test_support PUBLIC
+target_compile_definitions(conclave_sdk_test_support PRIVATE
   CONCLAVE_BUILT_SERVER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclave")
 set_target_properties(conclave_sdk_test_support PROPERTIES UNITY_BUILD OFF)  # the two files share local names
 conclave_compile_quickly(conclave_sdk_test_support)

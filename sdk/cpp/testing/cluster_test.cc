@@ -46,7 +46,7 @@ TEST(Cluster, DoesNotPassTheClientsCertificateToItsServers) {
   ::setenv("CONCLAVE_CERT_FILE", "/missing/client.pem", 1);
   ::setenv("CONCLAVE_KEY_FILE", "/missing/client.key", 1);
   ::setenv("CONCLAVE_TYPO", "1", 1);
-  const Cluster cluster = Cluster::start({.program = CONCLAVE_BUILT_SERVER}).or_throw();
+  const Cluster cluster = Cluster::start({.program = testing::built_server()}).or_throw();
   for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE", "CONCLAVE_TYPO"}) ::unsetenv(name);
   EXPECT_NE(cluster.log().find("CONCLAVE_TYPO"), std::string::npos);  // other variables arrive
   EXPECT_EQ(cluster.log().find("_FILE"), std::string::npos) << cluster.log();

@@ -333,7 +333,7 @@ class RecipePermissions : public ::testing::Test {
   }
 
  private:
-  const testing::AuthServer secured_{CONCLAVE_BUILT_SERVER};
+  const testing::AuthServer secured_{testing::built_server()};
   int runs_ = 0;
 };
 

@@ -94,7 +94,7 @@ TEST_P(AdminApi, GrantsEachKindOfRange) {
 }
 
 TEST(AuthAdmin, ReportsTheStatus) {
-  const AuthServer secured(CONCLAVE_BUILT_SERVER);  // etcd 3.4 lacks this call
+  const AuthServer secured(testing::built_server());  // etcd 3.4 lacks this call
   const AuthStatus before = secured.admin.status().or_throw();
   EXPECT_TRUE(before.enabled);
   secured.admin.add_role("other").or_throw();

@@ -76,8 +76,9 @@ TEST(Login, FollowsEnablingAndARestart) { expect_login_after_enabling_and_restar
 TEST(Login, FollowsEnablingAndARestartOfEtcd) { expect_login_after_enabling_and_restart(CONCLAVE_ETCD); }
 
 TEST(Login, ARestrictedUserKeepsItsLockAndWatchWhenItsMemberCrashes) {
-  auto cluster = testing::Cluster::start({.members = 3, .program = CONCLAVE_BUILT_SERVER, .flags = {"--bcrypt-cost=4"}})
-                     .or_throw();
+  auto cluster =
+      testing::Cluster::start({.members = 3, .program = testing::built_server(), .flags = {"--bcrypt-cost=4"}})
+          .or_throw();
   testing::add_user(testing::enable_authentication(cluster.options()), "app", {app_keys()});
   const Client client = Client::open(testing::as_user(cluster.options(), "app")).or_throw();
   Watch watch = ready_watch(client, "app/k");
@@ -123,7 +124,7 @@ TEST(Login, WatchesAndSessionsSurviveAPasswordChange) {
   const Folder folder;
   for (const std::string& tokens : {std::string("--auth-token=simple"), jwt_flag(folder, "5m")}) {
     SCOPED_TRACE(tokens);
-    const AuthServer secured(CONCLAVE_BUILT_SERVER, {tokens});
+    const AuthServer secured(testing::built_server(), {tokens});
     testing::add_user(secured.root, "app", {app_keys()});
     folder.write("password", "app-password");
     const LogCounter failovers(" failed");
@@ -154,7 +155,7 @@ TEST(Login, WatchesAndSessionsSurviveAPasswordChange) {
 
 TEST(Login, RenewsAnExpiredJwt) {
   const Folder folder;
-  const AuthServer secured(CONCLAVE_BUILT_SERVER, {jwt_flag(folder, "2s")});
+  const AuthServer secured(testing::built_server(), {jwt_flag(folder, "2s")});
   ClientOptions options = secured.options("root");
   const auto logins = count_calls(options, "auth/authenticate");
   const Client watcher = Client::open(secured.options("root")).or_throw();
@@ -169,7 +170,7 @@ TEST(Login, RenewsAnExpiredJwt) {
 }
 
 TEST(Login, RenewsAnExpiredSimpleToken) {
-  const AuthServer secured(CONCLAVE_BUILT_SERVER, {"--auth-token-ttl=1"});
+  const AuthServer secured(testing::built_server(), {"--auth-token-ttl=1"});
   ClientOptions options = secured.options("root");
   const auto logins = count_calls(options, "auth/authenticate");
   const Client client = Client::open(options).or_throw();
@@ -183,7 +184,7 @@ TEST(Login, UsesTheCommonNameOfTheClientCertificate) {
   const Folder folder;
   folder.issue("client", "/CN=machine", "ca");
   const TestServer server(testing::with_fast_hashing(
-      {.program = CONCLAVE_BUILT_SERVER,
+      {.program = testing::built_server(),
        .scheme = "https",
        .arguments = {"--cert-file=" + folder("server.pem"), "--key-file=" + folder("server.key"),
                      "--trusted-ca-file=" + folder("ca.pem"), "--client-cert-auth"}}));
@@ -221,7 +222,7 @@ TEST(Permissions, ARefusedWatchEndsWithTheReason) {
 }
 
 TEST(Permissions, TheirLossIsReportedByWatchesWaitersViewsAndSessions) {
-  const AuthServer secured(CONCLAVE_BUILT_SERVER);
+  const AuthServer secured(testing::built_server());
   testing::add_user(secured.root, "app", {app_keys(), {AuthAccess::kRead, AuthRange::single("kept")}});
   const LogCounter view_warnings("app/election/: cannot follow the keys");
   const LogCounter session_losses("within its TTL: etcdserver: permission denied");

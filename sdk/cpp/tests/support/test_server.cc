@@ -46,15 +46,17 @@ bool healthy(std::uint16_t port) {
   return ok;
 }
 
+}  // namespace
+
+std::string built_server() { return CONCLAVE_BUILT_SERVER; }
+
 std::string server_program() {
   const char* named = std::getenv("CONCLAVE_TEST_SERVER");
-  std::string program = named != nullptr && *named != '\0' ? named : CONCLAVE_BUILT_SERVER;
+  std::string program = named != nullptr && *named != '\0' ? named : built_server();
   if (::access(program.c_str(), X_OK) != 0)
     give_up("no server program at " + program + " (build it, or set CONCLAVE_TEST_SERVER)");
   return program;
 }
-
-}  // namespace
 
 std::uint16_t reserve_port() {
   static std::deque<ReservedPort> reserved;
