@@ -51,7 +51,8 @@ class Gateway:
         deadline = asyncio.get_running_loop().time() + GIVE_UP_SECONDS
         while True:
             try:
-                return await asyncio.wait_for(attempt(), seconds)
+                async with asyncio.timeout(seconds):  # wait_for can lose a cancellation before Python 3.12
+                    return await attempt()
             except LOST as error:
                 if asyncio.get_running_loop().time() > deadline:
                     raise RuntimeError(f"no member responded within {GIVE_UP_SECONDS} s: {error!r}") from error
