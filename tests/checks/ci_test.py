@@ -81,10 +81,12 @@ class CiTest(unittest.TestCase):
         self.assertEqual((result.returncode, result.stdout), (2, f"ci: unknown stage 'test'; the stages are: {workflow}\n"))
 
     def test_missing_toolchain_fails_in_ci_only(self):
-        result = self.run_ci('conclave_skip_tests("Go is not installed" planted)', stages=("tests", "asan"))
+        result = self.run_ci('conclave_skip_tests("Go is not installed" planted SCRIPTS CMakeLists.txt)',
+                             stages=("tests", "asan"))
         self.expect_failure(result, "tests asan-process", "ERROR: planted: Go is not installed")
         output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ""}, text=True, timeout=200)
         self.assertIn("\nSKIPPED: planted: Go is not installed\n", output)
+        self.assertIn(f'REQUIRED_FILES "{self.root}/CMakeLists.txt"', (self.root / "build/CTestTestfile.cmake").read_text())
 
     def test_hang_under_a_sanitizer(self):
         self.expect_failure(self.run_with_test("sleep 100", when="CONCLAVE_SANITIZE", timeout=1), "tsan", "Timeout")
