@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <chrono>
 #include <deque>
 #include <thread>
 
@@ -49,7 +48,7 @@ class Client final : public http::ReplyTarget {
   std::string take_all() {
     while (!ended()) {
       take();
-      std::this_thread::sleep_for(std::chrono::microseconds(100));
+      std::this_thread::yield();
     }
     take();
     return text_;
@@ -178,7 +177,7 @@ class LargeReadsTest : public testing::Test {
     for (;;) {
       const LargeReads::Stats now = large_.stats();
       if (holds(now)) return now;
-      std::this_thread::sleep_for(std::chrono::microseconds(100));
+      std::this_thread::yield();
     }
   }
   void wait_idle() {
@@ -202,7 +201,7 @@ class LargeReadsTest : public testing::Test {
 
 TEST_F(LargeReadsTest, AShortAnswerIsOnePart) {
   const auto client = submit(2);
-  while (!client->ended()) std::this_thread::sleep_for(std::chrono::microseconds(100));
+  while (!client->ended()) std::this_thread::yield();
   EXPECT_EQ(client->parts(), 1u);
   EXPECT_EQ(client->take_all(), expected(2));
   wait_idle();
