@@ -356,6 +356,58 @@ class OneMember(ConsoleTest):
         activate(self.dialog.get_by_role("button", name="Delete"))
         self.expect_text("This key does not exist")
 
+    @contextlib.contextmanager
+    def late_close_events(self):
+        """A busy browser handles further input before it delivers the `close` event of a dialog."""
+        deliver = self.page.evaluate_handle("""() => {
+            const dialogs = [];
+            const hold = event => { event.stopPropagation(); dialogs.push(event.target); };
+            addEventListener("close", hold, true);
+            return () => {
+                removeEventListener("close", hold, true);
+                for (const dialog of dialogs) dialog.dispatchEvent(new Event("close"));
+            };
+        }""")
+        yield
+        deliver.evaluate("deliver => deliver()")
+
+    def test_dialog_reopens_immediately_after_escape(self):
+        self.page.goto("/keys")
+        self.button("Create key").click()
+        with self.late_close_events():
+            self.field("Key").press("Escape")
+            expect(self.button("Create key")).to_be_focused()
+            self.page.keyboard.press("Enter")
+        expect(self.field("Key")).to_be_focused()
+
+    def test_escape_does_not_hide_the_outcome_of_a_request(self):
+        self.ctl("put", "escaped", "old")
+        self.page.goto("/keys/value?key=escaped")
+        self.button("Delete").click()
+        self.ctl("put", "escaped", "new")
+
+        def escape_first(route):
+            for _ in range(2):  # A page can refuse only the first Escape.
+                self.page.keyboard.press("Escape")
+            route.continue_()
+
+        self.page.route("**/api/key/delete", escape_first, times=1)
+        with self.late_close_events():
+            self.dialog.get_by_role("button", name="Delete").click()
+            expect(self.page.locator("dialog [role=alert]")).to_be_attached()
+        expect(self.alert("Conflict")).to_be_visible()
+        self.page.keyboard.press("Escape")
+        expect(self.page.locator("dialog")).to_have_count(0)
+
+    def test_focus_moves_to_a_new_page_before_further_input(self):
+        self.page.goto("/leases")
+        focused = self.page.get_by_role("link", name="Keys", exact=True).evaluate("""link => new Promise(resolve => {
+            new MutationObserver(() => resolve(document.activeElement.localName)).observe(link, {attributes: true});
+            link.focus();
+            link.click();
+        })""")
+        self.assertEqual(focused, "main")
+
     def test_read_only_console_offers_no_writes(self):
         self.publish("/config/fixed/", "a.txt", "fixed")
         url = self.enterContext(running_console(self.members, "--read-only"))

@@ -1,5 +1,5 @@
 import type { ComponentType } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { get } from "../api/client";
 import type { Session } from "../api/types";
 import { usePoll } from "../api/use_poll";
@@ -75,7 +75,7 @@ function Shell({ current }: { current: Session }) {
   const main = useRef<HTMLElement>(null);
   const url = location.href;
   const previousUrl = useRef(url);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (previousUrl.current === url) return;
     previousUrl.current = url;
     if (!main.current?.contains(document.activeElement)) {

@@ -29,13 +29,13 @@ export function Dialog({ title, confirm, danger, wide, disabled, onConfirm, onCl
   const submit = async () => {
     if (!disabled && (await action.run(async () => onConfirm()))) onClose();
   };
-  // Closing during a request would hide its outcome, and browsers do not always let a page refuse Escape.
-  const closed = () => {
-    if (action.busy) element.current?.showModal();
-    else if (element.current) onClose();
-  };
+  // Escape takes effect in `cancel`, because `close` can arrive after further input or a response.
+  // Closing during a request would hide its outcome.
+  const cancel = (event: Event) => (action.busy ? event.preventDefault() : onClose());
+  // Browsers do not always let a page refuse Escape.
+  const reopen = () => element.current?.showModal();
   return (
-    <dialog ref={element} class={wide ? "wide" : undefined} aria-labelledby={id} onClose={closed}>
+    <dialog ref={element} class={wide ? "wide" : undefined} aria-labelledby={id} onCancel={cancel} onClose={reopen}>
       <Form onSubmit={submit}>
         <h2 id={id}>{title}</h2>
         <div class="dialog-body stack">{children}</div>
