@@ -122,6 +122,9 @@ size_t conclave_config_instance_id(const conclave_config* config, char* buffer, 
   if (buffer != nullptr) std::snprintf(buffer, size, "%s", id.c_str());
   return id.size();
 }
+int64_t conclave_config_staleness_ms(const conclave_config* config) {
+  return config != nullptr ? config->reloader.staleness().count() : INT64_MAX;
+}
 void conclave_config_free(conclave_config* config) { delete config; }
 
 size_t conclave_config_set_size(const conclave_config_set* set) {

@@ -114,6 +114,9 @@ conclave_code conclave_discovery_wait_ready(conclave_discovery* discovery, int64
 conclave_instances* conclave_discovery_snapshot(const conclave_discovery* discovery) {
   return discovery != nullptr ? new conclave_instances(discovery->discovery.snapshot()) : nullptr;
 }
+int64_t conclave_discovery_staleness_ms(const conclave_discovery* discovery) {
+  return discovery != nullptr ? discovery->discovery.staleness().count() : INT64_MAX;
+}
 void conclave_discovery_free(conclave_discovery* discovery) { delete discovery; }
 
 size_t conclave_instances_size(const conclave_instances* instances) {

@@ -36,6 +36,7 @@ void health_and_refusals(const char* endpoint) {
   where.user = changes;
   OK(conclave_discovery_open(client, &where, &orders, &error));
   OK(conclave_discovery_wait_ready(orders, LIMIT_MS, &error));
+  CHECK(conclave_discovery_staleness_ms(orders) < LIMIT_MS && conclave_discovery_staleness_ms(NULL) == INT64_MAX);
 
   struct health health = {told_new(), told_new()};
   conclave_registration* self = NULL;
@@ -143,6 +144,7 @@ void configuration(const char* endpoint) {
   OK(conclave_put(client, CONCLAVE_STR("config/orders/currency"), CONCLAVE_STR("EUR"), NULL, NULL, &error));
   options.timeout_ms = LIMIT_MS;
   OK(conclave_config_open(client, &options, &config, &error));
+  CHECK(conclave_config_staleness_ms(config) < LIMIT_MS && conclave_config_staleness_ms(NULL) == INT64_MAX);
   conclave_config_set* set = conclave_config_snapshot(config);
   CHECK(conclave_config_set_size(set) == 2 && conclave_config_set_source(set) == CONCLAVE_FROM_SERVER);
   CHECK(same(conclave_config_set_at(set, 0)->key, "currency") && same(conclave_config_set_at(set, 0)->value, "EUR"));

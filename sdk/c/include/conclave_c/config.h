@@ -59,6 +59,8 @@ CONCLAVE_API conclave_config_set* conclave_config_snapshot(const conclave_config
 CONCLAVE_API int64_t conclave_config_release(const conclave_config* config, int* canary, int* drift);
 // Copies the ID under which the instance reports, and returns its length, as snprintf does. Empty without `adoption`.
 CONCLAVE_API size_t conclave_config_instance_id(const conclave_config* config, char* buffer, size_t size);
+// As conclave_discovery_staleness_ms. A set that was received and rejected does not count.
+CONCLAVE_API int64_t conclave_config_staleness_ms(const conclave_config* config);
 CONCLAVE_API void conclave_config_free(conclave_config* config);
 
 #ifdef __cplusplus

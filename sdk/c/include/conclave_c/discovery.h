@@ -24,7 +24,7 @@ typedef struct conclave_instance {
   conclave_health health;
   int32_t draining;
   int32_t usable;            // not critical, not draining, weight above 0
-  int32_t expiry_protected;  // it has expired, with too many others at once, and stays in the list for a while
+  int32_t expiry_protected;  // it has expired, in an outage or with many others, and stays in the list for a while
   conclave_str reason;       // of its health
   int64_t started_ms;        // since 1970
 } conclave_instance;
@@ -79,6 +79,9 @@ CONCLAVE_API conclave_code conclave_discovery_wait_ready(conclave_discovery* dis
                                                          conclave_error* error);
 // The list of this moment, to be freed; NULL only for NULL.
 CONCLAVE_API conclave_instances* conclave_discovery_snapshot(const conclave_discovery* discovery);
+// How long the view has been unable to follow the cluster; 0 while it follows. INT64_MAX until a member has responded,
+// after the client is closed, and for NULL.
+CONCLAVE_API int64_t conclave_discovery_staleness_ms(const conclave_discovery* discovery);
 CONCLAVE_API void conclave_discovery_free(conclave_discovery* discovery);
 
 typedef struct conclave_pick_options {

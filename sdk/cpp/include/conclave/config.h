@@ -70,6 +70,7 @@ class [[nodiscard]] Reloader {
   Reloader& operator=(Reloader&&) noexcept;
   ~Reloader();
   std::shared_ptr<const void> snapshot() const;
+  std::chrono::milliseconds staleness() const;
   RunningRelease release() const;
   std::string instance_id() const;
 
@@ -141,6 +142,10 @@ class [[nodiscard]] ConfigReloader {
   std::shared_ptr<const Snapshot> snapshot() const {
     return std::static_pointer_cast<const Snapshot>(reloader_.snapshot());
   }
+
+  // How long the reloader has been unable to follow the cluster, as Discovery::staleness(). A set that was received and
+  // rejected does not count; on_rejected reports it.
+  std::chrono::milliseconds staleness() const { return reloader_.staleness(); }
 
   // The release of the current snapshot; it is updated before on_change runs. All zero without `adoption`.
   RunningRelease release() const { return reloader_.release(); }

@@ -35,7 +35,7 @@ struct Instance {
   bool draining = false;
   std::string start = {};
   std::int64_t started_ms = 0;
-  bool expiry_protected = false;  // it has expired, with too many others at once: see ExpiryProtection
+  bool expiry_protected = false;  // it has expired, but stays listed for a while: see ExpiryProtection
   std::string host_port() const;  // "10.0.0.7:8080", "[fd00::7]:8080"
   bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0; }
 };
@@ -100,7 +100,10 @@ class [[nodiscard]] Pick {
 
 // Many instances that expire at once are more often a fault between them and the cluster than the end of them all. When
 // more than `share` of a list of at least 4 goes within 10 s without having been marked draining, those stay in the
-// list for `keep_for`, marked `expiry_protected`. A share of 1 turns it off.
+// list for `keep_for`, marked `expiry_protected`.
+//
+// After the view's own outage, expired instances of a list of any size stay until 20 s after it has reconnected, or
+// `keep_for` if that is shorter. A share of 1 turns both rules off.
 struct ExpiryProtection {
   double share = 0.5;
   std::chrono::milliseconds keep_for = std::chrono::seconds(60);
@@ -132,6 +135,10 @@ class [[nodiscard]] Discovery {
   // Until there is a list, from the server or from disk; without a timeout for as long as it takes.
   Status wait_ready(CallOptions call = {}) const;
   std::shared_ptr<const InstanceList> snapshot() const;  // never null
+  // How long the view has been unable to follow the cluster, counted from when the client noticed. Zero while it
+  // follows, and during the first second. milliseconds::max() until a member has responded, even with a list from the
+  // cache file, and after the client is closed.
+  std::chrono::milliseconds staleness() const;
   // In memory, never blocks. kUnavailable: nobody to call. kInvalidArgument: kConsistentHash without a hash_key.
   Result<Pick> pick(PickOptions options = {}) const;
 

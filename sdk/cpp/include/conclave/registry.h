@@ -56,7 +56,9 @@ struct ServiceOptions {
   int weight = 100;  // 0 to 65535; 0 is never picked
   std::map<std::string, std::string> metadata = {};
   HealthCheck health = {};
-  std::function<void(RegistrationState, const std::string& why)> on_state = nullptr;  // on a callback thread, in order
+  // Runs on a callback thread, in order. kRegistering and kDraining are repeated with each new reason for which the
+  // cluster refuses the change.
+  std::function<void(RegistrationState, const std::string& why)> on_state = nullptr;
 };
 
 struct DrainOptions {

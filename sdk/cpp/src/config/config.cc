@@ -31,6 +31,9 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   void end();
   const ConfigApplier& applier() const { return *applier_; }
   std::string instance_id() const { return reporter_ ? reporter_->id() : ""; }
+  std::chrono::milliseconds staleness() const {
+    return core().closed() ? std::chrono::milliseconds::max() : source_->staleness();
+  }
 
  private:
   Core& core() const { return *handle_->core(); }
@@ -227,6 +230,7 @@ Reloader::~Reloader() {
 
 std::shared_ptr<const void> Reloader::snapshot() const { return impl_->applier().snapshot(); }
 RunningRelease Reloader::release() const { return impl_->applier().release(); }
+std::chrono::milliseconds Reloader::staleness() const { return impl_->staleness(); }
 std::string Reloader::instance_id() const { return impl_->instance_id(); }
 
 Result<Reloader> Reloader::open(const Client& client, ReloaderHooks hooks) {

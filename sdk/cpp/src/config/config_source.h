@@ -1,6 +1,7 @@
 // Where a ConfigReloader gets its values: the live keys alone, or together with their release state.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -32,7 +33,8 @@ class ConfigSource {
   virtual void start() = 0;
   virtual void refresh() = 0;  // brings the view up to date, then calls on_view
   virtual ConfigView view() = 0;
-  virtual void end() = 0;  // must precede destruction
+  virtual std::chrono::milliseconds staleness() = 0;  // see ConfigReloader::staleness()
+  virtual void end() = 0;                             // must precede destruction
 };
 
 // Follows the live keys with one watch, and needs no permission outside `prefix`.

@@ -29,6 +29,7 @@ class LiveSource final : public ConfigSource {
   void start() override { keys_->start(); }
   void refresh() override { hooks_.on_view(); }
   void end() override { keys_->end(); }
+  std::chrono::milliseconds staleness() override { return keys_->staleness(); }
   ConfigView view() override {
     const MutexGuard lock(mutex_);
     return {.live = live_};

@@ -59,6 +59,15 @@ ConfigView ReleaseFollower::view() {
   return view_;
 }
 
+std::chrono::milliseconds ReleaseFollower::staleness() {
+  const MutexGuard lock(mutex_);
+  if (!first_epoch_) return std::chrono::milliseconds::max();
+  Interruptions all = reads_;
+  if (live_watch_) all.merge((*live_watch_)->interruptions());
+  if (state_watch_) all.merge((*state_watch_)->interruptions());
+  return all.staleness(BootClock::now());
+}
+
 void ReleaseFollower::end() {
   const MutexGuard lock(mutex_);
   ended_ = true;
@@ -78,6 +87,7 @@ void ReleaseFollower::on_timer() {
   {
     const MutexGuard lock(mutex_);
     timer_ = 0;
+    reads_.begin(BootClock::now());
     read_again_ = std::exchange(reading_, true);
     if (read_again_) return;
   }
@@ -92,6 +102,8 @@ void ReleaseFollower::on_watch_news() {
     if (!*watch) continue;
     while ((**watch)->try_next()) changed = true;
     if (!(**watch)->ended()) continue;
+    reads_.merge((**watch)->interruptions());
+    reads_.begin(BootClock::now());
     watch->reset();
     ended = true;
   }
@@ -129,7 +141,7 @@ void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result
   {
     const MutexGuard lock(mutex_);
     call_ = nullptr;
-    if (ended_) return;
+    if (ended_ || core_->closed()) return;
     if (!response && query.with_state && response.error().code == Code::kPermissionDenied) {
       next = Query{.with_state = false};
     } else if (!response) {
@@ -193,6 +205,7 @@ std::int64_t ReleaseFollower::read_state(Query query, const TxnResult& response,
 
 void ReleaseFollower::keep_watching(Query query, Revision revision, std::uint64_t epoch) {
   reading_ = false;
+  reads_.end(BootClock::now());
   backoff_.reset();
   const Revision from{number(revision) + 1};
   const auto on_news = weak_call(this, &ReleaseFollower::on_watch_news);

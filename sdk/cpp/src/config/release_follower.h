@@ -26,6 +26,7 @@ class ReleaseFollower final : public ConfigSource, public std::enable_shared_fro
   void start() override { refresh(); }
   void refresh() override;
   ConfigView view() override;
+  std::chrono::milliseconds staleness() override;
   void end() override;
 
  private:
@@ -57,6 +58,7 @@ class ReleaseFollower final : public ConfigSource, public std::enable_shared_fro
   bool reading_ CONCLAVE_GUARDED_BY(mutex_) = false;
   bool read_again_ CONCLAVE_GUARDED_BY(mutex_) = false;  // a read became due during the current one
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
+  Interruptions reads_ CONCLAVE_GUARDED_BY(mutex_);  // each lasts until a read succeeds
   ConfigView view_ CONCLAVE_GUARDED_BY(mutex_);
   std::shared_ptr<Call> call_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<ScopedWatch> live_watch_ CONCLAVE_GUARDED_BY(mutex_);

@@ -67,6 +67,7 @@ Result<Discovery> Discovery::open(const Client& client, DiscoveryOptions options
 
 Status Discovery::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
 std::shared_ptr<const InstanceList> Discovery::snapshot() const { return impl_->view().snapshot(); }
+std::chrono::milliseconds Discovery::staleness() const { return impl_->view().staleness(); }
 
 Result<Pick> Discovery::pick(PickOptions options) const {
   auto choice = impl_->view().pick(options);

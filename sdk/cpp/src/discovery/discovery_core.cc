@@ -95,7 +95,8 @@ std::shared_ptr<ListWatch> DiscoveryCore::watch_records() {
   ListWatch::Hooks hooks;
   hooks.on_list = weak_call(this, [](DiscoveryCore& self, const RangeResult& all, std::uint64_t resets) {
     Lock lock(self.mutex_);
-    self.resets_ = resets;
+    // A restore is an outage, however short it was.
+    if (std::exchange(self.resets_, resets) != resets) self.table_.note_outage({BootClock::now(), BootClock::now()});
     self.table_.set_records(all.kvs, BootClock::now());
     self.revision_ = all.revision;
     self.records_known_ = true;
@@ -110,6 +111,10 @@ std::shared_ptr<ListWatch> DiscoveryCore::watch_records() {
   hooks.on_trouble = weak_call(this, [](DiscoveryCore& self, const Error& error) {
     Lock lock(self.mutex_);
     self.trouble_ = error;
+  });
+  hooks.before_change = weak_call(this, [](DiscoveryCore& self, const Outage& outage) {
+    Lock lock(self.mutex_);
+    self.table_.note_outage(outage);
   });
   return std::make_shared<ListWatch>(core_, service_prefix(options_.service), std::move(hooks));
 }
@@ -259,6 +264,11 @@ std::shared_ptr<const InstanceList> DiscoveryCore::snapshot() const {
   if (core_->forked()) return std::make_shared<const InstanceList>();
   std::scoped_lock lock(mutex_);
   return list_;
+}
+
+std::chrono::milliseconds DiscoveryCore::staleness() const {
+  if (core_->closed() || snapshot()->source != ViewSource::kServer) return std::chrono::milliseconds::max();
+  return records_->staleness();
 }
 
 Result<Picker::Choice> DiscoveryCore::pick(const PickOptions& options) {

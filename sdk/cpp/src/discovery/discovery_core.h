@@ -27,6 +27,7 @@ class DiscoveryCore : public std::enable_shared_from_this<DiscoveryCore> {
 
   Status wait_ready(const CallOptions& call);
   std::shared_ptr<const InstanceList> snapshot() const;
+  std::chrono::milliseconds staleness() const;
   Result<Picker::Choice> pick(const PickOptions& options);
   const std::shared_ptr<Picker>& picker() const { return picker_; }
 

@@ -9,7 +9,9 @@ namespace conclave::inline v1::internal {
 
 namespace {
 constexpr std::size_t kToldMax = 1000;  // unreadable keys that are told of
-}
+// The shortest TTL. A write and its expiry arrive closer together only when missed events are replayed.
+constexpr std::chrono::seconds kReplayedWithin{1};
+}  // namespace
 
 InstanceTable::InstanceTable(std::string service, ExpiryProtection protection)
     : service_(std::move(service)), protection_(protection) {}
@@ -29,7 +31,7 @@ std::string InstanceTable::describe_unreadable() const {
 }
 
 // What cannot be read is as if it had not been written: an instance that was known stays as it was.
-void InstanceTable::read(const KeyValue& kv) {
+void InstanceTable::read(const KeyValue& kv, TimePoint now) {
   auto instance = decode_record(kv.key, kv.value);
   if (!instance) {
     unreadable_.insert_or_assign(kv.key, printable_excerpt(instance.error().message));
@@ -37,25 +39,31 @@ void InstanceTable::read(const KeyValue& kv) {
   }
   unreadable_.erase(kv.key);
   gone_.erase(kv.key);
-  records_.insert_or_assign(kv.key, std::move(*instance));
+  records_.insert_or_assign(kv.key, Record{std::move(*instance), kv.lease != LeaseId{}, kv.mod_revision, now});
 }
 
 void InstanceTable::set_records(const std::vector<KeyValue>& all, TimePoint now) {
-  std::map<std::string, Instance> before = std::exchange(records_, {});
+  std::map<std::string, Record> before = std::exchange(records_, {});
   unreadable_.clear();
-  if (std::exchange(from_copy_, false)) before.clear();
+  if (std::exchange(from_copy_, false) && (!all.empty() || now >= grace_end())) before.clear();
   for (const KeyValue& kv : all) {
-    read(kv);
-    if (auto known = before.extract(kv.key); known && unreadable_.contains(kv.key)) records_.insert(std::move(known));
+    read(kv, now);
+    auto known = before.extract(kv.key);
+    if (!known) continue;
+    if (unreadable_.contains(kv.key)) {
+      records_.insert(std::move(known));
+    } else if (known.mapped().revision == kv.mod_revision) {
+      records_.at(kv.key).seen_at = known.mapped().seen_at;
+    }
   }
-  for (const auto& [key, instance] : before) left(key, instance, now);
+  for (const auto& [key, record] : before) left(key, record, now);
   protect(now);
 }
 
 void InstanceTable::apply_records(const std::vector<Event>& events, TimePoint now) {
   for (const Event& event : events) {
     if (event.type == EventType::kPut) {
-      read(event.kv);
+      read(event.kv, now);
       continue;
     }
     unreadable_.erase(event.kv.key);
@@ -64,9 +72,20 @@ void InstanceTable::apply_records(const std::vector<Event>& events, TimePoint no
   protect(now);
 }
 
+void InstanceTable::note_outage(const Outage& outage) {
+  if (outage.end > outage_.end && protection_.share < 1) outage_ = outage;
+}
+
+TimePoint InstanceTable::grace_end() const {
+  return outage_.end + std::min<std::chrono::milliseconds>(kOutageGrace, protection_.keep_for);
+}
+
 // A record that goes without `draining` first has expired.
-void InstanceTable::left(const std::string& key, const Instance& instance, TimePoint now) {
-  if (!adjusted(instance).draining) gone_.insert_or_assign(key, Gone{instance, now, false});
+void InstanceTable::left(const std::string& key, const Record& record, TimePoint now) {
+  if (adjusted(record.instance).draining) return;
+  // The outage does not explain the expiry of an instance that has reached the cluster since.
+  const bool recovered = record.seen_at >= outage_.begin && record.seen_at + kReplayedWithin <= now;
+  gone_.insert_or_assign(key, Gone{record.instance, now, record.leased && !recovered ? grace_end() : TimePoint::min()});
 }
 
 // When more than a share of the list expires at once, the fault is more likely on the way to the servers than with all
@@ -78,8 +97,11 @@ void InstanceTable::protect(TimePoint now) {
   const std::size_t all = records_.size() + expired;
   if (all < kProtectedListMin || static_cast<double>(expired) <= protection_.share * static_cast<double>(all)) return;
   bool news = false;
-  for (auto& [key, gone] : gone_)
-    if (gone.at + kExpiryWindow > now) news = !std::exchange(gone.kept, true) || news;
+  for (auto& [key, gone] : gone_) {
+    if (gone.at + kExpiryWindow <= now) continue;
+    news = !std::exchange(gone.mass_expiry, true) || news;
+    gone.kept_until = gone.at + protection_.keep_for;
+  }
   if (news)
     complaints_.push_back(service_ + ": " + std::to_string(expired) + " of " + std::to_string(all) +
                           " instances expired within " + std::to_string(kExpiryWindow.count()) +
@@ -89,14 +111,14 @@ void InstanceTable::protect(TimePoint now) {
 void InstanceTable::forget_gone(TimePoint now) {
   std::erase_if(gone_, [&](const auto& entry) {
     const Gone& gone = entry.second;
-    return now >= (gone.kept ? gone.at + protection_.keep_for : gone.at + kExpiryWindow);
+    return now >= gone.kept_until && (gone.mass_expiry || now >= gone.at + kExpiryWindow);
   });
 }
 
 TimePoint InstanceTable::next_change() const {
   TimePoint next = kNever;
   for (const auto& [key, gone] : gone_)
-    if (gone.kept) next = std::min(next, gone.at + protection_.keep_for);
+    if (gone.kept_until > shown_at_) next = std::min(next, gone.kept_until);
   return next;
 }
 
@@ -130,7 +152,7 @@ void InstanceTable::set_copy(std::vector<Instance> instances) {
   records_.clear();
   for (Instance& instance : instances) {
     std::string key = record_key(instance);
-    records_.insert_or_assign(std::move(key), std::move(instance));
+    records_.insert_or_assign(std::move(key), Record{std::move(instance)});
   }
   from_copy_ = true;
 }
@@ -143,12 +165,13 @@ Instance InstanceTable::adjusted(const Instance& instance) const {
 
 std::vector<Instance> InstanceTable::visible(TimePoint now) {
   forget_gone(now);
+  shown_at_ = now;
   std::vector<Instance> all;
   all.reserve(records_.size() + gone_.size());
-  for (const auto& [key, instance] : records_) all.push_back(adjusted(instance));
+  for (const auto& [key, record] : records_) all.push_back(adjusted(record.instance));
   const auto living = static_cast<std::ptrdiff_t>(all.size());
   for (const auto& [key, gone] : gone_) {
-    if (!gone.kept) continue;
+    if (gone.kept_until <= now) continue;
     all.push_back(adjusted(gone.instance));
     all.back().expiry_protected = true;
   }

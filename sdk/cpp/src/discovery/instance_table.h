@@ -14,12 +14,15 @@
 #include "conclave/watch.h"
 #include "discovery/record.h"
 #include "runtime/clock.h"
+#include "watch/interruptions.h"
 
 namespace conclave::inline v1::internal {
 
 // Expiry protection looks at lists of so many, and at what went within so long.
 constexpr std::size_t kProtectedListMin = 4;
 constexpr std::chrono::seconds kExpiryWindow{10};
+// The time that instances get to register again after the view's own outage.
+constexpr std::chrono::seconds kOutageGrace{20};
 
 class InstanceTable {
  public:
@@ -30,8 +33,10 @@ class InstanceTable {
   void apply_records(const std::vector<Event>& events, TimePoint now);
   void set_overrides(const std::vector<KeyValue>& all);
   void apply_overrides(const std::vector<Event>& events);
-  // From the copy on disk, overrides included. The first set_records() replaces it, and nobody counts as expired then.
+  // From the copy on disk, overrides included. The first set_records() replaces it. Its instances count as
+  // expired only if that list is empty and follows an outage.
   void set_copy(std::vector<Instance> instances);
+  void note_outage(const Outage& outage);  // call before the changes that follow it
 
   // By id, with overrides, and with what expired and is kept.
   std::vector<Instance> visible(TimePoint now);
@@ -41,15 +46,23 @@ class InstanceTable {
   std::vector<std::string> take_complaints();  // for the log; each unreadable key once
 
  private:
+  struct Record {
+    Instance instance;
+    bool leased = true;
+    Revision revision{};
+    TimePoint seen_at = TimePoint::min();  // when this revision arrived
+  };
   struct Gone {
     Instance instance;
     TimePoint at;
-    bool kept = false;
+    TimePoint kept_until;
+    bool mass_expiry = false;
   };
 
-  void read(const KeyValue& kv);
+  void read(const KeyValue& kv, TimePoint now);
   void read_override(const KeyValue& kv);
-  void left(const std::string& key, const Instance& instance, TimePoint now);
+  void left(const std::string& key, const Record& record, TimePoint now);
+  TimePoint grace_end() const;
   void protect(TimePoint now);
   void forget_gone(TimePoint now);
   void complain(const std::string& key, const Error& error);
@@ -57,12 +70,14 @@ class InstanceTable {
 
   const std::string service_;
   const ExpiryProtection protection_;
-  std::map<std::string, Instance> records_;                 // by key
+  std::map<std::string, Record> records_;                   // by key
   std::map<std::string, Override, std::less<>> overrides_;  // by id
   std::map<std::string, Gone> gone_;                        // by key: expired within kExpiryWindow, or kept
   std::map<std::string, std::string> unreadable_;           // the cause, by key
   std::set<std::string> told_;                              // keys
   std::vector<std::string> complaints_;
+  Outage outage_;
+  TimePoint shown_at_{};  // of the last visible()
   bool from_copy_ = false;
 };
 

@@ -15,6 +15,7 @@ constexpr TimePoint kStart{std::chrono::hours(1)};
 KeyValue record(const std::string& id, const std::string& more = "") {
   KeyValue kv;
   kv.key = "/services/pay/" + id;
+  kv.lease = LeaseId{1};
   kv.value = R"({"v":1,"id":")" + id + R"(","service":"pay","address":"h","port":1)" + more + "}";
   return kv;
 }
@@ -106,6 +107,49 @@ TEST(InstanceTable, AListThatCameBackEmptyIsAnExpiryToo) {
   EXPECT_EQ(seen(copy), "abcd");
   copy.set_records({}, kStart);
   EXPECT_EQ(seen(copy), "");
+}
+
+TEST(InstanceTable, KeepsASingleInstanceForABoundedTimeAfterAnOutage) {
+  for (const bool relisted : {false, true}) {
+    InstanceTable table("pay", {});
+    table.set_records(records("a"), kStart);
+    table.note_outage({kStart + 1s, kStart + 30s});
+    // Neither an unchanged list nor a replayed write shows that the instance has recovered.
+    if (relisted) table.set_records(records("a"), kStart + 30s);
+    if (!relisted) table.apply_records(events(EventType::kPut, records("a")), kStart + 35s);
+    table.apply_records(events(EventType::kDelete, records("a")), kStart + 35s);
+    EXPECT_EQ(seen(table, kStart + 49s), "A");
+    EXPECT_EQ(table.next_change(), kStart + 50s);
+    table.note_outage({kStart + 40s, kStart + 49s});
+    EXPECT_EQ(seen(table, kStart + 50s), "");
+    EXPECT_EQ(table.next_change(), kNever);
+  }
+}
+
+TEST(InstanceTable, AnOutageProtectsOnlyTheExpiriesThatItCanExplain) {
+  InstanceTable table("pay", {});
+  auto all = records("abcdevwxyz");
+  all[0].lease = {};
+  table.set_records(all, kStart);
+  table.note_outage({kStart + 1s, kStart + 30s});
+  table.apply_records(events(EventType::kPut, records("b")), kStart + 31s);
+  table.apply_records(events(EventType::kPut, {record("c", R"(,"draining":true)")}), kStart + 41s);
+  table.apply_records(events(EventType::kDelete, records("abcd")), kStart + 41s);
+  EXPECT_EQ(seen(table, kStart + 41s), "Devwxyz");
+  table.apply_records(events(EventType::kDelete, records("e")), kStart + 50s);
+  EXPECT_EQ(seen(table, kStart + 50s), "vwxyz");
+  EXPECT_EQ(table.next_change(), kNever);
+}
+
+TEST(InstanceTable, AnEmptyListAfterAnOutageKeepsTheCachedInstancesUnlessProtectionIsOff) {
+  for (const double share : {0.5, 1.0}) {
+    InstanceTable table("pay", {.share = share, .keep_for = 5s});
+    table.set_copy({{.id = "a", .service = "pay"}});
+    table.note_outage({kStart - 5s, kStart});
+    table.set_records({}, kStart);
+    EXPECT_EQ(seen(table), share < 1 ? "A" : "");
+    EXPECT_EQ(seen(table, kStart + 5s), "");
+  }
 }
 
 TEST(InstanceTable, LaysTheOperatorsWordOverTheInstances) {

@@ -31,6 +31,10 @@ RegistrationCore::RegistrationCore(ServiceOptions options, Instance instance, st
   if (!health_known) why = "waiting for the result of the first health check";
 }
 
+void RegistrationCore::notify() const {
+  if (on_state) callbacks->post([tell = on_state, now = state, reason = why] { tell(now, reason); });
+}
+
 RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl)
     : core_(std::move(core)),
       opener_(std::make_shared<SessionOpener>(core_, *this, SessionOpener::Options{.ttl = ttl})) {}
@@ -62,6 +66,7 @@ void RegistryCore::end(const std::string& why) {
     }
     registrations_.clear();
     changed();
+    release_former_lease(lock);
   }
   if (!session) return;
   say_farewell(core_, std::move(session), leaving, weak_call(this, [](RegistryCore& self) {
@@ -149,11 +154,7 @@ void RegistryCore::changed() {
 
 void RegistryCore::set_state(RegistrationCore& registration, RegistrationState state, const std::string& why) {
   registration.why = why;
-  if (registration.state != state) {
-    registration.state = state;
-    if (registration.on_state)
-      registration.callbacks->post([tell = registration.on_state, state, why] { tell(state, why); });
-  }
+  if (std::exchange(registration.state, state) != state) registration.notify();
   changed();
 }
 
@@ -233,6 +234,7 @@ Status RegistryCore::drain(const RegistrationPtr& registration, const DrainOptio
   auto gone = wait(lock, deadline_of(options.call, core_->call_timeout()), options.call.stop,
                    [&] { return registration->final(); });
   if (!gone) {
+    if (!registration->reported.empty()) gone.error().message += ": " + registration->reported;
     gone.error().message += "; it is removed in the background, or expires with its lease";
     gone.error().outcome = Outcome::kMayHaveHappened;
     return gone;

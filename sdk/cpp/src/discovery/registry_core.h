@@ -42,6 +42,7 @@ struct RegistrationCore {
   // What is known.
   RegistrationState state = RegistrationState::kRegistering;
   std::string why;          // of the state, or the last obstacle
+  std::string reported;     // the message of the last reported error, until a write succeeds
   bool health_known;        // the first answer is in (or there is no check): it may be registered
   bool look = true;         // the key may hold something else than we think: read it
   bool write = true;        // the record differs from what was stored
@@ -59,6 +60,7 @@ struct RegistrationCore {
   HealthFilter filter;
   TimePoint check_at{};
 
+  void notify() const;  // queues on_state
   bool final() const { return state == RegistrationState::kDisplaced || state == RegistrationState::kGone; }
 };
 
@@ -92,6 +94,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   void on_grant_failed(const Error& error) override;
   void on_session_lost(LeaseId lease) override;
   void give_up_lease(Lock& lock);
+  void release_former_lease(Lock& lock);
   RegistrationPtr next(TimePoint& wake_at) const;
   void settle(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
   bool look(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
@@ -101,6 +104,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   void read_watch(RegistrationCore& registration);
   void start_watch(const RegistrationPtr& registration);
   void failed(RegistrationCore& registration, const Error& error);
+  void report(RegistrationCore& registration, const Error& error);
   void set_state(RegistrationCore& registration, RegistrationState state, const std::string& why);
   void changed();
   Status wait(Lock& lock, TimePoint until, const std::stop_token& stop, const std::function<bool()>& ready);
@@ -120,6 +124,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   bool left_ = false;                     // after the end: nothing is asked of the cluster for any registration
   std::shared_ptr<SessionCore> leaving_;  // after the end: whose lease is given back then
   std::shared_ptr<SessionCore> session_;
+  std::shared_ptr<SessionCore> former_;  // lost, but its lease may still hold records
   bool lease_lost_ = false;
   RegistrationPtr checking_;  // whose health check runs now, on the health thread
   std::stop_source stop_;

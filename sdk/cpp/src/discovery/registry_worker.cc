@@ -21,6 +21,11 @@ Compare still_ours(const std::string& key, const SessionCore& session) {
   return compare::lease(key) == session.lease();
 }
 
+// The client logs unreachable members itself.
+bool cluster_refused(const Error& error) {
+  return error.code != Code::kUnavailable && error.code != Code::kDeadlineExceeded && error.code != Code::kCancelled;
+}
+
 // Of two registrations of one id: which came later. The text decides what the clock does not.
 bool newer(const Instance& a, const Instance& b) {
   return a.started_ms != b.started_ms ? a.started_ms > b.started_ms : a.start > b.start;
@@ -33,6 +38,7 @@ void RegistryCore::work(const std::stop_token& stop) {
   while (!stop.stop_requested()) {
     if (lease_lost_) give_up_lease(lock);
     const std::uint64_t seen = changes_;
+    release_former_lease(lock);
     std::erase_if(registrations_, [](const RegistrationPtr& r) { return r->final(); });
     for (const auto& registration : registrations_) read_watch(*registration);
     TimePoint wake_at = kNever;
@@ -73,6 +79,7 @@ bool RegistryCore::needs_session() {
 }
 
 void RegistryCore::on_session(std::shared_ptr<SessionCore> session) {
+  session->keep_lease_when_lost();
   const Lock lock(mutex_);
   session_ = std::move(session);
   changed();
@@ -81,7 +88,7 @@ void RegistryCore::on_session(std::shared_ptr<SessionCore> session) {
 void RegistryCore::on_grant_failed(const Error& error) {
   const Lock lock(mutex_);
   for (const auto& registration : registrations_)
-    if (registration->health_known) registration->why = to_string(error);
+    if (registration->health_known) report(*registration, error);
 }
 
 void RegistryCore::on_session_lost(LeaseId lease) {
@@ -99,6 +106,7 @@ void RegistryCore::give_up_lease(Lock& lock) {
   lock.unlock();
   if (session) session->lose("the lease was not found on the server", false);
   lock.lock();
+  if (session) former_ = session;  // an earlier one is left to expire
   for (const auto& registration : registrations_) {
     registration->in_cluster = false;
     registration->draining_stored = false;
@@ -111,6 +119,17 @@ void RegistryCore::give_up_lease(Lock& lock) {
                 "the lease was lost (" + (session ? session->why() : std::string()) + "); registering again");
   }
   changed();
+}
+
+// The cluster may still have a lease that the client has given up. Revoking it before its records have moved to the
+// next lease would remove healthy instances from every view.
+void RegistryCore::release_former_lease(Lock& lock) {
+  const auto moving = [](const RegistrationPtr& r) { return r->ever && r->state == RegistrationState::kRegistering; };
+  if (!former_ || std::ranges::any_of(registrations_, moving)) return;
+  const auto former = std::exchange(former_, nullptr);
+  lock.unlock();
+  former->revoke_in_background();
+  lock.lock();
 }
 
 void RegistryCore::settle(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
@@ -140,9 +159,17 @@ void RegistryCore::failed(RegistrationCore& registration, const Error& error) {
     lease_lost_ = true;
     return;
   }
-  if (registration.why != to_string(error)) core_->log(LogLevel::kWarning, registration.key + ": " + to_string(error));
-  registration.why = to_string(error);
+  report(registration, error);
   registration.retry_at = after(registration.backoff.next());
+}
+
+void RegistryCore::report(RegistrationCore& registration, const Error& error) {
+  if (ended_ || core_->closed() || registration.final()) return;  // a shutdown cancels the calls in flight
+  registration.why = to_string(error);
+  if (!cluster_refused(error) || std::exchange(registration.reported, error.message) == error.message) return;
+  const char* const action = registration.record.draining ? ": cannot deregister" : ": cannot register";
+  core_->log(LogLevel::kWarning, registration.key + action + ", retrying: " + registration.why);
+  if (registration.state != RegistrationState::kRegistered) registration.notify();
 }
 
 void RegistryCore::displaced(RegistrationCore& registration, const Instance& by) {
@@ -223,6 +250,7 @@ void RegistryCore::write(Lock& lock, const RegistrationPtr& registration, const 
   own.write = encode_record(own.record) != text;
   own.updates_stored = own.write ? updates : own.updates;
   own.backoff.reset();
+  own.reported.clear();
   start_watch(registration);
   if (own.state == RegistrationState::kRegistering) set_state(own, RegistrationState::kRegistered, "registered");
   changed();
@@ -299,7 +327,8 @@ struct Farewell {
   Farewell(std::shared_ptr<SessionCore> leaving, std::function<void()> left)
       : session(std::move(leaving)), busy(session->core().busy()), left_(std::move(left)) {}
   ~Farewell() {
-    session->lose("the registry was closed", true, LogLevel::kInfo);
+    session->lose("the registry was closed", false, LogLevel::kInfo);
+    session->revoke_in_background();
     left_();
   }
   Farewell(const Farewell&) = delete;
@@ -338,7 +367,12 @@ void say_farewell(const std::shared_ptr<Core>& core, std::shared_ptr<SessionCore
           .then(op::put(key, encode_record(record), {.lease = farewell->session->lease()}));
       marks.then(op::txn(std::move(mark)));
     }
-    core->start(farewell_request(marks, *core), [farewell](const Result<Reply>&) {});
+    core->start(farewell_request(marks, *core), [farewell](const Result<Reply>& reply) {
+      if (reply || !cluster_refused(reply.error()) || reply.error().code == Code::kFailedPrecondition)
+        return;  // closed
+      farewell->session->core().log(
+          LogLevel::kWarning, "cannot mark the records of a closed registry as draining: " + to_string(reply.error()));
+    });
   }
 }
 

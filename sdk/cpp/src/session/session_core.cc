@@ -172,7 +172,7 @@ void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
     if (state_ == SessionState::kLost) return;
     state_ = SessionState::kLost;
     why_ = reason = explained(why);
-    revoke = revoke && !orphaned_;
+    revoke = revoke && !orphaned_ && !keep_lease_;
     call = std::move(call_);
     core_->loop().cancel(check_timer_);
     core_->loop().cancel(keep_timer_);
@@ -183,6 +183,11 @@ void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
   if (call) call->cancel(Code::kCancelled, "the session is lost");
   core_->log(level, "session " + lease_name(lease_) + " ended: " + reason);
   if (revoke) revoke_in_background();
+}
+
+void SessionCore::keep_lease_when_lost() {
+  std::scoped_lock lock(mutex_);
+  keep_lease_ = true;
 }
 
 void SessionCore::orphan() {

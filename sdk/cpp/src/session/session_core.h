@@ -58,6 +58,8 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   // Final. The lease is revoked in the background, unless the caller does that or the session was left to expire.
   void lose(const std::string& why, bool revoke, LogLevel level = LogLevel::kWarning);
   void orphan();
+  void keep_lease_when_lost();  // lose() then never revokes; the owner calls revoke_in_background()
+  void revoke_in_background();
   void check_now();  // asks the server soon whether the lease lives
   Status revoke(const CallOptions& call);
   void on_reset(const Reset& reset) override;  // a history that does not know the lease, or not what it protected
@@ -70,7 +72,6 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   void keep_alive_at(TimePoint when);                     // mutex_ held
   void tell(SessionState state, const std::string& why);  // mutex_ held
   std::string explained(const std::string& why) const;    // mutex_ held
-  void revoke_in_background();
 
   const std::shared_ptr<Core> core_;
   const LeaseId lease_;
@@ -89,6 +90,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   TimePoint acknowledged_;  // sending time of the last keepalive that was
   TimePoint deadline_;      // held() ends and lost() fires here, a little before the lease can expire
   bool orphaned_ = false;
+  bool keep_lease_ = false;
   bool asking_ = false;         // a keepalive is in flight
   std::shared_ptr<Call> call_;  // that one
   Loop::TimerId check_timer_ = 0;

@@ -13,7 +13,9 @@ constexpr std::chrono::seconds kWatchAgain{2};  // after the server refused the 
 }
 
 ListWatch::ListWatch(std::shared_ptr<Core> core, std::string prefix, Hooks hooks)
-    : core_(std::move(core)), prefix_(std::move(prefix)), hooks_(std::move(hooks)) {}
+    : core_(std::move(core)), prefix_(std::move(prefix)), hooks_(std::move(hooks)) {
+  lists_.begin(BootClock::now());
+}
 
 void ListWatch::start() { list(); }
 
@@ -30,6 +32,21 @@ void ListWatch::end() {
   if (!watch) return;
   watch->set_listener(nullptr);
   watch->end({.code = Code::kFailedPrecondition, .message = "it is not needed any more"});
+}
+
+Interruptions ListWatch::interruptions() const {
+  Interruptions all = lists_;
+  if (watch_) all.merge(watch_->interruptions());
+  return all;
+}
+
+std::chrono::milliseconds ListWatch::staleness() {
+  std::scoped_lock lock(mutex_);
+  return first_epoch_ ? interruptions().staleness(BootClock::now()) : std::chrono::milliseconds::max();
+}
+
+void ListWatch::announce_change() {
+  if (hooks_.before_change) hooks_.before_change(interruptions().last_outage(BootClock::now()));
 }
 
 void ListWatch::list() { core_->lists().enter(weak_call(this, &ListWatch::ask)); }
@@ -56,7 +73,7 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
   {
     std::scoped_lock lock(mutex_);
     call_ = nullptr;
-    if (ended_) return;
+    if (ended_ || core_->closed()) return;
     if (!reply) {
       report(reply.error());
       list_refused_ = list_refused_ || reply.error().outcome == Outcome::kNeverWorks;
@@ -73,6 +90,8 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
     at_ = number(found.revision);
     listing_ = false;
     if (!first_epoch_) first_epoch_ = epoch;
+    lists_.end(BootClock::now());
+    announce_change();
     hooks_.on_list(found, epoch - *first_epoch_);
     if (!watch_) {
       watch_ = std::make_shared<WatchCore>(
@@ -100,6 +119,8 @@ void ListWatch::follow() {
       if (!batch) {
         if (const auto why = watch_->ended()) {
           report(*why);
+          lists_ = interruptions();
+          lists_.begin(BootClock::now());
           watch_ = nullptr;
           listing_ = true;
           list_later(kWatchAgain);
@@ -109,9 +130,11 @@ void ListWatch::follow() {
       if (batch->gap) {
         core_->log(LogLevel::kWarning, prefix_ + ": " + batch->gap->reason + "; reading it again");
         listing_ = true;
+        lists_.begin(BootClock::now());
         again = true;
       } else if (number(batch->revision) > at_) {
         at_ = number(batch->revision);
+        announce_change();
         hooks_.on_batch(*batch);
       }
     }

@@ -24,14 +24,16 @@ class ListWatch : public std::enable_shared_from_this<ListWatch> {
     // The whole, at one revision; what was known before is void. `resets`: how often the history was replaced since the
     // first list; only then the revision may go back.
     std::function<void(const RangeResult&, std::uint64_t resets)> on_list;
-    std::function<void(const WatchBatch&)> on_batch;  // the next revision with changes
-    std::function<void(const Error&)> on_trouble;     // it goes on trying
+    std::function<void(const WatchBatch&)> on_batch;             // the next revision with changes
+    std::function<void(const Error&)> on_trouble;                // it goes on trying
+    std::function<void(const Outage&)> before_change = nullptr;  // precedes on_list and on_batch, with the last outage
   };
 
   ListWatch(std::shared_ptr<Core> core, std::string prefix, Hooks hooks);
 
   void start();
-  void end();  // none of the hooks runs or starts afterwards
+  void end();                             // none of the hooks runs or starts afterwards
+  std::chrono::milliseconds staleness();  // see Discovery::staleness()
 
  private:
   void list();  // when it is our turn
@@ -39,7 +41,9 @@ class ListWatch : public std::enable_shared_from_this<ListWatch> {
   void listed(Result<Reply> reply, std::uint64_t epoch);
   void list_later(std::chrono::milliseconds delay);
   void follow();
-  void report(const Error& error);  // mutex_ held
+  void report(const Error& error);      // mutex_ held
+  Interruptions interruptions() const;  // mutex_ held; includes those of the watch
+  void announce_change();               // mutex_ held
 
   const std::shared_ptr<Core> core_;
   const std::string prefix_;
@@ -50,6 +54,7 @@ class ListWatch : public std::enable_shared_from_this<ListWatch> {
   bool listing_ = true;  // what the watch has is left with it until the list is there
   std::int64_t at_ = 0;  // told up to this revision
   std::optional<std::uint64_t> first_epoch_;
+  Interruptions lists_;  // each lasts until the keys have been read
   std::shared_ptr<WatchCore> watch_;
   std::shared_ptr<Call> call_;
   Backoff backoff_;

@@ -94,6 +94,7 @@ WatchCore::Wish WatchCore::wish() const {
 std::string WatchCore::create_request(std::uint64_t stream) {
   std::scoped_lock lock(mutex_);
   asked_ = stream;
+  interruptions_.begin(BootClock::now());
   return encode_watch(options_, Revision{next_}, core_->keys())->dump();  // was encoded once before, by open
 }
 
@@ -104,6 +105,7 @@ void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
     stream_ = std::exchange(asked_, 0);
     if (next_ == 0) begin_at(revision + 1);
     const TimePoint now = BootClock::now();
+    interruptions_.end(now);
     if (at_tip_) fresh_at_ = now;  // on the stream before
     at_tip_ = next_ > revision;
     if (at_tip_) fresh_at_ = now;
@@ -243,6 +245,11 @@ std::chrono::milliseconds WatchCore::lag() const {
   std::scoped_lock lock(mutex_);
   const TimePoint fresh_at = at_tip_ ? std::max(fresh_at_, heard_at) : fresh_at_;
   return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - fresh_at);
+}
+
+Interruptions WatchCore::interruptions() const {
+  std::scoped_lock lock(mutex_);
+  return interruptions_;
 }
 
 ResponseHeader WatchCore::header() const {

@@ -18,6 +18,7 @@
 
 #include "client/core.h"
 #include "conclave/watch.h"
+#include "watch/interruptions.h"
 #include "watch/known_keys.h"
 #include "watch/watch_hub.h"
 
@@ -45,6 +46,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   Revision synced() const;
   ResponseHeader header() const;
   std::chrono::milliseconds lag() const;
+  Interruptions interruptions() const;  // each lasts from the request for a new stream until a member confirms one
   void on_reset(const Reset& reset) override;  // tells a gap and goes on in the new history
 
   // For the hub. `stream` is the one that was asked or that speaks; the word of any but the last asked one that
@@ -121,6 +123,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   std::deque<WatchBatch> queue_;
   std::size_t queue_bytes_ = 0;
 
+  Interruptions interruptions_;
   TimePoint fresh_at_;    // when a member said that nothing is missing
   bool at_tip_ = false;   // and since then the stream has told all as it came
   bool listing_ = false;  // the range is read; no stream carries the watch until that is done
