@@ -6,6 +6,7 @@ import ssl
 import subprocess
 import time
 from collections import Counter
+from itertools import pairwise
 from pathlib import Path
 
 import accounts
@@ -153,7 +154,7 @@ class Deployment:
             service.stop()
         # Holders report at both ends of a hold, so an overlap shows as a falling token.
         held = sorted((at, int(token), name) for name in WORKERS for at, token in self.services[name].events("held"))
-        for before, after in zip(held, held[1:], strict=False):
+        for before, after in pairwise(held):
             assert before[1] < after[1] or before[1:] == after[1:], f"two holders: {before}, {after}"
         written = sorted(self.read("app/orders/"), key=lambda kv: int(kv["mod_revision"]))
         tokens = [int(unb64(kv["value"])) for kv in written]

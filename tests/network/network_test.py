@@ -8,6 +8,7 @@ from itertools import pairwise
 from pathlib import Path
 from time import monotonic, sleep
 
+from accounts import prefix
 from cluster import eventually
 from deployment import MEMBERS, WORKERS, Deployment
 from namespaces import isolate
@@ -30,12 +31,14 @@ def password_change(site, clients):
     """A lock is released while the password file is out of date. This many other clients share the password."""
     crowd = site.run("crowd", "sessions", clients, user="rotated")
     holder = site.run("holder", "holder", "app/rotated", user="rotated")
-    assert site.read("app/rotated/")
     site.leader().call("auth/user/changepw", name="rotated", password="changed")
+    for member in site.members:
+        member.call("kv/range", **prefix("app/rotated/"))  # waits until the member has applied the change
     holder.proceed()
     sleep(2)
+    assert site.read("app/rotated/"), "the old password still works"
     Path("/run/rotated.password").write_text("changed")
-    eventually(lambda: not site.read("app/rotated/"), 2 * TTL, "the lock is released")
+    eventually(lambda: not site.read("app/rotated/"), TTL, "the lock is released")
     crowd.proceed()
     site.expect_none("lost", "failed", "unknown")
     assert holder.events("warning"), "the refusal was not reported"
@@ -75,6 +78,7 @@ def hanging_dns(site, seconds):
     site.network.hanging.update([dead.name, "lb"])
     since = monotonic()
     dead.kill()
+    site.wait_for_orders()
     newcomer = site.run("newcomer", "idle")  # knows no address yet, and checks all members
     sleep(seconds)
     site.wait_for_orders()
@@ -84,6 +88,9 @@ def hanging_dns(site, seconds):
         stall = max(after - before for before, after in pairwise(times))
         assert stall < 5, f"{name} stalled for {stall:.1f} s"
     eventually(lambda: any("DNS" in text for _, text in newcomer.events("warning")), 10, "the log names DNS")
+    blamed = [f"member https://{name}.test:2379 failed" for name in MEMBERS if name != dead.name]
+    for _, text in newcomer.events("warning"):
+        assert not text.startswith(tuple(blamed)), text
     for _, text in site.events("warning", since):
         assert "nginx" not in text, text
     site.expect_none("lost")
