@@ -1,15 +1,14 @@
 // Registries and views while the cluster is unreachable or refuses them. tests/network covers real networks.
 #include <gtest/gtest.h>
 
-#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <string>
 
 #include "conclave/conclave.h"
+#include "conclave/testing.h"
 #include "runtime/random.h"
 #include "support/test_auth.h"
-#include "support/test_cluster.h"
 #include "support/test_log.h"
 #include "support/test_wait.h"
 
@@ -62,6 +61,17 @@ TEST(ViewOutage, ViewsReportStalenessAndKeepAnInstanceThatExpiredMeanwhile) {
   (void)client.close();
   EXPECT_TRUE(all([](auto staleness) { return staleness == kUnknown; }));
   std::filesystem::remove(cache);
+}
+
+TEST(ViewOutage, AnIdleViewWithOneEndpointBecomesStaleWhenTheServerHangs) {
+  testing::TestServer server({.program = testing::built_server()});
+  const auto config = reloader(server.client());
+  (void)server.client().put("config/n", "1").or_throw();
+  ASSERT_TRUE(eventually([&] { return config.snapshot()->value == 1; }));  // the watch is established
+  server.pause();
+  EXPECT_TRUE(eventually([&] { return config.staleness() > 0ms; }, 6s));
+  server.resume();
+  EXPECT_TRUE(eventually([&] { return config.staleness() == 0ms; }));
 }
 
 TEST(ViewOutage, RegisteringAgainMovesTheRecordBeforeTheOldLeaseIsRevoked) {
