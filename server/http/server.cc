@@ -9,6 +9,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <cerrno>
 #include <cstring>
+#include <limits>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -20,6 +21,10 @@ namespace http {
 namespace {
 
 namespace asio = boost::asio;
+
+// How long a stop waits for TCP handshakes in flight. Meanwhile a former leader also rejects the last proposals that
+// were forwarded to it, so that their senders can repeat them.
+constexpr std::chrono::milliseconds kHandshakeGracePeriod{100};
 
 // One thread's. Clients that keep coming would fill the log with the same line.
 class LogLimit {
@@ -53,10 +58,22 @@ class Acceptor {
 
   void wait() {
     socket_.async_wait(asio::posix::stream_descriptor::wait_read, [this](const boost::system::error_code& error) {
-      if (!error) accept();
+      if (!error) accept(kAcceptsAtOnce);
     });
   }
+  // Closing a listener resets the connections that it has not accepted yet, whose clients may have sent a request.
+  // Bound to an interface that does not exist, it refuses new connections but completes those (Linux 5.7 and later).
+  void refuse_new() {
+    const int nowhere = std::numeric_limits<int>::max();
+    if (!bound_.tcp) {
+      ::shutdown(socket_.native_handle(), SHUT_RD);
+      close();
+    } else if (::setsockopt(socket_.native_handle(), SOL_SOCKET, SO_BINDTOIFINDEX, &nowhere, sizeof(nowhere)) != 0) {
+      close();
+    }
+  }
   void close() {
+    accept(kListenBacklog);
     boost::system::error_code ignored;
     socket_.close(ignored);
     pause_.cancel();
@@ -64,8 +81,9 @@ class Acceptor {
   const Bound& bound() const { return bound_; }
 
  private:
-  void accept() {
-    for (size_t i = 0; i < kAcceptsAtOnce; ++i) {
+  void accept(size_t limit) {
+    if (!socket_.is_open()) return;
+    for (size_t i = 0; i < limit; ++i) {
       const int socket = ::accept4(socket_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
       if (socket >= 0) {
         take_(socket, bound_);
@@ -166,14 +184,18 @@ class Server::Impl {
     stopped_ = true;
     if (started_) {
       asio::post(threads_[0]->context(), [this] {
-        for (const auto& acceptor : acceptors_) acceptor->close();
-        // Behind this on every thread: connections accepted before are there by then.
+        for (const auto& acceptor : acceptors_) acceptor->refuse_new();
         for (const auto& thread : threads_) thread->begin_stop();
+      });
+      const auto grace = std::min(patience, kHandshakeGracePeriod);
+      (void)wait_drained(grace);  // waits it out, because the listeners are open
+      asio::post(threads_[0]->context(), [this] {
+        for (const auto& acceptor : acceptors_) acceptor->close();
         shared_.accepting.store(false);
         MutexLock lock(shared_.mutex);
         shared_.drained.notify_all();
       });
-      if (!wait_drained(patience) && refuse) {
+      if (!wait_drained(patience - grace) && refuse) {
         refuse();
         (void)wait_drained(kRefusalPatience);
       }

@@ -4,10 +4,12 @@ if(NOT CONCLAVE_TESTS)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-add_executable(lock_worker lock_worker.cc)
-target_link_libraries(lock_worker PRIVATE conclave_options conclave::sdk)
-conclave_compile_quickly(lock_worker)
-set_target_properties(lock_worker PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+foreach(name lock_worker put_worker)
+  add_executable(${name} ${name}.cc)
+  target_link_libraries(${name} PRIVATE conclave_options conclave::sdk)
+  conclave_compile_quickly(${name})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+endforeach()
 
 add_library(stuck_disk MODULE stuck_disk.cc)
 target_link_libraries(stuck_disk PRIVATE conclave_options ${CMAKE_DL_LIBS})
@@ -61,6 +63,9 @@ process_test(lock_contend lock EXCLUSIVE contend ${server} ${worker} ${CONCLAVE_
 process_test(lock_killed lock killed ${server} ${worker} 3)
 process_test(lock_quota lock_quota ${server})
 conclave_long_test(long_lock_contend ${python} ${here}/lock_test.py contend ${server} ${worker} 1000)
+
+process_test(graceful_stop graceful_stop EXCLUSIVE ${server} $<TARGET_FILE:put_worker> 4)
+conclave_long_test(long_graceful_stop ${python} ${here}/graceful_stop_test.py ${server} $<TARGET_FILE:put_worker> 30)
 
 # Cluster faults, as NAME:ROUNDS. The long form uses the script's default number of rounds.
 foreach(case stop:5 kill:5 pause:9 partition:7 lease:4 members:1 disk:1 stuck:1)

@@ -13,6 +13,10 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+constexpr milliseconds kStopStep{50};
+// The SDK matches this text.
+constexpr std::string_view kClosingNotice =
+    R"({"code":14,"message":"the member is closing the connection and did not process the request"})";
 
 }  // namespace
 
@@ -153,6 +157,8 @@ void Http1Connection::become_http2(std::string_view data) {
   release_to(*next);
   io_.replace(*this, next);
   next->begin(data);
+  if (stop_timer_ != nullptr) next->begin_stop();
+  stop_timer_.reset();
 }
 
 void Http1Connection::feed(std::string_view data) {
@@ -238,7 +244,8 @@ void Http1Connection::finish_request() {
   phase_ = Phase::kHead;
   set_deadline(io_.limits().idle_timeout);
   unsettle();
-  if (!keep_alive_ || body_left || io_.stopping()) close_after_output(body_left || !in_.empty());
+  quiet_ = false;
+  if (!keep_alive_ || body_left) close_after_output(body_left || !in_.empty());
 }
 
 void Http1Connection::close_after_output(bool linger) {
@@ -252,20 +259,44 @@ void Http1Connection::on_abort() {
   phase_ = Phase::kClosed;
   if (auto handler = close_stream()) handler->on_cancel();
   call_timer_.reset();
+  stop_timer_.reset();
   request_.reset();
   wanted_call_.store(0, std::memory_order_release);
 }
 
+// Closing an idle connection would leave a request in transit with an unknown outcome. The end is therefore always
+// announced: by "Connection: close" in a response, or else by the closing notice.
 void Http1Connection::begin_stop() {
-  switch (phase_) {
-    case Phase::kHead:
-      return out_.empty() ? abort() : close_after_output(false);
-    case Phase::kStream:
-      keep_alive_ = false;
-      return cancel_stream(kErrorStopped);
-    default:
-      keep_alive_ = false;
+  if (stop_timer_ != nullptr || closed()) return;
+  stop_timer_ = std::make_unique<boost::asio::steady_timer>(io_.context());
+  const bool headers_sent = phase_ == Phase::kStream ? stream_headed_ : in_parts_ || draining_;
+  if (!headers_sent) keep_alive_ = false;
+  continue_stop();
+}
+
+void Http1Connection::continue_stop() {
+  if (phase_ == Phase::kStream) cancel_stream(kErrorStopped);
+  // A connection pool may never close its side.
+  if (phase_ == Phase::kLinger && quiet_ && output_acknowledged()) return abort();
+  const bool idle = phase_ == Phase::kHead && !closing_ && out_.empty() && !in_handshake();
+  if (idle && quiet_) {
+    if (awaits_handshake()) return abort();
+    send_closing_notice();
   }
+  quiet_ = quiet_ || idle;
+  stop_timer_->expires_after(kStopStep);
+  stop_timer_->async_wait([weak = std::weak_ptr(self())](const boost::system::error_code& error) {
+    if (const auto self = weak.lock(); self && !error && !self->closed()) self->continue_stop();
+  });
+}
+
+// The response to a request that may be in transit, and that will never run. Status 408 permits the client to repeat
+// it, and HTTP libraries expect this status on an idle connection.
+void Http1Connection::send_closing_notice() {
+  io_.responses().text(out_.tail(), kClosingNotice, {.status = 408, .content_type = kJsonType, .keep_alive = false},
+                       /*without_body=*/false);
+  first_bytes_ = false;  // an HTTP/2 preface is too late as well
+  close_after_output(/*linger=*/true);
 }
 
 void Http1Connection::sweep(IoThread::Clock::time_point now) {
@@ -279,6 +310,9 @@ void Http1Connection::sweep(IoThread::Clock::time_point now) {
       if (body_seen_ < body_seen_before_ + io_.limits().body_progress_bytes) return fail_connection(408);
       body_seen_before_ = body_seen_;
       deadline_ = now + io_.limits().body_progress_period;
+      return;
+    case Phase::kStream:
+      if (out_.empty()) send_heartbeat();
       return;
     case Phase::kLinger:
       return abort();

@@ -73,6 +73,8 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void consume(std::string_view& in);
   void close_after_output(bool linger);
   void finish_request();
+  void continue_stop();
+  void send_closing_notice();
   void set_deadline(std::chrono::milliseconds in) { deadline_ = io_.now() + in; }
   void set_call_deadline();
   void on_call_deadline();
@@ -113,6 +115,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void deliver();
   void half_close();
   void send_on_stream(std::string_view bytes, const std::shared_ptr<const Encoded>* shared);
+  void send_heartbeat();
   void add_chunk(std::string_view bytes, const std::shared_ptr<const Encoded>* shared);
   void stream_head(int status, std::string_view type, std::string_view more);
   void end_stream(const Status& outcome);
@@ -126,8 +129,10 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   bool linger_ = false;        // not before the client has closed, or some time
   bool input_paused_ = false;  // requests wait in in_ until the output has drained
   IoThread::Clock::time_point deadline_ = IoThread::Clock::time_point::max();
-  bool parts_wait_ = false;  // in out_, of an answer in parts
-  std::string in_;           // received, not yet consumed
+  bool parts_wait_ = false;                                // in out_, of an answer in parts
+  std::string in_;                                         // received, not yet consumed
+  std::unique_ptr<boost::asio::steady_timer> stop_timer_;  // set by begin_stop()
+  bool quiet_ = false;                                     // idle since the previous continue_stop()
 
   // The request at hand.
   RequestHead head_;

@@ -55,7 +55,7 @@ void Http1Connection::read_head(std::string_view& in) {
 
 void Http1Connection::on_head() {
   http_1_1_ = parser_->http_1_1();
-  keep_alive_ = parser_->wants_keep_alive() && !read_eof_ && !io_.stopping();
+  keep_alive_ = parser_->wants_keep_alive() && !read_eof_ && stop_timer_ == nullptr;
   if (head_.foreign_encoding) return fail_connection(501);
   if (http_1_1_ && !head_.has_host) return fail_connection(400);
   phase_ = Phase::kBody;

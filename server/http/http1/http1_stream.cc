@@ -160,8 +160,20 @@ void Http1Connection::stream_head(int status, std::string_view type, std::string
 // One chunk a message: there are clients that parse chunk by chunk.
 void Http1Connection::send_on_stream(std::string_view bytes, const std::shared_ptr<const Encoded>* shared) {
   count(kCallSent);
-  if (!stream_headed_) stream_head(200, kJsonType, kCallHeader);
+  if (!stream_headed_) {
+    stream_head(200, kJsonType, kCallHeader);
+    send_heartbeat();  // shows that this server supports them
+  }
   add_chunk(bytes, shared);
+}
+
+// An empty line. An HTTP/1.1 client cannot ping, and behind a load balancer its probes may reach another member.
+void Http1Connection::send_heartbeat() {
+  constexpr std::chrono::seconds kInterval{1};
+  if (!head_.wants_heartbeats) return;
+  add_chunk("\n", nullptr);
+  deadline_ = IoThread::Clock::now() + kInterval;
+  unsettle();
 }
 
 void Http1Connection::add_chunk(std::string_view bytes, const std::shared_ptr<const Encoded>* shared) {

@@ -32,6 +32,7 @@ void RequestHead::clear() {
   token.clear();
   grpc_timeout.clear();
   has_grpc_timeout = has_host = expects_continue = expects_other = foreign_encoding = grpc_token = needs_leader = false;
+  wants_heartbeats = false;
 }
 
 RequestParser::RequestParser(RequestHead& head) : head_(head) {
@@ -96,6 +97,10 @@ void RequestParser::on_field_impl(field name, string_view text, string_view valu
       }
       if (beast::iequals(text, "grpc-metadata-hasleader")) {
         head_.needs_leader = value == "true";
+        return;
+      }
+      if (beast::iequals(text, "conclave-heartbeats")) {
+        head_.wants_heartbeats = value == "true";
         return;
       }
       if (head_.grpc_token || !beast::iequals(text, "grpc-metadata-token")) return;

@@ -22,7 +22,8 @@ struct RequestHead : RouteRequest {
   bool expects_other = false;
   bool foreign_encoding = false;  // a Transfer-Encoding other than "chunked"
   bool grpc_token = false;
-  bool needs_leader = false;  // Grpc-Metadata-Hasleader
+  bool needs_leader = false;      // Grpc-Metadata-Hasleader
+  bool wants_heartbeats = false;  // Conclave-Heartbeats
 
   void clear();
 };

@@ -340,7 +340,7 @@ void Http2Connection::after_write() {
   if (queued_ == 0) stall_deadline_ = IoThread::Clock::time_point::max();
   progress_ = false;
   if (more || !out_.empty()) return;
-  if (stopping_ && refusing_ && calls_.empty()) return abort();
+  if (stopping_ && refusing_ && calls_.empty()) return output_acknowledged() ? abort() : linger();
   if (nghttp2_session_want_read(session_) == 0) linger();
 }
 

@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <boost/asio/post.hpp>
@@ -252,6 +253,11 @@ void Connection::look(IoThread::Clock::time_point now) {
   if (now < handshake_deadline_) return sweep(now);
   io_.shared().tls->refused(peer_->address, "the handshake timed out");
   abort();
+}
+
+bool Connection::output_acknowledged() {
+  int bytes = 0;
+  return !tcp_ || ::ioctl(native_socket(), TIOCOUTQ, &bytes) != 0 || bytes == 0;
 }
 
 void Connection::end_sending() {

@@ -71,6 +71,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool account(size_t kept);
   bool closed() const { return !socket_; }
   bool secure() const { return tls_ != nullptr; }
+  bool awaits_handshake() const { return speaks_ == Speaks::kTls && tls_ == nullptr; }
+  bool in_handshake() const { return tls_ != nullptr && !tls_->established(); }
+  bool output_acknowledged();  // by the client's TCP stack, so that a reset cannot discard it here
   int native_socket() { return socket_->native_handle(); }
   void end_sending();  // the client reads to here
   // Another class goes on with the socket; this object is over.

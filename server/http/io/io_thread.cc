@@ -187,6 +187,7 @@ void IoThread::add(const std::shared_ptr<Connection>& connection) {
   connection->set_slot(connections_.size());
   connections_.push_back(connection);
   connection->start();
+  if (stopping_) connection->begin_stop();
   arm_sweep();
 }
 

@@ -68,7 +68,7 @@ class IoThread {
   // Owner's thread.
   void count_calls();  // of all methods that the router has by now; before anybody asks for calls()
   void start();
-  void begin_stop();  // no new requests; what is idle is closed, streams are ended
+  void begin_stop();  // drains all connections, also those that are added later
   void join();        // closes every connection that is left
 
   // Any thread.
@@ -98,7 +98,6 @@ class IoThread {
   // For more than that many times `leaderless_max`, as of the last sweep.
   bool leaderless(int periods) const { return leaderless_for_ > periods * shared_.options.leaderless_max; }
   size_t index() const { return index_; }
-  bool stopping() const { return stopping_; }
   Clock::time_point now() const { return now_; }  // of this pass
   Responses& responses() { return responses_; }
   char* read_buffer() { return read_buffer_.get(); }

@@ -33,6 +33,24 @@ TEST_F(StopTest, WhoStillWaitsIsToldBeforeItsConnectionIsClosed) {
   EXPECT_TRUE(grpc.closed());
 }
 
+TEST_F(StopTest, IdleConnectionsGetANoticeAndRunNoRequestAfterIt) {
+  start();
+  test::Client used(url_);
+  used.get("/health");
+  ASSERT_TRUE(used.response());
+  test::Client unused(url_);
+  std::thread stopper([this] { server_->stop(10s); });
+  for (test::Client* client : {&used, &unused}) {
+    const test::Response notice = client->response().value_or(test::Response());
+    EXPECT_EQ(notice.status, 408);
+    EXPECT_EQ(notice.header("Connection"), "close");
+    client->post("/v3/kv/put", "{}");
+    EXPECT_TRUE(client->closed());
+  }
+  stopper.join();
+  EXPECT_EQ(server_->counters().requests, 1u);
+}
+
 TEST_F(StopTest, QueuedResponsesAreSentWhenTheIoThreadIsLate) {
   std::atomic<bool> stall = false;
   // The I/O thread calls has_leader every few milliseconds.

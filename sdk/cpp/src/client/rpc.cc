@@ -116,6 +116,7 @@ Call::Failure Call::classify(const HttpReply& reply) const {
   const bool transient = failure.error.code == Code::kUnavailable || failure.error.code == Code::kDeadlineExceeded;
   failure.repeat = refused || transient;
   failure.bad_member = transient;
+  failure.leaderless = refused && transient;
   failure.may_have_happened =
       !refused && (transient || failure.error.code == Code::kUnknown || failure.error.code == Code::kInternal ||
                    failure.error.code == Code::kCancelled);
@@ -167,7 +168,7 @@ void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
     return finish(lock, fail(std::move(failure.error)));
   // The budget is for members that answer. Where nobody is reached the back-off is enough, and one that went away in
   // the middle of many calls must not cost those that others can answer.
-  const bool free = failure.unsent || (failure.dead && core_->endpoints().any_untried(tried_));
+  const bool free = failure.unsent || failure.leaderless || (failure.dead && core_->endpoints().any_untried(tried_));
   if (request_.budgeted && !free && !core_->budget().take(now)) {
     failure.error.detail.retry_note = " (not retried: too many retries in this minute)";
     failure.error.message += failure.error.detail.retry_note;

@@ -71,6 +71,7 @@ class Call : public std::enable_shared_from_this<Call> {
     bool may_have_happened = false;
     bool unsent = false;        // nobody was reached
     bool dead = false;          // the member went away, or was found hanging
+    bool leaderless = false;    // refused because the member cannot serve at present, as during a leadership transfer
     bool inconclusive = false;  // the response is no evidence of a working member
     bool unknown = false;       // the member does not know our token
   };

@@ -6,6 +6,11 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
+// A stopping member sends this with status 408 on idle connections. The status alone proves nothing, because a proxy
+// may have forwarded the request.
+constexpr std::string_view kClosingNotice = "the member is closing the connection and did not process the request";
+constexpr int kHttpRequestTimeout = 408;
+
 thread_local int handlers_running = 0;
 
 struct Handling {
@@ -134,6 +139,8 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
     if (status == 0) reply.status = status_;
     reply.body = std::move(body_so_far_);
   }
+  if (reply.status == kHttpRequestTimeout && reply.body.find(kClosingNotice) != std::string::npos)
+    reply = {.failure = std::string(kClosingNotice)};
   const HttpDone done = std::move(done_);
   done(std::move(reply));
 }

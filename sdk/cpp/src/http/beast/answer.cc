@@ -14,6 +14,8 @@ namespace {
 constexpr std::uint64_t kAnswerMax = (1ull << 31) - 1;  // as etcd's own client
 constexpr std::uint64_t kRefusalMax = 1 << 20;
 constexpr std::size_t kLineMax = 64 * 1024;  // of the head, or of a chunk's
+// A server that closes an idle connection may send this, and a slow client reads it together with the last response.
+constexpr std::string_view kClosingStatusLine = "HTTP/1.1 408";
 
 }  // namespace
 
@@ -47,7 +49,8 @@ AnswerReader::State AnswerReader::read(std::string_view bytes, HttpExchange& exc
     }
   }
   if (parser_->is_done()) {
-    if (bytes.empty()) return State::kWhole;
+    closing_ = !bytes.empty();
+    if (kClosingStatusLine.starts_with(bytes.substr(0, kClosingStatusLine.size()))) return State::kWhole;
     why = "unexpected data after the response";
     return State::kBroken;
   }

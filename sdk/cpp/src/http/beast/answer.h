@@ -21,7 +21,7 @@ class AnswerReader {
   State read(std::string_view bytes, HttpExchange& exchange, std::string& why);
   State read_eof(HttpExchange& exchange, std::string& why);
   int status() const { return static_cast<int>(parser_->get().result_int()); }
-  bool keep_alive() const { return parser_->keep_alive(); }
+  bool keep_alive() const { return parser_->keep_alive() && !closing_; }
   std::size_t body_bytes() const { return body_bytes_; }
 
  private:
@@ -32,6 +32,7 @@ class AnswerReader {
   std::size_t body_bytes_ = 0;
   std::string unread_;  // a part of the head, or of a chunk's
   bool headers_told_ = false;
+  bool closing_ = false;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -56,6 +56,11 @@ TEST(AnswerReader, TakesAnswersInAnyPieces) {
   expect_whole_however_cut("HTTP/1.1 503 Service Unavailable\r\n" + chunks, 503, "hello world", true);
 }
 
+TEST(AnswerReader, KeepsAResponseThatAClosingNoticeFollows) {
+  expect_whole_however_cut("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhelloHTTP/1.1 408 Request Timeout\r\n", 200,
+                           "hello");
+}
+
 TEST(AnswerReader, WhatForetellsAnAnswerIsNone) {
   expect_whole_however_cut(
       "HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\nHTTP/1.1 100 Continue\r\n\r\n"

@@ -272,7 +272,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
       if (closed_) return;
       open_ = true;
       descriptor_ = socket_.native_handle();
-      begin(*exchange_);  // if it cannot, reading tells
+      if (!begin(*exchange_)) exchange_->on_untaken();  // reading reports the failure
     }
     read();
   }

@@ -148,6 +148,8 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
             } catch (const std::exception& e) {
               if (!exchange->sent() && !self->untried_.empty() && is_connect_failure(e.what()))
                 return self->try_next_address(exchange);
+              // An incomplete request cannot run. cpprestsdk does not read the response that says so.
+              if (std::string_view(e.what()) == "Failed to write request body") exchange->on_untaken();
               exchange->on_end(0, *e.what() != '\0' ? e.what() : "connection failed");
             }
           });
