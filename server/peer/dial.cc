@@ -58,15 +58,23 @@ void Dial::begin() {
     const auto port = static_cast<uint16_t>(std::stoul(address->port));
     return resolved(Resolver::Endpoints{Tcp::endpoint(numeric, port)});
   }
-  arm(kResolveTimeout, "the host name is not resolved");
+  timer_.expires_after(resolver_.last_known(address_).empty() ? kResolveTimeout : kResolveAgainTimeout);
+  timer_.async_wait([self = shared_from_this(), attempt = attempt_](const ErrorCode& cancelled) {
+    if (cancelled || !self->done_ || self->attempt_ != attempt) return;
+    self->resolved(fail(Code::kUnavailable, "the DNS lookup of " + self->address_.host + " timed out"));
+  });
   resolver_.resolve(*address, [self = shared_from_this(), attempt = attempt_](const auto& endpoints) {
     if (self->done_ && self->attempt_ == attempt) self->resolved(endpoints);
   });
 }
 
 void Dial::resolved(const Result<Resolver::Endpoints>& endpoints) {
-  if (!endpoints) return finish(fail(endpoints.error()));
-  endpoints_.assign(endpoints->begin(), endpoints->end());
+  const Resolver::Endpoints usable = endpoints ? *endpoints : resolver_.last_known(address_);
+  if (!endpoints) {
+    if (usable.empty()) return finish(fail(endpoints.error()));
+    dns_failure_ = endpoints.error().message;
+  }
+  endpoints_.assign(usable.begin(), usable.end());
   connect_next({Code::kUnavailable, "the host name has no address"});
 }
 
@@ -128,6 +136,7 @@ void Dial::close_stream() {
 void Dial::finish(Result<Dialed> result) {
   timer_.cancel();
   close_stream();
+  if (!result && !dns_failure_.empty()) result.error().message += " (at the last known address: " + dns_failure_ + ")";
   const Done done = std::exchange(done_, nullptr);
   done(std::move(result));
 }

@@ -62,6 +62,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   Done done_;  // empty: over
   boost::asio::steady_timer timer_;
   Address address_;
+  std::string dns_failure_;  // set if the last known addresses are dialed
   std::vector<Stream::Protocol::endpoint> endpoints_;
   size_t next_ = 0;
   uint64_t attempt_ = 0;  // names the address at work: what completes late for another is not heard

@@ -25,6 +25,7 @@ inline constexpr size_t kIntroducedMax = 16;          // members of the cluster 
 inline constexpr size_t kEndpointsMax = 8;            // addresses of one name that are tried
 inline constexpr size_t kLogKeysMax = 256;            // messages whose last time is remembered
 inline constexpr size_t kAddressMatchesMax = 256;     // cached results of matching a certificate against an address
+inline constexpr size_t kKnownNamesMax = 256;         // whose last addresses are remembered
 inline constexpr int kListenBacklog = 256;
 
 inline constexpr Milliseconds kBackOffMin{10};
@@ -32,6 +33,7 @@ inline constexpr Milliseconds kBackOffMax{1'000};
 inline constexpr Milliseconds kBackOffForgotten{1'000};  // a connection that lived so long starts the back-off anew
 inline constexpr Milliseconds kGoodbyeTimeout{1'000};    // for it to read why it is refused
 inline constexpr Milliseconds kResolveTimeout{5'000};
+inline constexpr Milliseconds kResolveAgainTimeout{250};  // then the last known addresses are dialed
 // A TLS handshake needs processor time and perhaps DNS; retrying too early on a busy machine only adds to the load.
 inline constexpr Milliseconds kTlsDialTimeoutMin{3'000};
 inline constexpr Milliseconds kAddressMatchLifetime{60'000};

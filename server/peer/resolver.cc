@@ -12,6 +12,8 @@
 namespace peer {
 namespace {
 
+std::string lookup_key(const Address& address) { return address.host + " " + address.port; }
+
 Result<Resolver::Endpoints> look_up(const Address& address) {
   addrinfo hints{};
   hints.ai_flags = AI_NUMERICSERV;
@@ -45,8 +47,21 @@ Resolver::~Resolver() {
 }
 
 void Resolver::resolve(const Address& address, Done done) {
+  const std::string key = lookup_key(address);
+  const auto remember = [this, key, done = std::move(done)](const Result<Endpoints>& found) {
+    if (found) {
+      if (known_.size() >= kKnownNamesMax) known_.clear();
+      known_[key] = *found;
+    }
+    done(found);
+  };
   run(
-      address.host + " " + address.port, [address] { return look_up(address); }, std::move(done));
+      key, [address] { return look_up(address); }, remember);
+}
+
+Resolver::Endpoints Resolver::last_known(const Address& address) const {
+  const auto found = known_.find(lookup_key(address));
+  return found == known_.end() ? Endpoints() : found->second;
 }
 
 void Resolver::run(const std::string& key, std::function<Result<Endpoints>()> lookup, Done done) {

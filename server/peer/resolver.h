@@ -29,7 +29,8 @@ class Resolver {
   // `done` comes later, on the thread of `io`; never after the destructor. Those who ask for a name that is being
   // resolved share the answer. kResourceExhausted: kResolvesMax names are.
   void resolve(const Address& address, Done done);
-  // The same for any blocking lookup. Concurrent calls with the same `key` share the result.
+  Endpoints last_known(const Address& address) const;  // from the last successful resolve(); empty if there was none
+  // Like resolve(), for any blocking lookup. Concurrent calls with the same `key` share the result.
   void run(const std::string& key, std::function<Result<Endpoints>()> lookup, Done done);
 
  private:
@@ -42,6 +43,7 @@ class Resolver {
   boost::asio::io_context& io_;
   std::shared_ptr<Link> link_;
   std::map<std::string, std::vector<Done>> waiting_;
+  std::map<std::string, Endpoints> known_;
 };
 
 }  // namespace peer
