@@ -49,7 +49,8 @@ conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
   CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
 
-conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc)
+conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
+  tests/faults/single_endpoint_test.cc)
 
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
@@ -59,6 +60,7 @@ set_tests_properties(sdk_black_hole_process_test PROPERTIES RUN_SERIAL ON COST 2
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
 set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})
 conclave_sdk_process_test(sdk_transport_process_test SOURCES src/http/transport_process_test.cc LABELS sdk_process)
+conclave_sdk_process_test(sdk_dns_process_test SOURCES tests/faults/dns_test.cc LABELS sdk_process threads LIBS ${CMAKE_DL_LIBS})
 foreach(test sdk_fork_process_test sdk_transport_process_test)
   target_compile_definitions(${test} PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
 endforeach()

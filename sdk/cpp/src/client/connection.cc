@@ -7,7 +7,16 @@
 
 namespace conclave::inline v1::internal {
 
+namespace {
+
+// With a ping (Tuning::probe) and its confirmation (twice that), an outage is noticed after 4.25 s.
+constexpr std::chrono::seconds kPingAfter{2};
+constexpr std::chrono::minutes kDnsWarningInterval{5};
+
+}  // namespace
+
 void Connection::start() {
+  core_.loop().at(after(kPingAfter), weak_call(&core_, [](Core& core) { core.connection().monitor(); }));
   if (!on_state_) return;
   for (const std::size_t i : endpoint_indexes(core_.endpoints().active())) look_at(i);
 }
@@ -35,7 +44,8 @@ std::string Connection::why(ConnectionState state) const {
   if (state == ConnectionState::kConnected) return "all members in use are responding";
   if (state == ConnectionState::kClosed) return Core::closed_error().message;
   std::string text = "unreachable or without a leader:";
-  for (const std::size_t i : endpoint_indexes(core_.endpoints().failing())) text += ' ' + core_.endpoints().url(i);
+  for (const std::size_t i : endpoint_indexes(core_.endpoints().failing()))
+    text += ' ' + core_.endpoints().with_dns_problem(i, core_.endpoints().url(i));
   return text;
 }
 
@@ -61,6 +71,44 @@ void Connection::look_at(std::size_t member) {
       core->endpoints().bad(member, Probes::describe(finding));
     }
   });
+}
+
+void Connection::monitor() {
+  if (core_.closed()) return;
+  Endpoints& endpoints = core_.endpoints();
+  const TimePoint due = endpoints.heard_at() + kPingAfter;
+  const bool silent = due <= BootClock::now();
+  core_.loop().at(silent ? after(kPingAfter) : due, weak_call(&core_, [](Core& core) { core.connection().monitor(); }));
+  if (endpoints.heard_at() == TimePoint{}) return;  // never connected
+  const std::size_t member = endpoints.choose(0);
+  if (endpoints.connected()) log_dns_problem(member);
+  if (!silent) return;
+  core_.probes().ping(member, core_.tuning().probe, weak_call(&core_, [member](Core& core, Probes::Finding finding) {
+                        core.connection().on_ping(member, finding == Probes::Finding::kAnswers);
+                      }));
+}
+
+void Connection::on_ping(std::size_t member, bool responded) {
+  const bool failing = (core_.endpoints().failing() & endpoint_bit(member)) != 0;
+  if (responded) {
+    if (failing) look_at(member);
+    return;
+  }
+  core_.endpoints().member(member)->forget_idle();  // perhaps only the connections are dead
+  if (failing) return;
+  const auto confirm = [member, since = BootClock::now()](Core& core, Probes::Finding finding) {
+    if (finding == Probes::Finding::kSilent && core.endpoints().heard_at() < since)
+      core.endpoints().bad(member, Probes::describe(finding));
+  };
+  core_.probes().ask(member, 2 * core_.tuning().probe, weak_call(&core_, confirm));
+}
+
+// While the last known address works, no failure would report the problem.
+void Connection::log_dns_problem(std::size_t member) {
+  std::string problem = core_.endpoints().member(member)->dns_problem();
+  if (problem.empty() || BootClock::now() < next_dns_warning_) return;
+  next_dns_warning_ = after(kDnsWarningInterval);
+  core_.log(LogLevel::kWarning, std::move(problem));
 }
 
 std::shared_ptr<void> Connection::serving_from_cache() {

@@ -1,5 +1,5 @@
 // What Client::state() says and on_state is told. Members that failed are asked again every few seconds until they
-// answer, so that the state is true also while nobody calls. Safe from all threads.
+// answer, and a silent member is pinged, so that the state is true also while nobody calls. Safe from all threads.
 #pragma once
 
 #include <atomic>
@@ -10,6 +10,7 @@
 
 #include "conclave/client.h"
 #include "runtime/callbacks.h"
+#include "runtime/clock.h"
 
 namespace conclave::inline v1::internal {
 
@@ -34,6 +35,9 @@ class Connection {
   std::string why(ConnectionState state) const;
   void look_later();
   void look_at(std::size_t member);
+  void monitor();  // timer thread
+  void on_ping(std::size_t member, bool responded);
+  void log_dns_problem(std::size_t member);
 
   Core& core_;
   const OnState on_state_;
@@ -41,6 +45,7 @@ class Connection {
   ConnectionState told_ = ConnectionState::kConnecting;  // by the queue only
   std::atomic<int> cached_views_{0};
   std::atomic<bool> looking_{false};  // a timer is set
+  TimePoint next_dns_warning_{};      // timer thread only
 };
 
 }  // namespace conclave::inline v1::internal

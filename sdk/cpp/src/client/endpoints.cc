@@ -105,6 +105,8 @@ void Endpoints::set_active(std::uint64_t set) {
 }
 
 void Endpoints::clear_failure(std::size_t i) {
+  heard();
+  entries_[i].last_error.reset();
   if ((failing_ & endpoint_bit(i)) == 0) return;
   Entry& entry = entries_[i];
   entry.failures = 0;
@@ -145,7 +147,25 @@ void Endpoints::recovered(std::size_t i) {
   });
 }
 
+std::string Endpoints::with_dns_problem(std::size_t i, std::string cause) const {
+  const std::string problem = member(i)->dns_problem();
+  if (cause.find(problem) == std::string::npos) cause += " (" + problem + ")";
+  return cause;
+}
+
+void Endpoints::set_last_error(std::size_t i, Error error) {
+  std::scoped_lock lock(mutex_);
+  entries_[i].last_error = std::move(error);
+}
+
+std::optional<Error> Endpoints::last_error(std::size_t i) const {
+  std::scoped_lock lock(mutex_);
+  return entries_[i].last_error;
+}
+
 void Endpoints::bad(std::size_t i, std::string_view cause) {
+  if (size() == 1) member(i)->forget_idle();
+  const std::string explained = with_dns_problem(i, std::string(cause));
   change([&] {
     if (!is_active(i)) return;
     Entry& entry = entries_[i];
@@ -154,7 +174,7 @@ void Endpoints::bad(std::size_t i, std::string_view cause) {
     ++entry.failures;
     entry.cluster = 0;
     failing_ |= endpoint_bit(i);
-    log_failure(i, cause);
+    log_failure(i, explained);
     const std::uint64_t healthy = active() & ~failing_;
     if (current_ == i) current_ = next_in(healthy != 0 ? healthy : active(), i + 1).value_or(i);
     connected_ = connected_ && healthy != 0;

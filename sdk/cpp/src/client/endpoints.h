@@ -51,6 +51,12 @@ class Endpoints {
   void recovered(std::size_t i);                    // it answers again, but another one is in use
   bool connected() const;                           // one answered, and not all have failed since
   std::uint64_t failing() const;                    // a bit for each that failed and has not answered since
+  void heard() { heard_at_ = BootClock::now(); }    // from any member; good() and recovered() imply it
+  TimePoint heard_at() const { return heard_at_; }
+  std::string with_dns_problem(std::size_t i, std::string cause) const;
+  // The last error other than a timeout, until the endpoint recovers. It explains the timeouts of other calls.
+  void set_last_error(std::size_t i, Error error);
+  std::optional<Error> last_error(std::size_t i) const;
   // Runs after connected(), failing() or active() changed, on the thread that changed it. To be set before anything
   // else is done.
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
@@ -70,6 +76,7 @@ class Endpoints {
     int failures = 0;
     std::uint64_t cluster = 0;  // as it reported last, if it still answers
     OutageLog outages = {};
+    std::optional<Error> last_error = {};
   };
 
   template <class Change>
@@ -84,6 +91,7 @@ class Endpoints {
   const Credentials credentials_;
   std::function<void()> listener_;
   std::function<void(LogLevel, std::string)> logger_;
+  std::atomic<TimePoint> heard_at_{TimePoint{}};
   mutable std::mutex mutex_;  // guards everything below; active_ may be read without it
   std::vector<Entry> entries_;
   std::atomic<std::uint64_t> active_{0};

@@ -6,6 +6,15 @@
 
 namespace conclave::inline v1::internal {
 
+namespace {
+
+// No response, or a proxy's report that it cannot reach the member.
+bool is_unreachable(const HttpReply& reply) {
+  return reply.status == 0 || !reply.failure.empty() || (reply.status >= 502 && reply.status <= 504);
+}
+
+}  // namespace
+
 Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   if (reply.status == 0 || !reply.failure.empty()) return Finding::kSilent;
   const auto json = Json::parse(reply.body);
@@ -14,6 +23,7 @@ Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   // The login failed, and no member has responded to it.
   if (!reply.sent && !endpoints_.connected()) return Finding::kProxyReply;
   if (json && decode_error(*json)) return Finding::kAnswers;
+  if (is_unreachable(reply)) return Finding::kSilent;
   if (!json || reply.status != kHttpOk || !has_header(*json)) return Finding::kProxyReply;
   if (!endpoints_.belongs(member, header_cluster(*json))) return Finding::kSilent;  // as good as
   return decode_status(*json).leader_id == 0 ? Finding::kNoLeader : Finding::kAnswers;
@@ -34,24 +44,38 @@ std::string_view Probes::describe(Finding finding) {
 }
 
 void Probes::ask(std::size_t member, std::chrono::milliseconds limit, Then then) {
+  send(member, false, limit, std::move(then));
+}
+
+void Probes::ping(std::size_t member, std::chrono::milliseconds limit, Then then) {
+  send(member, true, limit, std::move(then));
+}
+
+void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit, Then then) {
+  const std::size_t slot = ping ? kEndpointsMax + member : member;
   std::uint64_t number = 0;
   {
     std::scoped_lock lock(mutex_);
     if (ended_) return;
-    Question& question = members_[member];
+    Question& question = members_[slot];
     question.waiting.push_back(std::move(then));
     if (question.waiting.size() > 1) return;
     number = ++question.number;
   }
   const auto weak = weak_from_this();
-  loop_.at(after(limit), [weak, member, number] {
-    if (const auto self = weak.lock()) self->answer(member, number, Finding::kSilent);
+  loop_.at(after(limit), [weak, slot, number] {
+    if (const auto self = weak.lock()) self->answer(slot, number, Finding::kSilent);
   });
-  auto exchange = endpoints_.member(member)->post(path::kStatus, "{}", true, [weak, member, number](HttpReply reply) {
-    if (const auto self = weak.lock()) self->answer(member, number, self->finding_of(member, reply));
-  });
+  const auto done = [weak, member, ping, slot, number](const HttpReply& reply) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (!ping) return self->answer(slot, number, self->finding_of(member, reply));
+    self->answer(slot, number, is_unreachable(reply) ? Finding::kSilent : Finding::kAnswers);
+  };
+  const auto target = endpoints_.member(member);
+  auto exchange = ping ? target->get("/version", done) : target->post(path::kStatus, "{}", true, done);
   std::unique_lock lock(mutex_);
-  Question& question = members_[member];
+  Question& question = members_[slot];
   if (!ended_ && question.number == number && !question.waiting.empty()) {
     question.exchange = std::move(exchange);
     return;
@@ -60,12 +84,12 @@ void Probes::ask(std::size_t member, std::chrono::milliseconds limit, Then then)
   exchange->cancel();
 }
 
-void Probes::answer(std::size_t member, std::uint64_t number, Finding finding) {
+void Probes::answer(std::size_t slot, std::uint64_t number, Finding finding) {
   std::vector<Then> waiting;
   std::shared_ptr<Exchange> exchange;
   {
     std::scoped_lock lock(mutex_);
-    Question& question = members_[member];
+    Question& question = members_[slot];
     if (ended_ || question.number != number) return;
     waiting.swap(question.waiting);
     exchange = std::move(question.exchange);

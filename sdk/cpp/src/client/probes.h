@@ -28,10 +28,12 @@ class Probes : public std::enable_shared_from_this<Probes> {
   static std::string_view describe(Finding finding);  // for the log
 
   // Both must live until end() has returned.
-  Probes(Endpoints& endpoints, Loop& loop) : endpoints_(endpoints), loop_(loop), members_(kEndpointsMax) {}
+  Probes(Endpoints& endpoints, Loop& loop) : endpoints_(endpoints), loop_(loop), members_(2 * kEndpointsMax) {}
 
   // `then` runs once, on a transport or the timer thread; perhaps at once. Not after end().
   void ask(std::size_t member, std::chrono::milliseconds limit, Then then);
+  // The same with a request that needs no login and is never audited. The finding is kAnswers or kSilent.
+  void ping(std::size_t member, std::chrono::milliseconds limit, Then then);
   void end();
 
  private:
@@ -41,12 +43,13 @@ class Probes : public std::enable_shared_from_this<Probes> {
     std::shared_ptr<Exchange> exchange;
   };
   Finding finding_of(std::size_t member, const HttpReply& reply);
-  void answer(std::size_t member, std::uint64_t number, Finding finding);
+  void send(std::size_t member, bool ping, std::chrono::milliseconds limit, Then then);
+  void answer(std::size_t slot, std::uint64_t number, Finding finding);
 
   Endpoints& endpoints_;
   Loop& loop_;
   std::mutex mutex_;
-  std::vector<Question> members_;
+  std::vector<Question> members_;  // status requests, then pings
   bool ended_ = false;
 };
 

@@ -15,6 +15,8 @@ constexpr std::chrono::milliseconds kAttemptMin{300};
 constexpr std::chrono::milliseconds kTooLate{5};         // less than this left: another attempt is no use
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::string_view kVersionPath = "/v3/";        // all paths begin with it
+constexpr std::chrono::seconds kHedgeAfter{1};
+constexpr int kHedgesMax = 3;
 
 bool is_success(const Json& response, const Request& request) {
   if (has_header(response)) return !decode_error(response);
@@ -79,15 +81,42 @@ void Call::attempt() {
 void Call::wait_on(int attempt) {
   TimePoint until = attempt_until_;
   if (core_->endpoints().size() > 1) until = std::min(until, after(core_->tuning().call_quiet));
+  if (may_hedge()) until = std::min(until, after(kHedgeAfter));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
+}
+
+// Logins and maintenance are slow and expensive on a healthy member too.
+bool Call::may_hedge() const {
+  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax) return false;
+  const std::string_view call = request_.path;
+  return call == path::kStatus ||
+         (call != path::kAuthenticate && call != path::kCompact && !call.starts_with("/v3/maintenance/"));
+}
+
+// A single endpoint may be a load balancer, so a probe says nothing about the member behind this connection. The
+// request is repeated on a new connection instead. The earlier attempt continues, because its member may only be slow.
+void Call::hedge(std::unique_lock<std::mutex>& lock) {
+  ++hedges_;
+  const bool write = request_.effect != Effect::kNone;
+  core_->endpoints().member(endpoint_)->forget_idle();
+  if (write) given_up_unsent();
+  if (exchange_) {
+    if (request_.effect == Effect::kOnce || exchange_->responding()) return;
+    if (request_.budgeted && exchange_->sent() && !core_->budget().take(BootClock::now())) return;
+    uncertain_ = uncertain_ || write;
+    overtaken_.emplace(attempt_, std::exchange(exchange_, nullptr));
+  }
+  ++attempt_;
+  lock.unlock();
+  attempt();
 }
 
 Call::Failure Call::classify(const HttpReply& reply) const {
   const std::string endpoint = core_->endpoints().url(endpoint_);
   Failure failure;
   if (reply.status == 0 || !reply.failure.empty()) {
-    failure.error = transport_error(reply.failure, endpoint);
+    failure.error = transport_error(core_->endpoints().with_dns_problem(endpoint_, reply.failure), endpoint);
     failure.repeat = true;
     failure.bad_member = true;
     failure.may_have_happened = reply.sent;
@@ -125,12 +154,17 @@ Call::Failure Call::classify(const HttpReply& reply) const {
 
 void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   std::unique_lock lock(mutex_);
-  if (over_ || attempt != attempt_) return;
-  core_->loop().cancel(timer_);
-  exchange_ = nullptr;
+  if (over_) return;
+  const bool overtaken = overtaken_.erase(attempt) != 0 && reply.status == kHttpOk && reply.failure.empty();
+  if (attempt != attempt_ && !overtaken) return;
+  if (!overtaken) {
+    core_->loop().cancel(timer_);
+    exchange_ = nullptr;
+  }
   if (reply.status == kHttpOk && reply.failure.empty()) {
     auto json = Json::parse(reply.body);
     if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json))) {
+      if (overtaken) return;
       core_->log(LogLevel::kError,
                  core_->endpoints().url(endpoint_) + " belongs to another cluster; skipping this endpoint");
       return failed(lock, {.error = {.code = Code::kUnavailable,
@@ -148,7 +182,10 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
                                 .uncertain = uncertain_});
     }
   }
-  failed(lock, classify(reply));
+  if (overtaken) return;
+  Failure failure = classify(reply);
+  if (failure.bad_member && failure.repeat && !reply.local) core_->endpoints().set_last_error(endpoint_, failure.error);
+  failed(lock, std::move(failure));
 }
 
 void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
@@ -198,12 +235,27 @@ bool Call::given_up_unsent() {
   return exchange_ == nullptr;
 }
 
-// The server was asked and did not answer (kDeadlineExceeded), or nobody could be asked (the last error).
+Error Call::connect_timeout() const {
+  const Endpoints& endpoints = core_->endpoints();
+  Error error = endpoints.last_error(endpoint_).value_or(Error{.message = "timed out connecting"});
+  return {.code = Code::kUnavailable,
+          .message = endpoints.with_dns_problem(endpoint_, std::move(error.message)),
+          .endpoint = endpoints.url(endpoint_),
+          .detail = std::move(error.detail)};
+}
+
+// The server was asked and did not answer (kDeadlineExceeded), or the last attempt had no chance (the last error).
 Error Call::out_of_time(bool unsent) const {
-  if (unsent && !last_error_.message.empty()) return last_error_;
-  Error error{.code = unsent ? Code::kUnavailable : Code::kDeadlineExceeded,
-              .message = unsent ? "timed out connecting" : "timed out waiting for a response",
+  unsent = unsent && std::ranges::none_of(overtaken_, [](const auto& earlier) { return earlier.second->sent(); });
+  Error error{.code = Code::kDeadlineExceeded,
+              .message = "timed out waiting for a response",
               .endpoint = core_->endpoints().url(endpoint_)};
+  const auto cause = core_->endpoints().last_error(endpoint_);
+  if (unsent) {
+    error = last_error_.message.empty() ? connect_timeout() : last_error_;
+  } else if (cause && !last_error_.message.empty() && request_.deadline - sent_at_ < kAttemptMin) {
+    error = last_error_;
+  }
   if (request_.effect != Effect::kNone && (uncertain_ || !unsent)) error.outcome = Outcome::kMayHaveHappened;
   return error;
 }
@@ -220,6 +272,7 @@ void Call::on_timer(int attempt) {
   if (now < attempt_until_) {
     const auto self = shared_from_this();
     timer_ = core_->loop().at(attempt_until_, [self, attempt] { self->on_timer(attempt); });
+    if (may_hedge()) return hedge(lock);
     const std::size_t endpoint = endpoint_;
     lock.unlock();
     const auto heard = [self, attempt](Probes::Finding finding) { self->on_finding(attempt, finding); };
@@ -260,14 +313,15 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
   core_->loop().cancel(timer_);
-  failed(lock, {.error = {.code = Code::kUnavailable,
-                          .message = unsent ? "timed out connecting" : why,
-                          .endpoint = core_->endpoints().url(endpoint_)},
-                .repeat = true,
-                .bad_member = true,
-                .may_have_happened = !unsent,
-                .unsent = unsent,
-                .dead = dead});
+  failed(lock,
+         {.error =
+              unsent ? connect_timeout()
+                     : Error{.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
+          .repeat = true,
+          .bad_member = true,
+          .may_have_happened = !unsent,
+          .unsent = unsent,
+          .dead = dead});
 }
 
 void Call::cancel(Code code, std::string message) {
@@ -283,7 +337,8 @@ void Call::cancel(Code code, std::string message) {
 void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   over_ = true;
   core_->loop().cancel(timer_);
-  exchange_ = nullptr;
+  if (exchange_) std::exchange(exchange_, nullptr)->cancel();
+  for (const auto& [number, exchange] : std::exchange(overtaken_, {})) exchange->cancel();
   report_.method = std::string_view(request_.path).substr(kVersionPath.size());
   if (report_.attempts > 0) report_.endpoint = core_->endpoints().url(endpoint_);
   if (!result) report_.error = result.error();

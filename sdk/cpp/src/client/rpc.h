@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -81,6 +82,8 @@ class Call : public std::enable_shared_from_this<Call> {
   void on_timer(int attempt);
   void on_finding(int attempt, Probes::Finding finding);
   void wait_on(int attempt);  // mutex_ held
+  bool may_hedge() const;
+  void hedge(std::unique_lock<std::mutex>& lock);
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
   TimePoint attempt_deadline() const;
@@ -88,6 +91,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void failed(std::unique_lock<std::mutex>& lock, Failure failure);
   void finish(std::unique_lock<std::mutex>& lock, Result<Reply> result);
   void log_in_again();
+  Error connect_timeout() const;
   Error out_of_time(bool unsent) const;
   bool given_up_unsent();
 
@@ -108,6 +112,8 @@ class Call : public std::enable_shared_from_this<Call> {
   Error last_error_;
   Backoff backoff_;
   std::shared_ptr<Exchange> exchange_;
+  std::map<int, std::shared_ptr<Exchange>> overtaken_;  // hedged attempts, whose success still counts
+  int hedges_ = 0;
   int posting_ = 0;  // the attempt that is being handed over: it may leave before `exchange_` is set
   Loop::TimerId timer_ = 0;
 };

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "http/host.h"
 #include "http/transport.h"
 
 namespace conclave::inline v1::internal {
@@ -25,7 +26,7 @@ class HttpConnection {
 // Where the connections of a member lead.
 struct Target {
   std::string url = {};
-  std::string host = {};  // without the brackets of an IPv6 address
+  std::shared_ptr<Host> host = nullptr;
   int port = 0;
   std::string authority = {};                                      // as the URL has it, with the port
   std::string server_name = {};                                    // in the member's certificate

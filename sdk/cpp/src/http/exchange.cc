@@ -35,6 +35,7 @@ void HttpExchange::start(std::shared_ptr<HttpConnection> connection, std::functi
 }
 
 void HttpExchange::refuse(HttpReply reply) {
+  reply.local = true;
   if (over_.exchange(true)) return;
   const HttpDone done = std::move(done_);
   done(std::move(reply));
@@ -108,6 +109,7 @@ void HttpExchange::on_headers(int status) {
   const Handling handling;
   std::scoped_lock lock(mutex_);
   status_ = status;
+  responding_ = true;
   if (!data_ || status != kHttpOk || body_so_far_.empty() || over_) return;
   data_(body_so_far_);
   body_so_far_.clear();

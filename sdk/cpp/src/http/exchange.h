@@ -33,6 +33,7 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   bool cancel() override;
   bool cancel_unsent() override;
   bool sent() const override { return phase_ == Phase::kSent; }
+  bool responding() const override { return responding_; }
   void finish() override;
   void pause() override { paused_ = true; }
   void resume() override;
@@ -63,6 +64,7 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   std::atomic<Phase> phase_{Phase::kWaiting};
   std::atomic<bool> over_{false};
   std::atomic<bool> tail_ready_{false};
+  std::atomic<bool> responding_{false};
   std::atomic<bool> paused_{false};
 
   std::mutex connection_mutex_;

@@ -25,7 +25,7 @@ constexpr const char* kRequireLeader = "Grpc-Metadata-Hasleader";
 Target target_of(const std::string& text, const Credentials& credentials) {
   const EndpointUrl url = parse_endpoint_url(text).value();
   return {.url = text,
-          .host = url.host,
+          .host = Host::named(url.host),
           .port = url.port,
           .authority = url.authority(),
           .server_name = credentials.server_name.empty() ? url.host : credentials.server_name,
@@ -43,8 +43,8 @@ bool is_write(std::string_view call) {
 
 class HttpMember : public Member, public std::enable_shared_from_this<HttpMember> {
  public:
-  HttpMember(const std::string& url, Credentials credentials)
-      : credentials_(std::move(credentials)), dialer_(make_dialer(target_of(url, credentials_))) {}
+  HttpMember(Target target, Credentials credentials)
+      : credentials_(std::move(credentials)), host_(target.host), dialer_(make_dialer(std::move(target))) {}
 
   std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) override {
     auto exchange =
@@ -56,13 +56,14 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
 
   std::shared_ptr<Exchange> get(const std::string& path, HttpDone done) override {
     auto exchange = std::make_shared<HttpExchange>(StreamRequest{.path = path, .get = true}, nullptr, std::move(done));
-    exchange->start(dialer_->dial(), nullptr);
+    run(exchange, true);
     return exchange;
   }
 
   std::shared_ptr<Stream> stream(StreamRequest request, StreamData data, HttpDone done) override {
     auto exchange = std::make_shared<HttpExchange>(std::move(request), std::move(data), std::move(done));
     if (exchange->request().needs_leader) exchange->set_header(kRequireLeader, "true");
+    if (exchange->request().heartbeats) exchange->set_header("Conclave-Heartbeats", "true");
     admit(exchange, true, [self = shared_from_this(), exchange] {
       exchange->start(self->dialer_->dial(), [self, exchange = exchange.get()](HttpExchange::After after) {
         const bool broke = after != HttpExchange::After::kReusable && exchange->sent() && !exchange->over();
@@ -71,6 +72,14 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
     });
     return exchange;
   }
+
+  void forget_idle() override {
+    std::vector<Idle> dropped;
+    std::scoped_lock lock(mutex_);
+    dropped.swap(idle_);
+  }
+
+  std::string dns_problem() const override { return host_->problem(); }
 
  private:
   // Runs `go` once the headers are known.
@@ -115,12 +124,6 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
     return dialer_->dial();
   }
 
-  void forget_idle() {
-    std::vector<Idle> dropped;
-    std::scoped_lock lock(mutex_);
-    dropped.swap(idle_);
-  }
-
   void release(std::shared_ptr<HttpConnection> connection) {
     std::vector<Idle> dropped;  // closed after the mutex is free
     const auto now = BootClock::now();
@@ -133,6 +136,7 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
   }
 
   const Credentials credentials_;
+  const std::shared_ptr<Host> host_;
   const std::unique_ptr<Dialer> dialer_;
   std::mutex mutex_;
   std::vector<Idle> idle_;  // the newest last
@@ -141,7 +145,8 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
 }  // namespace
 
 std::shared_ptr<Member> make_member(const std::string& url, Credentials credentials) {
-  return std::make_shared<HttpMember>(url, std::move(credentials));
+  Target target = target_of(url, credentials);
+  return std::make_shared<HttpMember>(std::move(target), std::move(credentials));
 }
 
 bool valid_endpoint(const std::string& url) { return parse_endpoint_url(url).has_value(); }

@@ -21,6 +21,7 @@ struct HttpReply {
   std::string body = {};     // of a stream: only that of a status other than 200
   bool sent = false;         // the member may have the request. False: nothing can have happened
   std::string failure = {};  // why there is no answer, or why it broke off; empty: it came whole
+  bool local = false;        // a refusal by the Authorization
 };
 
 // A request in flight. Its `done` handler runs once, unless the exchange is given up first.
@@ -32,6 +33,7 @@ class Exchange {
   // The same, but only if the request has not left: true means that nothing can have happened.
   virtual bool cancel_unsent() = 0;
   virtual bool sent() const = 0;
+  virtual bool responding() const = 0;  // the headers of the response have arrived
 };
 
 // What a stream sends: `head` at once, and `tail` (if any) when finish() is called. The answer is read from then on.
@@ -41,6 +43,7 @@ struct StreamRequest {
   std::string tail = {};
   bool needs_leader = true;  // a member without a leader refuses or ends the stream instead of leaving it silent
   bool get = false;          // set by Member::get
+  bool heartbeats = false;   // requests an empty line every second, which etcd does not send
 };
 
 class Stream : public Exchange {
@@ -60,11 +63,14 @@ class Member {
   // POSTs `body`, which must not be empty. `fresh`: not on a connection that was idle for over kIdleForWritesMax, which
   // the member may have closed.
   virtual std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) = 0;
-  // A GET request on a connection of its own, without the Authorization header.
+  // A GET request without the Authorization header.
   virtual std::shared_ptr<Exchange> get(const std::string& path, HttpDone done) = 0;
   // `data` runs for each piece of a 200 answer, one at a time; `done` once at its end. A piece may still come while
   // cancel() runs.
   virtual std::shared_ptr<Stream> stream(StreamRequest request, StreamData data, HttpDone done) = 0;
+  // Closes the pooled connections. Behind a load balancer, a new one may reach another member.
+  virtual void forget_idle() = 0;
+  virtual std::string dns_problem() const = 0;  // empty unless the lookup of the host has failed or is overdue
 };
 
 // PEM. Empty: the system's authorities, no certificate of our own.

@@ -201,6 +201,12 @@ void WatchHub::open() {
   });
 }
 
+WatchHub::Failure WatchHub::unconfirmed(const Carrier& carrier) const {
+  if (carrier.stream && carrier.stream->sent()) return {.cause = kUnconfirmed};
+  return {.cause = "could not be opened",
+          .detail = core_.login() != nullptr ? "timed out connecting or logging in" : "timed out connecting"};
+}
+
 TimePoint WatchHub::answer_by(const Carrier& carrier) const {
   const Endpoints& endpoints = core_.endpoints();
   const bool leaving = carrier.suspect && endpoints.any_untried(endpoints.failing());
@@ -266,7 +272,7 @@ void WatchHub::check() {
     std::vector<std::uint64_t> late;
     for (const auto& [id, carrier] : carriers_)
       if (carrier->asked > 0 && answer_by(*carrier) <= now) late.push_back(id);
-    for (const std::uint64_t id : late) lose(after, id, {.cause = kUnconfirmed});
+    for (const std::uint64_t id : late) lose(after, id, unconfirmed(*find(id)));
     if (now >= not_before_) fail_over(after, now);
     if (now >= not_before_ && !after.fresh) renew(after, now);
     plan_probes(after, now);
@@ -275,7 +281,7 @@ void WatchHub::check() {
 }
 
 void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchCore>>& watches) {
-  StreamRequest request{.path = path::kWatch};
+  StreamRequest request{.path = path::kWatch, .heartbeats = true};
   for (const auto& watch : watches) request.head += watch->create_request(carrier.id) + "\n";
   if (carrier.renewal) request.tail = kProgress;
   const auto weak = core_.weak_from_this();

@@ -11,6 +11,7 @@
 //
 // With several endpoints, the member of a silent stream is also probed. Once any call, probe or stream has failed on a
 // member, its watches move. The old stream stays open until the new one confirms them, so a false alarm loses nothing.
+// They also move when the heartbeats of their stream stop, which works behind a load balancer too.
 #pragma once
 
 #include <cstddef>
@@ -80,7 +81,8 @@ class WatchHub {
     TimePoint heard_at{};
     TimePoint progress_at{};
     TimePoint probed_at{};
-    bool suspect = false;  // its member has failed since it last confirmed a watch
+    TimePoint heartbeat_by = kNever;  // set once the member has sent a heartbeat
+    bool suspect = false;             // its member has failed since it last confirmed a watch
     // On the thread that delivers, one at a time:
     LineCutter lines = {};
     std::size_t answered = 0;
@@ -123,6 +125,7 @@ class WatchHub {
   void move(After& after, Carrier& from);
   void begin(After& after, bool renewal);
   void renew(After& after, TimePoint now);
+  Failure unconfirmed(const Carrier& carrier) const;
   TimePoint answer_by(const Carrier& carrier) const;
   TimePoint renew_at(const Carrier& carrier) const;
   TimePoint gather_at() const;

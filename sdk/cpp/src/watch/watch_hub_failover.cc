@@ -22,13 +22,16 @@ void WatchHub::mark_suspects() {
 
 // The minimum age limits the rate of new streams when calls keep timing out.
 TimePoint WatchHub::fail_over_at(const Carrier& carrier) const {
-  return carrier.suspect && movable(carrier) ? carrier.opened_at + core_.tuning().call_quiet : kNever;
+  if (!movable(carrier)) return kNever;
+  return carrier.suspect ? carrier.opened_at + core_.tuning().call_quiet : carrier.heartbeat_by;
 }
 
 void WatchHub::fail_over(After& after, TimePoint now) {
   for (const auto& [id, carrier] : carriers_) {
     if (fail_over_at(*carrier) > now) continue;
-    report(*carrier, {.cause = "is being moved: a request to the member failed, or the member has no leader"});
+    report(*carrier,
+           {.cause = carrier->suspect ? "is being moved: a request to the member failed, or the member has no leader"
+                                      : "is being reopened: its heartbeats stopped"});
     move(after, *carrier);
   }
   begin(after, false);
@@ -69,6 +72,7 @@ void WatchHub::report(const Carrier& carrier, const Failure& failure) {
   last_failure_ = "watch stream to " + core_.endpoints().url(carrier.endpoint) + ' ';
   last_failure_ += failure.cause;
   if (!failure.detail.empty()) last_failure_ += ": " + failure.detail;
+  last_failure_ = core_.endpoints().with_dns_problem(carrier.endpoint, std::move(last_failure_));
   if (reported_.emplace(carrier.endpoint, failure.cause).second) core_.log(LogLevel::kWarning, last_failure_);
 }
 

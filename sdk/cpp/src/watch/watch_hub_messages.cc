@@ -12,6 +12,7 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::int64_t kAllWatches = -1;  // the id in an answer to a progress request
+constexpr std::chrono::seconds kHeartbeatTimeout{3};
 
 bool permanent(Code code) {
   return usual_outcome(code) == Outcome::kNeverWorks || code == Code::kNotFound || code == Code::kFailedPrecondition;
@@ -25,8 +26,12 @@ void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
     std::scoped_lock lock(mutex_);
     carrier = find(id);
     if (!carrier) return;
-    carrier->heard_at = BootClock::now();
+    // A heartbeat is an empty line. It proves the connection, but not that the watches are up to date.
+    if (piece.find_first_not_of('\n') != std::string_view::npos) carrier->heard_at = BootClock::now();
+    const bool announced = piece.starts_with('\n') && carrier->answered == 0 && carrier->lines.partial().empty();
+    if (announced || carrier->heartbeat_by != kNever) carrier->heartbeat_by = after(kHeartbeatTimeout);
   }
+  core_.endpoints().heard();
   bool good = true;
   const bool fits = carrier->lines.add(
       piece, [&](std::string_view line) { good = good && (line.empty() || on_line(*carrier, line)); });

@@ -106,7 +106,7 @@ class FakeMember {
         if (n <= 0) return;
         got.append(buffer, static_cast<std::size_t>(n));
       }
-      const bool status = got.starts_with("POST /v3/maintenance/status");
+      const bool status = got.starts_with("POST /v3/maintenance/status") || got.starts_with("GET /version");
       const bool member_list = got.starts_with("POST /v3/cluster/member/list");
       got.erase(0, end);
       ++requests_;
@@ -135,7 +135,8 @@ class FakeMember {
   static std::size_t request_end(std::string_view got) {
     const std::size_t head = got.find("\r\n\r\n");
     const std::size_t length = got.find("Content-Length:");
-    if (head == std::string_view::npos || length > head) return 0;
+    if (head == std::string_view::npos) return 0;
+    if (length > head) return head + 4;
     const std::size_t end = head + 4 + std::stoul(std::string(got.substr(length + 15, 8)));
     return got.size() >= end ? end : 0;
   }

@@ -71,6 +71,7 @@ class ScriptedProxy {
   static bool complete(const std::string& request) {
     const std::string name = "Content-Length:";
     const std::size_t end = request.find("\r\n\r\n");
+    if (request.starts_with("GET")) return end != std::string::npos;
     return end != std::string::npos &&
            request.size() >= end + 4 + std::stoul(request.substr(request.find(name) + name.size()));
   }
@@ -86,7 +87,7 @@ class ScriptedProxy {
       if (size <= 0) return;
       request.append(buffer, static_cast<std::size_t>(size));
     }
-    ++requests_;
+    if (request.starts_with("POST")) ++requests_;  // not the pings
     const Response response = script_(request);
     if (response.status == 0) return;
     const std::string text = "HTTP/1.1 " + std::to_string(response.status) + " Scripted\r\nConnection: close\r\n" +

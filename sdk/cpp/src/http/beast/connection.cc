@@ -24,6 +24,7 @@
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/tls.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -61,12 +62,7 @@ bool is_alert(ErrorCode error) {
 class Wire : public std::enable_shared_from_this<Wire> {
  public:
   Wire(std::shared_ptr<const Target> route, std::shared_ptr<ssl::context> trust)
-      : route_(std::move(route)),
-        trust_(std::move(trust)),
-        io_(io_context()),
-        resolver_(io_),
-        socket_(io_),
-        patience_(io_) {
+      : route_(std::move(route)), trust_(std::move(trust)), io_(io_context()), socket_(io_), patience_(io_) {
     if (trust_) tls_.emplace(socket_, *trust_);
   }
 
@@ -166,7 +162,6 @@ class Wire : public std::enable_shared_from_this<Wire> {
 
   void close_socket() {
     ErrorCode ignored;
-    resolver_.cancel();
     patience_.cancel();
     socket_.shutdown(Tcp::socket::shutdown_both, ignored);  // a forked child may hold it, too
     socket_.close(ignored);
@@ -180,8 +175,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
     exchange->on_end(0, why);
   }
 
-  // Nothing may be thrown into the thread of all connections: there may be no memory for an answer, or no thread for
-  // the first name.
+  // Nothing may be thrown into the thread of all connections: there may be no memory for an answer.
   template <class Step>
   void guarded(Step&& step) {
     try {
@@ -197,19 +191,19 @@ class Wire : public std::enable_shared_from_this<Wire> {
   }
 
   void resolve() {
-    ErrorCode not_an_address;
-    const auto address = asio::ip::make_address(route_->host, not_an_address);
-    const auto port = static_cast<std::uint16_t>(route_->port);
-    if (!not_an_address) {
-      addresses_ = {Tcp::endpoint(address, port)};
-      return connect({});
-    }
-    guarded([&] {
-      resolver_.async_resolve(route_->host, std::to_string(port),
-                              [self = shared_from_this()](ErrorCode error, const Tcp::resolver::results_type& found) {
-                                for (const auto& entry : found) self->addresses_.push_back(entry.endpoint());
-                                self->connect(error);
-                              });
+    guarded([&] { route_->host->resolve(weak_from_this(), weak_call(this, &Wire::resolved)); });
+  }
+
+  // From any thread.
+  void resolved(const Host::Addresses& found) {
+    asio::post(io_, [self = shared_from_this(), found] {
+      if (!found) return self->broke(found.error().message);
+      ErrorCode error;
+      for (const std::string& text : *found) {
+        const auto address = asio::ip::make_address(text, error);
+        if (!error) self->addresses_.emplace_back(address, static_cast<std::uint16_t>(self->route_->port));
+      }
+      self->connect(error);
     });
   }
 
@@ -330,7 +324,6 @@ class Wire : public std::enable_shared_from_this<Wire> {
   const std::shared_ptr<const Target> route_;
   const std::shared_ptr<ssl::context> trust_;  // null: plain HTTP
   asio::io_context& io_;
-  Tcp::resolver resolver_;
   Tcp::socket socket_;
   asio::steady_timer patience_;  // with an address
   std::optional<ssl::stream<Tcp::socket&>> tls_;

@@ -44,7 +44,7 @@ class Worker {
   std::thread thread_;
 };
 
-// Never destroyed once it is used: that would wait for a name server that does not answer.
+// Never destroyed once it is used: connections and name lookups may outlive main().
 struct Io {
   Io() { boost::asio::ip::tcp::socket opens_epoll(connections.context()); }
   const Birthplace birthplace{};

@@ -19,6 +19,8 @@
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/tls.h"
+#include "runtime/thread.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -47,11 +49,14 @@ http_client_config config_of(const Target& target, const std::shared_ptr<ClientS
 }
 
 // Without brackets: cpprestsdk passes the host to the resolver as it stands, and takes the port from the last colon.
-std::string url_of(const Target& target, const Address& address) {
-  return (target.tls ? "https://" : "http://") + address.to_string() + ':' + std::to_string(target.port);
+std::string url_of(const Target& target, const std::string& address) {
+  return (target.tls ? "https://" : "http://") + address + ':' + std::to_string(target.port);
 }
 
-bool is_connect_failure(std::string_view what) { return what.starts_with("Failed to connect"); }
+// The second text means an address family that this machine has not configured.
+bool is_connect_failure(std::string_view what) {
+  return what.starts_with("Failed to connect") || what.starts_with("Error resolving address");
+}
 
 // cpprestsdk is given one address at a time, because it does not show the sockets that it opens for further addresses.
 class CpprestConnection : public HttpConnection, public std::enable_shared_from_this<CpprestConnection> {
@@ -60,11 +65,12 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
 
   void carry(std::shared_ptr<HttpExchange> exchange) override {
     if (client_) return start(std::move(exchange));
-    resolve_host(target_->host, [self = shared_from_this(), exchange](Result<std::vector<Address>> addresses) {
-      if (!addresses) return exchange->on_end(0, addresses.error().message);
-      self->untried_.assign(addresses->rbegin(), addresses->rend());
-      self->try_next_address(exchange);
-    });
+    {
+      std::scoped_lock lock(mutex_);
+      if (closed_) return;
+      resolving_ = std::move(exchange);
+    }
+    target_->host->resolve(weak_from_this(), weak_call(this, &CpprestConnection::resolved));
   }
 
   void finish() override {
@@ -75,17 +81,29 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
   }
 
   void close() override {
+    std::shared_ptr<HttpExchange> dropped;
     {
       std::scoped_lock lock(mutex_);
       closed_ = true;
+      dropped.swap(resolving_);
     }
     give_up_.cancel();
     finish();  // cpprestsdk may be waiting for the rest of the body
   }
 
  private:
+  void resolved(const Host::Addresses& found) {
+    std::unique_lock lock(mutex_);
+    const auto exchange = std::exchange(resolving_, nullptr);
+    lock.unlock();
+    if (!exchange) return;
+    if (!found) return exchange->on_end(0, found.error().message);
+    untried_.assign(found->rbegin(), found->rend());
+    try_next_address(exchange);
+  }
+
   void try_next_address(const std::shared_ptr<HttpExchange>& exchange) {
-    const Address address = untried_.back();
+    const std::string address = untried_.back();
     untried_.pop_back();
     try {
       client_.emplace(url_of(*target_, address), config_of(*target_, socket_));
@@ -135,6 +153,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
 
   void send(web::http::http_request request, std::shared_ptr<HttpExchange> exchange) {
     try {
+      const SignalsBlocked blocked;  // the first request starts the thread of cpprestsdk's resolver
       client_->request(std::move(request), give_up_.get_token())
           .then([exchange](web::http::http_response response) {
             exchange->on_headers(response.status_code());
@@ -162,11 +181,12 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
   const std::shared_ptr<ClientSocket> socket_ = std::make_shared<ClientSocket>();
   pplx::cancellation_token_source give_up_;
   // Used by one request at a time.
-  std::vector<Address> untried_;  // the next one last
+  std::vector<std::string> untried_;  // the next one last
   std::optional<http_client> client_;
 
   std::mutex mutex_;
   std::shared_ptr<BodyReader> body_;
+  std::shared_ptr<HttpExchange> resolving_;
   bool closed_ = false;
 };
 

@@ -1,0 +1,81 @@
+// A client with one endpoint. Connections that go silent while new ones work model a load balancer that has lost a
+// member.
+#include <gtest/gtest.h>
+
+#include <future>
+
+#include "conclave/watch.h"
+#include "support/test_log.h"
+#include "support/test_proxy.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
+
+namespace conclave::single_endpoint_test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::eventually;
+
+class SingleEndpoint : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_TRUE(client_.put("k", "v")); }
+
+  testing::TestServer server_;
+  testing::TestProxy proxy_{server_.port()};
+  const testing::LogCounter failures_{" failed: "};
+  const Client client_ =
+      Client::open({.endpoints = {proxy_.endpoint()}, .call_timeout = 20s, .log = failures_.sink()}).or_throw();
+};
+
+TEST_F(SingleEndpoint, AnIdleClientNoticesAnOutageAndItsEnd) {
+  proxy_.black_hole(true);
+  proxy_.kill_connections_silently();
+  EXPECT_TRUE(
+      eventually([&] { return client_.state() == ConnectionState::kConnecting && failures_.count() == 1; }, 7s));
+  proxy_.black_hole(false);
+  EXPECT_TRUE(eventually([&] { return client_.state() == ConnectionState::kConnected; }));
+}
+
+TEST_F(SingleEndpoint, AReadMovesToANewConnection) {
+  proxy_.kill_connections_silently();
+  EXPECT_TRUE(client_.get("k", {.call = {.timeout = 5s}}));
+}
+
+TEST_F(SingleEndpoint, ASlowReadKeepsItsFirstAttempt) {
+  server_.pause();
+  proxy_.black_hole(true);
+  const int before = proxy_.connections();
+  auto get = std::async(std::launch::async, [&] { return client_.get("k"); });
+  EXPECT_TRUE(eventually([&] { return proxy_.connections() > before; }));
+  server_.resume();
+  EXPECT_TRUE(get.get());
+}
+
+TEST_F(SingleEndpoint, AWriteThatWasSentIsNotRepeated) {
+  proxy_.kill_connections_silently();
+  const auto put = client_.put("k", "again", {.call = {.timeout = 1500ms}});
+  ASSERT_FALSE(put);
+  EXPECT_EQ(put.error().outcome, Outcome::kMayHaveHappened);
+}
+
+TEST_F(SingleEndpoint, AWatchMovesOnlyWhenItsHeartbeatsStop) {
+  Watch watch = Watch::open(client_, {.key = "k"}).or_throw();
+  ASSERT_TRUE(watch.wait_ready());
+  const int streams = proxy_.watch_requests();
+  EXPECT_FALSE(eventually([&] { return proxy_.watch_requests() > streams; }, 3500ms));
+  proxy_.kill_connections_silently();
+  ASSERT_TRUE(server_.client().put("k", "new"));
+  EXPECT_EQ(watch.next({.timeout = 8s}).or_throw().events.size(), 1u);
+}
+
+TEST_F(SingleEndpoint, ACallThatWaitsForALoginReportsTheCause) {
+  server_.kill();
+  const Client client =
+      Client::open({.endpoints = {server_.endpoint()}, .user = "app", .password = "secret"}).or_throw();
+  const auto get = client.get("k", {.call = {.timeout = 1500ms}});
+  ASSERT_FALSE(get);
+  EXPECT_EQ(get.error().message.find("timed out"), std::string::npos) << get.error().message;
+}
+
+}  // namespace
+}  // namespace conclave::single_endpoint_test
