@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "apply/alarms.h"
+#include "auth/sessions.h"
 #include "base/check.h"
 #include "base/thread.h"
 #include "mvcc/content_hash.h"
@@ -51,7 +52,8 @@ struct Applier::State {
   StateHashes hashes_staged;  // of the batch that is being applied
   auth::Authority auth;
   uint64_t auth_hash;  // of the last commit
-  std::function<void(const Login&)> on_login = [](const Login&) {};
+  std::function<void(const store::TokenRow&)> on_token = [](const store::TokenRow&) {};
+  int64_t token_ttl_ms = 0;
 
   // Physical compactions that are applied and wait for their rows to be gone; as many as clients wait for.
   struct Waiting {
@@ -103,6 +105,7 @@ Status Applier::set_members(Members all, store::Meta meta) {
   State& state = *state_;
   meta.membership = all.serialize();
   TRY_ASSIGN(auto txn, state.parts.store.begin());
+  TRY(txn->trim_tokens(0, 0));  // a member that forces a new cluster may have missed revocations
   TRY(txn->set_meta(meta));
   TRY(txn->commit());
   state.record_hash(meta);
@@ -194,6 +197,11 @@ Status Applier::State::commit(Batch& batch) {
   batch.meta.content_hash =
       parts.mvcc.content_hash() + (auth_changed ? mvcc::auth_hash_of(batch.meta.auth.view()) : auth_hash);
   batch.meta.alarms = batch.alarms.serialize();
+  if (!batch.tokens.empty()) {
+    TRY(batch.txn.append_tokens(batch.tokens));
+    const int64_t expired_ms = std::max<int64_t>(batch.tokens.back().used_ms, 0) - token_ttl_ms;
+    TRY(batch.txn.trim_tokens(expired_ms, auth::Sessions::kCapacity));
+  }
   TRY(batch.txn.set_meta(batch.meta));
   return batch.txn.commit();
 }
@@ -211,7 +219,7 @@ void Applier::State::publish(Batch& batch) {
     auth_hash = mvcc::auth_hash_of(batch.meta.auth.view());
     auth.publish(batch.auth);
   }
-  for (const Login& login : batch.logins) on_login(login);
+  for (const store::TokenRow& token : batch.tokens) on_token(token);
   waiting.splice(waiting.end(), waiting_staged);
   parts.mvcc.publish({.revision = batch.meta.revision,
                       .compacted = batch.meta.compacted,
@@ -246,7 +254,10 @@ void Applier::replace_store(store::Store& store, lease::Table& leases, const std
 
 store::Store& Applier::store() const { return state_->parts.store; }
 
-void Applier::on_login(std::function<void(const Login&)> notify) { state_->on_login = std::move(notify); }
+void Applier::on_token(std::chrono::milliseconds ttl, std::function<void(const store::TokenRow&)> notify) {
+  state_->token_ttl_ms = ttl.count();
+  state_->on_token = std::move(notify);
+}
 
 auth::Authority& Applier::auth() const { return state_->auth; }
 

@@ -3,6 +3,7 @@
 // container. Apply thread only.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <span>
@@ -98,8 +99,9 @@ class Applier {
   // the apply thread for the slices that are due. Any thread.
   void hold_compaction(bool held);
 
-  // Set before the first entry is applied. Called for each login before its batch is published.
-  void on_login(std::function<void(const Login&)> notify);
+  // Set before the first entry is applied. Called for each new or renewed token before its batch is published.
+  // The store keeps a token for `ttl` after its last use.
+  void on_token(std::chrono::milliseconds ttl, std::function<void(const store::TokenRow&)> notify);
   auth::Authority& auth() const;  // any thread
 
   // Any thread (copies).

@@ -145,7 +145,14 @@ Reply change_auth(Batch& batch, const conclavepb::AuthChange& change) {
 
 Reply log_in(Batch& batch, const Entry& entry) {
   if (!batch.auth->enabled()) return refuse(auth::kNotEnabled.code, auth::kNotEnabled.message);
-  batch.logins.push_back({entry.login().token_digest(), {entry.user(), entry.auth_revision()}, entry.wall_ms()});
+  if (!entry.internal()) {
+    batch.tokens.push_back({entry.login().token_digest(), entry.user(), entry.auth_revision(), entry.wall_ms()});
+  }
+  for (const auto& token : entry.login().renewals()) {
+    if (token.idle_ms() < 0 || token.idle_ms() > entry.wall_ms()) continue;
+    batch.tokens.push_back(
+        {token.token_digest(), token.user(), token.auth_revision(), entry.wall_ms() - token.idle_ms()});
+  }
   return Reply{};
 }
 

@@ -8,7 +8,6 @@
 #include "apply/alarms.h"
 #include "apply/members.h"
 #include "apply/reply.h"
-#include "auth/identity.h"
 #include "auth/state.h"
 #include "base/entry.h"
 #include "base/result.h"
@@ -27,13 +26,6 @@ struct LeaseChange {
   bool expired = false;   // of kRevoked: by the leader, not by a client
 };
 
-// A simple token that was issued.
-struct Login {
-  Bytes token_digest;
-  auth::Identity identity;
-  int64_t wall_ms = 0;
-};
-
 // What a batch has staged so far, and where it stages. All of it is committed or given up together.
 struct Batch {
   store::WriteTxn& txn;
@@ -47,7 +39,7 @@ struct Batch {
   std::vector<int64_t> revocations_refused;
   bool attributes = false;  // a member has told of itself
   auth::StatePtr auth = {};
-  std::vector<Login> logins = {};
+  std::vector<store::TokenRow> tokens = {};
 };
 
 struct Executed {

@@ -39,6 +39,7 @@ class Store final : public store::Store {
     return std::make_unique<Txn>(*this);
   }
   const store::Meta& meta() const override { return content_->meta; }
+  Result<std::vector<store::TokenRow>> load_tokens() override { return std::vector<store::TokenRow>{}; }
   Result<std::vector<store::LeaseRow>> load_leases() override {
     std::vector<store::LeaseRow> all;
     for (const auto& [id, row] : content_->leases) all.push_back(row);
@@ -123,6 +124,8 @@ class Store final : public store::Store {
       change(content_.leases, lease.id, lease);
       return {};
     }
+    Status append_tokens(const std::vector<store::TokenRow>&) override { return {}; }
+    Status trim_tokens(int64_t, int64_t) override { return {}; }
     Status delete_lease(int64_t id) override {
       TRY(store_.may_write());
       change(content_.leases, id, std::nullopt);

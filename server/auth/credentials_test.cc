@@ -2,6 +2,7 @@
 #include <openssl/evp.h>
 
 #include "auth/password.h"
+#include "auth/password_cache.h"
 #include "auth/sessions.h"
 
 namespace auth {
@@ -43,6 +44,39 @@ TEST(Password, AcceptsOnlyBcryptHashesFromClients) {
   EXPECT_FALSE(decode_password_hash(hash));
   EXPECT_FALSE(decode_password_hash(base64_of("$1$" + hash.substr(3))));
   EXPECT_FALSE(decode_password_hash(base64_of("$2a$99" + hash.substr(6))));
+}
+
+TEST(PasswordCache, VerifiesEachCombinationOnce) {
+  CountingRandom random;
+  PasswordCache cache(random);
+  int hashes = 0;
+  const auto right = [&] { return ++hashes > 0; };
+  const auto wrong = [&] { return ++hashes < 0; };
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_TRUE(cache.check("app", "hash", "secret", right));
+    EXPECT_FALSE(cache.check("app", "hash", "guess", wrong));
+    EXPECT_FALSE(cache.check("app", "changed", "secret", wrong));
+    EXPECT_FALSE(cache.check("other", "hash", "secret", wrong));
+    EXPECT_FALSE(cache.check("app", "", "hashsecret", wrong));
+    EXPECT_EQ(hashes, 5);
+  }
+  for (size_t i = 0; i < PasswordCache::kCapacity; ++i) cache.check("app", "hash", std::to_string(i), wrong);
+  EXPECT_FALSE(cache.check("app", "hash", "secret", wrong));  // evicted
+}
+
+TEST(Sessions, AUseIsDueUntilItsRenewalIsApplied) {
+  Sessions sessions(10s);
+  const Bytes digest = Sessions::digest_of("token");
+  sessions.add(digest, {"app", 5}, 100s, 0s);
+  ASSERT_TRUE(sessions.find("token")->use(101s));
+  EXPECT_TRUE(sessions.uses(102s, 2s).empty());
+  ASSERT_TRUE(sessions.find("token")->use(103s));
+  EXPECT_EQ(sessions.uses(104s, 2s).at(0).age, 1s);
+  sessions.add(digest, {"app", 5}, 105s, 2s);
+  sessions.add(digest, {"app", 5}, 105s, 5s);  // an older use, from another member
+  EXPECT_TRUE(sessions.uses(105s, 2s).empty());
+  EXPECT_EQ(sessions.uses(112s, 0s).size(), 1U);
+  EXPECT_TRUE(sessions.uses(113s, 0s).empty());
 }
 
 TEST(Sessions, ExpireWhenUnusedAndCountTheAgeOfTheLogin) {

@@ -11,10 +11,14 @@ bool Session::use(Time now) {
   const Time expires = expiry();
   if (now >= expires) return false;
   // Rounded, so that a busy token's cache line is not written on every request.
-  if (now + idle_ttl_ > expires + std::chrono::milliseconds(10)) {
-    expiry_.store(now + idle_ttl_, std::memory_order_relaxed);
-  }
+  if (now + idle_ttl_ > expires + std::chrono::milliseconds(10)) extend(now + idle_ttl_);
   return true;
+}
+
+void Session::extend(Time until) {
+  Time current = expiry();
+  while (current < until && !expiry_.compare_exchange_weak(current, until, std::memory_order_relaxed)) {
+  }
 }
 
 // etcd's shape: letters, a dot and digits. The letters carry 141 random bits.
@@ -36,14 +40,28 @@ void Sessions::add(const Bytes& digest, Identity identity, Session::Time now, Se
   MutexLock lock(mutex_);
   if (sessions_.size() >= sweep_at_) sweep(now);
   const Session::Time expiry = now + ttl_ - std::max(age, Session::Time::zero());
-  sessions_[digest] = std::make_shared<Session>(std::move(identity), expiry, ttl_);
+  Known& known = sessions_[digest];
+  if (!known.session) known.session = std::make_shared<Session>(std::move(identity), expiry, ttl_);
+  known.session->extend(expiry);
+  known.replicated_expiry = std::max(known.replicated_expiry, expiry);
+}
+
+std::vector<Sessions::Use> Sessions::uses(Session::Time now, Session::Time lead) const {
+  std::vector<Use> found;
+  MutexLock lock(mutex_);
+  for (const auto& [digest, known] : sessions_) {
+    const Session::Time expiry = known.session->expiry();
+    if (expiry <= now || expiry - known.replicated_expiry < lead) continue;
+    found.push_back({digest, known.session->identity(), std::max(now + ttl_ - expiry, Session::Time::zero())});
+  }
+  return found;
 }
 
 std::shared_ptr<Session> Sessions::find(std::string_view token) const {
   const Bytes digest = digest_of(token);
   MutexLock lock(mutex_);
   const auto found = sessions_.find(digest);
-  return found == sessions_.end() ? nullptr : found->second;
+  return found == sessions_.end() ? nullptr : found->second.session;
 }
 
 void Sessions::sweep(Session::Time now) {
@@ -51,12 +69,12 @@ void Sessions::sweep(Session::Time now) {
   if (sessions_.size() >= capacity_) {
     std::vector<Session::Time> expiries;
     expiries.reserve(sessions_.size());
-    for (const auto& [digest, session] : sessions_) expiries.push_back(session->expiry());
+    for (const auto& [digest, known] : sessions_) expiries.push_back(known.session->expiry());
     const auto tenth = expiries.begin() + std::ssize(expiries) / 10;
     std::nth_element(expiries.begin(), tenth, expiries.end());
     cutoff = std::max(now, *tenth);
   }
-  std::erase_if(sessions_, [cutoff](const auto& entry) { return entry.second->expiry() <= cutoff; });
+  std::erase_if(sessions_, [cutoff](const auto& entry) { return entry.second.session->expiry() <= cutoff; });
   sweep_at_ = std::min(capacity_, 2 * sessions_.size() + 64);
 }
 

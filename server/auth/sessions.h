@@ -1,4 +1,4 @@
-// The simple tokens that a member knows. Only their digests are replicated, and only in memory, so neither the data
+// The simple tokens that a member knows. Only their digests are replicated and stored, so neither the data
 // directory nor a backup contains a usable token. Thread-safe; times are monotonic.
 #pragma once
 
@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "auth/identity.h"
 #include "base/bytes.h"
@@ -24,7 +25,8 @@ class Session {
   Session(Identity identity, Time expiry, Time idle_ttl)
       : identity_(std::move(identity)), idle_ttl_(idle_ttl), expiry_(expiry) {}
 
-  bool use(Time now);  // false if it has expired
+  bool use(Time now);       // false if it has expired
+  void extend(Time until);  // never shortens it
   const Identity& identity() const { return identity_; }
   Time expiry() const { return expiry_.load(std::memory_order_relaxed); }
 
@@ -43,17 +45,30 @@ class Sessions {
 
   explicit Sessions(Session::Time ttl, size_t capacity = kCapacity) : ttl_(ttl), capacity_(capacity) {}
 
-  // `age` is the time since the login. When the table is full, the least recently used tokens are dropped.
+  // Records a login or renewal from the Raft log. `age` is the time since that use of the token. When the table is
+  // full, the least recently used tokens are dropped.
   void add(const Bytes& digest, Identity identity, Session::Time now, Session::Time age) EXCLUDES(mutex_);
   std::shared_ptr<Session> find(std::string_view token) const EXCLUDES(mutex_);  // null if unknown; may be expired
 
+  struct Use {
+    Bytes digest;
+    Identity identity;
+    Session::Time age;
+  };
+  // The unexpired tokens whose last use is at least `lead` later than the last one passed to add().
+  std::vector<Use> uses(Session::Time now, Session::Time lead) const EXCLUDES(mutex_);
+
  private:
+  struct Known {
+    std::shared_ptr<Session> session;
+    Session::Time replicated_expiry{};
+  };
   void sweep(Session::Time now) REQUIRES(mutex_);
 
   const Session::Time ttl_;
   const size_t capacity_;
   mutable Mutex mutex_;
-  std::unordered_map<Bytes, std::shared_ptr<Session>> sessions_ GUARDED_BY(mutex_);
+  std::unordered_map<Bytes, Known> sessions_ GUARDED_BY(mutex_);
   size_t sweep_at_ GUARDED_BY(mutex_) = 0;
 };
 

@@ -101,7 +101,7 @@ Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metr
 
 void AccessControl::add_auth_service(http::Router& router, rpc::Context& context) {
   CHECK(authenticator_ && workers_);
-  rpc::add_auth(router, {context, *authenticator_, *workers_, world_.random, options_.bcrypt_cost});
+  rpc::add_auth(router, {context, *authenticator_, *workers_, passwords_, world_.random, options_.bcrypt_cost});
 }
 
 void AccessControl::stop() {

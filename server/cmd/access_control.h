@@ -29,5 +29,6 @@ class AccessControl {
   std::optional<rpc::AuditLog> audit_;
   std::optional<rpc::Authenticator> authenticator_;
   std::optional<rpc::Gate> gate_;
+  auth::PasswordCache passwords_{world_.random};
   std::optional<rpc::PasswordWorkers> workers_;
 };

@@ -22,6 +22,7 @@ Time MemberOf::housekeeping(Time now) {
   const bool in_term = active_.published().applied_term == raft.term;
   if (raft.leader == raft::kNobody || !in_term) return now + (announced_.load() ? kHousekeepingEvery : kSoon);
   announce();
+  renew_tokens(now);
   quota_->update_alarm(now);
   alarms_->clear_for_removed_members();
   if (raft.role == raft::Role::kLeader && !hash_check_->is_diverged()) compact_automatically(now);

@@ -84,6 +84,7 @@ Status MemberOf::open() {
   TRY(check_membership(membership));
   TRY(bind_log(world_.disk, options_));
   TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(), [this] { return go_on_alone(); }));
+  TRY(load_tokens());
   build_stages();
   next_request_ = world_.random.next() | 1;
   lease_prefix_ = world_.random.next() >> 49;

@@ -89,6 +89,8 @@ void MemberOf::make_snapshot(uint64_t to, uint64_t index_min) {
     }
     log_info("offering a snapshot to a lagging member",
              {{"to", to}, {"index", made->at.index}, {"bytes", made->bytes}});
+    // A snapshot has no tokens, so its recipient gets them from the log that follows it.
+    if (std::exchange(tokens_follow_index_, made->at.index) != made->at.index) replicate_tokens(Time::zero());
     loop_->snapshot_made(to, raft::SnapshotPoint{made->at.index, made->at.term});
   });
 }

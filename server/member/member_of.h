@@ -92,6 +92,9 @@ class MemberOf final : public Member, private Network::Receiver {
   void propose_entry(conclavepb::Entry command, Done done, Wanted wanted);
 
   // member_auth.cc
+  Status load_tokens();
+  void replicate_tokens(Time lead);
+  void renew_tokens(Time now);
   void connect_auth();
   Status check_peers_support_auth() const;
   void propose_first_auth_change(conclavepb::Entry command, Done done, Wanted wanted);
@@ -129,6 +132,7 @@ class MemberOf final : public Member, private Network::Receiver {
   std::unique_ptr<apply::Applier> applier_;
   std::unique_ptr<Network> network_;
   auth::Sessions sessions_{options_.auth_token_ttl};
+  uint64_t tokens_follow_index_ = 0;  // of the last snapshot offered; snapshot stage only
   std::optional<auth::Authority::Subscription> auth_subscription_;
   std::optional<WalStage> wal_;
   std::optional<ApplyStage> apply_;
@@ -148,6 +152,7 @@ class MemberOf final : public Member, private Network::Receiver {
   uint64_t lease_prefix_ = 0;  // drawn at each start, 15 bits: other members count from somewhere else
   std::atomic<uint64_t> next_lease_{1};
   // Housekeeping, on the watch stage.
+  Time renew_tokens_at_{};
   std::atomic<bool> announced_{false};
   std::atomic<bool> announcing_{false};
   bool stopped_ = false;

@@ -42,6 +42,7 @@ class FakeStore final : public store::Store {
     state->rows.erase(id);
     state_ = std::move(state);
   }
+  Result<std::vector<store::TokenRow>> load_tokens() override { return std::vector<store::TokenRow>{}; }
   Result<std::vector<store::LeaseRow>> load_leases() override { return std::vector<store::LeaseRow>{}; }
   Result<std::unique_ptr<store::ReadTxn>> read() override {
     return std::unique_ptr<store::ReadTxn>(std::make_unique<Read>(*this));
@@ -122,6 +123,8 @@ class FakeStore final : public store::Store {
       return std::optional<store::Row>(at->second);
     }
     Status put_lease(const store::LeaseRow&) override { return {}; }
+    Status append_tokens(const std::vector<store::TokenRow>&) override { return {}; }
+    Status trim_tokens(int64_t, int64_t) override { return {}; }
     Status delete_lease(int64_t) override { return {}; }
     Status set_meta(const store::Meta& meta) override {
       state_.meta = meta;

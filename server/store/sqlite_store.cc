@@ -46,6 +46,7 @@ Status SqliteStore::load_meta() {
   writer_->end_view();
   TRY(writer_->load_blobs(&meta_));
   TRY_ASSIGN(tables_.auth, writer_->has_table("auth"));
+  TRY_ASSIGN(tables_.token, writer_->has_table("token"));
   TRY_ASSIGN(tables_.row_hash, writer_->has_table("row_hash"));
   if (tables_.row_hash) TRY(statements_.prepare_for_row_hashes(*writer_));
   const auto counted = statements_.free_pages.step();
@@ -96,6 +97,18 @@ void SqliteStore::note_index() {
 }
 
 Result<std::vector<LeaseRow>> SqliteStore::load_leases() { return writer_->leases(); }
+
+Result<std::vector<TokenRow>> SqliteStore::load_tokens() {
+  std::vector<TokenRow> tokens;
+  if (!tables_.token) return tokens;
+  TRY_ASSIGN(auto select, writer_->prepare("SELECT digest, user, auth_revision, used_ms FROM token ORDER BY id"));
+  while (true) {
+    TRY_ASSIGN(const bool found, select.step());
+    if (!found) return tokens;
+    tokens.push_back({Bytes(select.bytes(0)), std::string(select.bytes(1)), static_cast<uint64_t>(select.integer(2)),
+                      select.integer(3)});
+  }
+}
 
 Status SqliteStore::vacuum(int pages) {
   CHECK(!write_txn_alive_ && pages > 0, pages);

@@ -42,6 +42,7 @@ class SqliteStore final : public Store {
   Result<std::unique_ptr<WriteTxn>> begin() override;
   const Meta& meta() const override { return meta_; }
   Result<std::vector<LeaseRow>> load_leases() override;
+  Result<std::vector<TokenRow>> load_tokens() override;
   Result<std::unique_ptr<ReadTxn>> read() override EXCLUDES(pool_mutex_);
   Result<std::optional<Mark>> begin_checkpoint() override;
   Result<Mark> run_checkpoint() override;

@@ -56,6 +56,14 @@ struct LeaseRow {
   friend bool operator==(const LeaseRow&, const LeaseRow&) = default;
 };
 
+// A login or a later use of a simple token. These rows are in neither the content hash nor snapshots.
+struct TokenRow {
+  Bytes digest;
+  std::string user;
+  uint64_t auth_revision = 0;
+  int64_t used_ms = 0;  // wall clock
+};
+
 // Immutable bytes that are cheap to copy and, between copies, to compare.
 class SharedBytes {
  public:
@@ -146,6 +154,9 @@ class WriteTxn {
   virtual Result<std::optional<Row>> row(RowId id) = 0;
   virtual Status put_lease(const LeaseRow& lease) = 0;
   virtual Status delete_lease(int64_t id) = 0;
+  virtual Status append_tokens(const std::vector<TokenRow>& tokens) = 0;
+  // Deletes rows from the front until at most `rows_max` remain and the first was used after `expired_ms`.
+  virtual Status trim_tokens(int64_t expired_ms, int64_t rows_max) = 0;
   virtual Status set_meta(const Meta& meta) = 0;
   virtual Status commit() = 0;
 };
@@ -161,6 +172,7 @@ class Store {
   virtual Result<std::unique_ptr<WriteTxn>> begin() = 0;
   virtual const Meta& meta() const = 0;  // of the last commit; apply thread
   virtual Result<std::vector<LeaseRow>> load_leases() = 0;
+  virtual Result<std::vector<TokenRow>> load_tokens() = 0;
 
   virtual Result<std::unique_ptr<ReadTxn>> read() = 0;  // any thread
 

@@ -43,6 +43,22 @@ TEST_F(StoreTest, ANewStoreIsEmptyAtRevisionOne) {
   EXPECT_FALSE(txn->row(1)->has_value());
 }
 
+TEST_F(StoreTest, TokensAreTrimmedByAgeAndNumber) {
+  const auto after = [&](const std::vector<TokenRow>& added, int64_t expired_ms, int64_t rows_max) {
+    const auto store = open();
+    const auto txn = *store->begin();
+    EXPECT_TRUE(txn->append_tokens(added) && txn->trim_tokens(expired_ms, rows_max) && txn->commit());
+    const auto tokens = store->load_tokens();
+    std::string digests;
+    for (const TokenRow& token : *tokens) digests += token.digest;
+    return digests;
+  };
+  EXPECT_EQ(after({{"a", "app", 5, 10}, {"b", "app", 5, 30}, {"c", "app", 5, 20}}, 9, 3), "abc");
+  EXPECT_EQ(after({}, 20, 3), "bc");
+  EXPECT_EQ(after({{"d", "app", 5, 40}}, 0, 2), "cd");
+  EXPECT_EQ(after({}, 0, 0), "");
+}
+
 TEST_F(StoreTest, TheFileSaysWhatItIs) {
   open();
   const Bytes file = *disk_.content(kDatabase);

@@ -88,6 +88,33 @@ Status SqliteStore::SqliteWriteTxn::delete_lease(int64_t id) {
   return run(store_.statements_.delete_lease.bind(1, id));
 }
 
+Status SqliteStore::SqliteWriteTxn::append_tokens(const std::vector<TokenRow>& tokens) {
+  TRY(state_);
+  if (!tables_.token) {
+    state_ = create_table(
+        "CREATE TABLE token(id INTEGER PRIMARY KEY, digest BLOB NOT NULL, user BLOB NOT NULL, "
+        "auth_revision INTEGER NOT NULL, used_ms INTEGER NOT NULL) STRICT",
+        &tables_.token);
+    TRY(state_);
+  }
+  TRY_ASSIGN(auto insert, store_.writer_->prepare("INSERT INTO token VALUES(NULL, ?1, ?2, ?3, ?4)"));
+  for (const TokenRow& token : tokens) {
+    TRY(run(insert.bind(1, token.digest)
+                .bind(2, token.user)
+                .bind(3, static_cast<int64_t>(token.auth_revision))
+                .bind(4, token.used_ms)));
+  }
+  return {};
+}
+
+Status SqliteStore::SqliteWriteTxn::trim_tokens(int64_t expired_ms, int64_t rows_max) {
+  if (!tables_.token) return state_;
+  TRY_ASSIGN(auto trim,
+             store_.writer_->prepare("DELETE FROM token WHERE id < ifnull((SELECT id FROM token WHERE used_ms > ?1 AND "
+                                     "id > (SELECT max(id) FROM token) - ?2 ORDER BY id LIMIT 1), ?3)"));
+  return run(trim.bind(1, expired_ms).bind(2, rows_max).bind(3, INT64_MAX));
+}
+
 Status SqliteStore::SqliteWriteTxn::set_meta(const Meta& meta) {
   TRY(run(store_.statements_.set_meta.bind(1, static_cast<int64_t>(meta.applied_index))
               .bind(2, static_cast<int64_t>(meta.applied_term))

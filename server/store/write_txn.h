@@ -14,6 +14,8 @@ class SqliteStore::SqliteWriteTxn final : public WriteTxn {
   Result<std::optional<Row>> row(RowId id) override;
   Status put_lease(const LeaseRow& lease) override;
   Status delete_lease(int64_t id) override;
+  Status append_tokens(const std::vector<TokenRow>& tokens) override;
+  Status trim_tokens(int64_t expired_ms, int64_t rows_max) override;
   Status set_meta(const Meta& meta) override;
   Status commit() override;
 

@@ -41,6 +41,7 @@ class GoldenMember(Server):
         client = f"http://127.0.0.1:{self.port}"
         return [self.program, *self.identity_flags(), "--listen-peer-urls", peer_url(self.number),
                 "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--auth-token-ttl", str(2**31 - 1),  # keeps the recorded token valid
                 "--initial-cluster-state", "existing" if self.number else "new"]
 
     def call(self, method: str, **request: Any) -> Json:

@@ -47,6 +47,10 @@ def check(program, golden, kind, root):
             assert_equal(member.content(), expected["content"])
             if "auth" in expected:
                 assert_equal(member.auth(), expected["auth"])
+            if "token" in expected:
+                member.headers["Authorization"] = expected["token"]
+                assert_equal(member.post("/v3/auth/status", {}, timeout=20)[0], 401 if kind == "snapshot" else 200)
+                member.log_in()
             if kind != "snapshot":  # a restore creates a new cluster
                 assert_equal(member.membership(), expected["membership"])
         members[0].call("kv/put", key=b64("upgraded"), value=b64("yes"), lease=3)

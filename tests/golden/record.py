@@ -50,7 +50,8 @@ def write_history(member: GoldenMember) -> None:
 
 
 def save_expected(member: GoldenMember, path: Path) -> None:
-    expected = {"content": member.content(), "membership": member.membership(), "auth": member.auth()}
+    expected = {"content": member.content(), "membership": member.membership(), "auth": member.auth(),
+                "token": member.headers["Authorization"]}
     path.write_text(json.dumps(expected, indent=1) + "\n")
 
 

@@ -89,6 +89,38 @@ TEST(Auth, ATokenReachesEveryMember) {
   EXPECT_EQ(outcome_of(scenario, leader, login), auth::kInvalidToken.message);
 }
 
+void issue_token(Scenario& scenario, const std::string& token) {
+  const size_t leader = scenario.await_leader();
+  conclavepb::Entry login = as_user("app", {});
+  login.set_auth_revision(scenario.member(leader).auth().state()->revision());
+  login.mutable_login()->set_token_digest(auth::Sessions::digest_of(token));
+  ASSERT_EQ(outcome_of(scenario, leader, login), "");
+}
+
+TEST(Auth, TokensSurviveASnapshotAndAPowerFailureOfAllMembers) {
+  for_seeds(20, [](uint64_t seed) {
+    Scenario scenario({.seed = seed});
+    const size_t leader = scenario.await_leader();
+    const size_t lagging = scenario.follower(leader);
+    enable_auth(scenario, leader);
+    issue_token(scenario, "early");
+    scenario.cut_off(lagging);
+    issue_token(scenario, "missed");
+    scenario.leave_behind(lagging);
+    scenario.cluster.network.heal_all();
+    ASSERT_TRUE(scenario.await_equal());
+    ASSERT_GT(scenario.cluster.replacements(), 0U);
+    for (size_t node = 0; node < 3; ++node) scenario.power_off(node, MemoryDisk::Loss::kRandom);
+    for (size_t node = 0; node < 3; ++node) scenario.start(node);
+    issue_token(scenario, "late");
+    ASSERT_TRUE(scenario.await_equal());
+    for (size_t node = 0; node < 3; ++node) {
+      for (const char* token : {"early", "missed"})
+        EXPECT_NE(scenario.member(node).sessions().find(token), nullptr) << token;
+    }
+  });
+}
+
 TEST(Auth, ReachesALaggingMemberInASnapshotAndSurvivesItsRestart) {
   for_seeds(20, [](uint64_t seed) {
     Scenario scenario({.seed = seed});

@@ -149,7 +149,9 @@ int64_t Scenario::fill(int count, size_t bytes, const std::string& prefix) {
     for (int i = done; i < std::min(count, done + kAtATime); ++i) {
       std::string value = std::to_string(++filled_) + ":";
       while (value.size() < bytes) value.push_back(static_cast<char>('a' + cluster.random.below(26)));
-      answers.push_back(ask(leader, command::put(prefix + std::to_string(i), value)));
+      conclavepb::Entry put = command::put(prefix + std::to_string(i), value);
+      if (cluster.is_up(leader) && member(leader).auth().state()->enabled()) put.set_user(auth::kRoot);
+      answers.push_back(ask(leader, std::move(put)));
     }
     const auto answered = [&] {
       return std::all_of(answers.begin(), answers.end(), [](const auto& answer) { return answer->has_value(); });

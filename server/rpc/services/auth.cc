@@ -20,7 +20,7 @@ Response response_with_header(const Context& context) {
 // Runs `job` on a password worker, unless the client has left by then.
 void submit_password_job(const AuthService& service, const SharedReply& reply, std::function<void()> job) {
   const bool queued = service.workers.submit([reply, job = std::move(job)] {
-    if (reply->wanted()) return job();
+    if (reply->surely_wanted()) return job();
     reply->fail(Code::kCancelled, member::kErrorCancelled);
   });
   if (!queued) reply->fail(Code::kResourceExhausted, member::kErrorTooManyRequests);
@@ -46,14 +46,13 @@ void verify_login(const AuthService& service, const std::string& name, const std
     response.set_token(std::move(*token));
     reply->send_now(response);
   };
-  submit_password_job(service, reply,
-                      [service, reply, identity, send_token, password,
-                       hash = has_password ? user->password_hash() : stand_in_hash(service, *state)] {
-                        if (!auth::verify_password(password, hash) || identity.user.empty()) {
-                          return reply->send(auth::kLoginFailed());
-                        }
-                        service.authenticator.issue(identity, send_token, wanted_by(*reply));
-                      });
+  const std::string stored = has_password ? user->password_hash() : "";
+  const std::string hash = has_password ? stored : stand_in_hash(service, *state);
+  submit_password_job(service, reply, [service, reply, identity, send_token, name, password, stored, hash] {
+    const auto verify = [&] { return auth::verify_password(password, hash) && !stored.empty(); };
+    if (!service.passwords.check(name, stored, password, verify)) return reply->send(auth::kLoginFailed());
+    service.authenticator.issue(identity, send_token, wanted_by(*reply));
+  });
 }
 
 // Anyone may call this, so a waiting login keeps only as much text as could be valid, plus one byte.

@@ -1,6 +1,7 @@
 // The Auth service: logins, users and roles.
 #pragma once
 
+#include "auth/password_cache.h"
 #include "base/world.h"
 #include "rpc/access/authenticator.h"
 #include "rpc/access/password_workers.h"
@@ -13,6 +14,7 @@ struct AuthService {
   Context& context;
   Authenticator& authenticator;
   PasswordWorkers& workers;
+  auth::PasswordCache& passwords;
   Random& random;
   uint32_t bcrypt_cost = 10;
 };

@@ -137,7 +137,7 @@ class Services : public testing::Test {
     add_health(router, context);
     add_election(router, context);
     add_lock(router, context);
-    add_auth(router, {context, authenticator, workers, real_world().random});
+    add_auth(router, {context, authenticator, workers, passwords, real_world().random});
   }
 
   template <class Request>
@@ -170,6 +170,7 @@ class Services : public testing::Test {
   MemberHeader header{member};
   Context context{member, header, readers, counters, {}};
   Authenticator authenticator{member, real_world(), {}};
+  auth::PasswordCache passwords{real_world().random};
   PasswordWorkers workers{0};
   LearnerAdmission admission{member};
   http::Router router;
