@@ -158,7 +158,7 @@ class Core : public std::enable_shared_from_this<Core> {
 
   Firing firing_;
   Loop loop_;  // its thread may use all of the above
-  const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, loop_);
+  const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, loop_, login_.get());
 };
 
 class Handle {

@@ -85,7 +85,23 @@ void History::ask_soon() {
 void History::ask() {
   std::unique_lock lock(mutex_);
   asked_at_ = BootClock::now();
+  const bool has_key = key_.has_value();
+  const std::int64_t seen = seen_;
   lock.unlock();
+  if (has_key) return read_key();
+  // No key is known to be readable. The auth status needs no permission and can rule out a restore. It cannot prove
+  // one, because it is not linearizable on every server.
+  core_.start(core_.persistent_request("/v3/auth/status", "{}", Effect::kNone), [weak = core_.weak_from_this(),
+                                                                                 seen](const Result<Reply>& reply) {
+    const auto core = weak.lock();
+    if (!core) return;
+    const bool open = reply ? number(header_revision(reply->json)) < seen : reply.error().code != Code::kUnavailable;
+    if (open) return core->history().read_key();
+    core->history().answered(reply);
+  });
+}
+
+void History::read_key() {
   core_.start(core_.persistent_request(path::kRange, probe_body(false), Effect::kNone),
               [weak = core_.weak_from_this()](const Result<Reply>& reply) {  // heard() was told of it already
                 if (const auto core = weak.lock()) core->history().answered(reply);
@@ -95,7 +111,7 @@ void History::ask() {
 void History::answered(const Result<Reply>& reply) {
   std::scoped_lock lock(mutex_);
   asking_ = false;
-  if (!reply && reply.error().outcome != Outcome::kNeverWorks) ask_soon();
+  if (!reply && (reply.error().outcome != Outcome::kNeverWorks || Login::caused(reply.error()))) ask_soon();
 }
 
 void History::replaced(Revision revision, std::string why) {

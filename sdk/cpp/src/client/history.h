@@ -64,6 +64,7 @@ class History {
  private:
   void ask_soon();  // mutex_ held
   void ask();
+  void read_key();
   void answered(const Result<Reply>& reply);
   void replaced(Revision revision, std::string why);  // mutex_ held
 

@@ -15,12 +15,17 @@ namespace {
 // that it has no permission: so its token is tried first, by a small read, unless it is as new as this.
 constexpr std::chrono::seconds kSureFor{1};
 constexpr int kHttpBadRequest = 400;
+constexpr std::chrono::milliseconds kPasswordPoll{100};  // during a back-off
+
+HttpReply error_reply(Code code, const std::string& message) {
+  const Json body = Json::object().set("code", static_cast<int>(code)).set("message", message);
+  return {.status = kHttpBadRequest, .body = body.dump()};
+}
 
 // What a request is told that could not get a token: the server's own words, or that nobody could be asked.
 HttpReply refusal(const Error& error) {
   if (error.outcome != Outcome::kNeverWorks) return {.failure = "cannot log in: " + error.message};
-  const Json body = Json::object().set("code", static_cast<int>(error.code)).set("message", error.message);
-  return {.status = kHttpBadRequest, .body = body.dump()};
+  return error_reply(error.code, error.message);
 }
 
 }  // namespace
@@ -64,10 +69,31 @@ void Login::get(const std::string& path, bool lasting, Then then) {
     return;
   }
   waiting_.push_back({lasting, std::move(then)});
+  if (waiting_.size() > kWaitingMax) {
+    const Waiting oldest = std::move(waiting_.front());  // the most likely to have timed out already
+    waiting_.pop_front();
+    lock.unlock();
+    const std::string why = "too many requests are waiting for the login";
+    return tell({oldest}, {.refusal = error_reply(Code::kResourceExhausted, why)}, why);
+  }
   if (std::exchange(asking_, true)) return;
   lock.unlock();
-  secrets_->password(weak_call(this, &Login::ask));
+  read_password();
 }
+
+bool Login::needed() {
+  std::scoped_lock lock(mutex_);
+  return !known_;
+}
+
+Error Login::timeout_error() {
+  std::scoped_lock lock(mutex_);
+  if (last_error_ && last_error_->outcome == Outcome::kNeverWorks) return *last_error_;
+  return {.code = Code::kUnavailable,
+          .message = "cannot log in: " + (last_error_ ? last_error_->message : "timed out")};
+}
+
+void Login::read_password() { secrets_->password(weak_call(this, &Login::ask)); }
 
 void Login::stream_broke() {
   std::scoped_lock lock(mutex_);
@@ -77,12 +103,21 @@ void Login::stream_broke() {
 void Login::ask(const std::string& password) {
   const auto core = core_.lock();
   if (!core) return;
+  std::unique_lock lock(mutex_);
+  if (std::exchange(tried_password_, password) != password) {
+    backoff_.reset();
+  } else if (BootClock::now() < retry_at_) {
+    core->loop().at(std::min(retry_at_, after(kPasswordPoll)), weak_call(this, &Login::read_password));
+    return;
+  }
+  lock.unlock();
   const Json body = Json::object().set("name", user_).set("password", password);
   core->start({.path = path::kAuthenticate,
                .body = body.dump(),
                .deadline = after(core->call_timeout()),
                .budgeted = false,
-               .background = true},  // an end in good order needs a token, too
+               .background = true,  // an end in good order needs a token, too
+               .patient = true},
               weak_call(this, &Login::on_answer));
 }
 
@@ -97,27 +132,27 @@ void Login::on_answer(Result<Reply> reply) {
     failure = "cannot log in as " + user_ + ": " + to_string(reply.error());
   }
   std::unique_lock lock(mutex_);
-  if (!answer.refusal) {
+  const bool news = answer.refusal && (!last_error_ || last_error_->message != reply.error().message);
+  if (answer.refusal) {
+    last_error_ = reply.error();
+    retry_at_ = after(backoff_.next());
+  } else {
     known_ = true;
     token_ = answer.token;
-    obtained_at_ = BootClock::now();
+    retry_at_ = obtained_at_ = BootClock::now();
+    last_error_.reset();
+    backoff_.reset();
   }
-  const bool news = !failure.empty() && failure != last_failure_;
-  last_failure_ = failure;
+  asking_ = false;
+  const auto waiting = std::exchange(waiting_, {});
   lock.unlock();
   if (const auto core = core_.lock(); core && news) core->log(LogLevel::kError, failure);
-  tell(answer, failure);
+  tell(waiting, answer, failure);
 }
 
 // A stream is not refused for good: the password may be right in a moment, and then the watch goes on.
-void Login::tell(const Answer& answer, const std::string& failure) {
-  std::vector<Waiting> waiting;
-  {
-    std::scoped_lock lock(mutex_);
-    asking_ = false;
-    waiting.swap(waiting_);
-  }
-  for (Waiting& one : waiting)
+void Login::tell(const std::deque<Waiting>& waiting, const Answer& answer, const std::string& failure) {
+  for (const Waiting& one : waiting)
     one.then(answer.refusal && one.lasting ? Answer{.refusal = HttpReply{.failure = failure}} : answer);
 }
 
@@ -129,12 +164,12 @@ bool Login::renew(TimePoint since) {
 }
 
 void Login::end() {
-  {
-    std::scoped_lock lock(mutex_);
-    ended_ = true;
-  }
+  std::unique_lock lock(mutex_);
+  ended_ = true;
+  const auto waiting = std::exchange(waiting_, {});
+  lock.unlock();
   const std::string closed = Core::closed_error().message;
-  tell({.refusal = HttpReply{.failure = closed}}, closed);
+  tell(waiting, {.refusal = HttpReply{.failure = closed}}, closed);
 }
 
 }  // namespace conclave::inline v1::internal

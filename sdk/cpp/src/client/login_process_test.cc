@@ -9,12 +9,14 @@
 #include <string>
 #include <thread>
 
+#include "conclave/election.h"
 #include "conclave/leader_view.h"
 #include "conclave/lease.h"
 #include "conclave/mutex.h"
 #include "conclave/session.h"
 #include "conclave/testing.h"
 #include "conclave/watch.h"
+#include "config/adoption_reporter.h"
 #include "support/test_auth.h"
 #include "support/test_certificates.h"
 #include "support/test_log.h"
@@ -65,7 +67,7 @@ void expect_login_after_enabling_and_restart(const std::string& program) {
   EXPECT_EQ(next_value(watch), "1");
   auto session = Session::open(client, {.ttl = 20s}).or_throw();
 
-  server.kill();  // simple tokens do not survive a restart
+  server.kill();  // etcd's simple tokens need not survive a restart
   server.start();
   (void)client.put("k", "2", {.lease = session.lease()}).or_throw();
   EXPECT_EQ(next_value(watch), "2");
@@ -151,6 +153,69 @@ TEST(Login, WatchesAndSessionsSurviveAPasswordChange) {
     EXPECT_TRUE(session.held());
     EXPECT_EQ(failovers.count(), 0);
   }
+}
+
+TEST(Login, CleanupsOutlastALateUpdateOfThePasswordFile) {
+  const Folder folder;
+  const AuthServer secured(testing::built_server());
+  testing::add_user(secured.root, "app", {app_keys(), {AuthAccess::kWrite, AuthRange::single("unreadable")}});
+  folder.write("password", "app-password");
+  std::atomic<int> refused = 0;
+  ClientOptions options{.endpoints = {secured.server.endpoint()}, .user = "app", .password_file = folder("password")};
+  options.on_call = [&](const CallReport& report) {
+    refused += report.method == "auth/authenticate" && report.error ? 1 : 0;
+  };
+  const Client client = Client::open(options).or_throw();
+  const auto session = Session::open(client, {.ttl = 600s}).or_throw();
+  (void)client.put("unreadable", "", {.lease = session.lease()}).or_throw();  // disables the key audit
+  {
+    const auto other = Session::open(client, {.ttl = 600s}).or_throw();
+    (void)client.put("app/leased", "", {.lease = other.lease()}).or_throw();
+    const Lock lock = Mutex(session, "app/lock").lock().or_throw();
+    const auto leadership = Election(session, "app/election").campaign("me").or_throw();
+    secured.admin.change_password("app", "new").or_throw();
+  }
+  for (const auto until = std::chrono::steady_clock::now() + 2s; std::chrono::steady_clock::now() < until;)
+    ASSERT_EQ(client.get("app/k").error().outcome, Outcome::kNeverWorks);
+  EXPECT_LT(refused, 25);
+  EXPECT_EQ(testing::keys_below(secured.root, "app/"), 3);
+  folder.write("password", "new");
+  EXPECT_TRUE(testing::keys_become(secured.root, "app/", 0));
+  EXPECT_TRUE(session.held());
+}
+
+TEST(Login, AnAdoptionReportKeepsItsLeaseWhileTheLoginIsRefused) {
+  const AuthServer secured(testing::built_server());
+  testing::add_user(secured.root, "app", {{AuthAccess::kReadWrite, AuthRange::prefix("/")}});
+  const Client client = Client::open(secured.options("app")).or_throw();
+  const auto reporter =
+      std::make_shared<internal::AdoptionReporter>(internal::Access::handle(client)->core(), "app/", "id", 600s, [] {});
+  const auto stored = [&] {
+    return secured.root.get(internal::releases::Keys("app/").instance("id")).or_throw().value_or(KeyValue());
+  };
+  reporter->set("1");
+  EXPECT_TRUE(eventually([&] { return stored().value == "1"; }));
+  const LeaseId lease = stored().lease;
+  secured.admin.change_password("app", "new").or_throw();
+  reporter->set("2");
+  EXPECT_TRUE(eventually([&] { return reporter->standing() == internal::AdoptionReporter::Standing::kInterrupted; }));
+  secured.admin.change_password("app", "app-password").or_throw();
+  EXPECT_TRUE(eventually([&] { return stored().value == "2"; }));
+  EXPECT_EQ(stored().lease, lease);
+  reporter->end();
+}
+
+TEST(Permissions, NoneIsNeededToRuleOutARestore) {
+  const AuthServer secured(testing::built_server());
+  testing::add_user(secured.root, "app", {app_keys()});
+  const Client client = Client::open(secured.options("app")).or_throw();
+  const auto session = Session::open(client, {.ttl = 600s}).or_throw();
+  (void)client.put("app/k", "1").or_throw();
+  internal::Core& core = internal::Access::core(client);
+  core.history().heard(Revision{1}, core.history().known(), false);  // a response from a lagging member
+  ASSERT_TRUE(eventually([&] { return !core.history().asking(); }));
+  EXPECT_THAT(core.metrics_text(), ::testing::HasSubstr("auth/status"));
+  EXPECT_THAT(core.metrics_text(), ::testing::Not(::testing::HasSubstr("kv/range")));
 }
 
 TEST(Login, RenewsAnExpiredJwt) {

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "client/login.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -50,6 +52,26 @@ void Probes::ask(std::size_t member, std::chrono::milliseconds limit, Then then)
   auto exchange = endpoints_.member(member)->post(path::kStatus, "{}", true, [weak, member, number](HttpReply reply) {
     if (const auto self = weak.lock()) self->answer(member, number, self->finding_of(member, reply));
   });
+  keep(member, number, std::move(exchange));
+  if (login_ != nullptr) loop_.at(after(limit / 3), weak_call(this, &Probes::bypass_login, member, number));
+}
+
+// A status request needs a token. If it is still waiting for one, the health check replaces it.
+void Probes::bypass_login(std::size_t member, std::uint64_t number) {
+  std::unique_lock lock(mutex_);
+  const auto status = members_[member].number == number ? members_[member].exchange : nullptr;
+  lock.unlock();
+  if (!status || !login_->needed() || !status->cancel_unsent()) return;
+  const auto done = [weak = weak_from_this(), member, number](const HttpReply& reply) {
+    Finding finding = reply.status == 0 ? Finding::kSilent : Finding::kProxyReply;
+    if (const auto json = Json::parse(reply.body); json && json->has("health"))
+      finding = reply.status == kHttpOk ? Finding::kAnswers : Finding::kNoLeader;
+    if (const auto self = weak.lock()) self->answer(member, number, finding);
+  };
+  keep(member, number, endpoints_.member(member)->get("/health?exclude=NOSPACE", done));
+}
+
+void Probes::keep(std::size_t member, std::uint64_t number, std::shared_ptr<Exchange> exchange) {
   std::unique_lock lock(mutex_);
   Question& question = members_[member];
   if (!ended_ && question.number == number && !question.waiting.empty()) {

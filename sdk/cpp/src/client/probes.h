@@ -16,6 +16,8 @@
 
 namespace conclave::inline v1::internal {
 
+class Login;
+
 class Probes : public std::enable_shared_from_this<Probes> {
  public:
   enum class Finding : std::uint8_t {
@@ -27,8 +29,9 @@ class Probes : public std::enable_shared_from_this<Probes> {
   using Then = std::function<void(Finding)>;
   static std::string_view describe(Finding finding);  // for the log
 
-  // Both must live until end() has returned.
-  Probes(Endpoints& endpoints, Loop& loop) : endpoints_(endpoints), loop_(loop), members_(kEndpointsMax) {}
+  // All must live until end() has returned. `login` may be null.
+  Probes(Endpoints& endpoints, Loop& loop, Login* login)
+      : endpoints_(endpoints), loop_(loop), login_(login), members_(kEndpointsMax) {}
 
   // `then` runs once, on a transport or the timer thread; perhaps at once. Not after end().
   void ask(std::size_t member, std::chrono::milliseconds limit, Then then);
@@ -41,10 +44,13 @@ class Probes : public std::enable_shared_from_this<Probes> {
     std::shared_ptr<Exchange> exchange;
   };
   Finding finding_of(std::size_t member, const HttpReply& reply);
+  void bypass_login(std::size_t member, std::uint64_t number);
+  void keep(std::size_t member, std::uint64_t number, std::shared_ptr<Exchange> exchange);
   void answer(std::size_t member, std::uint64_t number, Finding finding);
 
   Endpoints& endpoints_;
   Loop& loop_;
+  Login* const login_;
   std::mutex mutex_;
   std::vector<Question> members_;
   bool ended_ = false;

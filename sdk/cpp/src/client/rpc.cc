@@ -16,6 +16,9 @@ constexpr std::chrono::milliseconds kTooLate{5};         // less than this left:
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::string_view kVersionPath = "/v3/";        // all paths begin with it
 
+constexpr std::chrono::minutes kPatientMax{2};  // enough for a full queue of logins at the default bcrypt cost
+constexpr std::chrono::milliseconds kProbeSlackMax{2000};
+
 bool is_success(const Json& response, const Request& request) {
   if (has_header(response)) return !decode_error(response);
   return request.headerless_field != nullptr && response.is_object() &&
@@ -53,6 +56,7 @@ void Call::attempt() {
   Endpoints& endpoints = core_->endpoints();
   if (!endpoints.any_untried(tried_)) tried_ = 0;
   endpoint_ = endpoints.choose(tried_);
+  if (core_->login() != nullptr && !request_.patient && core_->login()->needed()) return await_login(lock);
   tried_ |= std::uint64_t{1} << endpoint_;
   const int number = ++attempt_;
   ++report_.attempts;
@@ -75,10 +79,43 @@ void Call::attempt() {
   }
 }
 
+// A slow login is no failure of a member, and the member is chosen again afterwards.
+void Call::await_login(std::unique_lock<std::mutex>& lock) {
+  const auto self = shared_from_this();
+  const int number = ++attempt_;
+  core_->loop().cancel(timer_);
+  timer_ = core_->loop().at(request_.deadline, [self, number] {
+    std::unique_lock inner(self->mutex_);
+    if (self->over_ || number != self->attempt_) return;
+    Error error = self->core_->login()->timeout_error();
+    error.endpoint = self->core_->endpoints().url(self->endpoint_);
+    if (self->uncertain_) error.outcome = Outcome::kMayHaveHappened;
+    self->finish(inner, fail(std::move(error)));
+  });
+  lock.unlock();
+  core_->login()->get(request_.path, false, [self, number](Authorization::Answer answer) {
+    if (!answer.refusal) return self->attempt();
+    std::unique_lock inner(self->mutex_);
+    if (self->over_) return;
+    self->tried_ |= endpoint_bit(self->endpoint_);
+    ++self->report_.attempts;
+    inner.unlock();
+    self->on_reply(number, std::move(*answer.refusal), {});
+  });
+}
+
+// The longer a login has waited, the more a false alarm costs: its place in the member's queue.
+std::chrono::milliseconds Call::probe_slack() const {
+  if (!request_.patient) return {};
+  return std::min(std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - sent_at_) / 2,
+                  kProbeSlackMax);
+}
+
 // Until the attempt is to be given up, but with a look at the member every now and then, if there are others.
 void Call::wait_on(int attempt) {
   TimePoint until = attempt_until_;
-  if (core_->endpoints().size() > 1) until = std::min(until, after(core_->tuning().call_quiet));
+  if (core_->endpoints().size() > 1 || until > request_.deadline)
+    until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
 }
@@ -216,14 +253,17 @@ void Call::on_timer(int attempt) {
     return;
   }
   const auto now = BootClock::now();
+  if (request_.patient && exchange_ && exchange_->sent())
+    attempt_until_ = std::max(attempt_until_, sent_at_ + kPatientMax);
   if (now < attempt_until_) {
     const auto self = shared_from_this();
     timer_ = core_->loop().at(attempt_until_, [self, attempt] { self->on_timer(attempt); });
     const std::size_t endpoint = endpoint_;
+    const auto limit = core_->tuning().probe + probe_slack();
     lock.unlock();
     const auto heard = [self, attempt](Probes::Finding finding) { self->on_finding(attempt, finding); };
     // A false alarm costs a read nothing, but a write its certainty: for that the member is asked twice.
-    return core_->probes().ask(endpoint, core_->tuning().probe, [self, endpoint, heard](Probes::Finding finding) {
+    return core_->probes().ask(endpoint, limit, [self, endpoint, heard](Probes::Finding finding) {
       std::unique_lock lock(self->mutex_);
       const bool with_member = self->request_.effect == Effect::kOnce && self->exchange_ && self->exchange_->sent();
       lock.unlock();

@@ -38,6 +38,7 @@ struct Request {
   std::chrono::milliseconds pause_max{2000};
   bool budgeted = true;
   bool background = false;  // also while the client is closing
+  bool patient = false;     // a login: once sent, it is awaited beyond the deadline while its member is healthy
   bool by_caller = false;   // who waits for it reports it
   // If set, a response without a header is valid too, provided that it has no other field than this one.
   const char* headerless_field = nullptr;
@@ -76,6 +77,8 @@ class Call : public std::enable_shared_from_this<Call> {
   };
 
   void attempt();
+  void await_login(std::unique_lock<std::mutex>& lock);
+  std::chrono::milliseconds probe_slack() const;
   void on_reply(int attempt, HttpReply reply, TimePoint sent_at);
   void on_timer(int attempt);
   void on_finding(int attempt, Probes::Finding finding);

@@ -24,6 +24,11 @@ Status check_report_text(const std::string& subject, const std::string& text, st
                                           std::to_string(bytes_max) + " bytes of UTF-8 without control characters");
 }
 
+// A refused login only interrupts reporting: the password may be in the middle of a rotation.
+bool report_is_refused(const Error& error) {
+  return usual_outcome(error.code) == Outcome::kNeverWorks && error.detail.cause != ErrorCause::kLoginFailed;
+}
+
 }  // namespace
 
 Status prepare_adoption(std::string& prefix, AdoptionOptions& options) {
@@ -155,7 +160,7 @@ void AdoptionReporter::on_written(LeaseId lease, const std::string& record, std:
   }
   if (!reply) {
     note_failure(reply.error());
-    return pause((usual_outcome(reply.error().code) == Outcome::kNeverWorks ? refused_backoff_ : backoff_).next());
+    return pause((report_is_refused(reply.error()) ? refused_backoff_ : backoff_).next());
   }
   stored_ = record;
   stored_at_ = header_revision(reply->json);
@@ -198,7 +203,7 @@ void AdoptionReporter::change_id() {
 
 void AdoptionReporter::note_failure(const Error& error) {
   if (ended_ || core_->closed()) return;
-  const bool refused = usual_outcome(error.code) == Outcome::kNeverWorks;
+  const bool refused = report_is_refused(error);
   if (!std::exchange(warned_, true) || (refused && standing_ != Standing::kRefused)) {
     const std::string remedy = error.code == Code::kPermissionDenied
                                    ? "; grant write permission for " + config::printable(keys_.instances(), 400)

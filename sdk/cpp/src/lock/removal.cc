@@ -5,6 +5,7 @@
 
 #include "codec/codec.h"
 #include "lock/hold.h"
+#include "session/cleanup.h"
 
 namespace conclave::inline v1::internal {
 
@@ -26,26 +27,32 @@ class Removal : public std::enable_shared_from_this<Removal> {
 
   ~Removal() { session_->queue().leave(name_, ticket_); }
 
-  // Once the session is lost, the key is deleted with the lease.
   void start() {
+    run_cleanup(session_->core(), {.action = "release " + name_,
+                                   .send = std::bind_front(&Removal::send, shared_from_this()),
+                                   .unfinished = std::bind_front(&Removal::unfinished, shared_from_this())});
+  }
+
+ private:
+  void send(Done done) {
     session_->start_request({.path = path::kTxn,
                              .body = body_,
                              .effect = Effect::kIdempotent,
                              .attempt_max = session_->core().call_timeout(),
                              .budgeted = false,
                              .background = true},
-                            session_->lost(),
-                            [self = shared_from_this()](const Result<Reply>& reply) { self->done(reply); });
+                            session_->lost(), std::move(done));
   }
 
- private:
-  void done(const Result<Reply>& reply) {
-    if (!twice_ && !reply && reply.error().outcome == Outcome::kNeverWorks)
-      session_->core().log(LogLevel::kWarning, name_ + ": cannot release; it stays taken until the session ends: " +
-                                                   to_string(reply.error()));
-    if (!twice_ || !reply) return;
-    twice_ = false;
-    session_->core().loop().at(after(kSecondPass), [self = shared_from_this()] { self->start(); });
+  bool unfinished(const Result<Reply>& reply) {
+    if (!session_->held()) return false;  // the key is deleted with the lease
+    if (reply) {
+      if (std::exchange(twice_, false))
+        session_->core().loop().at(after(kSecondPass), [self = shared_from_this()] { self->start(); });
+      return false;
+    }
+    // An unconfirmed creation was most likely refused for the same reason. If not, KeyAudit deletes the key.
+    return !twice_ || reply.error().outcome != Outcome::kNeverWorks || Login::caused(reply.error());
   }
 
   const std::shared_ptr<SessionCore> session_;

@@ -5,6 +5,7 @@
 
 #include "codec/codec.h"
 #include "runtime/random.h"
+#include "session/cleanup.h"
 
 namespace conclave::inline v1::internal {
 
@@ -72,7 +73,14 @@ void revoke_lease_in_background(Core& core, LeaseId lease, std::chrono::seconds 
   ttl = std::min(ttl, kRevokeTtlMax);
   Request revoke = lease_request(path::kLeaseRevoke, lease, ttl, after(std::max(2 * ttl, kRevokeMin)));
   revoke.background = true;
-  core.start(std::move(revoke), [busy = core.busy(), pending = std::move(pending)](const Result<Reply>&) {});
+  auto unfinished = [deadline = revoke.deadline, pending = std::move(pending)](const Result<Reply>& reply) mutable {
+    if (reply || reply.error().code == Code::kNotFound) return false;
+    if (!Login::caused(reply.error())) pending = nullptr;  // a missing permission must not delay unrelated locks
+    return BootClock::now() < deadline;
+  };
+  run_cleanup(core, {.action = "revoke lease " + lease_name(lease),
+                     .send = [&core, revoke](Done done) { core.start(revoke, std::move(done)); },
+                     .unfinished = std::move(unfinished)});
 }
 
 }  // namespace conclave::inline v1::internal

@@ -16,6 +16,7 @@ constexpr const char* kSilent = "no keepalive was acknowledged within its TTL";
 constexpr std::chrono::milliseconds kToldWithin{100};  // more only if somebody's stop callback takes that long
 // A session ends this much before its lease can: so that its owner, who is told on another thread, knows in time.
 constexpr std::chrono::milliseconds kToldEarly{20};
+constexpr std::chrono::milliseconds kAfterRefusedLogin{100};  // short, because Login has its own back-off
 
 }  // namespace
 
@@ -125,6 +126,7 @@ void SessionCore::on_answer(Result<Reply> reply) {
     const bool refused = usual_outcome(reply.error().code) == Outcome::kNeverWorks;
     if (refused && std::exchange(refusal_, reply.error().message) != reply.error().message)
       core_->log(LogLevel::kWarning, "session " + lease_name(lease_) + ": keepalive refused: " + refusal_);
+    if (reply.error().detail.cause == ErrorCause::kLoginFailed) return keep_alive_at(now + kAfterRefusedLogin);
     if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);
     lock.unlock();
     return lose("server error: " + reply.error().message, false);

@@ -71,6 +71,7 @@ class ScriptedProxy {
   static bool complete(const std::string& request) {
     const std::string name = "Content-Length:";
     const std::size_t end = request.find("\r\n\r\n");
+    if (request.starts_with("GET ")) return end != std::string::npos;
     return end != std::string::npos &&
            request.size() >= end + 4 + std::stoul(request.substr(request.find(name) + name.size()));
   }
@@ -153,6 +154,46 @@ TEST(ProxyReply, DoesNotCountAsConnected) {
     EXPECT_TRUE(eventually([&] { return proxy.requests() >= 4; })) << "the endpoint is no longer probed";
     ASSERT_EQ(client.state(), ConnectionState::kConnecting) << status;
   }
+}
+
+TEST(SlowLogin, IsAwaitedWhileItsMemberIsHealthy) {
+  std::atomic<int> logins = 0;
+  std::atomic<int> checks = 0;
+  std::atomic<bool> healthy = true;
+  const auto script = [&](const std::string& request) {
+    if (request.starts_with("GET /health")) {
+      ++checks;
+      return healthy ? Response{200, R"({"health":"true"})"} : Response{503, R"({"health":"false"})"};
+    }
+    if (request.starts_with("POST /v3/auth/authenticate") && ++logins == 1) return Response{};
+    return Response{200, kGranted};
+  };
+  const ScriptedProxy first(script);
+  const ScriptedProxy second(script);
+  const Client client =
+      Client::open({.endpoints = {first.url(), second.url()}, .call_timeout = 2s, .user = "app", .password = "x"})
+          .or_throw();
+  internal::Access::core(client).tuning().probe = 2s;
+  const auto put = client.put("k", "v");
+  ASSERT_FALSE(put);
+  EXPECT_EQ(put.error().message, "cannot log in: timed out");
+  EXPECT_EQ(put.error().outcome, Outcome::kNothingHappened);
+  ASSERT_TRUE(eventually([&] { return checks >= 2; }, 20s));
+  EXPECT_EQ(logins, 1);
+  EXPECT_EQ(internal::Access::core(client).endpoints().failing(), 0U);
+  healthy = false;
+  EXPECT_TRUE(client.put("k", "v", {.call = {.timeout = 30s}}));
+}
+
+TEST(SlowLogin, LimitsTheWaitingRequests) {
+  const ScriptedProxy proxy(0, "");
+  std::atomic<int> refused = 0;
+  const Client client = Client::open({.endpoints = {proxy.url()}, .user = "app", .password = "x"}).or_throw();
+  for (std::size_t i = 0; i < internal::Login::kWaitingMax + 3; ++i)
+    internal::Access::core(client).login()->get("/", false,
+                                                [&](const auto& answer) { refused += answer.refusal ? 1 : 0; });
+  EXPECT_GE(refused, 3);
+  EXPECT_LT(refused, 10);  // the client's own probes may be waiting too
 }
 
 TEST(ProxyReply, ToAKeepaliveDoesNotEndTheSession) {
