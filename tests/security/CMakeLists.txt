@@ -6,8 +6,18 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(tests ${PROJECT_SOURCE_DIR}/tests)
 set(python_path ${tests}/cluster:${tests}/conformance:${CMAKE_BINARY_DIR}/tests/clients/python)
 
-foreach(name advisories audit durability extremes matrix sessions warnings)
+foreach(name advisories audit durability extremes logins matrix sessions warnings)
   add_test(NAME security_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(security_${name} PROPERTIES TIMEOUT 300 LABELS "process;memory_process" FIXTURES_REQUIRED client_python
     ENVIRONMENT "CONCLAVE_BIN=$<TARGET_FILE:conclave>;PYTHONPATH=${python_path}")
 endforeach()
+
+conclave_program(login_crowd SOURCES login_crowd.cc DEPS sdk)
+set_target_properties(login_crowd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+foreach(users 1 1000)
+  conclave_long_test(long_login_storm_${users} env PYTHONPATH=${tests}/cluster ${Python3_EXECUTABLE}
+    ${CMAKE_CURRENT_SOURCE_DIR}/login_storm_test.py $<TARGET_FILE:conclave> $<TARGET_FILE:login_crowd> 1000 ${users})
+endforeach()
+conclave_long_test(long_mixed_tokens env PYTHONPATH=${tests}/cluster
+  sh -ec [[old=$("$0/scripts/build-release" 0.2.0 conclave) && python3 "$1" "$old/bin/conclave" "$2"]]
+  ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/mixed_tokens_test.py $<TARGET_FILE:conclave>)
