@@ -89,8 +89,7 @@ void Call::await_login(std::unique_lock<std::mutex>& lock) {
   timer_ = core_->loop().at(request_.deadline, [self, number] {
     std::unique_lock inner(self->mutex_);
     if (self->over_ || number != self->attempt_) return;
-    Error error = self->core_->login()->timeout_error();
-    error.endpoint = self->core_->endpoints().url(self->endpoint_);
+    Error error = self->login_timeout();
     if (self->uncertain_) error.outcome = Outcome::kMayHaveHappened;
     self->finish(inner, fail(std::move(error)));
   });
@@ -102,6 +101,7 @@ void Call::await_login(std::unique_lock<std::mutex>& lock) {
     self->tried_ |= endpoint_bit(self->endpoint_);
     ++self->report_.attempts;
     inner.unlock();
+    answer.refusal->local = true;
     self->on_reply(number, std::move(*answer.refusal), {});
   });
 }
@@ -118,17 +118,21 @@ void Call::wait_on(int attempt) {
   TimePoint until = attempt_until_;
   if (core_->endpoints().size() > 1 || until > request_.deadline)
     until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
-  if (may_hedge()) until = std::min(until, after(kHedgeAfter));
+  if (may_hedge()) until = std::min(until, after(request_.patient ? 2 * kHedgeAfter : kHedgeAfter));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
 }
 
-// Logins and maintenance are slow and expensive on a healthy member too.
+// Logins and maintenance are slow and expensive on a healthy member too. A login is sent at most twice.
 bool Call::may_hedge() const {
-  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax) return false;
+  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= request_.deadline) return false;
+  if (request_.patient) return !overtaken_sent();
   const std::string_view call = request_.path;
-  return call == path::kStatus ||
-         (call != path::kAuthenticate && call != path::kCompact && !call.starts_with("/v3/maintenance/"));
+  return call == path::kStatus || (call != path::kCompact && !call.starts_with("/v3/maintenance/"));
+}
+
+bool Call::overtaken_sent() const {
+  return std::ranges::any_of(overtaken_, [](const auto& earlier) { return earlier.second->sent(); });
 }
 
 // A single endpoint may be a load balancer, so a probe says nothing about the member behind this connection. The
@@ -137,7 +141,7 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
   ++hedges_;
   const bool write = request_.effect != Effect::kNone;
   core_->endpoints().member(endpoint_)->forget_idle();
-  if (write) given_up_unsent();
+  if (write || request_.patient) given_up_unsent();
   if (exchange_) {
     if (request_.effect == Effect::kOnce || exchange_->responding()) return;
     if (request_.budgeted && exchange_->sent() && !core_->budget().take(BootClock::now())) return;
@@ -281,9 +285,21 @@ Error Call::connect_timeout() const {
           .detail = std::move(error.detail)};
 }
 
+// The login is still retrying, so only the endpoint knows why its attempts fail.
+Error Call::login_timeout() const {
+  Error error = core_->login()->timeout_error();
+  if (error.outcome != Outcome::kNeverWorks && core_->endpoints().last_error(endpoint_)) {
+    error = connect_timeout();
+    error.message.insert(0, "cannot log in: ");
+  }
+  error.message = core_->endpoints().with_dns_problem(endpoint_, std::move(error.message));
+  error.endpoint = core_->endpoints().url(endpoint_);
+  return error;
+}
+
 // The server was asked and did not answer (kDeadlineExceeded), or the last attempt had no chance (the last error).
 Error Call::out_of_time(bool unsent) const {
-  unsent = unsent && std::ranges::none_of(overtaken_, [](const auto& earlier) { return earlier.second->sent(); });
+  unsent = unsent && !overtaken_sent();
   Error error{.code = Code::kDeadlineExceeded,
               .message = "timed out waiting for a response",
               .endpoint = core_->endpoints().url(endpoint_)};

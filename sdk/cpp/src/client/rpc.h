@@ -86,6 +86,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void on_finding(int attempt, Probes::Finding finding);
   void wait_on(int attempt);  // mutex_ held
   bool may_hedge() const;
+  bool overtaken_sent() const;
   void hedge(std::unique_lock<std::mutex>& lock);
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
@@ -95,6 +96,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void finish(std::unique_lock<std::mutex>& lock, Result<Reply> result);
   void log_in_again();
   Error connect_timeout() const;
+  Error login_timeout() const;
   Error out_of_time(bool unsent) const;
   bool given_up_unsent();
 

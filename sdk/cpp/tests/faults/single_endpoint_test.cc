@@ -41,6 +41,14 @@ TEST_F(SingleEndpoint, AReadMovesToANewConnection) {
   EXPECT_TRUE(client_.get("k", {.call = {.timeout = 5s}}));
 }
 
+TEST_F(SingleEndpoint, ALoginMovesToANewConnection) {
+  const Client client = Client::open({.endpoints = {proxy_.endpoint()}, .user = "app", .password = "x"}).or_throw();
+  ASSERT_TRUE(client.get("k"));
+  ASSERT_TRUE(internal::Access::core(client).login()->renew(internal::BootClock::now()));
+  proxy_.kill_connections_silently();
+  EXPECT_TRUE(client.get("k"));
+}
+
 TEST_F(SingleEndpoint, ASlowReadKeepsItsFirstAttempt) {
   server_.pause();
   proxy_.black_hole(true);
