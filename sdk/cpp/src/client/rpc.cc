@@ -15,6 +15,11 @@ constexpr std::chrono::milliseconds kAttemptMin{300};
 constexpr std::chrono::milliseconds kTooLate{5};         // less than this left: another attempt is no use
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::string_view kVersionPath = "/v3/";        // all paths begin with it
+constexpr std::chrono::seconds kHedgeAfter{1};
+constexpr int kHedgesMax = 3;
+
+constexpr std::chrono::minutes kPatientMax{2};  // enough for a full queue of logins at the default bcrypt cost
+constexpr std::chrono::milliseconds kProbeSlackMax{2000};
 
 bool is_success(const Json& response, const Request& request) {
   if (has_header(response)) return !decode_error(response);
@@ -53,6 +58,7 @@ void Call::attempt() {
   Endpoints& endpoints = core_->endpoints();
   if (!endpoints.any_untried(tried_)) tried_ = 0;
   endpoint_ = endpoints.choose(tried_);
+  if (core_->login() != nullptr && !request_.patient && core_->login()->needed()) return await_login(lock);
   tried_ |= std::uint64_t{1} << endpoint_;
   const int number = ++attempt_;
   ++report_.attempts;
@@ -75,19 +81,83 @@ void Call::attempt() {
   }
 }
 
+// A slow login is no failure of a member, and the member is chosen again afterwards.
+void Call::await_login(std::unique_lock<std::mutex>& lock) {
+  const auto self = shared_from_this();
+  const int number = ++attempt_;
+  core_->loop().cancel(timer_);
+  timer_ = core_->loop().at(request_.deadline, [self, number] {
+    std::unique_lock inner(self->mutex_);
+    if (self->over_ || number != self->attempt_) return;
+    Error error = self->login_timeout();
+    if (self->uncertain_) error.outcome = Outcome::kMayHaveHappened;
+    self->finish(inner, fail(std::move(error)));
+  });
+  lock.unlock();
+  core_->login()->get(request_.path, false, [self, number](Authorization::Answer answer) {
+    if (!answer.refusal) return self->attempt();
+    std::unique_lock inner(self->mutex_);
+    if (self->over_) return;
+    self->tried_ |= endpoint_bit(self->endpoint_);
+    ++self->report_.attempts;
+    inner.unlock();
+    answer.refusal->local = true;
+    self->on_reply(number, std::move(*answer.refusal), {});
+  });
+}
+
+// The longer a login has waited, the more a false alarm costs: its place in the member's queue.
+std::chrono::milliseconds Call::probe_slack() const {
+  if (!request_.patient) return {};
+  return std::min(std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - sent_at_) / 2,
+                  kProbeSlackMax);
+}
+
 // Until the attempt is to be given up, but with a look at the member every now and then, if there are others.
 void Call::wait_on(int attempt) {
   TimePoint until = attempt_until_;
-  if (core_->endpoints().size() > 1) until = std::min(until, after(core_->tuning().call_quiet));
+  if (core_->endpoints().size() > 1 || until > request_.deadline)
+    until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
+  if (may_hedge()) until = std::min(until, after(request_.patient ? 2 * kHedgeAfter : kHedgeAfter));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
+}
+
+// Logins and maintenance are slow and expensive on a healthy member too. A login is sent at most twice.
+bool Call::may_hedge() const {
+  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= request_.deadline) return false;
+  if (request_.patient) return !overtaken_sent();
+  const std::string_view call = request_.path;
+  return call == path::kStatus || (call != path::kCompact && !call.starts_with("/v3/maintenance/"));
+}
+
+bool Call::overtaken_sent() const {
+  return std::ranges::any_of(overtaken_, [](const auto& earlier) { return earlier.second->sent(); });
+}
+
+// A single endpoint may be a load balancer, so a probe says nothing about the member behind this connection. The
+// request is repeated on a new connection instead. The earlier attempt continues, because its member may only be slow.
+void Call::hedge(std::unique_lock<std::mutex>& lock) {
+  ++hedges_;
+  const bool write = request_.effect != Effect::kNone;
+  core_->endpoints().member(endpoint_)->forget_idle();
+  if (write || request_.patient) given_up_unsent();
+  if (exchange_) {
+    if (request_.effect == Effect::kOnce || exchange_->responding()) return;
+    if (request_.budgeted && exchange_->sent() && !core_->budget().take(BootClock::now())) return;
+    uncertain_ = uncertain_ || write;
+    overtaken_.emplace(attempt_, std::exchange(exchange_, nullptr));
+  }
+  ++attempt_;
+  lock.unlock();
+  attempt();
 }
 
 Call::Failure Call::classify(const HttpReply& reply) const {
   const std::string endpoint = core_->endpoints().url(endpoint_);
   Failure failure;
   if (reply.status == 0 || !reply.failure.empty()) {
-    failure.error = transport_error(reply.failure, endpoint);
+    failure.error = transport_error(core_->endpoints().with_dns_problem(endpoint_, reply.failure), endpoint);
     failure.repeat = true;
     failure.bad_member = true;
     failure.may_have_happened = reply.sent;
@@ -116,6 +186,7 @@ Call::Failure Call::classify(const HttpReply& reply) const {
   const bool transient = failure.error.code == Code::kUnavailable || failure.error.code == Code::kDeadlineExceeded;
   failure.repeat = refused || transient;
   failure.bad_member = transient;
+  failure.leaderless = refused && transient;
   failure.may_have_happened =
       !refused && (transient || failure.error.code == Code::kUnknown || failure.error.code == Code::kInternal ||
                    failure.error.code == Code::kCancelled);
@@ -124,12 +195,17 @@ Call::Failure Call::classify(const HttpReply& reply) const {
 
 void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   std::unique_lock lock(mutex_);
-  if (over_ || attempt != attempt_) return;
-  core_->loop().cancel(timer_);
-  exchange_ = nullptr;
+  if (over_) return;
+  const bool overtaken = overtaken_.erase(attempt) != 0 && reply.status == kHttpOk && reply.failure.empty();
+  if (attempt != attempt_ && !overtaken) return;
+  if (!overtaken) {
+    core_->loop().cancel(timer_);
+    exchange_ = nullptr;
+  }
   if (reply.status == kHttpOk && reply.failure.empty()) {
     auto json = Json::parse(reply.body);
     if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json))) {
+      if (overtaken) return;
       core_->log(LogLevel::kError,
                  core_->endpoints().url(endpoint_) + " belongs to another cluster; skipping this endpoint");
       return failed(lock, {.error = {.code = Code::kUnavailable,
@@ -147,7 +223,10 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
                                 .uncertain = uncertain_});
     }
   }
-  failed(lock, classify(reply));
+  if (overtaken) return;
+  Failure failure = classify(reply);
+  if (failure.bad_member && failure.repeat && !reply.local) core_->endpoints().set_last_error(endpoint_, failure.error);
+  failed(lock, std::move(failure));
 }
 
 void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
@@ -167,7 +246,7 @@ void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
     return finish(lock, fail(std::move(failure.error)));
   // The budget is for members that answer. Where nobody is reached the back-off is enough, and one that went away in
   // the middle of many calls must not cost those that others can answer.
-  const bool free = failure.unsent || (failure.dead && core_->endpoints().any_untried(tried_));
+  const bool free = failure.unsent || failure.leaderless || (failure.dead && core_->endpoints().any_untried(tried_));
   if (request_.budgeted && !free && !core_->budget().take(now)) {
     failure.error.detail.retry_note = " (not retried: too many retries in this minute)";
     failure.error.message += failure.error.detail.retry_note;
@@ -197,12 +276,39 @@ bool Call::given_up_unsent() {
   return exchange_ == nullptr;
 }
 
-// The server was asked and did not answer (kDeadlineExceeded), or nobody could be asked (the last error).
+Error Call::connect_timeout() const {
+  const Endpoints& endpoints = core_->endpoints();
+  Error error = endpoints.last_error(endpoint_).value_or(Error{.message = "timed out connecting"});
+  return {.code = Code::kUnavailable,
+          .message = endpoints.with_dns_problem(endpoint_, std::move(error.message)),
+          .endpoint = endpoints.url(endpoint_),
+          .detail = std::move(error.detail)};
+}
+
+// The login is still retrying, so only the endpoint knows why its attempts fail.
+Error Call::login_timeout() const {
+  Error error = core_->login()->timeout_error();
+  if (error.outcome != Outcome::kNeverWorks && core_->endpoints().last_error(endpoint_)) {
+    error = connect_timeout();
+    error.message.insert(0, "cannot log in: ");
+  }
+  error.message = core_->endpoints().with_dns_problem(endpoint_, std::move(error.message));
+  error.endpoint = core_->endpoints().url(endpoint_);
+  return error;
+}
+
+// The server was asked and did not answer (kDeadlineExceeded), or the last attempt had no chance (the last error).
 Error Call::out_of_time(bool unsent) const {
-  if (unsent && !last_error_.message.empty()) return last_error_;
-  Error error{.code = unsent ? Code::kUnavailable : Code::kDeadlineExceeded,
-              .message = unsent ? "timed out connecting" : "timed out waiting for a response",
+  unsent = unsent && !overtaken_sent();
+  Error error{.code = Code::kDeadlineExceeded,
+              .message = "timed out waiting for a response",
               .endpoint = core_->endpoints().url(endpoint_)};
+  const auto cause = core_->endpoints().last_error(endpoint_);
+  if (unsent) {
+    error = last_error_.message.empty() ? connect_timeout() : last_error_;
+  } else if (cause && !last_error_.message.empty() && request_.deadline - sent_at_ < kAttemptMin) {
+    error = last_error_;
+  }
   if (request_.effect != Effect::kNone && (uncertain_ || !unsent)) error.outcome = Outcome::kMayHaveHappened;
   return error;
 }
@@ -216,14 +322,18 @@ void Call::on_timer(int attempt) {
     return;
   }
   const auto now = BootClock::now();
+  if (request_.patient && exchange_ && exchange_->sent())
+    attempt_until_ = std::max(attempt_until_, sent_at_ + kPatientMax);
   if (now < attempt_until_) {
     const auto self = shared_from_this();
     timer_ = core_->loop().at(attempt_until_, [self, attempt] { self->on_timer(attempt); });
+    if (may_hedge()) return hedge(lock);
     const std::size_t endpoint = endpoint_;
+    const auto limit = core_->tuning().probe + probe_slack();
     lock.unlock();
     const auto heard = [self, attempt](Probes::Finding finding) { self->on_finding(attempt, finding); };
     // A false alarm costs a read nothing, but a write its certainty: for that the member is asked twice.
-    return core_->probes().ask(endpoint, core_->tuning().probe, [self, endpoint, heard](Probes::Finding finding) {
+    return core_->probes().ask(endpoint, limit, [self, endpoint, heard](Probes::Finding finding) {
       std::unique_lock lock(self->mutex_);
       const bool with_member = self->request_.effect == Effect::kOnce && self->exchange_ && self->exchange_->sent();
       lock.unlock();
@@ -259,14 +369,15 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
   core_->loop().cancel(timer_);
-  failed(lock, {.error = {.code = Code::kUnavailable,
-                          .message = unsent ? "timed out connecting" : why,
-                          .endpoint = core_->endpoints().url(endpoint_)},
-                .repeat = true,
-                .bad_member = true,
-                .may_have_happened = !unsent,
-                .unsent = unsent,
-                .dead = dead});
+  failed(lock,
+         {.error =
+              unsent ? connect_timeout()
+                     : Error{.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
+          .repeat = true,
+          .bad_member = true,
+          .may_have_happened = !unsent,
+          .unsent = unsent,
+          .dead = dead});
 }
 
 void Call::cancel(Code code, std::string message) {
@@ -282,7 +393,8 @@ void Call::cancel(Code code, std::string message) {
 void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   over_ = true;
   core_->loop().cancel(timer_);
-  exchange_ = nullptr;
+  if (exchange_) std::exchange(exchange_, nullptr)->cancel();
+  for (const auto& [number, exchange] : std::exchange(overtaken_, {})) exchange->cancel();
   report_.method = std::string_view(request_.path).substr(kVersionPath.size());
   if (report_.attempts > 0) report_.endpoint = core_->endpoints().url(endpoint_);
   if (!result) report_.error = result.error();

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -38,6 +39,7 @@ struct Request {
   std::chrono::milliseconds pause_max{2000};
   bool budgeted = true;
   bool background = false;  // also while the client is closing
+  bool patient = false;     // a login: once sent, it is awaited beyond the deadline while its member is healthy
   bool by_caller = false;   // who waits for it reports it
   // If set, a response without a header is valid too, provided that it has no other field than this one.
   const char* headerless_field = nullptr;
@@ -71,15 +73,21 @@ class Call : public std::enable_shared_from_this<Call> {
     bool may_have_happened = false;
     bool unsent = false;        // nobody was reached
     bool dead = false;          // the member went away, or was found hanging
+    bool leaderless = false;    // refused because the member cannot serve at present, as during a leadership transfer
     bool inconclusive = false;  // the response is no evidence of a working member
     bool unknown = false;       // the member does not know our token
   };
 
   void attempt();
+  void await_login(std::unique_lock<std::mutex>& lock);
+  std::chrono::milliseconds probe_slack() const;
   void on_reply(int attempt, HttpReply reply, TimePoint sent_at);
   void on_timer(int attempt);
   void on_finding(int attempt, Probes::Finding finding);
   void wait_on(int attempt);  // mutex_ held
+  bool may_hedge() const;
+  bool overtaken_sent() const;
+  void hedge(std::unique_lock<std::mutex>& lock);
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
   TimePoint attempt_deadline() const;
@@ -87,6 +95,8 @@ class Call : public std::enable_shared_from_this<Call> {
   void failed(std::unique_lock<std::mutex>& lock, Failure failure);
   void finish(std::unique_lock<std::mutex>& lock, Result<Reply> result);
   void log_in_again();
+  Error connect_timeout() const;
+  Error login_timeout() const;
   Error out_of_time(bool unsent) const;
   bool given_up_unsent();
 
@@ -107,6 +117,8 @@ class Call : public std::enable_shared_from_this<Call> {
   Error last_error_;
   Backoff backoff_;
   std::shared_ptr<Exchange> exchange_;
+  std::map<int, std::shared_ptr<Exchange>> overtaken_;  // hedged attempts, whose success still counts
+  int hedges_ = 0;
   int posting_ = 0;  // the attempt that is being handed over: it may leave before `exchange_` is set
   Loop::TimerId timer_ = 0;
 };

@@ -6,6 +6,11 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
+// A stopping member sends this with status 408 on idle connections. The status alone proves nothing, because a proxy
+// may have forwarded the request.
+constexpr std::string_view kClosingNotice = "the member is closing the connection and did not process the request";
+constexpr int kHttpRequestTimeout = 408;
+
 thread_local int handlers_running = 0;
 
 struct Handling {
@@ -30,6 +35,7 @@ void HttpExchange::start(std::shared_ptr<HttpConnection> connection, std::functi
 }
 
 void HttpExchange::refuse(HttpReply reply) {
+  reply.local = true;
   if (over_.exchange(true)) return;
   const HttpDone done = std::move(done_);
   done(std::move(reply));
@@ -103,6 +109,7 @@ void HttpExchange::on_headers(int status) {
   const Handling handling;
   std::scoped_lock lock(mutex_);
   status_ = status;
+  responding_ = true;
   if (!data_ || status != kHttpOk || body_so_far_.empty() || over_) return;
   data_(body_so_far_);
   body_so_far_.clear();
@@ -134,6 +141,8 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
     if (status == 0) reply.status = status_;
     reply.body = std::move(body_so_far_);
   }
+  if (reply.status == kHttpRequestTimeout && reply.body.find(kClosingNotice) != std::string::npos)
+    reply = {.failure = std::string(kClosingNotice)};
   const HttpDone done = std::move(done_);
   done(std::move(reply));
 }
