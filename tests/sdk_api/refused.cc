@@ -2,6 +2,7 @@
 // (refused_test.py).
 #include <conclave/conclave.h>
 
+#include <atomic>
 #include <mutex>
 
 using namespace std::chrono_literals;
@@ -24,6 +25,26 @@ void locks_under_a_session_that_ends(const conclave::Client& client) {
 void wants_a_ttl_in_milliseconds(const conclave::Client& client) {
   const conclave::Registry registry{client, {.ttl = 1500ms}};  // refused
 }
+void gives_the_text_as_the_prefix(const conclave::Client& client, conclave::RangeOptions range, char* text) {
+  (void)client.range({.prefix = "keys/"});                   // refused
+  (void)client.del("", {.prefix = "keys/"});                 // refused
+  (void)conclave::Watch::open(client, {.prefix = "keys/"});  // refused
+  (void)conclave::Compare{.prefix = "keys/"};                // refused
+  conclave::compare::version("").prefix = "keys/";           // refused
+  range.prefix = text;                                       // refused
+}
+
+bool uses_the_prefix_as_a_bool(conclave::RangeOptions range, int number, const std::atomic<bool>& flag) {
+  const conclave::WatchOptions watch{.key = "keys/", .prefix = true};
+  range.prefix = number;
+  range.prefix = flag;
+  range.prefix = {};
+  range.prefix |= true;
+  bool& bound = range.prefix;
+  return !watch.prefix || range.prefix == watch.prefix || range.prefix == true || bound;
+}
+
+bool lists_locks(const conclave::Client& client) { return conclave::list_locks(client, "locks/").has_value(); }
 
 conclave::Status all_of_it_as_it_is_meant(const conclave::Client& client) {
   const conclave::Session session = conclave::Session::open(client, {.ttl = 15s}).or_throw();

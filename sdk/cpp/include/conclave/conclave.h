@@ -19,6 +19,7 @@
 #include "conclave/kv.h"
 #include "conclave/leader_view.h"
 #include "conclave/lease.h"
+#include "conclave/lock_list.h"
 #include "conclave/maintenance.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"

@@ -25,7 +25,7 @@ struct GetOptions {
 // range_end of one zero byte means "and all above". `prefix` and `range_end` exclude each other.
 struct RangeOptions {
   std::string key = {};
-  bool prefix = false;
+  PrefixFlag prefix = false;
   std::string range_end = {};
   std::int64_t limit = 0;  // zero: no limit
   Revision revision{};
@@ -62,7 +62,7 @@ struct PutResult {
 };
 
 struct DeleteOptions {
-  bool prefix = false;
+  PrefixFlag prefix = false;
   std::string range_end = {};
   bool prev_kv = false;
   CallOptions call = {};
@@ -70,7 +70,7 @@ struct DeleteOptions {
 
 struct DeleteResult {
   Revision revision{};
-  std::int64_t deleted = 0;
+  std::int64_t deleted = 0;             // -1: Lock::commit lost the response, and may not read the keys
   std::vector<KeyValue> previous = {};  // with `prev_kv`
 };
 

@@ -32,7 +32,7 @@ struct Compare {
   CompareResult result = CompareResult::kEqual;
   std::string key = {};
   std::variant<std::int64_t, std::string> operand = std::int64_t{0};
-  bool prefix = false;  // true: holds if it holds for every key that begins with `key`
+  PrefixFlag prefix = false;  // true: holds if it holds for every key that begins with `key`
 };
 
 namespace compare {
@@ -41,7 +41,7 @@ template <class Operand>
 struct Subject {
   CompareTarget target;
   std::string key;
-  bool prefix = false;
+  PrefixFlag prefix = false;
 
   // The condition must hold for every key that begins with this one.
   Subject all_with_prefix() && {

@@ -1,8 +1,10 @@
 // The SDK's numbers, which do not mix, and what a key holds.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <string>
+#include <type_traits>
 
 #include "conclave/language.h"
 
@@ -23,6 +25,24 @@ enum class Token : std::int64_t {};
 constexpr std::int64_t number(Revision revision) noexcept { return static_cast<std::int64_t>(revision); }
 constexpr std::int64_t number(LeaseId lease) noexcept { return static_cast<std::int64_t>(lease); }
 constexpr std::int64_t number(Token token) noexcept { return static_cast<std::int64_t>(token); }
+
+// A bool that rejects text. With a plain bool, `{.prefix = "keys/"}` would compile and select every key.
+class PrefixFlag {
+ public:
+  constexpr PrefixFlag(bool set = false) noexcept : set_(set) {}
+  PrefixFlag(std::convertible_to<const char*> auto text) = delete;  // write {.key = "keys/", .prefix = true}
+  template <std::convertible_to<bool> Flag>                         // such as std::atomic<bool>
+  requires std::is_class_v<Flag>
+  constexpr PrefixFlag(const Flag& set) : set_(set) {}
+
+  constexpr operator bool() const noexcept { return set_; }
+  constexpr operator bool&() noexcept { return set_; }
+  constexpr bool& operator|=(bool other) noexcept { return set_ = set_ || other; }
+  constexpr bool& operator&=(bool other) noexcept { return set_ = set_ && other; }
+
+ private:
+  bool set_;
+};
 
 // Identifies the member that sent a response, and its state at that time.
 struct ResponseHeader {

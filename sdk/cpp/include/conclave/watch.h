@@ -51,7 +51,7 @@ struct WatchBatch {
 
 struct WatchOptions {
   std::string key = {};
-  bool prefix = false;
+  PrefixFlag prefix = false;
   std::string range_end = {};  // as in RangeOptions
   Revision from{};             // the first revision wanted; zero: what happens after the watch is ready
   bool prev_kv = false;
