@@ -15,9 +15,10 @@ constexpr std::string_view kPrefixes[] = {"ETCD_", "CONCLAVE_"};  // the later o
 
 // Variables with our prefix that are the SDK's, the tests' or an application's, not the server's.
 constexpr std::string_view kNotTheServers[] = {
-    "CONCLAVE_ENDPOINTS",     "CONCLAVE_USER",         "CONCLAVE_PASSWORD_FILE", "CONCLAVE_CA_FILE",
-    "CONCLAVE_KEY_PREFIX",    "CONCLAVE_BIN",          "CONCLAVE_CONFORMANCE",   "CONCLAVE_FOLLOW_MEMBERS",
-    "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE", "CONCLAVE_DEBUG",         "CONCLAVE_PROXY"};
+    "CONCLAVE_ENDPOINTS",  "CONCLAVE_USER",          "CONCLAVE_PASSWORD_FILE", "CONCLAVE_CA_FILE",
+    "CONCLAVE_KEY_PREFIX", "CONCLAVE_BIN",           "CONCLAVE_CONFORMANCE",   "CONCLAVE_FOLLOW_MEMBERS",
+    "CONCLAVE_SDK_QUIET",  "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE",  "CONCLAVE_DEBUG",
+    "CONCLAVE_PROXY"};
 
 struct Given {
   const Flag* flag = nullptr;

@@ -106,11 +106,11 @@ TEST(Parse, UnknownVariablesWarnAndForeignOnesDoNot) {
 }
 
 TEST(Parse, ConflictingVariablesWarnAndTheSdksDoNot) {
-  const auto parsed =
-      parse({"--listen-client-urls=https://localhost:2379", "--advertise-client-urls=https://localhost:2379"},
-            {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd", "CONCLAVE_DATA_DIR=same", "ETCD_DATA_DIR=same",
-             "CONCLAVE_CERT_FILE=client.pem", "ETCD_CERT_FILE=server.pem", "ETCD_KEY_FILE=server.key",
-             "CONCLAVE_SDK_CERT_FILE=a", "CONCLAVE_SDK_KEY_FILE=b", "CONCLAVE_FOLLOW_MEMBERS=true"});
+  const auto parsed = parse(
+      {"--listen-client-urls=https://localhost:2379", "--advertise-client-urls=https://localhost:2379"},
+      {"CONCLAVE_NAME=ours", "ETCD_NAME=etcd", "CONCLAVE_DATA_DIR=same", "ETCD_DATA_DIR=same",
+       "CONCLAVE_CERT_FILE=client.pem", "ETCD_CERT_FILE=server.pem", "ETCD_KEY_FILE=server.key",
+       "CONCLAVE_SDK_CERT_FILE=a", "CONCLAVE_SDK_KEY_FILE=b", "CONCLAVE_FOLLOW_MEMBERS=true", "CONCLAVE_SDK_QUIET=1"});
   ASSERT_TRUE(parsed) << parsed.error().message;
   EXPECT_THAT(parsed->warnings,
               ElementsAre("CONCLAVE_NAME overrides ETCD_NAME, which has a different value",

@@ -1,11 +1,13 @@
 #include "client/core.h"
 
+#include <future>
 #include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "client/stderr_log.h"
 #include "codec/codec.h"
 #include "runtime/thread.h"
 #include "runtime/weak_call.h"
@@ -22,6 +24,7 @@ namespace conclave::inline v1::internal {
 namespace {
 // How long the end of a client waits for background work; the rest of the promised 200 ms is for stopping threads.
 constexpr std::chrono::milliseconds kFarewell{150};
+constexpr std::chrono::milliseconds kLogFlush{25};
 
 // Whether the revision in the answer's header is as new as the cluster, and not only as the member that answers.
 bool newest_answer(const Request& request) {
@@ -45,6 +48,7 @@ Credentials credentials_of(const ClientOptions& options, const std::shared_ptr<S
 
 std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets) {
   std::vector<std::string> warnings = std::move(options.environment_warnings);
+  if (!options.log && !options.quiet) options.log = std::bind_front(&StderrLog::write, std::make_shared<StderrLog>());
   auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
   for (std::string& warning : warnings) core->log(LogLevel::kWarning, std::move(warning));
   core->endpoints_.set_listener([raw = core.get()] {
@@ -81,13 +85,24 @@ std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
 }
 
 void Core::log(LogLevel level, std::string text) {
-  if (!log_) return;
+  if (!log_ || log_ended_) return;
+  if (closed_ && text.find(closed_error().message) != text.npos) level = LogLevel::kInfo;  // canceled by close()
+  if (level != LogLevel::kInfo) warned_ = true;
   log_queue_->post([log = log_, line = LogLine{level, std::move(text)}] {
     try {
       log(line);
     } catch (...) {  // reporting it would call the same function again
     }
   });
+}
+
+// Delivers the warnings of a short-lived client. The calls that the shutdown itself cancels are not worth a line.
+void Core::end_log() {
+  log_ended_ = true;
+  if (!warned_ || on_own_thread()) return;
+  const auto flushed = std::make_shared<std::promise<void>>();
+  const auto done = flushed->get_future();
+  if (log_queue_->post([flushed] { flushed->set_value(); })) done.wait_for(kLogFlush);
 }
 
 Request Core::persistent_request(const char* path, std::string body, Effect effect) const {
@@ -270,6 +285,7 @@ Status Core::close(const CallOptions& call) {
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
   if (!on_own_thread()) wait_idle(after(kFarewell), {});
+  end_log();
   closed_ = true;
   cancel_calls(true);
   probes_->end();

@@ -16,6 +16,7 @@
 #include <unordered_map>
 
 #include "client/connection.h"
+#include "client/denials.h"
 #include "client/endpoints.h"
 #include "client/history.h"
 #include "client/login.h"
@@ -80,6 +81,7 @@ class Core : public std::enable_shared_from_this<Core> {
   Firing& firing() { return firing_; }
   Endpoints& endpoints() { return endpoints_; }
   History& history() { return history_; }
+  Denials& denials() { return denials_; }
   Throttle& lists() { return lists_; }
   Login* login() const { return login_.get(); }  // null without a user
   RetryBudget& budget() { return budget_; }
@@ -123,6 +125,7 @@ class Core : public std::enable_shared_from_this<Core> {
   void forget(Call* call);
   void finished(const CallReport& report, bool by_caller);
   void tell(const CallReport& report);
+  void end_log();
   void cancel_calls(bool background_too);
   bool wait_idle(TimePoint until, const std::stop_token& stop);
   bool on_own_thread() const;
@@ -140,6 +143,7 @@ class Core : public std::enable_shared_from_this<Core> {
   History history_{*this};
   WatchHubSlot watches_;
   Throttle lists_{*this};
+  Denials denials_;
   RetryBudget budget_;
   std::shared_ptr<CallbackPool> callbacks_;
   std::unique_ptr<CallbackQueue> log_queue_;
@@ -149,6 +153,8 @@ class Core : public std::enable_shared_from_this<Core> {
 
   std::atomic<bool> closed_{false};
   std::atomic<bool> stopped_{false};
+  std::atomic<bool> warned_{false};
+  std::atomic<bool> log_ended_{false};
   std::mutex mutex_;
   std::condition_variable_any idle_;
   int busy_ = 0;

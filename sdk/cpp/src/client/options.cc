@@ -54,6 +54,9 @@ Result<ClientOptions> ClientOptions::from_environment() {
   const auto follow_members = flag_variable("CONCLAVE_FOLLOW_MEMBERS");
   if (!follow_members) return fail(follow_members.error());
   options.follow_members = *follow_members;
+  const auto quiet = flag_variable("CONCLAVE_SDK_QUIET");
+  if (!quiet) return fail(quiet.error());
+  options.quiet = *quiet;
   options.key_prefix = variable("CONCLAVE_KEY_PREFIX");
   options.tls.ca_file = variable("CONCLAVE_CA_FILE");
   options.tls.cert_file = shared_variable("CERT_FILE", options.environment_warnings);

@@ -117,7 +117,7 @@ class Subscription::Impl : public std::enable_shared_from_this<Impl> {
     } again{*this};
     if (const auto batch = (*watch_)->try_next()) {
       handler_(*batch);
-    } else if (const auto why = (*watch_)->ended(); why && !told_end_.exchange(true) && on_end_) {
+    } else if (const auto why = (*watch_)->ended(); why && !told_end_.exchange(true)) {
       on_end_(*why);
     }
   }
@@ -148,6 +148,11 @@ Status Subscription::wait_ready(CallOptions call) const {
 Result<Subscription> subscribe(const Client& client, WatchOptions options, WatchHandler handler,
                                std::function<void(const Error&)> on_end) {
   if (!handler) return fail(Code::kInvalidArgument, "handler: not set");
+  if (!on_end) {
+    on_end = [&core = internal::Access::core(client), key = options.key](const Error& why) {
+      core.log(LogLevel::kWarning, key + ": the subscription has ended: " + to_string(why));
+    };
+  }
   auto watch = OwnedWatch::make(client, std::move(options));
   if (!watch) return fail(std::move(watch.error()));
   auto impl = internal::make_homebound<Subscription::Impl>(std::move(*watch), std::move(handler), std::move(on_end));

@@ -1,0 +1,41 @@
+#include "client/stderr_log.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "conclave/text.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+constexpr std::size_t kStderrTextMax = 4000;  // a pipe takes the line in one piece
+}
+
+std::string StderrLog::format(const LogLine& line, TimePoint now) {
+  if (line.level == LogLevel::kInfo) return {};
+  if (now >= interval_end_) {
+    written_.clear();
+    interval_end_ = now + kInterval;
+  }
+  std::string text(truncate_utf8(line.text, kStderrTextMax));
+  if (written_.size() > kLinesMax || !written_.insert(text).second) return {};
+  if (written_.size() > kLinesMax)
+    return "conclave: warning: omitting further warnings for up to " + std::to_string(kInterval.count()) +
+           " s; set ClientOptions::log to receive all of them\n";
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
+  return (line.level == LogLevel::kError ? "conclave: error: " : "conclave: warning: ") + text + '\n';
+}
+
+// A full pipe loses the line, because blocking would stall the application's callbacks.
+void StderrLog::write(const LogLine& line) {
+  const std::string text = format(line, BootClock::now());
+  pollfd output{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  if (!text.empty() && ::poll(&output, 1, 0) == 1 && output.revents == POLLOUT)
+    std::ignore = ::write(STDERR_FILENO, text.data(), text.size());
+}
+
+}  // namespace conclave::inline v1::internal
