@@ -8,6 +8,7 @@ add_library(conclave_c_objects OBJECT
   src/config.cc
   src/contender.cc
   src/counter.cc
+  src/defaults.cc
   src/discovery.cc
   src/election.cc
   src/kv.cc

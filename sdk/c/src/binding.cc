@@ -91,7 +91,7 @@ Status read_sized(const void* given, void* known, std::size_t known_size, std::s
   std::memcpy(&size, given, sizeof size);
   if (size < sizeof size || size > kStructSizeMax || size % alignment != 0) {
     return fail(Code::kInvalidArgument, std::string(name) + ": struct_size is " + std::to_string(size) +
-                                            ": initialize the struct with its _INIT macro");
+                                            ": initialize the struct with its _INIT macro or _init function");
   }
   const auto* bytes = static_cast<const unsigned char*>(given);
   if (size > known_size && std::any_of(bytes + known_size, bytes + size, [](unsigned char b) { return b != 0; })) {

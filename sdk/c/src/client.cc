@@ -24,19 +24,32 @@ conclave::Result<ClientOptions> options_from(const conclave_client_options* give
   if (!read) return conclave::fail(std::move(read.error()));
   if (read->callback_threads < 1 || read->callback_threads > kThreadsMax)
     return conclave::fail(conclave::Code::kInvalidArgument, "callback_threads: must be 1 to 64");
-  ClientOptions options;
-  options.endpoints = {text(read->endpoints)};  // open() splits the list
-  options.key_prefix = text(read->key_prefix);
+  auto base = read->use_environment != 0 ? ClientOptions::from_environment() : ClientOptions{.endpoints = {""}};
+  if (!base) return base;
+  ClientOptions options = std::move(*base);
+  const auto take = [](std::string& option, conclave_str value) {
+    if (value.size != 0) option = text(value);
+  };
+  if (read->endpoints.size != 0) options.endpoints = {text(read->endpoints)};  // open() splits the list
+  take(options.key_prefix, read->key_prefix);
   if (read->call_timeout_ms != -1) options.call_timeout = std::chrono::milliseconds(read->call_timeout_ms);
   options.callback_threads = static_cast<int>(read->callback_threads);
-  options.tls.ca_file = text(read->ca_file);
-  options.tls.cert_file = text(read->cert_file);
-  options.tls.key_file = text(read->key_file);
-  options.tls.server_name = text(read->server_name);
-  options.user = text(read->user_name);
-  options.password = text(read->password);
-  options.password_file = text(read->password_file);
-  options.follow_members = read->follow_members != 0;
+  take(options.tls.ca_file, read->ca_file);
+  take(options.tls.cert_file, read->cert_file);
+  take(options.tls.key_file, read->key_file);
+  take(options.tls.server_name, read->server_name);
+  take(options.user, read->user_name);
+  take(options.password, read->password);
+  if (!options.password.empty()) options.password_file.clear();
+  take(options.password_file, read->password_file);
+  options.follow_members = options.follow_members || read->follow_members != 0;
+  options.quiet = options.quiet || read->quiet != 0;
+  if (read->on_state != nullptr) {
+    options.on_state = [on_state = read->on_state, user = read->user](conclave::ConnectionState state,
+                                                                      const std::string& why) {
+      on_state(static_cast<conclave_connection_state>(state), borrow(std::string_view(why)), user);
+    };
+  }
   if (read->log != nullptr) {
     options.log = [log = read->log, user = read->user](const conclave::LogLine& line) {
       log(static_cast<conclave_log_level>(line.level), borrow(std::string_view(line.text)), user);

@@ -9,7 +9,7 @@
 SIZE_IS(conclave_error, 512);
 SIZE_IS(conclave_str, 16);
 SIZE_IS(conclave_pair, 32);
-SIZE_IS(conclave_client_options, 192);
+SIZE_IS(conclave_client_options, 216);
 SIZE_IS(conclave_get_options, 40);
 SIZE_IS(conclave_range_options, 96);
 SIZE_IS(conclave_put_options, 48);
@@ -44,6 +44,8 @@ LIES_AT(conclave_config_options, adoption, 88);
 LIES_AT(conclave_discovery_options, filter_version, 80);
 LIES_AT(conclave_pick_options, filter_version, 40);
 LIES_AT(conclave_session_options, reopen, 48);
+// The same for release 0.3.
+LIES_AT(conclave_client_options, on_state, 192);
 #endif
 
 // Nothing to do at run time: that this file compiles is the check.

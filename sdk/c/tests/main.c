@@ -90,6 +90,8 @@ int main(int argc, char** argv) {
       {"election_changes_leader", election_changes_leader},
       {"leadership_is_lost", leadership_is_lost},
       {"filter_update_and_list", filter_update_and_list},
+      {"default_options", default_options},
+      {"environment_with_callbacks", environment_with_callbacks},
       {"follows_members", follows_members},
       {"mutual_tls", mutual_tls},
       {"password_login", password_login},

@@ -185,3 +185,79 @@ void environment(const char* endpoint) {
   CHECK(conclave_client_open(NULL, &client, &error) == CONCLAVE_INVALID_ARGUMENT && client == NULL);
   conclave_client_free(plain);
 }
+
+#define SAME_DEFAULTS(type, macro)                         \
+  do {                                                     \
+    const type expected = macro;                           \
+    type filled;                                           \
+    memset(&filled, 0xff, sizeof filled);                  \
+    type##_init(&filled, sizeof filled);                   \
+    CHECK(memcmp(&filled, &expected, sizeof filled) == 0); \
+  } while (0)
+
+void default_options(const char* endpoint) {
+  (void)endpoint;
+  SAME_DEFAULTS(conclave_client_options, CONCLAVE_CLIENT_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_config_options, CONCLAVE_CONFIG_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_delete_options, CONCLAVE_DELETE_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_discovery_options, CONCLAVE_DISCOVERY_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_get_options, CONCLAVE_GET_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_leader_view_options, CONCLAVE_LEADER_VIEW_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_pick_options, CONCLAVE_PICK_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_put_options, CONCLAVE_PUT_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_range_options, CONCLAVE_RANGE_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_service_options, CONCLAVE_SERVICE_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_session_options, CONCLAVE_SESSION_OPTIONS_INIT);
+  SAME_DEFAULTS(conclave_watch_options, CONCLAVE_WATCH_OPTIONS_INIT);
+
+  struct {
+    conclave_session_options known;
+    int64_t added;
+  } newer;
+  memset(&newer, 0xff, sizeof newer);
+  conclave_session_options_init(&newer.known, offsetof(conclave_session_options, reopen));
+  CHECK(newer.known.struct_size == offsetof(conclave_session_options, reopen) && newer.known.reopen == -1);
+  conclave_session_options_init(&newer.known, sizeof newer);
+  CHECK(newer.known.struct_size == sizeof newer && newer.known.reopen == 0 && newer.added == 0);
+}
+
+static void report_client_state(conclave_connection_state state, conclave_str why, void* user) {
+  (void)why;
+  told_say(((told**)user)[0], state);
+}
+
+static void report_log_level(conclave_log_level level, conclave_str line, void* user) {
+  (void)line;
+  told_say(((told**)user)[1], level);
+}
+
+void environment_with_callbacks(const char* endpoint) {
+  conclave_error error;
+  conclave_client* client = NULL;
+  conclave_kv_result* result = NULL;
+  told* reports[] = {told_new(), told_new()};
+  char alias[64]; /* The member advertises 127.0.0.1, and the client logs that it adds this URL. */
+  CHECK(snprintf(alias, sizeof alias, "localhost%s", strrchr(endpoint, ':')) > 0);
+  CHECK(setenv("CONCLAVE_ENDPOINTS", alias, 1) == 0 && setenv("CONCLAVE_FOLLOW_MEMBERS", "1", 1) == 0);
+  CHECK(setenv("CONCLAVE_KEY_PREFIX", "environment/", 1) == 0);
+  conclave_client_options options = CONCLAVE_CLIENT_OPTIONS_INIT;
+  CHECK(conclave_client_open(&options, &client, &error) == CONCLAVE_INVALID_ARGUMENT);
+  options.use_environment = 1;
+  options.key_prefix = CONCLAVE_STR("own/");
+  options.on_state = report_client_state;
+  options.log = report_log_level;
+  options.user = reports;
+  OK(conclave_client_open(&options, &client, &error));
+  told_wait(reports[0], CONCLAVE_CONNECTED);
+  told_wait(reports[1], CONCLAVE_LOG_INFO);
+  OK(conclave_put(client, CONCLAVE_STR("k"), CONCLAVE_STR("v"), NULL, NULL, &error));
+  conclave_client_free(client);
+
+  client = client_of(endpoint);
+  OK(conclave_get(client, CONCLAVE_STR("own/k"), NULL, &result, &error));
+  CHECK(conclave_kv_result_size(result) == 1);
+  conclave_kv_result_free(result);
+  conclave_client_free(client);
+  told_free(reports[0]);
+  told_free(reports[1]);
+}

@@ -61,6 +61,8 @@ void config_adoption(const char* endpoint);
 void election_changes_leader(const char* endpoint);
 void leadership_is_lost(const char* endpoint);
 void filter_update_and_list(const char* endpoint);
+void default_options(const char* endpoint);
+void environment_with_callbacks(const char* endpoint);
 void follows_members(const char* endpoint);
 void mutual_tls(const char* endpoint);
 void password_login(const char* endpoint);

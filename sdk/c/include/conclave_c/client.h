@@ -40,17 +40,21 @@ typedef struct conclave_client_options {
   conclave_str password;
   conclave_str password_file;
   int64_t follow_members;  // not 0: also use the client URLs in the cluster's member list
+  // On a callback thread, when conclave_client_state has changed. A short change may go unnoticed.
+  void (*on_state)(conclave_connection_state state, conclave_str why, void* user);
+  int64_t quiet;            // not 0: without `log`, do not write warnings to stderr
+  int64_t use_environment;  // not 0: the environment supplies the fields that are empty or 0 here
 } conclave_client_options;
 #define CONCLAVE_CLIENT_OPTIONS_INIT                                                                           \
   {                                                                                                            \
     sizeof(conclave_client_options), {NULL, 0}, {NULL, 0}, -1, 2, NULL, NULL, {NULL, 0}, {NULL, 0}, {NULL, 0}, \
-        {NULL, 0}, {NULL, 0}, {NULL, 0}, {NULL, 0}, 0                                                          \
+        {NULL, 0}, {NULL, 0}, {NULL, 0}, {NULL, 0}, 0, NULL, 0, 0                                              \
   }
 
 // Checks the options and returns at once; members that do not answer are no error here. CONCLAVE_INVALID_ARGUMENT: no
 // endpoint, or a malformed one. `options` NULL: all from the environment, CONCLAVE_ENDPOINTS (http://127.0.0.1:2379 if
 // unset), CONCLAVE_KEY_PREFIX, CONCLAVE_CA_FILE, CONCLAVE_SDK_CERT_FILE, CONCLAVE_SDK_KEY_FILE, CONCLAVE_USER,
-// CONCLAVE_PASSWORD_FILE and CONCLAVE_FOLLOW_MEMBERS.
+// CONCLAVE_PASSWORD_FILE, CONCLAVE_FOLLOW_MEMBERS and CONCLAVE_SDK_QUIET.
 CONCLAVE_API conclave_code conclave_client_open(const conclave_client_options* options, conclave_client** client,
                                                 conclave_error* error);
 CONCLAVE_API conclave_connection_state conclave_client_state(const conclave_client* client);  // in memory

@@ -8,6 +8,7 @@
 #include "conclave_c/config.h"
 #include "conclave_c/contender.h"
 #include "conclave_c/counter.h"
+#include "conclave_c/defaults.h"
 #include "conclave_c/discovery.h"
 #include "conclave_c/election.h"
 #include "conclave_c/kv.h"
