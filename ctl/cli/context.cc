@@ -47,10 +47,19 @@ const conclave::ClientOptions& Context::options() {
   if (options_) return *options_;
   conclave::ClientOptions options = read_client_options(arguments_);
   for (const std::string& warning : std::exchange(options.environment_warnings, {})) warn(warning);
+  options.quiet = true;  // a short command reports its one error itself
   const bool debug = arguments_.flag("debug");
   if (debug) options.on_call = log_call;
   if (debug) options.log = [](const conclave::LogLine& line) { print_diagnostic("debug: " + line.text); };
   return options_.emplace(std::move(options));
+}
+
+void Context::report_warnings() {
+  if (options().log) return;
+  options_.value().log = [](const conclave::LogLine& line) {
+    const bool slow_command = line.text.find(": callback took ") != std::string::npos;
+    if (line.level != conclave::LogLevel::kInfo && !slow_command) print_diagnostic("conclavectl: " + line.text);
+  };
 }
 
 const conclave::Client& Context::client() { return client_ ? *client_ : client_.emplace(open_client(options())); }

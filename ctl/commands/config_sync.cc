@@ -145,16 +145,12 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   const auto last = static_cast<unsigned char>(prefix.back());
   if (last >= 0x80 || std::isalnum(last) != 0) prefix += '/';
   auto adoption = read_sync_adoption(arguments);
-  conclave::ClientOptions options = context.options();
   const std::stop_token stop = context.stop();
   FileSync files(prefix, arguments);
   if (arguments.flag("once")) return sync_files_once(context, files, prefix);
 
-  options.log = [](const conclave::LogLine& line) {
-    const bool slow_command = line.text.find(": callback took ") != std::string::npos;
-    if (line.level != conclave::LogLevel::kInfo && !slow_command) print_diagnostic("conclavectl: " + line.text);
-  };
-  conclave::Client client = conclave::Client::open(options).or_throw();
+  context.report_warnings();
+  conclave::Client client = conclave::Client::open(context.options()).or_throw();
   {
     const auto bind = [&files](const conclave::ConfigSet& set) {
       auto applied = files.apply(set);

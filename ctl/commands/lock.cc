@@ -26,6 +26,7 @@ bool show_held_key(Context& context, const std::string& key) {
 
 conclave::Session open_session(Context& context, const Arguments& arguments) {
   std::signal(SIGPIPE, SIG_IGN);  // a closed output must not prevent the cleanup
+  context.report_warnings();
   const std::stop_token stop = context.stop();
   return conclave::Session::open(context.client(),
                                  {.ttl = std::chrono::seconds(arguments.integer("ttl")), .call = {.stop = stop}})
@@ -136,6 +137,7 @@ void run_locks(Context& context, const Arguments& arguments) {
 }
 
 void observe_election(Context& context, const std::string& name) {
+  context.report_warnings();
   Wakeup changed(context.stop());
   const auto view =
       conclave::LeaderView::open(context.client(), {.election = name, .on_change = [&](auto&) { changed.notify(); }})

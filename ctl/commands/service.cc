@@ -94,6 +94,7 @@ void print_instance_event(const Context& context, const std::string& event, cons
 }
 
 void run_service_watch(Context& context, const Arguments& arguments) {
+  context.report_warnings();
   Wakeup changed(context.stop());
   const conclave::Discovery discovery = open_service(context, arguments.positional[0], changed);
   std::map<std::string, conclave::Instance> known;

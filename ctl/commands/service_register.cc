@@ -2,6 +2,7 @@
 #include "ctl/commands/service_register.h"
 
 #include <algorithm>
+#include <atomic>
 #include <csignal>
 
 #include "conclave/registry.h"
@@ -85,17 +86,16 @@ void run_service_register(Context& context, const Arguments& arguments) {
   std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   conclave::ServiceOptions service = read_service(arguments);
   std::stop_source displaced;
-  service.on_state = [name = service.service, displaced](auto state, const std::string& why) mutable {
+  std::atomic<bool> registered{false};
+  service.on_state = [name = service.service, displaced, &registered](auto state, const std::string& why) mutable {
+    if (state == conclave::RegistrationState::kRegistered) registered = true;
     log_registration(name, state, why);
     if (state == conclave::RegistrationState::kDisplaced) displaced.request_stop();
   };
   // An outage of the cluster does not keep the program from starting, so it has to show in the log.
-  conclave::ClientOptions options = context.options();
-  options.log = [](const conclave::LogLine& line) {
-    if (line.level != conclave::LogLevel::kInfo) print_diagnostic("conclavectl: " + line.text);
-  };
+  context.report_warnings();
   const std::stop_token stop = context.stop();
-  const conclave::Client client = conclave::Client::open(options).or_throw();
+  const conclave::Client client = conclave::Client::open(context.options()).or_throw();
   conclave::Registry registry(client, {.ttl = std::chrono::seconds(arguments.integer("ttl"))});
   auto added = registry.add(std::move(service));
   if (!added) throw Failure(Exit::kBadArguments, added.error().message);
@@ -114,8 +114,11 @@ void run_service_register(Context& context, const Arguments& arguments) {
     }
     code = child.exit_code().value_or(1);
   }
+  if (added->state() == conclave::RegistrationState::kRegistered) registered = true;
   if (const auto closed = registry.close(); !closed)
     warn("cannot deregister the instance, which will expire with its lease: " + closed.error().message);
+  if (!registered && command.empty()) throw Failure(Exit::kError, "the instance was never registered");
+  if (!registered) warn("the command ended before the instance was registered");
   if (code != 0) throw Failure(static_cast<Exit>(code));
 }
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from accounts import FAST_HASHES
 from cluster import Cluster
-from ctl_harness import SERVER, Ctl
+from ctl_harness import SERVER, TIMEOUT, Ctl, read_until
 from terminal import Terminal
 
 
@@ -41,6 +41,13 @@ class Security(unittest.TestCase):
         self.root("user", "add", "unprivileged:secret")
         self.assertIn("begin with config/a/ and with /config-releases/v1/config/a/#",
                       self.ctl.fails(1, "--user", "unprivileged:secret", "config", "publish", "config/a", "--set", "k=v"))
+
+    def test_a_refused_registration_is_reported_and_fails(self):
+        process = self.ctl.start(self, "service", "register", "web", "10.0.0.7:80")
+        read_until(process.stderr.fileno(), b"user name is empty")
+        process.terminate()
+        read_until(process.stderr.fileno(), b"the instance was never registered")
+        self.assertEqual(process.wait(TIMEOUT), 1)
 
     def test_password_sources(self):
         for flags, env in ((["--user", "root", "--password", "se:cret"], {}),
