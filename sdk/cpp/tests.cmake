@@ -32,7 +32,7 @@ file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
 set(coordination ${process})
 list(FILTER coordination INCLUDE REGEX "/((session|lock|watch)/|config/adoption)[^/]+$")
 set(client ${process})
-list(FILTER client INCLUDE REGEX "/(client|admin)/[^/]+$")
+list(FILTER client INCLUDE REGEX "/(client|admin|once)/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
@@ -43,13 +43,14 @@ conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process thre
 
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")
-conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases
+conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases conclave::yaml
   SOURCES ${client} tests/permissions_process_test.cc tests/faults/reset_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
   CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
 
-conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc)
+conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
+  tests/faults/leader_kill_test.cc)
 
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
@@ -65,3 +66,4 @@ endforeach()
 conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
 conclave_long_test(long_sdk_soak sdk_soak_process_test 1000)
+conclave_long_test(long_sdk_leader_kill env CONCLAVE_TEST_KILLS=50 $<TARGET_FILE:sdk_cluster_tests> --gtest_filter=LeaderKill.*)

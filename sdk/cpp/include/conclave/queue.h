@@ -29,7 +29,8 @@ class Queue {
  public:
   Queue(const Client& client, std::string name);
 
-  // kMayHaveHappened: the answer was lost, and the item is not in the queue, now; perhaps it was popped already.
+  // Adds the item exactly once, even if a response is lost. kMayHaveHappened: the deadline passed first, or the user
+  // has no access to `__<name>/taken` and the item was not found.
   Status push(std::string_view value, CallOptions call = {}) const;
 
   // Waits for an item, without limit unless `call` sets one. kMayHaveHappened: the call ended while an item was being
@@ -48,7 +49,7 @@ class PriorityQueue {
  public:
   PriorityQueue(const Client& client, std::string name);
 
-  Status push(std::string_view value, std::uint16_t priority, CallOptions call = {}) const;  // as Queue's, but certain
+  Status push(std::string_view value, std::uint16_t priority, CallOptions call = {}) const;  // as Queue's
   Result<std::string> pop(CallOptions call = {}) const;                                      // as Queue's
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;
 

@@ -39,12 +39,12 @@ bool Leadership::held() const { return impl_->hold != nullptr && impl_->ownershi
 
 Status Leadership::proclaim(std::string value, CallOptions call) {
   if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
-  return impl_->ownership->observe(impl_->hold->proclaim(value, call));
+  return impl_->ownership->observe(impl_->writer.proclaim(value, call));
 }
 
 Result<TxnResult> Leadership::commit(const Txn& txn, CallOptions call) const {
   if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
-  return impl_->ownership->observe(impl_->hold->commit(txn, call));
+  return impl_->ownership->observe(impl_->writer.commit(txn, call));
 }
 
 Status Leadership::resign(CallOptions call) {

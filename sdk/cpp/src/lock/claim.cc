@@ -179,7 +179,7 @@ Result<std::vector<Contender>> Claim::contenders(const CallOptions& call) const 
   if (!keys) return fail(std::move(keys.error()));
   std::vector<Contender> all;
   for (const KeyValue& kv : *keys) {
-    if (is_data_key(kv) || !belongs_to(spec_, kv.key)) continue;
+    if (is_data_key(kv) || is_marker_key(kv) || !belongs_to(spec_, kv.key)) continue;
     Contender contender = decode_contender(kv);
     contender.shared = kv.key.starts_with(spec_.name + "/read/");
     all.push_back(std::move(contender));

@@ -27,6 +27,11 @@ void mark_holders(std::vector<Contender>& queue, std::size_t limit);
 bool is_data_key(const KeyValue& kv);
 Error blocked_by_data_key(const std::string& name, const KeyValue& kv);
 
+// etcd's Go RWMutex orders keys by their last modification, so the key of a SharedMutex must not be rewritten. Its
+// commits are counted in a second key. That one is younger and is deleted with the first, so it blocks no one else.
+inline std::string marker_key(const std::string& key) { return key + "--0"; }
+inline bool is_marker_key(const KeyValue& kv) { return kv.key.ends_with("--0"); }
+
 // In double quotes, escaped and truncated.
 std::string quote_name(std::string_view text);
 

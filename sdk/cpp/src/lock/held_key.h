@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "lock/fenced_writer.h"
 #include "lock/hold.h"
 #include "lock/ownership.h"
 
@@ -16,6 +17,7 @@ struct HeldKey {
         token(Token{acquired->revision()}),
         key(acquired->key()),
         ownership(std::make_shared<Ownership>(*acquired)),
+        writer(*acquired),
         hold(std::move(acquired)) {
     ownership->start();
   }
@@ -36,6 +38,7 @@ struct HeldKey {
   const Token token;
   const std::string key;
   const std::shared_ptr<Ownership> ownership;
+  FencedWriter writer;
   std::unique_ptr<Hold> hold;  // null once released
 };
 

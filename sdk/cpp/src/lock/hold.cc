@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "lock/contenders.h"
 #include "lock/key_audit.h"
 #include "lock/removal.h"
 #include "runtime/random.h"
@@ -106,10 +107,8 @@ Status Hold::created(const TxnResult& result) {
   const auto* existing = result.results.empty() ? nullptr : result.results.front().range();
   if (result.succeeded) {
     revision_ = number(result.revision);
-    mod_ = revision_;
   } else if (existing != nullptr && !existing->kvs.empty()) {
     revision_ = number(existing->kvs.front().create_revision);
-    mod_ = number(existing->kvs.front().mod_revision);
   }
   if (revision_ == 0) return fail(Code::kInternal, "the server's response has no key");
   existed_at(result.revision);
@@ -124,67 +123,15 @@ Status Hold::removed_by_others() {
   return fail(Code::kAborted, name_.key + " was removed while it waited in the queue");
 }
 
-Result<TxnResult> Hold::commit(const Txn& txn, const CallOptions& call) const {
-  if (removed_) return fail(aborted("was released").error());
-  if (!session_->held()) return fail(lost_error().error());
-  Core& core = session_->core();
-  // The linearizable range keeps a member from checking ownership against its local, possibly stale, state.
-  Txn fenced;
-  fenced.when(compare::create_revision(name_.key) == revision_)
-      .then(op::txn(txn))
-      .otherwise(op::range({.key = name_.key, .count_only = true}));
-  auto reply = core.call(path::kTxn, encode_txn(fenced, core.keys()), Effect::kOnce, call);
-  if (!reply) return fail(std::move(reply.error()));
-  auto result = decode_txn(reply->json, core.keys());
-  if (!result) return result;
-  if (!result->succeeded) return fail(aborted("was lost: its key is gone").error());
-  const TxnResult* inner = result->results.empty() ? nullptr : result->results.front().txn();
-  if (inner == nullptr)
-    return fail(Code::kInternal, "the server's response has no transaction", Outcome::kMayHaveHappened);
-  return *inner;
-}
-
-// The key's last change is compared too: an attempt that arrives late never undoes a later one, and whether an
-// unanswered one took effect is read back.
-Status Hold::proclaim(const std::string& value, const CallOptions& call) {
-  if (removed_) return aborted("was released");
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  Core& core = session_->core();
-  const TimePoint deadline = deadline_of(call, core.call_timeout());
-  bool uncertain = false;
-  while (true) {
-    if (!session_->held()) return lost_error();
-    Txn txn;
-    txn.when(compare::create_revision(name_.key) == revision_, compare::mod_revision(name_.key) == mod_)
-        .then(op::put(name_.key, value, {.lease = session_->lease()}))
-        .otherwise(op::get(name_.key));
-    auto body = encode_txn(txn, core.keys());
-    if (!body) return fail(std::move(body.error()));
-    auto reply = core.call(
-        {.path = path::kTxn, .body = body->dump(), .effect = Effect::kIdempotent, .deadline = deadline}, call.stop);
-    if (!reply) return fail(std::move(reply.error()));
-    uncertain = uncertain || reply->uncertain;
-    auto result = decode_txn(reply->json, core.keys());
-    if (!result) return fail(std::move(result.error()));
-    if (result->succeeded) {
-      mod_ = number(result->revision);
-      return {};
-    }
-    const auto* now = result->results.empty() ? nullptr : result->results.front().range();
-    if (now == nullptr || now->kvs.empty() || number(now->kvs.front().create_revision) != revision_) {
-      auto lost = aborted("was lost: its key is gone");
-      if (uncertain) lost.error().outcome = Outcome::kMayHaveHappened;
-      return lost;
-    }
-    mod_ = number(now->kvs.front().mod_revision);
-    if (now->kvs.front().value == value) return {};
-  }
+std::string Hold::marker() const {
+  return kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ? marker_key(name_.key) : name_.key;
 }
 
 Txn Hold::removal() const {
   Txn txn;
   if (revision_ != 0) txn.when(compare::create_revision(name_.key) == revision_);
   txn.then(op::del(name_.key));
+  if (marker() != name_.key) txn.then(op::del(marker())).otherwise(op::del(marker()));
   return txn;
 }
 

@@ -60,21 +60,21 @@ class Hold {
   void not_created() { sent_ = false; }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
   Status lost_error() const;
+  Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
-  Result<TxnResult> commit(const Txn& txn, const CallOptions& call) const;
-  Status proclaim(const std::string& value, const CallOptions& call);
   Status remove(const CallOptions& call);
 
   std::stop_token vanished() const { return vanished_.get_token(); }  // fires if KeyAudit finds the key gone
   SessionCore& session() const { return *session_; }
   const LockName& name() const { return name_; }
   const std::string& key() const { return name_.key; }
+  std::string marker() const;  // the key that counts commits; see FencedWriter
+  const std::string& value() const { return value_; }
   std::int64_t revision() const { return revision_; }  // at which the key was created
   std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
 
  private:
   Txn removal() const;
-  Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
   const std::shared_ptr<SessionCore> session_;
   const LockName name_;
@@ -85,7 +85,6 @@ class Hold {
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
   std::int64_t verified_ = 0;
-  std::int64_t mod_ = 0;                  // of the key as last seen
   std::optional<std::int64_t> began_at_;  // the latest revision that the client had seen before the first request
   std::stop_source vanished_;
 };

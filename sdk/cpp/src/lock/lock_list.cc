@@ -19,7 +19,7 @@ using QueuesByName = std::map<std::pair<std::string, LockKind>, LockQueue>;
 
 void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
   const std::size_t slash = kv.key.rfind('/');
-  if (slash == std::string::npos || internal::is_data_key(kv)) return;
+  if (slash == std::string::npos || internal::is_data_key(kv) || internal::is_marker_key(kv)) return;
   std::string name = kv.key.substr(0, slash);
   Contender contender = internal::decode_contender(kv);
   contender.shared = name.ends_with("/read");

@@ -33,7 +33,7 @@ bool Lock::held() const { return impl_->hold != nullptr && impl_->ownership->hel
 
 Result<TxnResult> Lock::commit(const Txn& txn, CallOptions call) const {
   if (auto usable = impl_->check_usable("the lock was released"); !usable) return fail(usable.error());
-  return impl_->ownership->observe(impl_->hold->commit(txn, call));
+  return impl_->ownership->observe(impl_->writer.commit(txn, call));
 }
 
 Status Lock::unlock(CallOptions call) {

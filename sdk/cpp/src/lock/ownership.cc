@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "lock/removal.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -14,7 +15,9 @@ constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only b
 
 Ownership::Ownership(const Hold& hold)
     : session_(hold.session().shared_from_this()),
+      name_(hold.name()),
       key_(hold.key()),
+      marker_(hold.marker()),
       revision_(hold.revision()),
       watch_from_(Revision{hold.verified() + 1}),
       vanished_(hold.vanished()) {}
@@ -111,6 +114,7 @@ void Ownership::gone() {
     if (ended_ || gone_) return;
     gone_ = true;
   }
+  if (marker_ != key_) remove_in_background(session_, name_, 0, Txn().then(op::del(marker_)), false);
   session_->check_now();  // most likely its lease is gone
   session_->core().firing().fire(lost_);
 }

@@ -56,7 +56,9 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   void gone();
 
   const std::shared_ptr<SessionCore> session_;
+  const LockName name_;
   const std::string key_;
+  const std::string marker_;
   const std::int64_t revision_;  // at which the key was created
   const Revision watch_from_;
   const std::stop_token vanished_;

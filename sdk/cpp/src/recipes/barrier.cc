@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/core.h"
-#include "recipes/certain.h"
+#include "once/certain.h"
 #include "runtime/random.h"
 
 namespace conclave {
@@ -21,7 +21,7 @@ Status Barrier::hold(BarrierOptions options) const {
   const auto deadline = internal::deadline_of(options.call, internal::Access::core(client_).call_timeout());
   Txn txn;
   txn.when(compare::missing(name_)).then(op::put(name_, mark, {.lease = options.lease})).otherwise(op::get(name_));
-  auto done = internal::commit_repeatable(client_, txn, deadline, options.call.stop);
+  auto done = internal::commit_repeatable(internal::Access::core(client_), txn, deadline, options.call.stop);
   if (!done) return fail(std::move(done.error()));
   if (done->result.succeeded) return {};
   const RangeResult* now = done->result.results.empty() ? nullptr : done->result.results.front().range();
@@ -32,12 +32,14 @@ Status Barrier::hold(BarrierOptions options) const {
 // Only what is there now: a repeated removal must not hit the next one who holds it.
 Status Barrier::release(CallOptions call) const {
   const auto deadline = internal::deadline_of(call, internal::Access::core(client_).call_timeout());
-  auto now = internal::read_range(client_, {.key = name_, .keys_only = true}, deadline, call.stop);
+  auto now =
+      internal::read_range(internal::Access::core(client_), {.key = name_, .keys_only = true}, deadline, call.stop);
   if (!now) return fail(std::move(now.error()));
   if (now->kvs.empty()) return {};
   auto done = internal::commit_repeatable(
-      client_, Txn().when(compare::create_revision(name_) == now->kvs.front().create_revision).then(op::del(name_)),
-      deadline, call.stop);
+      internal::Access::core(client_),
+      Txn().when(compare::create_revision(name_) == now->kvs.front().create_revision).then(op::del(name_)), deadline,
+      call.stop);
   if (!done) return fail(std::move(done.error()));
   return {};
 }
@@ -45,7 +47,8 @@ Status Barrier::release(CallOptions call) const {
 Status Barrier::wait(CallOptions call) const {
   const auto deadline = internal::deadline_of(call, std::nullopt);
   while (true) {
-    auto now = internal::read_range(client_, {.key = name_, .keys_only = true}, deadline, call.stop);
+    auto now =
+        internal::read_range(internal::Access::core(client_), {.key = name_, .keys_only = true}, deadline, call.stop);
     if (!now) return fail(std::move(now.error()));
     if (now->kvs.empty()) return {};
     auto change = internal::next_change(

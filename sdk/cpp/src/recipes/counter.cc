@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/core.h"
-#include "recipes/certain.h"
+#include "once/certain.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -31,7 +31,7 @@ Result<std::int64_t> Counter::add(std::int64_t delta, CallOptions call) const {
   const auto deadline = internal::deadline_of(call, internal::Access::core(client_).call_timeout());
   internal::Backoff backoff(kAddPauseMax);
   while (true) {
-    auto now = internal::read_range(client_, {.key = name_}, deadline, call.stop);
+    auto now = internal::read_range(internal::Access::core(client_), {.key = name_}, deadline, call.stop);
     if (!now) return fail(std::move(now.error()));
     auto value = number_in(*now);
     if (!value) return value;

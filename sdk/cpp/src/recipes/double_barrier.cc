@@ -7,7 +7,7 @@
 #include "lock/claim.h"
 #include "lock/hold.h"
 #include "lock/ownership.h"
-#include "recipes/certain.h"
+#include "once/certain.h"
 #include "session/session_core.h"
 
 namespace conclave {
@@ -106,7 +106,7 @@ Status Presence::Impl::leave(const CallOptions& call) {
   Status done;
   bool empty = false;
   while (done && !empty && session_->held()) {
-    auto inside = internal::read_range(client,
+    auto inside = internal::read_range(internal::Access::core(client),
                                        {.key = name_.range,
                                         .prefix = true,
                                         .order = SortOrder::kAscend,

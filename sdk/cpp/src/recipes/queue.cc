@@ -5,8 +5,7 @@
 #include <utility>
 
 #include "client/core.h"
-#include "recipes/certain.h"
-#include "runtime/random.h"
+#include "once/certain.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -15,7 +14,6 @@ using internal::TimePoint;
 
 namespace {
 
-constexpr std::size_t kUniqueDigits = 16;
 constexpr std::size_t kPriorityDigits = 5;
 constexpr std::size_t kSequenceDigits = 16;
 constexpr std::chrono::milliseconds kPushPauseMax{200};  // between two attempts to push with the same priority
@@ -57,7 +55,7 @@ Result<std::optional<std::string>> take(const Client& client, const Order& order
   bool known = false;
   while (true) {
     if (!known) {
-      auto range = internal::read_range(client, order.first(), deadline, stop);
+      auto range = internal::read_range(internal::Access::core(client), order.first(), deadline, stop);
       if (!range) return fail(std::move(range.error()));
       now = seen(&*range, range->revision);
     }
@@ -106,18 +104,6 @@ Order by_priority(const std::string& name) { return {.name = name, .by = SortTar
 
 Queue::Queue(const Client& client, std::string name) : client_(client), name_(std::move(name)) {}
 
-// Not repeated after a lost answer: the first item may be popped by then, and would come twice.
-Status Queue::push(std::string_view value, CallOptions call) const {
-  const auto deadline = internal::deadline_of(call, internal::Access::core(client_).call_timeout());
-  const std::string key = name_ + "/" + internal::random_hex(kUniqueDigits);
-  auto stored = client_.put(key, value, {.call = internal::rest_of(deadline, call.stop)});
-  if (stored) return {};
-  if (stored.error().outcome != Outcome::kMayHaveHappened) return fail(std::move(stored.error()));
-  const auto there = internal::read_range(client_, {.key = key, .keys_only = true}, deadline, call.stop);
-  if (there && !there->kvs.empty()) return {};
-  return fail(std::move(stored.error()));
-}
-
 Result<std::string> Queue::pop(CallOptions call) const { return pop_first(client_, by_arrival(name_), call); }
 Result<std::optional<std::string>> Queue::try_pop(CallOptions call) const {
   return try_pop_first(client_, by_arrival(name_), call);
@@ -133,7 +119,7 @@ Status PriorityQueue::push(std::string_view value, std::uint16_t priority, CallO
   const std::string last = "__" + lane;
   internal::Backoff backoff(kPushPauseMax);
   while (true) {
-    auto now = internal::commit_repeatable(client_,
+    auto now = internal::commit_repeatable(internal::Access::core(client_),
                                            Txn().then(op::range({.key = lane + "/",
                                                                  .prefix = true,
                                                                  .limit = 1,

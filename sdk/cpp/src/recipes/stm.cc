@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/core.h"
-#include "recipes/certain.h"
+#include "once/certain.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -56,7 +56,8 @@ Result<std::optional<std::string>> Stm::Impl::get(const std::string& key) {
     if (auto known = fresh_.extract(key)) {
       read = reads_.insert(std::move(known)).position;
     } else {
-      auto found = internal::read_range(client_, {.key = key, .revision = revision_}, deadline_, stop_);
+      auto found =
+          internal::read_range(internal::Access::core(client_), {.key = key, .revision = revision_}, deadline_, stop_);
       if (!found) {
         stale_ = stale_ || (found.error().code == Code::kOutOfRange && revision_ != Revision{});
         return fail(std::move(found.error()));

@@ -1,6 +1,7 @@
 #include "support/test_proxy.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include "sdk/cpp/testing/reserved_port.h"
 
@@ -59,12 +61,30 @@ void TestProxy::kill_connections_silently() {
   for (Pair& pair : pairs_) pair.dead = true;
 }
 
-bool TestProxy::forward(int from, int to) {
+void TestProxy::intercept(std::string text, std::function<void(const Deliver&)> then) {
+  std::scoped_lock lock(mutex_);
+  intercepted_text_ = std::move(text);
+  on_intercepted_ = std::move(then);
+}
+
+bool TestProxy::forward(int from, int to, bool request) {
   char buffer[16384];
   const ssize_t got = ::recv(from, buffer, sizeof buffer, 0);
   if (got <= 0) return false;
   const std::string_view data(buffer, static_cast<std::size_t>(got));
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
+  if (request && on_intercepted_ && data.find(intercepted_text_) != data.npos) {
+    const std::shared_ptr<int> server(new int(::fcntl(to, F_DUPFD_CLOEXEC, 0)), [](const int* fd) {
+      ::close(*fd);
+      delete fd;
+    });
+    std::exchange(on_intercepted_, nullptr)([server, rest = std::string(data)] {
+      char first = 0;
+      if (::send(*server, rest.data(), rest.size(), MSG_NOSIGNAL) <= 0 || ::recv(*server, &first, 1, 0) != 1)
+        std::abort();
+    });
+    return false;
+  }
   for (ssize_t sent = 0; sent < got;) {
     const ssize_t n = ::send(to, buffer + sent, static_cast<std::size_t>(got - sent), MSG_NOSIGNAL);
     if (n <= 0) return false;
@@ -92,8 +112,8 @@ void TestProxy::run() {
       const auto is_this = [&](const Pair& pair) { return pair.client == live[i].client; };
       if (std::ranges::find_if(pairs_, is_this)->dead) continue;  // since the look above
       bool open = true;
-      if (fds[1 + 2 * i].revents != 0) open = forward(live[i].client, live[i].server);
-      if (open && fds[2 + 2 * i].revents != 0) open = forward(live[i].server, live[i].client);
+      if (fds[1 + 2 * i].revents != 0) open = forward(live[i].client, live[i].server, true);
+      if (open && fds[2 + 2 * i].revents != 0) open = forward(live[i].server, live[i].client, false);
       if (open) continue;
       ::close(live[i].client);
       ::close(live[i].server);

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -24,6 +25,11 @@ class TestProxy {
   int connections() const { return connections_; }  // ever accepted
   int watch_requests() const { return watch_requests_; }
 
+  // Takes the next request that contains `text` out of its connection, and closes that once `then` has returned. `then`
+  // runs on the proxy's thread. `deliver` sends the request to the server and discards the response; it may be kept.
+  using Deliver = std::function<void()>;
+  void intercept(std::string text, std::function<void(const Deliver& deliver)> then);
+
  private:
   struct Pair {
     int client;
@@ -31,7 +37,7 @@ class TestProxy {
     bool dead;
   };
   void run();
-  bool forward(int from, int to);
+  bool forward(int from, int to, bool request);
 
   const std::uint16_t to_;
   std::uint16_t port_ = 0;
@@ -42,6 +48,8 @@ class TestProxy {
   std::atomic<int> watch_requests_{0};
   std::mutex mutex_;
   std::vector<Pair> pairs_;
+  std::string intercepted_text_;
+  std::function<void(const Deliver&)> on_intercepted_;
   std::thread thread_;
 };
 

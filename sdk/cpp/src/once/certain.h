@@ -2,29 +2,35 @@
 // happened when an answer is lost.
 #pragma once
 
+#include <functional>
 #include <stop_token>
 #include <string>
 #include <vector>
 
-#include "conclave/client.h"
+#include "client/core.h"
 #include "conclave/watch.h"
 #include "runtime/clock.h"
 
 namespace conclave::inline v1::internal {
 
-Result<RangeResult> read_range(const Client& client, const RangeOptions& options, TimePoint deadline,
+Result<RangeResult> read_range(Core& core, const RangeOptions& options, TimePoint deadline,
                                const std::stop_token& stop);
 // Of the key, or what begins with it: the first change after `from`, or a gap, after which it is time to look again.
 Result<WatchBatch> next_change(const Client& client, WatchOptions options, TimePoint deadline,
                                const std::stop_token& stop);
+
+// Searches the history from `options.from` for a batch that `wanted` accepts. For changes that have already happened.
+Result<WatchBatch> find_change(Core& core, WatchOptions options, TimePoint deadline, const std::stop_token& stop,
+                               const std::function<bool(const WatchBatch&)>& wanted);
+// The error of a write whose outcome could not be determined, because of `cause`.
+Error unresolved(Error cause);
 
 struct Committed {
   TxnResult result;
   bool uncertain = false;  // an earlier attempt may have taken effect too
 };
 // `txn` may run twice without harm.
-Result<Committed> commit_repeatable(const Client& client, const Txn& txn, TimePoint deadline,
-                                    const std::stop_token& stop);
+Result<Committed> commit_repeatable(Core& core, const Txn& txn, TimePoint deadline, const std::stop_token& stop);
 
 // A transaction that happens exactly once or not at all. It asks that one key is still as it was seen, and changes it,
 // so that it cannot happen twice. To tell its own success from somebody else's after a lost answer, it leaves a

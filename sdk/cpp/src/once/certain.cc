@@ -1,4 +1,4 @@
-#include "recipes/certain.h"
+#include "once/certain.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,6 +6,7 @@
 #include "client/core.h"
 #include "codec/codec.h"
 #include "runtime/random.h"
+#include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
 
@@ -37,24 +38,18 @@ const KeyValue* only_key(const OpResult& result) {
 Result<bool> was_ours(const Client& client, const Change& change, const std::string& number, TimePoint deadline,
                       const std::stop_token& stop) {
   const WatchOptions first{.key = change.key, .from = Revision{conclave::number(change.seen) + 1}};
-  Result<WatchBatch> batch = WatchBatch{};
-  do {  // it is in the history: who does not tell at once is dead
-    batch = next_change(client, first, std::min(deadline, after(Access::core(client).call_timeout())), stop);
-  } while (!batch && batch.error().code == Code::kDeadlineExceeded && BootClock::now() < deadline);
+  auto batch = find_change(Access::core(client), first, deadline, stop, [](const WatchBatch&) { return true; });
   if (!batch) return fail(std::move(batch.error()));
-  if (batch->gap)
-    return fail(Code::kUnavailable,
-                change.key + ": the outcome is unknown: a response was lost and the history is compacted");
-  auto receipt = read_range(client, {.key = change.receipt, .revision = batch->revision}, deadline, stop);
+  if (batch->gap) return fail(Code::kUnavailable, change.key + ": the history is compacted");
+  auto receipt = read_range(Access::core(client), {.key = change.receipt, .revision = batch->revision}, deadline, stop);
   if (!receipt) return fail(std::move(receipt.error()));
   return !receipt->kvs.empty() && receipt->kvs.front().value == number;
 }
 
 }  // namespace
 
-Result<RangeResult> read_range(const Client& client, const RangeOptions& options, TimePoint deadline,
+Result<RangeResult> read_range(Core& core, const RangeOptions& options, TimePoint deadline,
                                const std::stop_token& stop) {
-  Core& core = Access::core(client);
   auto body = encode_range(options, core.keys());
   if (!body) return fail(std::move(body.error()));
   auto reply = call(core, request(core, path::kRange, *body, Effect::kNone, deadline), stop);
@@ -69,9 +64,30 @@ Result<WatchBatch> next_change(const Client& client, WatchOptions options, TimeP
   return watch->next(rest_of(deadline, stop));
 }
 
-Result<Committed> commit_repeatable(const Client& client, const Txn& txn, TimePoint deadline,
-                                    const std::stop_token& stop) {
-  Core& core = Access::core(client);
+// The history is sent at once, so a silent stream is replaced.
+Result<WatchBatch> find_change(Core& core, WatchOptions options, TimePoint deadline, const std::stop_token& stop,
+                               const std::function<bool(const WatchBatch&)>& wanted) {
+  while (!core.closed()) {
+    const auto watch = std::make_shared<WatchCore>(core.shared_from_this(), options);
+    watch->start();
+    const auto next = [&] { return watch->next(std::min(deadline, after(core.call_timeout() / 2)), stop); };
+    auto batch = next();
+    for (; batch && !wanted(*batch); batch = next()) {
+      if (!batch->events.empty()) options.from = Revision{number(batch->revision) + 1};
+    }
+    watch->end({.code = Code::kCancelled, .message = "the search has ended"});
+    if (batch || batch.error().code != Code::kDeadlineExceeded || BootClock::now() >= deadline) return batch;
+  }
+  return fail(core.why_closed());
+}
+
+Error unresolved(Error cause) {
+  cause.outcome = Outcome::kMayHaveHappened;
+  cause.message = "a response was lost, and the outcome cannot be determined: " + cause.message;
+  return cause;
+}
+
+Result<Committed> commit_repeatable(Core& core, const Txn& txn, TimePoint deadline, const std::stop_token& stop) {
   auto body = encode_txn(txn, core.keys());
   if (!body) return fail(std::move(body.error()));
   auto reply = call(core, request(core, path::kTxn, *body, Effect::kIdempotent, deadline), stop);
@@ -90,7 +106,7 @@ Result<Changed> change_once(const Client& client, const Change& change, TimePoin
   txn.then(op::put(change.receipt, number));
   for (const Op& op : change.otherwise) txn.otherwise(op);
   txn.otherwise(op::get(change.receipt));
-  auto committed = commit_repeatable(client, txn, deadline, stop);
+  auto committed = commit_repeatable(Access::core(client), txn, deadline, stop);
   if (!committed) return fail(std::move(committed.error()));
   Changed changed{.done = committed->result.succeeded, .result = std::move(committed->result)};
   if (changed.done || !committed->uncertain) return changed;
@@ -98,10 +114,7 @@ Result<Changed> change_once(const Client& client, const Change& change, TimePoin
   changed.done = newest != nullptr && newest->value == number;
   if (changed.done) return changed;
   auto ours = was_ours(client, change, number, deadline, stop);
-  if (!ours) {
-    ours.error().outcome = Outcome::kMayHaveHappened;
-    return fail(std::move(ours.error()));
-  }
+  if (!ours) return fail(unresolved(std::move(ours.error())));
   changed.done = *ours;
   return changed;
 }

@@ -1,0 +1,185 @@
+#include "once/applied_txn.h"
+
+#include <algorithm>
+#include <compare>
+#include <utility>
+
+#include "once/certain.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+template <class Target>
+std::int64_t numeric_field(const KeyValue& kv, Target target) {
+  if (target == Target::kVersion) return kv.version;
+  if (target == Target::kCreate) return number(kv.create_revision);
+  return target == Target::kMod ? number(kv.mod_revision) : number(kv.lease);
+}
+
+bool satisfies(const KeyValue& kv, const Compare& compare) {
+  const std::strong_ordering order =
+      compare.target == CompareTarget::kValue
+          ? kv.value <=> std::get<std::string>(compare.operand)
+          : numeric_field(kv, compare.target) <=> std::get<std::int64_t>(compare.operand);
+  if (compare.result == CompareResult::kLess) return std::is_lt(order);
+  if (compare.result == CompareResult::kGreater) return std::is_gt(order);
+  return std::is_eq(order) == (compare.result == CompareResult::kEqual);
+}
+
+// Applies the filters, order and limit of `options` to all keys of its range.
+RangeResult select_keys(std::vector<KeyValue> kvs, const RangeOptions& options) {
+  RangeResult result{.count = std::ssize(kvs)};
+  if (options.count_only) return result;
+  const auto outside = [](Revision at, Revision min, Revision max) {
+    return at < min || (max != Revision{} && at > max);
+  };
+  std::erase_if(kvs, [&](const KeyValue& kv) {
+    return outside(kv.mod_revision, options.min_mod_revision, options.max_mod_revision) ||
+           outside(kv.create_revision, options.min_create_revision, options.max_create_revision);
+  });
+  const auto less = [by = options.sort_by](const KeyValue& a, const KeyValue& b) {
+    if (by == SortTarget::kKey) return a.key < b.key;
+    return by == SortTarget::kValue ? a.value < b.value : numeric_field(a, by) < numeric_field(b, by);
+  };
+  std::ranges::sort(kvs, {}, &KeyValue::key);
+  std::ranges::stable_sort(kvs, [&](const KeyValue& a, const KeyValue& b) {
+    return options.order == SortOrder::kDescend ? less(b, a) : less(a, b);
+  });
+  result.more = options.limit > 0 && std::ssize(kvs) > options.limit;
+  if (result.more) kvs.resize(static_cast<std::size_t>(options.limit));
+  if (options.keys_only) std::ranges::for_each(kvs, [](KeyValue& kv) { kv.value.clear(); });
+  result.kvs = std::move(kvs);
+  return result;
+}
+
+// A transaction changes each key at most once. An operation therefore sees the keys that earlier operations wrote as of
+// the transaction's revision, and all others as of the revision before. A failed read throws Exception.
+class ResponseBuilder {
+ public:
+  ResponseBuilder(Core& core, Revision revision, TimePoint deadline, std::stop_token stop)
+      : core_(core),
+        before_(Revision{number(revision) - 1}),
+        after_(revision),
+        deadline_(deadline),
+        stop_(std::move(stop)) {}
+
+  TxnResult build(const Txn& txn) {
+    TxnResult result{.succeeded = std::ranges::all_of(txn.compares(), [this](const Compare& one) { return held(one); }),
+                     .revision = after_,
+                     .results = {}};
+    for (const Op& op : result.succeeded ? txn.then_ops() : txn.otherwise_ops())
+      std::visit([&](const auto& what) { result.results.emplace_back().value = this->build(what); }, op.what);
+    return result;
+  }
+
+ private:
+  TxnResult build(const std::shared_ptr<const Txn>& nested) { return build(*nested); }
+
+  PutResult build(const Op::Put& put) {
+    const auto stored = read({.key = put.key, .revision = after_, .keys_only = true}, true);
+    if (stored.count == 0 || (stored.count > 0 && stored.kvs.at(0).mod_revision != after_)) not_written(put.key);
+    PutResult result{.revision = after_};
+    if (put.options.prev_kv) {
+      for (KeyValue& kv : read({.key = put.key, .revision = before_}).kvs) result.previous = std::move(kv);
+    }
+    written_.push_back(interval_of({.key = put.key}));
+    return result;
+  }
+
+  DeleteResult build(const Op::Delete& del) {
+    const RangeOptions keys{.key = del.key,
+                            .prefix = del.options.prefix,
+                            .range_end = del.options.range_end,
+                            .count_only = !del.options.prev_kv};
+    RangeResult deleted = build(keys, keys.count_only);
+    RangeOptions left = keys;
+    left.revision = after_;
+    left.count_only = true;
+    if (read(left, true).count > 0) not_written(del.key);
+    written_.push_back(interval_of(keys));
+    return {.revision = after_, .deleted = deleted.count, .previous = std::move(deleted.kvs)};
+  }
+
+  RangeResult build(RangeOptions options, bool optional = false) const {
+    const bool current = number(options.revision) <= 0;
+    if (current) options.revision = before_;
+    options.serializable = false;  // a lagging member does not have the revision
+    RangeResult result = read(options, optional);
+    if (current && result.count >= 0 && written(options)) {
+      std::vector<KeyValue> kvs;
+      for (const Revision at : {before_, after_}) {
+        auto all = read({.key = options.key, .prefix = options.prefix, .range_end = options.range_end, .revision = at});
+        for (KeyValue& kv : all.kvs) {
+          if (written({.key = kv.key}) == (at == after_)) kvs.push_back(std::move(kv));
+        }
+      }
+      result = select_keys(std::move(kvs), options);
+    }
+    result.revision = written_.empty() ? before_ : after_;
+    return result;
+  }
+
+  [[noreturn]] void not_written(const std::string& key) const {
+    throw Exception({.code = Code::kUnavailable,
+                     .message = "revision " + std::to_string(number(after_)) + " did not write " + key});
+  }
+
+  bool held(const Compare& compare) const {
+    const bool by_value = compare.target == CompareTarget::kValue;
+    const auto kvs = read({.key = compare.key, .prefix = compare.prefix, .revision = before_}).kvs;
+    if (kvs.empty()) return !by_value && satisfies({}, compare);
+    return std::ranges::all_of(kvs, [&](const KeyValue& kv) { return satisfies(kv, compare); });
+  }
+
+  // An optional read that the user has no permission for returns a count of -1.
+  RangeResult read(const RangeOptions& options, bool optional = false) const {
+    auto found = read_range(core_, options, deadline_, stop_);
+    if (!found && optional && found.error().detail.cause == ErrorCause::kRoleLacksAccess) return {.count = -1};
+    return std::move(found).or_throw();
+  }
+
+  KeySpace::Range interval_of(const RangeOptions& options) const {
+    auto range = core_.keys().range(options.key, options.prefix, options.range_end).or_throw();
+    if (range.end.empty()) range.end = range.key + '\0';
+    return range;
+  }
+
+  bool written(const RangeOptions& options) const {
+    const auto starts_before_end = [](const KeySpace::Range& a, const KeySpace::Range& b) {
+      return b.end == std::string(1, '\0') || a.key < b.end;
+    };
+    const auto range = interval_of(options);
+    return std::ranges::any_of(written_, [&](const auto& other) {
+      return starts_before_end(range, other) && starts_before_end(other, range);
+    });
+  }
+
+  Core& core_;
+  const Revision before_;
+  const Revision after_;
+  const TimePoint deadline_;
+  const std::stop_token stop_;
+  std::vector<KeySpace::Range> written_;
+};
+
+}  // namespace
+
+bool has_writes(const Txn& txn) {
+  const auto writes = [](const Op& op) {
+    const auto* nested = std::get_if<std::shared_ptr<const Txn>>(&op.what);
+    return nested != nullptr ? has_writes(**nested) : !std::holds_alternative<RangeOptions>(op.what);
+  };
+  return std::ranges::any_of(txn.then_ops(), writes) || std::ranges::any_of(txn.otherwise_ops(), writes);
+}
+
+Result<TxnResult> rebuild_response(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
+                                   const std::stop_token& stop) {
+  try {
+    return ResponseBuilder(core, revision, deadline, stop).build(txn);
+  } catch (const Exception& failed) {
+    return fail(failed.error());
+  }
+}
+
+}  // namespace conclave::inline v1::internal
