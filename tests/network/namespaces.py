@@ -19,8 +19,8 @@ def run(*command: str, script: str = "") -> None:
 
 def isolate(test: str) -> None:
     """Restarts this program as PID 1 of new namespaces. All processes, links and files vanish when it ends."""
-    if os.environ.get("CONCLAVE_TEST_ISOLATED") != test or os.getpid() != 1:
-        os.environ.update(CONCLAVE_TEST_ISOLATED=test, PATH=os.environ["PATH"] + ":/usr/sbin:/sbin")
+    if os.environ.get("ISOLATED_NETWORK_TEST") != test or os.getpid() != 1:
+        os.environ.update(ISOLATED_NETWORK_TEST=test, PATH=os.environ["PATH"] + ":/usr/sbin:/sbin")
         trial = "ip link add type bridge; ip link add type veth; nft add table ip trial"
         probe = subprocess.run([*UNSHARE, "sh", "-ec", trial], capture_output=True, text=True, check=False)
         assert probe.returncode != 127, f"run scripts/install-deps: {probe.stderr}"

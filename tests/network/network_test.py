@@ -89,7 +89,7 @@ def hanging_dns(site, seconds):
         assert stall < 5, f"{name} stalled for {stall:.1f} s"
     eventually(lambda: any("DNS" in text for _, text in newcomer.events("warning")), 10, "the log names DNS")
     blamed = [f"member https://{name}.test:2379 failed" for name in MEMBERS if name != dead.name]
-    for _, text in newcomer.events("warning"):
+    for _, text in newcomer.events("warning", newcomer.wait("ready")):  # earlier probes also wait for the first login
         assert not text.startswith(tuple(blamed)), text
     for _, text in site.events("warning", since):
         assert "nginx" not in text, text
