@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kHedgeAfter{1};
 constexpr int kHedgesMax = 3;
 
 constexpr std::chrono::minutes kPatientMax{2};  // enough for a full queue of logins at the default bcrypt cost
-constexpr std::chrono::milliseconds kProbeSlackMax{2000};
+constexpr std::chrono::milliseconds kProbeSlackMax{5000};
 
 bool is_success(const Json& response, const Request& request) {
   if (has_header(response)) return !decode_error(response);
