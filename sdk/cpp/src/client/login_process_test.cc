@@ -16,7 +16,6 @@
 #include "conclave/session.h"
 #include "conclave/testing.h"
 #include "conclave/watch.h"
-#include "config/adoption_reporter.h"
 #include "support/test_auth.h"
 #include "support/test_certificates.h"
 #include "support/test_log.h"
@@ -182,27 +181,6 @@ TEST(Login, CleanupsOutlastALateUpdateOfThePasswordFile) {
   folder.write("password", "new");
   EXPECT_TRUE(testing::keys_become(secured.root, "app/", 0));
   EXPECT_TRUE(session.held());
-}
-
-TEST(Login, AnAdoptionReportKeepsItsLeaseWhileTheLoginIsRefused) {
-  const AuthServer secured(testing::built_server());
-  testing::add_user(secured.root, "app", {{AuthAccess::kReadWrite, AuthRange::prefix("/")}});
-  const Client client = Client::open(secured.options("app")).or_throw();
-  const auto reporter =
-      std::make_shared<internal::AdoptionReporter>(internal::Access::handle(client)->core(), "app/", "id", 600s, [] {});
-  const auto stored = [&] {
-    return secured.root.get(internal::releases::Keys("app/").instance("id")).or_throw().value_or(KeyValue());
-  };
-  reporter->set("1");
-  EXPECT_TRUE(eventually([&] { return stored().value == "1"; }));
-  const LeaseId lease = stored().lease;
-  secured.admin.change_password("app", "new").or_throw();
-  reporter->set("2");
-  EXPECT_TRUE(eventually([&] { return reporter->standing() == internal::AdoptionReporter::Standing::kInterrupted; }));
-  secured.admin.change_password("app", "app-password").or_throw();
-  EXPECT_TRUE(eventually([&] { return stored().value == "2"; }));
-  EXPECT_EQ(stored().lease, lease);
-  reporter->end();
 }
 
 TEST(Permissions, NoneIsNeededToRuleOutARestore) {

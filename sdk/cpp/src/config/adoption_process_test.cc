@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "conclave/config.h"
+#include "config/adoption_reporter.h"
 #include "config/config_values.h"
 #include "runtime/guarded.h"
 #include "runtime/random.h"
@@ -335,6 +336,27 @@ TEST(ConfigAdoptionOptions, AreValidated) {
   EXPECT_THAT(refusal(kPrefix, {.labels = {{"", "a"}}}), HasSubstr("empty name"));
   EXPECT_THAT(refusal(kPrefix, {.labels = {{"a", "\xff"}}}), HasSubstr("the label value"));
   EXPECT_THAT(refusal(kPrefix, {.ttl = 0s}), HasSubstr("ttl"));
+}
+
+TEST(ConfigAdoptionPermissions, AReportKeepsItsLeaseWhileTheLoginIsRefused) {
+  const testing::AuthServer secured(testing::built_server());
+  testing::add_user(secured.root, "app", {{AuthAccess::kReadWrite, AuthRange::prefix("/")}});
+  const Client client = Client::open(secured.options("app")).or_throw();
+  const auto reporter =
+      std::make_shared<internal::AdoptionReporter>(internal::Access::handle(client)->core(), "app/", "id", 600s, [] {});
+  const auto stored = [&] {
+    return secured.root.get(internal::releases::Keys("app/").instance("id")).or_throw().value_or(KeyValue());
+  };
+  reporter->set("1");
+  EXPECT_TRUE(soon([&] { return stored().value == "1"; }));
+  const LeaseId lease = stored().lease;
+  secured.admin.change_password("app", "new").or_throw();
+  reporter->set("2");
+  EXPECT_TRUE(soon([&] { return reporter->standing() == internal::AdoptionReporter::Standing::kInterrupted; }));
+  secured.admin.change_password("app", "app-password").or_throw();
+  EXPECT_TRUE(soon([&] { return stored().value == "2"; }));
+  EXPECT_EQ(stored().lease, lease);
+  reporter->end();
 }
 
 TEST(ConfigAdoptionPermissions, AnInstanceThatCannotReportReloadsButTakesNoCanary) {
