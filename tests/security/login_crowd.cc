@@ -1,4 +1,4 @@
-// The clients of login_storm_test.py: login_crowd CLIENTS USERS PASSWORD_DIRECTORY ENDPOINT...
+// The clients of login_storm_test.py: login_crowd FIRST END USERS PASSWORD_DIRECTORY ENDPOINT...
 // Each has a session and alternates between a write and a read. Each line of input prints the totals.
 #include <atomic>
 #include <chrono>
@@ -42,13 +42,13 @@ void run_client(const std::stop_token& stop, conclave::ClientOptions options, co
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc < 5) return 2;
+  if (argc < 6) return 2;
   Totals totals;
   std::vector<std::jthread> threads;
-  for (int i = 0; i < std::stoi(argv[1]); ++i) {
-    const std::string user = "user" + std::to_string(i % std::stoi(argv[2]));
+  for (int i = std::stoi(argv[1]); i < std::stoi(argv[2]); ++i) {
+    const std::string user = "user" + std::to_string(i % std::stoi(argv[3]));
     const conclave::ClientOptions options{
-        .endpoints = {argv + 4, argv + argc}, .user = user, .password_file = argv[3] + ("/" + user)};
+        .endpoints = {argv + 5, argv + argc}, .user = user, .password_file = argv[4] + ("/" + user)};
     threads.emplace_back(run_client, options, "app/" + std::to_string(i), std::ref(totals));
   }
   for (std::string line; std::getline(std::cin, line);) {

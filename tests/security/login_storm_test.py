@@ -8,6 +8,8 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import Counter
+from contextlib import ExitStack
 from pathlib import Path
 
 from accounts import act_as, add_user, call, enable_auth, prefix
@@ -15,15 +17,23 @@ from cluster import Cluster, eventually
 from server import b64
 
 PASSWORD, HASH = "first", "$2b$10$abcdefghijklmnopqrstuuWKt98PEXi.1TuBuGXpEvyHLhRisM9Ya"  # at the default cost
+CLIENTS_PER_PROCESS = 50  # they share the network thread of their process
 TOKEN_TTL = 30  # short, so that the tokens are older than their TTL when the clients fail over
 
 
-def run(cluster, crowd, clients, passwords):
+def run(cluster, crowds, clients, passwords):
     began = time.monotonic()
 
     def totals():
-        print(file=crowd.stdin, flush=True)
-        return {name: int(value) for name, value in (pair.split("=") for pair in crowd.stdout.readline().split())}
+        time.sleep(0.1)  # limits the load from polling
+        sums = Counter()
+        for crowd in crowds:
+            print(file=crowd.stdin, flush=True)
+        for crowd in crowds:
+            if not (line := crowd.stdout.readline()):
+                raise RuntimeError(f"login_crowd exited with status {crowd.wait()}")
+            sums.update({name: int(value) for name, value in (pair.split("=") for pair in line.split())})
+        return dict(sums)
 
     def report(stage, rounds):
         """Waits for that many keepalives per session. Three take one session TTL."""
@@ -68,12 +78,16 @@ def main(server, program, clients, users):
             call(leader, "auth/user/grant", user=user, role="app")
             Path(passwords, user).write_text(PASSWORD)
         enable_auth(leader)
-        command = [program, clients, users, passwords, *(f"http://127.0.0.1:{member.port}" for member in cluster)]
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as crowd:
-            try:
-                run(cluster, crowd, int(clients), Path(passwords))
-            finally:
-                crowd.kill()
+        endpoints = [f"http://127.0.0.1:{member.port}" for member in cluster]
+        with ExitStack() as running:
+            crowds = []
+            for first in range(0, int(clients), CLIENTS_PER_PROCESS):
+                end = min(first + CLIENTS_PER_PROCESS, int(clients))
+                crowd = subprocess.Popen([program, str(first), str(end), users, passwords, *endpoints],
+                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+                crowds.append(running.enter_context(crowd))
+                running.callback(crowd.kill)
+            run(cluster, crowds, int(clients), Path(passwords))
 
 
 if __name__ == "__main__":
