@@ -5,7 +5,7 @@ list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|test_[a-z]+)\\.cc$")
 conclave_library(peer SOURCES ${sources} DEPS base metrics tls LIBS Boost::headers resolv)
 
 file(GLOB tests CONFIGURE_DEPENDS *_test.cc test_*.cc)
-conclave_test(peer_test SOURCES ${tests} DEPS peer LABELS threads)
+conclave_test(peer_test SOURCES ${tests} DEPS peer LIBS ${CMAKE_DL_LIBS} LABELS threads)
 conclave_fuzzer(peer_frame_fuzz SOURCES frame_fuzz.cc DEPS peer)
 
 # Asio puts fences around handlers, which TSan does not model; nothing of ours relies on them.
