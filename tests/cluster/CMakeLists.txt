@@ -5,7 +5,7 @@ endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 foreach(name lock_worker put_worker)
-  add_executable(${name} ${name}.cc)
+  add_executable(${name} workers/${name}.cc)
   target_link_libraries(${name} PRIVATE conclave_options conclave::sdk)
   conclave_compile_quickly(${name})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
