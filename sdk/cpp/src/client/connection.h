@@ -34,7 +34,7 @@ class Connection {
   void tell();
   std::string why(ConnectionState state) const;
   void look_later();
-  void look_at(std::size_t member);
+  void look_at(std::size_t member, bool again = false);
   void monitor();  // timer thread
   void on_ping(std::size_t member, bool responded);
   void log_dns_problem(std::size_t member);

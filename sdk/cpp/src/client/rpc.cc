@@ -141,7 +141,11 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
   ++hedges_;
   const bool write = request_.effect != Effect::kNone;
   core_->endpoints().member(endpoint_)->forget_idle();
-  if (write || request_.patient) given_up_unsent();
+  // These must not be sent twice without need. Their handshake is abandoned only once, because it may only be slow.
+  if (((write && !uncertain_) || request_.patient) && exchange_ && !exchange_->sent()) {
+    if (hedges_ > 1) return wait_on(attempt_);
+    given_up_unsent();
+  }
   if (exchange_) {
     if (request_.effect == Effect::kOnce || exchange_->responding()) return;
     if (request_.budgeted && exchange_->sent() && !core_->budget().take(BootClock::now())) return;
