@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -99,6 +100,11 @@ bool Connection::begin_tls() {
   const ssize_t size = ::recv(native_socket(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
   if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return false;
   if (size > 0 && first == kHandshake) {
+    // A client that has given up gets no signature, so that a backlog of handshakes drains.
+    if (pollfd left{.fd = native_socket(), .events = POLLRDHUP, .revents = 0}; ::poll(&left, 1, 0) == 1) {
+      abort();
+      return false;
+    }
     tls_ = io_.shared().tls->accept(native_socket(), /*prefer_http2=*/serves_ != Serves::kHttp1);
     if (speaks_ == Speaks::kBoth) handshake_deadline_ = io_.now() + io_.limits().handshake_timeout;
     if (tls_ != nullptr) return true;

@@ -11,6 +11,8 @@ namespace {
 
 // With a ping (Tuning::probe) and its confirmation (twice that), an outage is noticed after 4.25 s.
 constexpr std::chrono::seconds kPingAfter{2};
+// With several endpoints, calls detect a failure in time, and pings would add to the handshakes of a failover.
+constexpr std::chrono::seconds kPingOneOfManyAfter{10};
 constexpr std::chrono::minutes kDnsWarningInterval{5};
 
 }  // namespace
@@ -55,7 +57,9 @@ void Connection::look_later() {
     const auto core = weak.lock();
     if (!core) return;
     Connection& self = core->connection();
-    for (const std::size_t i : endpoint_indexes(core->endpoints().failing())) self.look_at(i);
+    if (!transport_backlogged()) {
+      for (const std::size_t i : endpoint_indexes(core->endpoints().failing())) self.look_at(i);
+    }
     self.looking_ = false;
     self.look_later();
   });
@@ -81,13 +85,14 @@ void Connection::look_at(std::size_t member, bool again) {
 void Connection::monitor() {
   if (core_.closed()) return;
   Endpoints& endpoints = core_.endpoints();
-  const TimePoint due = endpoints.heard_at() + kPingAfter;
+  const TimePoint due = endpoints.heard_at() + (endpoints.size() == 1 ? kPingAfter : kPingOneOfManyAfter);
   const bool silent = due <= BootClock::now();
-  core_.loop().at(silent ? after(kPingAfter) : due, weak_call(&core_, [](Core& core) { core.connection().monitor(); }));
+  core_.loop().at(silent ? after(kPingAfter) : std::min(due, after(kPingAfter)),
+                  weak_call(&core_, [](Core& core) { core.connection().monitor(); }));
   if (endpoints.heard_at() == TimePoint{}) return;  // never connected
   const std::size_t member = endpoints.choose(0);
   if (endpoints.connected()) log_dns_problem(member);
-  if (!silent) return;
+  if (!silent || transport_backlogged()) return;
   core_.probes().ping(member, core_.tuning().probe, weak_call(&core_, [member](Core& core, Probes::Finding finding) {
                         core.connection().on_ping(member, finding == Probes::Finding::kAnswers);
                       }));

@@ -65,9 +65,7 @@ void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit
     number = ++question.number;
   }
   const auto weak = weak_from_this();
-  loop_.at(after(limit), [weak, slot, number] {
-    if (const auto self = weak.lock()) self->answer(slot, number, Finding::kSilent);
-  });
+  loop_.at(after(limit), weak_call(this, &Probes::expire, slot, number, after(kBacklogWaitMax)));
   const auto done = [weak, member, ping, slot, number](const HttpReply& reply) {
     const auto self = weak.lock();
     if (!self) return;
@@ -78,6 +76,11 @@ void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit
   auto exchange = ping ? target->get("/version", done) : target->post(path::kStatus, "{}", true, done);
   keep(slot, number, std::move(exchange));
   if (!ping && login_ != nullptr) loop_.at(after(limit / 3), weak_call(this, &Probes::bypass_login, member, number));
+}
+
+void Probes::expire(std::size_t slot, std::uint64_t number, TimePoint latest) {
+  if (BootClock::now() >= latest || !transport_backlogged()) return answer(slot, number, Finding::kSilent);
+  loop_.at(after(kBacklogCheck), weak_call(this, &Probes::expire, slot, number, latest));
 }
 
 // A status request needs a token. If it is still waiting for one, the health check replaces it.

@@ -48,6 +48,7 @@ class Probes : public std::enable_shared_from_this<Probes> {
   Finding finding_of(std::size_t member, const HttpReply& reply);
   void send(std::size_t member, bool ping, std::chrono::milliseconds limit, Then then);
   void answer(std::size_t slot, std::uint64_t number, Finding finding);
+  void expire(std::size_t slot, std::uint64_t number, TimePoint latest);
   void bypass_login(std::size_t member, std::uint64_t number);
   void keep(std::size_t slot, std::uint64_t number, std::shared_ptr<Exchange> exchange);
 

@@ -132,7 +132,7 @@ bool Call::may_hedge() const {
 }
 
 bool Call::overtaken_sent() const {
-  return std::ranges::any_of(overtaken_, [](const auto& earlier) { return earlier.second->sent(); });
+  return std::ranges::any_of(overtaken_, [](const auto& earlier) { return earlier.second.exchange->sent(); });
 }
 
 // A single endpoint may be a load balancer, so a probe says nothing about the member behind this connection. The
@@ -150,7 +150,7 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
     if (request_.effect == Effect::kOnce || exchange_->responding()) return;
     if (request_.budgeted && exchange_->sent() && !core_->budget().take(BootClock::now())) return;
     uncertain_ = uncertain_ || write;
-    overtaken_.emplace(attempt_, std::exchange(exchange_, nullptr));
+    overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   }
   ++attempt_;
   lock.unlock();
@@ -200,16 +200,21 @@ Call::Failure Call::classify(const HttpReply& reply) const {
 void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   std::unique_lock lock(mutex_);
   if (over_) return;
-  const bool overtaken = overtaken_.erase(attempt) != 0 && reply.status == kHttpOk && reply.failure.empty();
-  if (attempt != attempt_ && !overtaken) return;
-  if (!overtaken) {
-    core_->loop().cancel(timer_);
-    exchange_ = nullptr;
+  if (const auto earlier = overtaken_.extract(attempt)) {
+    auto json = Json::parse(reply.body);
+    const std::size_t endpoint = earlier.mapped().endpoint;
+    if (reply.status != kHttpOk || !reply.failure.empty() || !json || !is_success(*json, request_) ||
+        !core_->endpoints().belongs(endpoint, header_cluster(*json)))
+      return;
+    endpoint_ = endpoint;
+    return succeed(lock, std::move(*json), sent_at);
   }
+  if (attempt != attempt_) return;
+  core_->loop().cancel(timer_);
+  exchange_ = nullptr;
   if (reply.status == kHttpOk && reply.failure.empty()) {
     auto json = Json::parse(reply.body);
     if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json))) {
-      if (overtaken) return;
       core_->log(LogLevel::kError,
                  core_->endpoints().url(endpoint_) + " belongs to another cluster; skipping this endpoint");
       return failed(lock, {.error = {.code = Code::kUnavailable,
@@ -219,18 +224,19 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
                            .bad_member = true,
                            .may_have_happened = true});
     }
-    if (json && is_success(*json, request_)) {
-      core_->endpoints().good(endpoint_);
-      return finish(lock, Reply{.json = std::move(*json),
-                                .endpoint = core_->endpoints().url(endpoint_),
-                                .sent_at = sent_at,
-                                .uncertain = uncertain_});
-    }
+    if (json && is_success(*json, request_)) return succeed(lock, std::move(*json), sent_at);
   }
-  if (overtaken) return;
   Failure failure = classify(reply);
   if (failure.bad_member && failure.repeat && !reply.local) core_->endpoints().set_last_error(endpoint_, failure.error);
   failed(lock, std::move(failure));
+}
+
+void Call::succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent_at) {
+  core_->endpoints().good(endpoint_);
+  finish(lock, Reply{.json = std::move(json),
+                     .endpoint = core_->endpoints().url(endpoint_),
+                     .sent_at = sent_at,
+                     .uncertain = uncertain_});
 }
 
 void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
@@ -328,10 +334,15 @@ void Call::on_timer(int attempt) {
   const auto now = BootClock::now();
   if (request_.patient && exchange_ && exchange_->sent())
     attempt_until_ = std::max(attempt_until_, sent_at_ + kPatientMax);
+  const auto self = shared_from_this();
+  if (now + kBacklogCheck < std::min(request_.deadline, sent_at_ + kBacklogWaitMax) && transport_backlogged()) {
+    timer_ = core_->loop().at(now + kBacklogCheck, [self, attempt] { self->on_timer(attempt); });
+    return;
+  }
   if (now < attempt_until_) {
-    const auto self = shared_from_this();
     timer_ = core_->loop().at(attempt_until_, [self, attempt] { self->on_timer(attempt); });
     if (may_hedge()) return hedge(lock);
+    if (exchange_ && !exchange_->sent()) return wait_for_connection(lock);
     const std::size_t endpoint = endpoint_;
     const auto limit = core_->tuning().probe + probe_slack();
     lock.unlock();
@@ -358,6 +369,15 @@ void Call::on_timer(int attempt) {
   finish(lock, fail(out_of_time(unsent)));
 }
 
+// A probe would need a new connection too, so the attempt gets the probe's time instead.
+void Call::wait_for_connection(std::unique_lock<std::mutex>& lock) {
+  const TimePoint due = sent_at_ + core_->tuning().call_quiet + core_->tuning().probe;
+  if (BootClock::now() >= due) return give_up(lock, "the member stopped responding", true);
+  core_->loop().cancel(timer_);
+  timer_ = core_->loop().at(std::min(due, attempt_until_),
+                            [self = shared_from_this(), attempt = attempt_] { self->on_timer(attempt); });
+}
+
 // Without a leader a member may still answer in a moment: only what can be repeated goes to another one.
 void Call::on_finding(int attempt, Probes::Finding finding) {
   std::unique_lock lock(mutex_);
@@ -369,7 +389,12 @@ void Call::on_finding(int attempt, Probes::Finding finding) {
 }
 
 void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead) {
-  const bool unsent = given_up_unsent();
+  // A keepalive continues beside the next attempt. A member that is busy with handshakes would otherwise complete each
+  // one just after its client has left.
+  const bool continues =
+      exchange_ && std::string_view(request_.path) == path::kLeaseKeepAlive && std::ssize(overtaken_) < kHedgesMax;
+  const bool unsent = continues ? !exchange_->sent() : given_up_unsent();
+  if (continues) overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
   core_->loop().cancel(timer_);
@@ -398,7 +423,7 @@ void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   over_ = true;
   core_->loop().cancel(timer_);
   if (exchange_) std::exchange(exchange_, nullptr)->cancel();
-  for (const auto& [number, exchange] : std::exchange(overtaken_, {})) exchange->cancel();
+  for (const auto& [number, earlier] : std::exchange(overtaken_, {})) earlier.exchange->cancel();
   report_.method = std::string_view(request_.path).substr(kVersionPath.size());
   if (report_.attempts > 0) report_.endpoint = core_->endpoints().url(endpoint_);
   if (!result) report_.error = result.error();

@@ -78,6 +78,11 @@ class Call : public std::enable_shared_from_this<Call> {
     bool unknown = false;       // the member does not know our token
   };
 
+  struct Overtaken {
+    std::shared_ptr<Exchange> exchange;
+    std::size_t endpoint;
+  };
+
   void attempt();
   void await_login(std::unique_lock<std::mutex>& lock);
   std::chrono::milliseconds probe_slack() const;
@@ -85,6 +90,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void on_timer(int attempt);
   void on_finding(int attempt, Probes::Finding finding);
   void wait_on(int attempt);  // mutex_ held
+  void wait_for_connection(std::unique_lock<std::mutex>& lock);
   bool may_hedge() const;
   bool overtaken_sent() const;
   void hedge(std::unique_lock<std::mutex>& lock);
@@ -92,6 +98,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
   TimePoint attempt_deadline() const;
   Failure classify(const HttpReply& reply) const;
+  void succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent_at);
   void failed(std::unique_lock<std::mutex>& lock, Failure failure);
   void finish(std::unique_lock<std::mutex>& lock, Result<Reply> result);
   void log_in_again();
@@ -117,7 +124,7 @@ class Call : public std::enable_shared_from_this<Call> {
   Error last_error_;
   Backoff backoff_;
   std::shared_ptr<Exchange> exchange_;
-  std::map<int, std::shared_ptr<Exchange>> overtaken_;  // hedged attempts, whose success still counts
+  std::map<int, Overtaken> overtaken_;  // earlier attempts, whose success still counts
   int hedges_ = 0;
   int posting_ = 0;  // the attempt that is being handed over: it may leave before `exchange_` is set
   Loop::TimerId timer_ = 0;

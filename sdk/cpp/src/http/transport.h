@@ -4,6 +4,7 @@
 // Nothing here retries or waits. Handlers run on the transport's threads and must not block.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -106,6 +107,12 @@ struct Credentials {
 
 // This is a forked child in which no connection can be made any more, because its parent had some.
 bool transport_lost();
+
+// This process is behind with its own network work, such as the handshakes of many clients. Silence then says nothing
+// about a member, and further connections would add to the backlog.
+bool transport_backlogged();
+constexpr std::chrono::milliseconds kBacklogCheck{200};
+constexpr std::chrono::seconds kBacklogWaitMax{5};  // for one request
 
 // This thread runs a handler of an exchange: what waits here for an answer waits for itself.
 bool on_transport_thread();

@@ -117,7 +117,8 @@ void KeyAudit::check_next(SessionCore& session) {
 // A Hold that starts now cannot adopt this key, because the client has seen its revision.
 void KeyAudit::remove(SessionCore& session, const KeyValue& kv) {
   Txn txn;
-  txn.when(compare::create_revision(kv.key) == number(kv.create_revision)).then(op::del(kv.key));
+  txn.when(compare::create_revision(kv.key) == number(kv.create_revision))
+      .then(op::del(kv.key), op::del(marker_key(kv.key)));
   send(session, path::kTxn, encode_txn(txn, session.core().keys()), Effect::kIdempotent,
        [this, key = kv.key](SessionCore& owner, const Result<Reply>& reply) {
          if (reply && reply->json["succeeded"].boolean())

@@ -366,6 +366,7 @@ class BeastDialer : public Dialer {
   }
 
   std::shared_ptr<HttpConnection> dial() override {
+    transport_backlogged();  // starts a measurement
     return std::make_shared<BeastConnection>(std::make_shared<Wire>(route_, route_->tls ? trust() : nullptr));
   }
 

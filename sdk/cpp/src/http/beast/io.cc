@@ -3,6 +3,8 @@
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <chrono>
 #include <cstdlib>
 #include <exception>
 #include <memory>
@@ -44,10 +46,33 @@ class Worker {
   std::thread thread_;
 };
 
+// Measures how long a handler waits for its thread.
+class Backlog {
+ public:
+  bool sample(boost::asio::io_context& context) {
+    const auto now = Clock::now();
+    Clock::time_point posted{};
+    if (!posted_.compare_exchange_strong(posted, now)) return now - posted > kLate || now < late_until_.load();
+    boost::asio::post(context, [this, now] {
+      if (Clock::now() - now > kLate) late_until_ = Clock::now() + 2 * kBacklogCheck;
+      posted_ = Clock::time_point{};
+    });
+    return now < late_until_.load();
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  static constexpr std::chrono::milliseconds kLate{80};  // a first request over TLS waits about six times
+
+  std::atomic<Clock::time_point> posted_{};
+  std::atomic<Clock::time_point> late_until_{};
+};
+
 // Never destroyed once it is used: connections and name lookups may outlive main().
 struct Io {
   Io() { boost::asio::ip::tcp::socket opens_epoll(connections.context()); }
   const Birthplace birthplace{};
+  Backlog backlog;
   Worker connections{"conclave-io"};
   Worker long_work{"conclave-large"};
 };
@@ -78,6 +103,8 @@ Io& io() {
 boost::asio::io_context& io_context() { return io().connections.context(); }
 
 boost::asio::io_context& long_work_context() { return io().long_work.context(); }
+
+bool transport_backlogged() { return io().backlog.sample(io_context()); }
 
 bool transport_lost() { return false; }
 
