@@ -44,7 +44,7 @@ conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process thre
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases conclave::yaml
-  SOURCES ${client} tests/permissions_process_test.cc tests/faults/reset_process_test.cc
+  SOURCES ${client} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
   CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")

@@ -104,7 +104,7 @@ class Deployment:
             Path(f"/run/{user}.password").write_text(accounts.password(user))
         accounts.enable_auth(self.members[0])
         Path("/run/haproxy.cfg").write_text(
-            f"global\n maxconn 2000\nlisten members\n mode tcp\n bind {self.network.add('lb')}:2379\n balance roundrobin\n"
+            f"global\n maxconn 200\nlisten members\n mode tcp\n bind {self.network.add('lb')}:2379\n balance roundrobin\n"
             " option redispatch 1\n timeout connect 1s\n timeout client 1m\n timeout server 1m\n"
             + "".join(f" server {member.name} {member.address}:2379\n" for member in self.members))
         self.balancer = subprocess.Popen([*self.network.on("lb"), "haproxy", "-db", "-f", "/run/haproxy.cfg"])

@@ -2,7 +2,10 @@
 
 Members and services use their default timeouts. A sleep is the duration of a fault, or of the watch for its effects.
 """
+import os
 import resource
+import signal
+import subprocess
 import sys
 from itertools import pairwise
 from pathlib import Path
@@ -23,6 +26,21 @@ def rolling_restart(site, clients):
         member.restart()
     sleep(TTL)
     site.expect_none("lost")
+    crowd.proceed()
+    site.expect_none("lost", "failed", "unknown")
+
+
+def busy_restart(site, clients):
+    """The same on a busy machine, with each member down until all its clients have moved."""
+    crowd = site.run("crowd", "sessions", clients)
+    load = [subprocess.Popen(["sh", "-c", "while :; do :; done"]) for _ in range(2 * len(os.sched_getaffinity(0)))]
+    for member in site.members:
+        member.kill(signal.SIGTERM)
+        sleep(TTL * 0.4)
+        member.start()
+    sleep(TTL)
+    for process in load:
+        process.kill()
     crowd.proceed()
     site.expect_none("lost", "failed", "unknown")
 
@@ -89,7 +107,7 @@ def hanging_dns(site, seconds):
         assert stall < 5, f"{name} stalled for {stall:.1f} s"
     eventually(lambda: any("DNS" in text for _, text in newcomer.events("warning")), 10, "the log names DNS")
     blamed = [f"member https://{name}.test:2379 failed" for name in MEMBERS if name != dead.name]
-    for _, text in newcomer.events("warning", newcomer.wait("ready")):  # earlier probes also wait for the first login
+    for _, text in newcomer.events("warning"):
         assert not text.startswith(tuple(blamed)), text
     for _, text in site.events("warning", since):
         assert "nginx" not in text, text
