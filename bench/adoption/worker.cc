@@ -32,7 +32,8 @@ Reloader open_instance(const std::string& id, const std::string& prefix, std::ch
   options.on_change = [id](const auto&, const auto& now) { print_event(id, "applied", now->value); };
   options.call.timeout = std::chrono::seconds(60);
   options.adoption = {.id = id, .ttl = ttl};
-  Reloader reloader = Reloader::open(conclave::Client::open({.endpoints = endpoints}).or_throw(), options).or_throw();
+  Reloader reloader =
+      Reloader::open(conclave::Client::open({.endpoints = endpoints, .quiet = true}).or_throw(), options).or_throw();
   print_event(id, "applied", reloader.snapshot()->value);
   return reloader;
 }
