@@ -111,7 +111,8 @@ Request Core::persistent_request(const char* path, std::string body, Effect effe
           .effect = effect,
           .deadline = after(call_timeout_),
           .attempt_max = call_timeout_ / 2,
-          .budgeted = false};
+          .budgeted = false,
+          .hedged = false};
 }
 
 std::shared_ptr<Call> Core::start(Request request, Done done) {

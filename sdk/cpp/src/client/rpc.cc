@@ -126,6 +126,7 @@ void Call::wait_on(int attempt) {
 // Logins and maintenance are slow and expensive on a healthy member too. A login is sent at most twice.
 bool Call::may_hedge() const {
   if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= request_.deadline) return false;
+  if (!request_.hedged) return false;
   if (request_.patient) return !overtaken_sent();
   const std::string_view call = request_.path;
   return call == path::kStatus || (call != path::kCompact && !call.starts_with("/v3/maintenance/"));

@@ -38,6 +38,7 @@ struct Request {
   std::chrono::nanoseconds attempt_max = std::chrono::nanoseconds::max();
   std::chrono::milliseconds pause_max{2000};
   bool budgeted = true;
+  bool hedged = true;       // with one endpoint, a slow attempt may get another beside it
   bool background = false;  // also while the client is closing
   bool patient = false;     // a login: once sent, it is awaited beyond the deadline while its member is healthy
   bool by_caller = false;   // who waits for it reports it

@@ -116,16 +116,14 @@ TEST(ManyWatches, ThatWereOpenedOneByOneBecomeOneStreamWhichEndsWithThem) {
 
 TEST(ManyViews, ReadTheirListsOnFewConnections) {
   constexpr int kViews = 200;
-  constexpr int kLooks = 20;
   TestServer server;
   const Client client = server.client();
   server.pause();  // connections are made and stay, as nobody answers
   std::vector<Discovery> views;
   for (int i = 0; i < kViews; ++i)
     views.push_back(Discovery::open(client, {.service = "s" + std::to_string(i)}).or_throw());
-  std::size_t most = 0;
-  for (int i = 0; i < kLooks; ++i) most = std::max(most, connections_to(server.port()));
-  EXPECT_LE(most, 16u);
+  EXPECT_FALSE(
+      eventually([&] { return connections_to(server.port()) > 16; }, 1500ms));  // longer than the hedging delay
   server.resume();
   for (const Discovery& view : views) view.wait_ready({.timeout = 60s}).or_throw();
 }
