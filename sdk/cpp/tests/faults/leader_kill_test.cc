@@ -31,7 +31,7 @@ TEST(LeaderKill, LeavesNoUnknownOutcome) {
 
   std::vector<std::jthread> threads;
   for (int i = 0; i < 3; ++i) {
-    std::ranges::rotate(options.endpoints, options.endpoints.begin() + 1);
+    std::rotate(options.endpoints.begin(), options.endpoints.begin() + 1, options.endpoints.end());
     const Client own = Client::open(options).or_throw();
     threads.emplace_back([&, own, i](const std::stop_token& stop) {
       const Session session = Session::open(own).or_throw();
