@@ -164,6 +164,8 @@ TEST(Login, CleanupsOutlastALateUpdateOfThePasswordFile) {
   options.on_call = [&](const CallReport& report) {
     refused += report.method == "auth/authenticate" && report.error ? 1 : 0;
   };
+  const testing::LogCounter blamed("a watch stream failed");
+  options.log = blamed.sink();
   const Client client = Client::open(options).or_throw();
   const auto session = Session::open(client, {.ttl = 600s}).or_throw();
   (void)client.put("unreadable", "", {.lease = session.lease()}).or_throw();  // disables the key audit
@@ -174,9 +176,11 @@ TEST(Login, CleanupsOutlastALateUpdateOfThePasswordFile) {
     const auto leadership = Election(session, "app/election").campaign("me").or_throw();
     secured.admin.change_password("app", "new").or_throw();
   }
+  const Watch watch = Watch::open(client, {.key = "app/k"}).or_throw();
   for (const auto until = std::chrono::steady_clock::now() + 2s; std::chrono::steady_clock::now() < until;)
     ASSERT_EQ(client.get("app/k").error().outcome, Outcome::kNeverWorks);
   EXPECT_LT(refused, 25);
+  EXPECT_EQ(blamed.count(), 0);
   EXPECT_EQ(testing::keys_below(secured.root, "app/"), 3);
   folder.write("password", "new");
   EXPECT_TRUE(testing::keys_become(secured.root, "app/", 0));

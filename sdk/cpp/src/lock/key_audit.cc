@@ -86,7 +86,8 @@ void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
       const auto key = base64_decode(encoded.text());
       if (key && key->starts_with(prefix) && !stem(*key).empty()) unchecked_.insert(key->substr(prefix.size()));
     }
-  } else if (reply.error().outcome == Outcome::kNeverWorks && !std::exchange(refusal_logged_, true)) {
+  } else if (reply.error().outcome == Outcome::kNeverWorks && !Login::caused(reply.error()) &&
+             !std::exchange(refusal_logged_, true)) {
     session.core().log(LogLevel::kWarning, "session " + lease_name(session.lease()) +
                                                ": cannot list its keys to find released locks after a restore: " +
                                                to_string(reply.error()));

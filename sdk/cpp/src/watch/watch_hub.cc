@@ -204,7 +204,8 @@ void WatchHub::open() {
 WatchHub::Failure WatchHub::unconfirmed(const Carrier& carrier) const {
   if (carrier.stream && carrier.stream->sent()) return {.cause = kUnconfirmed};
   return {.cause = "could not be opened",
-          .detail = core_.login() != nullptr ? "timed out connecting or logging in" : "timed out connecting"};
+          .detail = core_.login() != nullptr ? "timed out connecting or logging in" : "timed out connecting",
+          .member_at_fault = core_.login() == nullptr || !core_.login()->needed()};
 }
 
 TimePoint WatchHub::answer_by(const Carrier& carrier) const {

@@ -51,7 +51,9 @@ void WatchHub::on_done(std::uint64_t id, const HttpReply& reply) {
   } else if (reply.failure.empty() && !carrier->lines.partial().empty()) {
     if (on_error(*carrier, kHttpOk, carrier->lines.partial())) return;
   } else {
-    unusable(*carrier, {.cause = reply.status == 0 ? "could not be opened" : "ended", .detail = reply.failure});
+    unusable(*carrier, {.cause = reply.status == 0 ? "could not be opened" : "ended",
+                        .detail = reply.failure,
+                        .member_at_fault = !reply.local});
   }
   change([&](After& after) { lose(after, id, carrier->failure); });
 }
