@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <csignal>
+#include <utility>
 
 #include "conclave/registry.h"
 #include "ctl/cli/context.h"
@@ -87,9 +88,12 @@ void run_service_register(Context& context, const Arguments& arguments) {
   conclave::ServiceOptions service = read_service(arguments);
   std::stop_source displaced;
   std::atomic<bool> registered{false};
-  service.on_state = [name = service.service, displaced, &registered](auto state, const std::string& why) mutable {
+  service.on_state = [name = service.service, displaced, &registered, last = conclave::RegistrationState::kRegistering](
+                         auto state, const std::string& why) mutable {
     if (state == conclave::RegistrationState::kRegistered) registered = true;
-    log_registration(name, state, why);
+    // A repeated state is a refusal, which the client has logged.
+    if (std::exchange(last, state) != state && (registered || state == conclave::RegistrationState::kDisplaced))
+      log_registration(name, state, why);
     if (state == conclave::RegistrationState::kDisplaced) displaced.request_stop();
   };
   // An outage of the cluster does not keep the program from starting, so it has to show in the log.
