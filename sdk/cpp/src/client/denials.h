@@ -11,10 +11,13 @@ namespace conclave::inline v1::internal {
 
 class Denials {
  public:
-  void add(const std::string& key) CONCLAVE_EXCLUDES(mutex_) {
+  // Returns true the first time that it is called.
+  bool add(const std::string& key) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
+    const bool first = expiry_ == TimePoint{};
     if (keys_.empty()) expiry_ = after(kKeptFor);
     if (keys_.size() < kKeysMax) keys_.insert(key);
+    return first;
   }
   bool contains(const std::string& key) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);

@@ -30,6 +30,7 @@ class QueueWaiter final : public Waiter {
   Hold& hold_;
   Step step_ = Step::kEnqueue;
   std::int64_t stale_revision_ = 0;
+  std::int64_t skipped_marker_ = 0;  // its create revision; no older contender is left above it
   std::string awaited_;
   Revision watch_from_{};
 };
@@ -61,7 +62,7 @@ Txn QueueWaiter::request() const {
     return txn;
   }
   RangeOptions older = oldest_key(hold_.name().range);
-  older.max_create_revision = Revision{hold_.revision() - 1};
+  older.max_create_revision = Revision{(skipped_marker_ != 0 ? skipped_marker_ : hold_.revision()) - 1};
   if (step_ == Step::kReadPredecessor) older.order = SortOrder::kDescend;
   txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(op::range(std::move(older)));
   return txn;
@@ -86,6 +87,10 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
     return Next::kAcquired;
 
   const KeyValue& older = (*range)->kvs.front();
+  if (step == Step::kReadPredecessor && is_marker_key(older)) {  // it may outlast a deleted key
+    skipped_marker_ = number(older.create_revision);
+    return Next::kRequest;
+  }
   if (is_data_key(older)) {
     if (step != Step::kReadPredecessor) return fail(blocked_by_data_key(hold_.name().name, older));
     step_ = Step::kReadOldest;

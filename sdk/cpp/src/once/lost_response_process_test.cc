@@ -169,6 +169,15 @@ TEST_F(LostResponse, ASharedMutexKeepsItsPlaceAndLeavesNoMarker) {
   EXPECT_TRUE(testing::eventually([&] { return keys() == 0; }));
 }
 
+TEST_F(LostResponse, TheMarkerOfAStalledHolderBlocksNoWaiter) {
+  const SharedMutex mutex(session, "locks/rw");
+  for (const char* key : {"locks/rw/write/a-1", "locks/rw/write/a-1--0"})
+    (void)root.put(key, "", {.lease = session.lease()}).or_throw();
+  EXPECT_EQ(mutex.lock({.timeout = 300ms}).error().code, Code::kDeadlineExceeded);
+  deletion_of("locks/rw/write/a-1")();
+  EXPECT_TRUE(mutex.lock({.timeout = 20s}));
+}
+
 TEST_F(LostResponse, APushIsAppliedOnceAlthoughTheItemIsPoppedAtOnce) {
   const Queue producer(
       through_proxy("producer", {may(AuthAccess::kWrite, "q/"), may(AuthAccess::kReadWrite, "__q/taken")}), "q");

@@ -36,7 +36,9 @@ class QueuePush {
     if (pushed) return {};
     if (pushed.error().outcome != Outcome::kNeverWorks || pushed.error().detail.cause != ErrorCause::kRoleLacksAccess)
       return fail(std::move(pushed.error()));
-    core_.denials().add(receipts_);
+    if (core_.denials().add(receipts_))
+      core_.log(LogLevel::kWarning, "without read and write permission for " + receipts_ +
+                                        ", a push can have an unknown outcome in a failover");
     return without_receipt();
   }
 
