@@ -19,6 +19,7 @@
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/tls.h"
+#include "runtime/clock.h"
 #include "runtime/thread.h"
 #include "runtime/weak_call.h"
 
@@ -31,6 +32,16 @@ using web::http::client::http_client_config;
 
 // cpprestsdk's limit for each single read. Deadlines are ours; this one only must not come first.
 constexpr std::chrono::hours kReadTimeout{24};
+
+// cpprestsdk parses the system's CA bundle for each TLS connection before it connects, which can take seconds on a busy
+// machine. The handshake then gets as long again.
+constexpr std::chrono::milliseconds kSlowSetup{250};
+std::atomic<TimePoint> backlog_until{TimePoint{}};
+
+void note_setup(TimePoint began) {
+  const TimePoint now = BootClock::now();
+  if (now - began > kSlowSetup) backlog_until = std::max(backlog_until.load(), now + (now - began));
+}
 
 http_client_config config_of(const Target& target, const std::shared_ptr<ClientSocket>& socket) {
   http_client_config config;
@@ -148,7 +159,9 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
             throw std::runtime_error("request abandoned");  // cpprestsdk drops it before the body is written
           socket->on_upload();
         });
+    const TimePoint began = BootClock::now();
     send(std::move(request), std::move(exchange));
+    note_setup(began);
   }
 
   void send(web::http::http_request request, std::shared_ptr<HttpExchange> exchange) {
@@ -204,6 +217,8 @@ class CpprestDialer : public Dialer {
 };
 
 }  // namespace
+
+bool transport_backlogged() { return BootClock::now() < backlog_until.load(); }
 
 std::unique_ptr<Dialer> make_dialer(Target target) { return std::make_unique<CpprestDialer>(std::move(target)); }
 

@@ -41,9 +41,6 @@ void start_transport() {
   }();
 }
 
-// Its pool has many threads, so connections do not wait for each other.
-bool transport_backlogged() { return false; }
-
 bool transport_lost() {
   const Birthplace* const birthplace = started;
   return birthplace != nullptr && birthplace->left();
