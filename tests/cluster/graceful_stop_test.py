@@ -16,7 +16,8 @@ def client_environment(cluster):
         password_file.write_text(password("root"))
         settings |= {"CA_FILE": authority.cert, "SDK_CERT_FILE": authority.anonymous.cert,
                      "SDK_KEY_FILE": authority.anonymous.key, "USER": "root", "PASSWORD_FILE": str(password_file)}
-    return {f"CONCLAVE_{name}": value for name, value in settings.items()}
+    # cpprestsdk would spend most of the test parsing the system's CAs for each new connection.
+    return {"SSL_CERT_FILE": "/dev/null"} | {f"CONCLAVE_{name}": value for name, value in settings.items()}
 
 
 def applied_writes(cluster):
