@@ -60,10 +60,12 @@ TEST_F(SingleEndpoint, ASlowReadKeepsItsFirstAttempt) {
 }
 
 TEST_F(SingleEndpoint, AWriteThatWasSentIsNotRepeated) {
-  proxy_.kill_connections_silently();
+  server_.pause();
   const auto put = client_.put("k", "again", {.call = {.timeout = 1500ms}});
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().outcome, Outcome::kMayHaveHappened);
+  const std::string metrics = client_.metrics();  // SetUp made the other attempt
+  EXPECT_NE(metrics.find("attempts_total{method=\"kv/put\"} 2\n"), std::string::npos) << metrics;
 }
 
 TEST_F(SingleEndpoint, AWatchMovesOnlyWhenItsHeartbeatsStop) {
