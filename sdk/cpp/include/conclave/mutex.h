@@ -46,7 +46,7 @@ class [[nodiscard]] Lock {
 
   // Runs `txn` only if this lock is still held, in one step on the server; `succeeded` speaks of the user's compares
   // only. No longer held: kAborted, nothing happened. Always linearizable, even with serializable ranges.
-  // Applied exactly once, even if a response is lost. Concurrent commits that write run one at a time.
+  // Applied exactly once, even if a response is lost.
   Result<TxnResult> commit(const Txn& txn, CallOptions call = {}) const;
 
   // Deletes the key of this very hold. kAborted (nothing happened) if the lock was lost before, so that one who never

@@ -1,7 +1,7 @@
 // Optional keys that the user was recently denied. Skipping them keeps repeated refusals out of the audit log.
 #pragma once
 
-#include <set>
+#include <map>
 #include <string>
 
 #include "runtime/clock.h"
@@ -11,18 +11,17 @@ namespace conclave::inline v1::internal {
 
 class Denials {
  public:
-  // Returns true the first time that it is called.
+  // Returns true once per key, for at most kKeysMax keys.
   bool add(const std::string& key) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
-    const bool first = expiry_ == TimePoint{};
-    if (keys_.empty()) expiry_ = after(kKeptFor);
-    if (keys_.size() < kKeysMax) keys_.insert(key);
-    return first;
+    const bool full = expiries_.size() == kKeysMax;
+    if (full && !expiries_.contains(key)) expiries_.erase(expiries_.begin());
+    return expiries_.insert_or_assign(key, after(kKeptFor)).second && !full;
   }
   bool contains(const std::string& key) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
-    if (BootClock::now() >= expiry_) keys_.clear();
-    return keys_.contains(key);
+    const auto found = expiries_.find(key);
+    return found != expiries_.end() && BootClock::now() < found->second;
   }
 
  private:
@@ -30,8 +29,7 @@ class Denials {
   static constexpr std::size_t kKeysMax = 1024;
 
   AnnotatedMutex mutex_;
-  std::set<std::string> keys_ CONCLAVE_GUARDED_BY(mutex_);
-  TimePoint expiry_ CONCLAVE_GUARDED_BY(mutex_){};
+  std::map<std::string, TimePoint> expiries_ CONCLAVE_GUARDED_BY(mutex_);
 };
 
 }  // namespace conclave::inline v1::internal

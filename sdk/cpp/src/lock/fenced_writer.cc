@@ -36,24 +36,28 @@ bool marker_may_cause(const Error& error) {
 FencedWriter::FencedWriter(const Hold& hold)
     : session_(hold.session().shared_from_this()),
       key_(hold.key()),
-      marker_(hold.marker()),
       created_(hold.revision()),
       key_gone_(hold.aborted("was lost: its key is gone").error()),
-      version_(marker_ == key_ ? 1 : 0),
-      value_(hold.value()),
-      existed_at_(Revision{hold.verified()}) {}
+      existed_at_(Revision{hold.verified()}),
+      own_{.key = hold.marker(), .version = hold.marker() == key_ ? 1 : 0, .value = hold.value(), .settled = true} {}
 
 Result<TxnResult> FencedWriter::commit(const Txn& txn, const CallOptions& call) {
   if (!session_->held()) return fail(session_->loss());
   const Write write{txn, std::nullopt, deadline_of(call, session_->core().call_timeout()), call.stop};
   if (!has_writes(txn)) return without_marker(write, Effect::kNone);
-  auto result = in_turn(write);
+  LocalQueue::Ticket ticket = turns_.try_enter({});
+  if (ticket == 0) {
+    if (auto result = with_spare_marker(write)) return std::move(*result);
+    ticket = turns_.enter({});
+  }
+  auto result = in_turn(write, ticket);
   if (!result && marker_may_cause(result.error())) return without_marker(write, Effect::kOnce);
   return result;
 }
 
 Status FencedWriter::proclaim(const std::string& value, const CallOptions& call) {
-  auto result = in_turn({Txn(), value, deadline_of(call, session_->core().call_timeout()), call.stop});
+  auto result =
+      in_turn({Txn(), value, deadline_of(call, session_->core().call_timeout()), call.stop}, turns_.enter({}));
   return result ? Status{} : fail(std::move(result.error()));
 }
 
@@ -72,82 +76,110 @@ Result<TxnResult> FencedWriter::without_marker(const Write& write, Effect effect
   return nested_result(*result);
 }
 
-Result<TxnResult> FencedWriter::in_turn(const Write& write) {
-  const LocalQueue::Ticket ticket = turns_.enter({});
+// A new marker is unsettled, so a missing permission shows before the caller's transaction is sent.
+std::optional<Result<TxnResult>> FencedWriter::with_spare_marker(const Write& write) {
+  Core& core = session_->core();
+  if (core.denials().contains(SpareMarkers::kPrefix)) return std::nullopt;
+  auto spare = session_->spare_markers().take();
+  if (!spare) return std::nullopt;
+  CommitMarker& marker = *spare;
+  const std::shared_ptr<void> release(nullptr, [&](std::nullptr_t) { session_->spare_markers().release(marker); });
+  const Status settled = settle(marker, write);
+  auto result = settled ? apply(marker, write) : fail(settled.error());
+  if (result || result.error().outcome == Outcome::kMayHaveHappened) return result;
+  const bool denied = result.error().detail.cause == ErrorCause::kRoleLacksAccess;
+  if (!denied && !marker_may_cause(result.error())) return result;
+  marker.settled = false;
+  if (denied && !settled && core.denials().add(SpareMarkers::kPrefix))
+    core.log(LogLevel::kWarning, std::string("without read and write permission for the prefix ") +
+                                     SpareMarkers::kPrefix + ", the commits of one holder run one at a time");
+  return std::nullopt;
+}
+
+Result<TxnResult> FencedWriter::in_turn(const Write& write, LocalQueue::Ticket ticket) {
   const std::shared_ptr<void> turn(nullptr, [&](std::nullptr_t) { turns_.leave({}, ticket); });
   if (!turns_.wait({}, ticket, write.deadline, write.stop)) {
     if (write.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
     return fail(Code::kDeadlineExceeded, key_ + ": timed out waiting for an earlier commit");
   }
-  if (unsettled_) {  // an empty write uses up the version
-    auto settled = apply({Txn(), std::nullopt, write.deadline, write.stop});
-    if (!settled) {
-      settled.error().outcome = usual_outcome(settled.error().code);
-      return settled;
-    }
-  }
-  auto result = apply(write);
-  unsettled_ = !result && result.error().outcome == Outcome::kMayHaveHappened;
-  return result;
+  if (auto settled = settle(own_, write); !settled) return fail(std::move(settled.error()));
+  return apply(own_, write);
 }
 
-Txn FencedWriter::request(const Write& write) const {
-  Op mark = write.value || version_ == 0 ? op::put(marker_, write.value.value_or(value_), {.lease = session_->lease()})
-                                         : op::put(marker_, "", {.ignore_value = true, .ignore_lease = true});
+// An empty write uses up the version. Its outcome says nothing about the next write, which was not sent.
+Status FencedWriter::settle(CommitMarker& marker, const Write& next) {
+  if (marker.settled) return {};
+  auto result = apply(marker, {Txn(), std::nullopt, next.deadline, next.stop});
+  marker.settled = result.has_value();
+  if (result) return {};
+  result.error().outcome = usual_outcome(result.error().code);
+  return fail(std::move(result.error()));
+}
+
+Txn FencedWriter::request(const CommitMarker& marker, const Write& write) const {
+  Op mark = write.value || marker.version == 0
+                ? op::put(marker.key, write.value.value_or(marker.value), {.lease = session_->lease()})
+                : op::put(marker.key, "", {.ignore_value = true, .ignore_lease = true});
   Txn txn;
-  txn.when(compare::create_revision(key_) == created_, compare::version(marker_) == version_)
+  txn.when(compare::create_revision(key_) == created_, compare::version(marker.key) == marker.version)
       .then(op::txn(write.txn), std::move(mark))
-      .otherwise(op::get(key_), op::get(marker_));
+      .otherwise(op::get(key_), op::get(marker.key));
   return txn;
 }
 
 // Repeats only if the marker was changed by another client or by an abandoned request.
-Result<TxnResult> FencedWriter::apply(const Write& write) {
+Result<TxnResult> FencedWriter::apply(CommitMarker& marker, const Write& write) {
+  const auto failed = [&marker](Error error) {
+    if (error.outcome == Outcome::kMayHaveHappened) marker.settled = false;
+    return fail(std::move(error));
+  };
   while (session_->held()) {
-    auto sent = commit_repeatable(session_->core(), request(write), write.deadline, write.stop);
-    if (!sent) return fail(std::move(sent.error()));
+    auto sent = commit_repeatable(session_->core(), request(marker, write), write.deadline, write.stop);
+    if (!sent) return failed(std::move(sent.error()));
     if (sent->result.succeeded) {
-      ++version_;
-      if (write.value) value_ = *write.value;
+      ++marker.version;
+      if (write.value) marker.value = *write.value;
       existed_at_ = sent->result.revision;
       return nested_result(sent->result);
     }
     const bool held = number(key_in(sent->result, 0).create_revision) == created_;
-    const KeyValue marker = key_in(sent->result, 1);
-    if (!held && !sent->uncertain) return fail(key_gone_);
+    const KeyValue stored = key_in(sent->result, 1);
+    const bool current = held || (&marker != &own_ && stored.version != 0);  // a spare marker outlasts the holder
     Result<std::optional<TxnResult>> earlier = std::optional<TxnResult>();
-    if (sent->uncertain) earlier = resolve(write, held ? std::optional(marker) : std::nullopt);
-    if (held) version_ = marker.version;
-    if (held && version_ != 0) value_ = marker.value;
-    if (!earlier) return fail(unresolved(std::move(earlier.error())));
+    if (sent->uncertain) earlier = resolve(marker, write, current ? std::optional(stored) : std::nullopt);
+    if (current) marker.version = stored.version;
+    if (current && stored.version != 0) marker.value = stored.value;
+    if (!earlier) return failed(unresolved(std::move(earlier.error())));
     if (auto& response = *earlier) return std::move(*response);
     if (!held) return fail(key_gone_);
   }
   return fail(session_->loss());
 }
 
-Result<std::optional<TxnResult>> FencedWriter::resolve(const Write& write, std::optional<KeyValue> marker) const {
+Result<std::optional<TxnResult>> FencedWriter::resolve(const CommitMarker& marker, const Write& write,
+                                                       const std::optional<KeyValue>& stored) const {
   Core& core = session_->core();
-  Result<KeyValue> state = marker.value_or(KeyValue{});
-  if (!marker) {
+  Result<KeyValue> state = stored.value_or(KeyValue{});
+  if (!stored) {
     auto deletion =
-        find_change(core, {.key = key_, .from = Revision{number(existed_at_) + 1}, .puts = false}, write.deadline,
-                    write.stop, [](const WatchBatch& batch) { return !batch.events.empty(); });
+        find_change(core, {.key = key_, .from = Revision{number(existed_at_.load()) + 1}, .puts = false},
+                    write.deadline, write.stop, [](const WatchBatch& batch) { return !batch.events.empty(); });
     if (!deletion) return fail(std::move(deletion.error()));
-    state = marker_before(deletion->revision, write);
+    state = read_before(marker.key, deletion->revision, write);
   }
-  while (state && state->version > version_ + 1) state = marker_before(state->mod_revision, write);
+  while (state && state->version > marker.version + 1) state = read_before(marker.key, state->mod_revision, write);
   if (!state) return fail(std::move(state.error()));
-  if (state->version < version_) return fail(Code::kUnavailable, marker_ + " was deleted or restored");
-  if (state->version == version_ || state->value != write.value.value_or(value_)) return std::optional<TxnResult>();
+  if (state->version < marker.version) return fail(Code::kUnavailable, marker.key + " was deleted or restored");
+  if (state->version == marker.version || state->value != write.value.value_or(marker.value))
+    return std::optional<TxnResult>();
   auto response = rebuild_response(core, write.txn, state->mod_revision, write.deadline, write.stop);
   if (!response) return fail(std::move(response.error()));
   return std::optional(std::move(*response));
 }
 
-Result<KeyValue> FencedWriter::marker_before(Revision revision, const Write& write) const {
-  auto found = read_range(session_->core(), {.key = marker_, .revision = Revision{number(revision) - 1}},
-                          write.deadline, write.stop);
+Result<KeyValue> FencedWriter::read_before(const std::string& key, Revision revision, const Write& write) const {
+  auto found = read_range(session_->core(), {.key = key, .revision = Revision{number(revision) - 1}}, write.deadline,
+                          write.stop);
   if (!found) return fail(std::move(found.error()));
   return found->kvs.empty() ? KeyValue{} : found->kvs.front();
 }

@@ -1,16 +1,19 @@
 // The writes of a lock holder or leader. Each is applied exactly once, and only while the holder's key exists.
 //
 // A write requires the marker key to have the version that this object last saw, and rewrites that key. It can
-// therefore be sent again after a lost response: one copy is applied, and the marker shows at which revision. Writes
-// run one at a time, so that each version belongs to one of them.
+// therefore be sent again after a lost response: one copy is applied, and the marker shows at which revision. A marker
+// serves one write at a time, so that each version belongs to one write. Concurrent commits use the session's spare
+// markers, or wait for the holder's own if the user may not write those.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <stop_token>
 #include <string>
 
 #include "lock/hold.h"
+#include "session/commit_markers.h"
 #include "session/local_queue.h"
 
 namespace conclave::inline v1::internal {
@@ -32,24 +35,25 @@ class FencedWriter {
   };
 
   Result<TxnResult> without_marker(const Write& write, Effect effect) const;
-  Result<TxnResult> in_turn(const Write& write);
-  Result<TxnResult> apply(const Write& write);
-  Txn request(const Write& write) const;
-  // The response of an unconfirmed attempt, or nothing if it was not applied. `marker` is empty if the lock is lost.
-  Result<std::optional<TxnResult>> resolve(const Write& write, std::optional<KeyValue> marker) const;
-  Result<KeyValue> marker_before(Revision revision, const Write& write) const;
+  // Returns nothing if the write was not applied and has to use the holder's own marker.
+  std::optional<Result<TxnResult>> with_spare_marker(const Write& write);
+  Result<TxnResult> in_turn(const Write& write, LocalQueue::Ticket ticket);
+  Status settle(CommitMarker& marker, const Write& next);
+  Result<TxnResult> apply(CommitMarker& marker, const Write& write);
+  Txn request(const CommitMarker& marker, const Write& write) const;
+  // The response of an unconfirmed attempt, or nothing if it was not applied. `stored` is the marker's key, or empty if
+  // that was deleted with the holder's.
+  Result<std::optional<TxnResult>> resolve(const CommitMarker& marker, const Write& write,
+                                           const std::optional<KeyValue>& stored) const;
+  Result<KeyValue> read_before(const std::string& key, Revision revision, const Write& write) const;
 
   const std::shared_ptr<SessionCore> session_;
   const std::string key_;
-  const std::string marker_;
   const std::int64_t created_;
   const Error key_gone_;
+  std::atomic<Revision> existed_at_;
   LocalQueue turns_;
-  // The rest belongs to the caller that is first in `turns_`.
-  std::int64_t version_;
-  std::string value_;
-  Revision existed_at_;
-  bool unsettled_ = false;  // an abandoned request may still be applied with `version_`
+  CommitMarker own_;  // belongs to the caller that is first in `turns_`
 };
 
 }  // namespace conclave::inline v1::internal

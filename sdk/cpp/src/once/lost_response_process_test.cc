@@ -142,6 +142,68 @@ TEST_F(LostResponse, ConcurrentCommitsAreEachAppliedOnce) {
   EXPECT_EQ(stored("1").version, 8);
 }
 
+class ConcurrentCommit : public LostResponse {
+ protected:
+  // Keeps the holder's own marker in use until the thread is destroyed.
+  std::jthread stalled_commit(const Lock& lock) {
+    const std::string value = "stalled on " + lock.key();
+    const int before = proxy.swallowed();
+    proxy.swallow(base64_encode(value));
+    std::jthread thread([&lock, value](const std::stop_token& stop) {
+      EXPECT_FALSE(lock.commit(Txn().then(op::put("orders/stalled", value)), {.timeout = 10min, .stop = stop}));
+    });
+    EXPECT_TRUE(testing::eventually([&] { return proxy.swallowed() > before; }));
+    return thread;
+  }
+  std::int64_t spare_markers() const { return root.range({.key = "__commits/", .prefix = true}).or_throw().count; }
+
+  Session permitted = Session::open(through_proxy("permitted", {may(AuthAccess::kReadWrite, "locks/"),
+                                                                may(AuthAccess::kWrite, "orders/"),
+                                                                may(AuthAccess::kReadWrite, "__commits/")}),
+                                    {.ttl = 60s})
+                          .or_throw();
+};
+
+TEST_F(ConcurrentCommit, OvertakesAStalledOneAndIsAppliedOnce) {
+  for (const std::string name : {"first", "second"}) {
+    const Lock lock = Mutex(permitted, "locks/" + name).lock().or_throw();
+    const std::jthread stalled = stalled_commit(lock);
+    (void)delay_request();  // must not be mistaken for the last commit of the earlier lock
+    EXPECT_TRUE(lock.commit(order(name + "-delayed")).or_throw().succeeded);
+    EXPECT_EQ(stored(name + "-delayed").version, 1);
+    expect_exactly_once(lock, name);
+  }
+  EXPECT_EQ(spare_markers(), 1);
+  EXPECT_TRUE(list_locks(root, "").or_throw().empty());
+  permitted.close().or_throw();
+  EXPECT_EQ(spare_markers(), 0);
+}
+
+TEST_F(ConcurrentCommit, IsResolvedAfterAnAbandonedOneAndAfterTheLeaseHasEnded) {
+  const Lock lock = Mutex(permitted, "locks/m").lock().or_throw();
+  const std::jthread stalled = stalled_commit(lock);
+  std::stop_source stop;
+  auto abandoned = delay_request([stop] { stop.request_stop(); });
+  EXPECT_EQ(lock.commit(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
+  (void)delay_request(abandoned.get());
+  EXPECT_TRUE(lock.commit(order("2")).or_throw().succeeded);
+  EXPECT_EQ(stored("1").version, 0);
+  EXPECT_EQ(stored("2").version, 1);
+
+  lose_response([&] { revoke_lease(root, permitted.lease()).or_throw(); });
+  EXPECT_TRUE(lock.commit(order("3")).or_throw().succeeded);
+  EXPECT_EQ(stored("3").version, 1);
+}
+
+TEST_F(ConcurrentCommit, WaitsItsTurnWithoutPermissionForSpareMarkers) {
+  const Lock lock = Mutex(session, "locks/m").lock().or_throw();
+  const std::jthread stalled = stalled_commit(lock);
+  const auto result = lock.commit(order("1"), {.timeout = 1s});
+  ASSERT_FALSE(result);
+  EXPECT_EQ(result.error().code, Code::kDeadlineExceeded);
+  EXPECT_EQ(result.error().outcome, Outcome::kNothingHappened);
+}
+
 TEST_F(LostResponse, TheMarkerRefusesNoValidTransaction) {
   const Lock lock = Mutex(session, "locks/m").lock().or_throw();
   Txn largest;

@@ -12,6 +12,7 @@
 
 #include "client/core.h"
 #include "conclave/session.h"
+#include "session/commit_markers.h"
 #include "session/lease_requests.h"
 #include "session/local_queue.h"
 #include "session/session_group.h"
@@ -43,6 +44,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   Core& core() { return *core_; }
   LocalQueue& queue() { return queue_; }
   KeyAuditSlot& key_audit() { return key_audit_; }
+  SpareMarkers& spare_markers() { return spare_markers_; }
   LeaseId lease() const { return lease_; }
   std::chrono::seconds ttl() const { return ttl_; }
   std::stop_token lost() const { return lost_.get_token(); }
@@ -81,6 +83,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const std::shared_ptr<SessionGroup> group_;
   LocalQueue queue_;
   KeyAuditSlot key_audit_;
+  SpareMarkers spare_markers_{lease_};
   std::stop_source lost_;
 
   mutable std::mutex mutex_;

@@ -67,12 +67,21 @@ void TestProxy::intercept(std::string text, std::function<void(const Deliver&)> 
   on_intercepted_ = std::move(then);
 }
 
+void TestProxy::swallow(std::string text) {
+  std::scoped_lock lock(mutex_);
+  swallowed_text_ = std::move(text);
+}
+
 bool TestProxy::forward(int from, int to, bool request) {
   char buffer[16384];
   const ssize_t got = ::recv(from, buffer, sizeof buffer, 0);
   if (got <= 0) return false;
   const std::string_view data(buffer, static_cast<std::size_t>(got));
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
+  if (request && !swallowed_text_.empty() && data.find(swallowed_text_) != data.npos) {
+    ++swallowed_;
+    return true;
+  }
   if (request && on_intercepted_ && data.find(intercepted_text_) != data.npos) {
     const std::shared_ptr<int> server(new int(::fcntl(to, F_DUPFD_CLOEXEC, 0)), [](const int* fd) {
       ::close(*fd);

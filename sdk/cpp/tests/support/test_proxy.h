@@ -29,6 +29,8 @@ class TestProxy {
   // runs on the proxy's thread. `deliver` sends the request to the server and discards the response; it may be kept.
   using Deliver = std::function<void()>;
   void intercept(std::string text, std::function<void(const Deliver& deliver)> then);
+  void swallow(std::string text);  // discards every request that contains it, and leaves the connection open
+  int swallowed() const { return swallowed_; }
 
  private:
   struct Pair {
@@ -43,11 +45,13 @@ class TestProxy {
   std::uint16_t port_ = 0;
   int listener_ = -1;
   std::atomic<bool> stop_{false};
+  std::atomic<int> swallowed_{0};
   std::atomic<bool> black_hole_{false};
   std::atomic<int> connections_{0};
   std::atomic<int> watch_requests_{0};
   std::mutex mutex_;
   std::vector<Pair> pairs_;
+  std::string swallowed_text_;
   std::string intercepted_text_;
   std::function<void(const Deliver&)> on_intercepted_;
   std::thread thread_;
