@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/core.h"
-#include "client/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {
@@ -89,7 +88,7 @@ void Call::await_login(std::unique_lock<std::mutex>& lock) {
   timer_ = core_->loop().at(request_.deadline, [self, number] {
     std::unique_lock inner(self->mutex_);
     if (self->over_ || number != self->attempt_) return;
-    Error error = self->login_timeout();
+    Error error = login_timeout(*self->core_, self->endpoint_);
     if (self->uncertain_) error.outcome = Outcome::kMayHaveHappened;
     self->finish(inner, fail(std::move(error)));
   });
@@ -158,46 +157,6 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
   attempt();
 }
 
-Call::Failure Call::classify(const HttpReply& reply) const {
-  const std::string endpoint = core_->endpoints().url(endpoint_);
-  Failure failure;
-  if (reply.status == 0 || !reply.failure.empty()) {
-    failure.error = transport_error(core_->endpoints().with_dns_problem(endpoint_, reply.failure), endpoint);
-    failure.repeat = true;
-    failure.bad_member = true;
-    failure.may_have_happened = reply.sent;
-    failure.unsent = !reply.sent;
-    failure.dead = true;
-    return failure;
-  }
-  const auto parsed = Json::parse(reply.body);
-  auto error = parsed ? decode_error(*parsed) : std::nullopt;
-  if (!error) {  // not the gateway: something between it and us
-    failure.error = proxy_error(reply.status, reply.body);
-    failure.error.endpoint = endpoint;
-    failure.inconclusive = true;
-    failure.bad_member = failure.error.code != Code::kInvalidArgument;
-    failure.may_have_happened = failure.error.outcome != Outcome::kNeverWorks;
-    // A background unlock has no caller to report to, and giving up would leave the lock taken while its session lives.
-    failure.repeat =
-        failure.may_have_happened || (request_.background && request_.deadline == kNever && failure.bad_member);
-    return failure;
-  }
-  failure.error = std::move(*error);
-  failure.error.endpoint = endpoint;
-  failure.inconclusive = !reply.sent;  // the error of a failed login
-  failure.unknown = core_->login() != nullptr && Login::concerns(failure.error);
-  const bool refused = failure.error.detail.cause == ErrorCause::kMemberCannotServe;  // before any proposal
-  const bool transient = failure.error.code == Code::kUnavailable || failure.error.code == Code::kDeadlineExceeded;
-  failure.repeat = refused || transient;
-  failure.bad_member = transient;
-  failure.leaderless = refused && transient;
-  failure.may_have_happened =
-      !refused && (transient || failure.error.code == Code::kUnknown || failure.error.code == Code::kInternal ||
-                   failure.error.code == Code::kCancelled);
-  return failure;
-}
-
 void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   std::unique_lock lock(mutex_);
   if (over_) return;
@@ -227,7 +186,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
     }
     if (json && is_success(*json, request_)) return succeed(lock, std::move(*json), sent_at);
   }
-  Failure failure = classify(reply);
+  AttemptFailure failure = classify_failure(*core_, endpoint_, request_, reply);
   if (failure.bad_member && failure.repeat && !reply.local) core_->endpoints().set_last_error(endpoint_, failure.error);
   failed(lock, std::move(failure));
 }
@@ -240,7 +199,7 @@ void Call::succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent
                      .uncertain = uncertain_});
 }
 
-void Call::failed(std::unique_lock<std::mutex>& lock, Failure failure) {
+void Call::failed(std::unique_lock<std::mutex>& lock, AttemptFailure failure) {
   if (failure.bad_member) {
     core_->endpoints().bad(endpoint_, failure.error.message);
   } else if (!failure.inconclusive) {
@@ -287,27 +246,6 @@ bool Call::given_up_unsent() {
   return exchange_ == nullptr;
 }
 
-Error Call::connect_timeout() const {
-  const Endpoints& endpoints = core_->endpoints();
-  Error error = endpoints.last_error(endpoint_).value_or(Error{.message = "timed out connecting"});
-  return {.code = Code::kUnavailable,
-          .message = endpoints.with_dns_problem(endpoint_, std::move(error.message)),
-          .endpoint = endpoints.url(endpoint_),
-          .detail = std::move(error.detail)};
-}
-
-// The login is still retrying, so only the endpoint knows why its attempts fail.
-Error Call::login_timeout() const {
-  Error error = core_->login()->timeout_error();
-  if (error.outcome != Outcome::kNeverWorks && core_->endpoints().last_error(endpoint_)) {
-    error = connect_timeout();
-    error.message.insert(0, "cannot log in: ");
-  }
-  error.message = core_->endpoints().with_dns_problem(endpoint_, std::move(error.message));
-  error.endpoint = core_->endpoints().url(endpoint_);
-  return error;
-}
-
 // The server was asked and did not answer (kDeadlineExceeded), or the last attempt had no chance (the last error).
 Error Call::out_of_time(bool unsent) const {
   unsent = unsent && !overtaken_sent();
@@ -316,7 +254,7 @@ Error Call::out_of_time(bool unsent) const {
               .endpoint = core_->endpoints().url(endpoint_)};
   const auto cause = core_->endpoints().last_error(endpoint_);
   if (unsent) {
-    error = last_error_.message.empty() ? connect_timeout() : last_error_;
+    error = last_error_.message.empty() ? connect_timeout(*core_, endpoint_) : last_error_;
   } else if (cause && !last_error_.message.empty() && request_.deadline - sent_at_ < kAttemptMin) {
     error = last_error_;
   }
@@ -390,10 +328,7 @@ void Call::on_finding(int attempt, Probes::Finding finding) {
 }
 
 void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead) {
-  // A keepalive continues beside the next attempt. A member that is busy with handshakes would otherwise complete each
-  // one just after its client has left.
-  const bool continues =
-      exchange_ && std::string_view(request_.path) == path::kLeaseKeepAlive && std::ssize(overtaken_) < kHedgesMax;
+  const bool continues = exchange_ && request_.overlapping && std::ssize(overtaken_) < kHedgesMax;
   const bool unsent = continues ? !exchange_->sent() : given_up_unsent();
   if (continues) overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
@@ -401,7 +336,7 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   core_->loop().cancel(timer_);
   failed(lock,
          {.error =
-              unsent ? connect_timeout()
+              unsent ? connect_timeout(*core_, endpoint_)
                      : Error{.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
           .repeat = true,
           .bad_member = true,

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 
+#include "client/attempt_failure.h"
 #include "client/probes.h"
 #include "codec/json.h"
 #include "conclave/call_report.h"
@@ -38,10 +39,11 @@ struct Request {
   std::chrono::nanoseconds attempt_max = std::chrono::nanoseconds::max();
   std::chrono::milliseconds pause_max{2000};
   bool budgeted = true;
-  bool hedged = true;       // with one endpoint, a slow attempt may get another beside it
-  bool background = false;  // also while the client is closing
-  bool patient = false;     // a login: once sent, it is awaited beyond the deadline while its member is healthy
-  bool by_caller = false;   // who waits for it reports it
+  bool hedged = true;        // with one endpoint, a slow attempt may get another beside it
+  bool overlapping = false;  // with any number of endpoints, a timed-out attempt continues beside the next
+  bool background = false;   // also while the client is closing
+  bool patient = false;      // a login: once sent, it is awaited beyond the deadline while its member is healthy
+  bool by_caller = false;    // who waits for it reports it
   // If set, a response without a header is valid too, provided that it has no other field than this one.
   const char* headerless_field = nullptr;
 };
@@ -67,18 +69,6 @@ class Call : public std::enable_shared_from_this<Call> {
   const CallReport& report() const { return report_; }  // once it is over
 
  private:
-  struct Failure {
-    Error error;
-    bool repeat = false;      // may be repeated, if nothing can have happened or the effect allows it
-    bool bad_member = false;  // others should be tried first
-    bool may_have_happened = false;
-    bool unsent = false;        // nobody was reached
-    bool dead = false;          // the member went away, or was found hanging
-    bool leaderless = false;    // refused because the member cannot serve at present, as during a leadership transfer
-    bool inconclusive = false;  // the response is no evidence of a working member
-    bool unknown = false;       // the member does not know our token
-  };
-
   struct Overtaken {
     std::shared_ptr<Exchange> exchange;
     std::size_t endpoint;
@@ -98,13 +88,10 @@ class Call : public std::enable_shared_from_this<Call> {
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
   TimePoint attempt_deadline() const;
-  Failure classify(const HttpReply& reply) const;
   void succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent_at);
-  void failed(std::unique_lock<std::mutex>& lock, Failure failure);
+  void failed(std::unique_lock<std::mutex>& lock, AttemptFailure failure);
   void finish(std::unique_lock<std::mutex>& lock, Result<Reply> result);
   void log_in_again();
-  Error connect_timeout() const;
-  Error login_timeout() const;
   Error out_of_time(bool unsent) const;
   bool given_up_unsent();
 

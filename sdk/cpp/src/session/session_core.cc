@@ -109,8 +109,10 @@ void SessionCore::keep_alive() {
     asking_ = true;
     deadline = deadline_;
   }
-  auto call = core_->start(lease_request(path::kLeaseKeepAlive, lease_, ttl_, deadline),
-                           weak_call(this, &SessionCore::on_answer));
+  Request request = lease_request(path::kLeaseKeepAlive, lease_, ttl_, deadline);
+  // A member that is busy with handshakes would otherwise complete each one just after its client has left.
+  request.overlapping = true;
+  auto call = core_->start(std::move(request), weak_call(this, &SessionCore::on_answer));
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }
