@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,10 @@
 
 namespace conclave {
 inline namespace v1 {
+
+namespace internal {
+class ReceiptKeyCache;
+}
 
 // First in, first out. Keys: `<name>/<unique>`. Safe from all threads.
 class Queue {
@@ -41,6 +46,7 @@ class Queue {
  private:
   Client client_;
   std::string name_;
+  std::shared_ptr<internal::ReceiptKeyCache> receipt_key_;
 };
 
 // The lowest priority first, in the order of arrival within one. Keys: `<name>/<priority, 5 digits>/<number, 16

@@ -256,6 +256,18 @@ TEST_F(LostResponse, APushIsAppliedOnceAlthoughTheItemIsPoppedAtOnce) {
   EXPECT_FALSE(consumer.try_pop().or_throw());
 }
 
+TEST_F(LostResponse, APushIsAppliedOnceAfterAnotherProducerDeletedTheReceipts) {
+  const Queue producer(through_proxy("producer", {may(AuthAccess::kReadWrite, "")}), "q");
+  producer.push("first").or_throw();
+  lose_response();
+  deletion_of("__q/taken")();
+  producer.push(kPayload).or_throw();
+  deletion_of("__q/taken")();
+  producer.push("last").or_throw();
+  for (const char* item : {"first", kPayload, "last"}) EXPECT_EQ(producer.try_pop().or_throw(), item);
+  EXPECT_FALSE(producer.try_pop().or_throw());
+}
+
 TEST_F(LostResponse, APushWithoutReceiptsIsConfirmedButNeverRepeated) {
   const Queue writer(through_proxy("writer", {may(AuthAccess::kWrite, "q/")}), "q");
   const Queue reader(through_proxy("reader", {may(AuthAccess::kReadWrite, "q/")}), "q");

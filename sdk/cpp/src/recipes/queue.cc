@@ -102,8 +102,6 @@ Order by_priority(const std::string& name) { return {.name = name, .by = SortTar
 
 }  // namespace
 
-Queue::Queue(const Client& client, std::string name) : client_(client), name_(std::move(name)) {}
-
 Result<std::string> Queue::pop(CallOptions call) const { return pop_first(client_, by_arrival(name_), call); }
 Result<std::optional<std::string>> Queue::try_pop(CallOptions call) const {
   return try_pop_first(client_, by_arrival(name_), call);

@@ -8,20 +8,50 @@
 #include "client/core.h"
 #include "conclave/queue.h"
 #include "once/certain.h"
+#include "runtime/guarded.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1 {
 
 namespace internal {
+
+// Saves a busy producer the read. An entry expires soon, because resolving a push needs the history since `seen`.
+class ReceiptKeyCache {
+ public:
+  struct Entry {
+    Revision created{};  // zero: the key must be read
+    Revision seen{};
+  };
+
+  Entry get() CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    return BootClock::now() < expiry_ ? entry_ : Entry{};
+  }
+  void set(Entry entry) CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    entry_ = entry;
+    expiry_ = after(kKeptFor);
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kKeptFor{250};
+
+  AnnotatedMutex mutex_;
+  Entry entry_ CONCLAVE_GUARDED_BY(mutex_);
+  TimePoint expiry_ CONCLAVE_GUARDED_BY(mutex_){};
+};
+
 namespace {
 
 constexpr std::size_t kItemIdDigits = 16;
 
 class QueuePush {
  public:
-  QueuePush(const Client& client, const std::string& name, std::string_view value, CallOptions call)
+  QueuePush(const Client& client, const std::string& name, ReceiptKeyCache& cache, std::string_view value,
+            CallOptions call)
       : client_(client),
         core_(Access::core(client)),
+        cache_(cache),
         key_(name + "/" + id_),
         receipts_("__" + name + "/taken"),
         value_(value),
@@ -31,8 +61,10 @@ class QueuePush {
   Status run() const {
     if (core_.closed()) return fail(core_.why_closed());
     if (core_.denials().contains(receipts_)) return without_receipt();
+    const ReceiptKeyCache::Entry cached = cache_.get();
     Result<bool> pushed = false;
-    while (pushed && !*pushed) pushed = attempt();
+    if (cached.created != Revision{}) pushed = attempt(cached);
+    while (pushed && !*pushed) pushed = read_and_attempt();
     if (pushed) return {};
     if (pushed.error().outcome != Outcome::kNeverWorks || pushed.error().detail.cause != ErrorCause::kRoleLacksAccess)
       return fail(std::move(pushed.error()));
@@ -58,8 +90,7 @@ class QueuePush {
     return fail(std::move(stored.error()));
   }
 
-  // False: this attempt was not applied, and never will be.
-  Result<bool> attempt() const {
+  Result<bool> read_and_attempt() const {
     auto seen = read_range(core_, {.key = receipts_, .keys_only = true}, deadline_, stop_);
     if (!seen) return fail(std::move(seen.error()));
     if (seen->kvs.empty()) {
@@ -68,13 +99,19 @@ class QueuePush {
       created.error().outcome = usual_outcome(created.error().code);
       return fail(std::move(created.error()));
     }
-    const Compare valid = compare::create_revision(receipts_) == seen->kvs.front().create_revision;
+    return attempt({.created = seen->kvs.front().create_revision, .seen = seen->revision});
+  }
+
+  // False: this attempt was not applied, and never will be.
+  Result<bool> attempt(ReceiptKeyCache::Entry known) const {
+    const Compare valid = compare::create_revision(receipts_) == known.created;
     const auto now = BootClock::now();
     const auto share = std::min<BootClock::duration>((deadline_ - now) / 2, core_.call_timeout());
     auto sent = client_.commit(Txn().when(valid).then(op::put(key_, value_), op::put(receipts_, id_)),
                                rest_of(now + share, stop_));
+    if (sent && sent->succeeded) cache_.set({.created = known.created, .seen = sent->revision});
     if (sent) return sent->succeeded;
-    if (sent.error().outcome == Outcome::kMayHaveHappened) return was_applied(valid, seen->revision);
+    if (sent.error().outcome == Outcome::kMayHaveHappened) return was_applied(valid, known.seen);
     if (sent.error().code == Code::kUnavailable && BootClock::now() >= now + share / 2) return false;
     return fail(std::move(sent.error()));
   }
@@ -93,6 +130,7 @@ class QueuePush {
 
   const Client& client_;
   Core& core_;
+  ReceiptKeyCache& cache_;
   const std::string id_ = random_hex(kItemIdDigits);
   const std::string key_;
   const std::string receipts_;
@@ -104,8 +142,11 @@ class QueuePush {
 }  // namespace
 }  // namespace internal
 
+Queue::Queue(const Client& client, std::string name)
+    : client_(client), name_(std::move(name)), receipt_key_(std::make_shared<internal::ReceiptKeyCache>()) {}
+
 Status Queue::push(std::string_view value, CallOptions call) const {
-  return internal::QueuePush(client_, name_, value, std::move(call)).run();
+  return internal::QueuePush(client_, name_, *receipt_key_, value, std::move(call)).run();
 }
 
 }  // namespace conclave::inline v1
