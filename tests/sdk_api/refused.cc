@@ -41,6 +41,9 @@ bool uses_the_prefix_as_a_bool(conclave::RangeOptions range, int number, const s
   range.prefix = {};
   range.prefix |= true;
   bool& bound = range.prefix;
+  bool* const target = &range.prefix;
+  const bool* const source = &watch.prefix;
+  *target = *source;
   return !watch.prefix || range.prefix == watch.prefix || range.prefix == true || bound;
 }
 

@@ -37,6 +37,8 @@ class PrefixFlag {
 
   constexpr operator bool() const noexcept { return set_; }
   constexpr operator bool&() noexcept { return set_; }
+  constexpr bool* operator&() noexcept { return &set_; }
+  constexpr const bool* operator&() const noexcept { return &set_; }
   constexpr bool& operator|=(bool other) noexcept { return set_ = set_ || other; }
   constexpr bool& operator&=(bool other) noexcept { return set_ = set_ && other; }
 
