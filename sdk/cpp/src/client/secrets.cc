@@ -27,12 +27,14 @@ Status read(const char* option, const std::string& path, std::string& into) {
   return fail(Code::kInvalidArgument, std::string(option) + ": cannot read " + path + ": " + why);
 }
 
-Result<TlsTexts> read_tls(const TlsOptions& files) {
+// Parsing costs as much as a handshake, so texts that equal `in_use` are not checked again.
+Result<TlsTexts> read_tls(const TlsOptions& files, const TlsTexts* in_use) {
   TlsTexts texts;
   if (auto done = read("tls.ca_file", files.ca_file, texts.ca); !done) return fail(std::move(done.error()));
   if (auto done = read("tls.cert_file", files.cert_file, texts.certificate); !done)
     return fail(std::move(done.error()));
   if (auto done = read("tls.key_file", files.key_file, texts.key); !done) return fail(std::move(done.error()));
+  if (in_use != nullptr && texts == *in_use) return texts;
   if (auto usable = check(texts); !usable) return fail(std::move(usable.error()));
   return texts;
 }
@@ -49,7 +51,7 @@ Result<std::string> read_password(const std::string& path) {
 
 Result<std::shared_ptr<Secrets>> Secrets::open(const ClientOptions& options) {
   auto secrets = std::make_shared<Secrets>(options);
-  auto texts = read_tls(options.tls);
+  auto texts = read_tls(options.tls, nullptr);
   if (!texts) return fail(std::move(texts.error()));
   secrets->tls_ = std::make_shared<const TlsTexts>(std::move(*texts));
   if (!options.password_file.empty()) {
@@ -98,7 +100,7 @@ void Secrets::stop() {
 void Secrets::look_later() { loop_->at(after(kLookEvery), weak_call(this, &Secrets::look)); }
 
 void Secrets::look() {
-  auto texts = read_tls(files_);
+  auto texts = read_tls(files_, tls().get());
   if (!texts) {
     problem(texts.error().message + "; the certificates read before stay in use");
   } else if (*texts != *tls()) {

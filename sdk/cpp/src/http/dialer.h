@@ -31,6 +31,7 @@ struct Target {
   std::string authority = {};                                      // as the URL has it, with the port
   std::string server_name = {};                                    // in the member's certificate
   std::function<std::shared_ptr<const TlsTexts>()> tls = nullptr;  // for each new connection; null: plain HTTP
+  std::shared_ptr<TlsContextCache> tls_context = nullptr;
 };
 
 class Dialer {

@@ -29,7 +29,8 @@ Target target_of(const std::string& text, const Credentials& credentials) {
           .port = url.port,
           .authority = url.authority(),
           .server_name = credentials.server_name.empty() ? url.host : credentials.server_name,
-          .tls = credentials.tls};
+          .tls = credentials.tls,
+          .tls_context = credentials.tls_context};
 }
 
 // Through the log. A member without a leader lets it wait, and from there it could not go to another one any more.

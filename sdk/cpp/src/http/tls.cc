@@ -107,6 +107,18 @@ void require_server_name(context& context, const std::string& name) {
     throw std::runtime_error("the TLS server name is invalid");
 }
 
+std::shared_ptr<context> TlsContextCache::get(const std::shared_ptr<const TlsTexts>& texts) {
+  const MutexGuard lock(mutex_);
+  if (texts == texts_) return context_;
+  const auto fresh = std::make_shared<context>(context::tls_client);
+  if (texts->ca.empty()) fresh->set_default_verify_paths();
+  set_up(*fresh, *texts);
+  texts_ = texts;
+  return context_ = fresh;
+}
+
+std::shared_ptr<TlsContextCache> make_tls_context_cache() { return std::make_shared<TlsContextCache>(); }
+
 Status check(const TlsTexts& texts) {
   try {
     context trial(context::tls_client);

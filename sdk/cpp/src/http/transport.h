@@ -83,6 +83,9 @@ struct TlsTexts {
 };
 Status check(const TlsTexts& texts);  // whether connections can be made with them
 
+class TlsContextCache;
+std::shared_ptr<TlsContextCache> make_tls_context_cache();
+
 // Where requests get their Authorization header from.
 class Authorization {
  public:
@@ -103,6 +106,7 @@ struct Credentials {
   std::function<std::shared_ptr<const TlsTexts>()> tls = nullptr;  // for each new connection; https needs it
   std::string server_name = {};                                    // in the member's certificate; empty: its host
   std::shared_ptr<Authorization> authorization = nullptr;
+  std::shared_ptr<TlsContextCache> tls_context = make_tls_context_cache();  // shared by all copies
 };
 
 // This is a forked child in which no connection can be made any more, because its parent had some.

@@ -367,26 +367,12 @@ class BeastDialer : public Dialer {
 
   std::shared_ptr<HttpConnection> dial() override {
     transport_backlogged();  // starts a measurement
-    return std::make_shared<BeastConnection>(std::make_shared<Wire>(route_, route_->tls ? trust() : nullptr));
+    auto trust = route_->tls ? route_->tls_context->get(route_->tls()) : nullptr;
+    return std::make_shared<BeastConnection>(std::make_shared<Wire>(route_, std::move(trust)));
   }
 
  private:
-  // The authorities of a system are many: they are read again only when the files have changed.
-  std::shared_ptr<ssl::context> trust() {
-    const std::shared_ptr<const TlsTexts> texts = route_->tls();
-    std::scoped_lock lock(mutex_);
-    if (trust_ && texts == texts_) return trust_;
-    trust_ = std::make_shared<ssl::context>(ssl::context::tls_client);
-    if (texts->ca.empty()) trust_->set_default_verify_paths();
-    set_up(*trust_, *texts);
-    texts_ = texts;
-    return trust_;
-  }
-
   const std::shared_ptr<const Target> route_;
-  std::mutex mutex_;
-  std::shared_ptr<const TlsTexts> texts_;
-  std::shared_ptr<ssl::context> trust_;
 };
 
 }  // namespace
