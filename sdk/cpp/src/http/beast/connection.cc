@@ -248,6 +248,11 @@ class Wire : public std::enable_shared_from_this<Wire> {
     socket_.set_option(Tcp::no_delay(true), ignored);
     socket_.set_option(asio::socket_base::keep_alive(true), ignored);
     if (!tls_) return opened();
+    handshake_queue().post(weak_call(this, &Wire::handshake));
+  }
+
+  void handshake() {
+    if (is_closed()) return;
     const std::string& name = route_->server_name;
     ErrorCode not_an_address;
     asio::ip::make_address(name, not_an_address);

@@ -3,7 +3,6 @@
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/post.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <exception>
@@ -46,14 +45,14 @@ class Worker {
   std::thread thread_;
 };
 
-// Measures how long a handler waits for its thread.
+// Measures how long a new handshake would wait for its turn.
 class Backlog {
  public:
-  bool sample(boost::asio::io_context& context) {
+  bool sample(PacedQueue& queue) {
     const auto now = Clock::now();
     Clock::time_point posted{};
     if (!posted_.compare_exchange_strong(posted, now)) return now - posted > kLate || now < late_until_.load();
-    boost::asio::post(context, [this, now] {
+    queue.post([this, now] {
       if (Clock::now() - now > kLate) late_until_ = Clock::now() + 2 * kBacklogCheck;
       posted_ = Clock::time_point{};
     });
@@ -62,7 +61,8 @@ class Backlog {
 
  private:
   using Clock = std::chrono::steady_clock;
-  static constexpr std::chrono::milliseconds kLate{80};  // a first request over TLS waits about six times
+  static constexpr std::chrono::milliseconds kLate{
+      160};  // two passes of the thread; a first request over TLS needs about eight
 
   std::atomic<Clock::time_point> posted_{};
   std::atomic<Clock::time_point> late_until_{};
@@ -75,6 +75,7 @@ struct Io {
   Backlog backlog;
   Worker connections{"conclave-io"};
   Worker long_work{"conclave-large"};
+  PacedQueue handshakes{connections.context()};
 };
 
 std::atomic<Io*> current{nullptr};
@@ -104,7 +105,9 @@ boost::asio::io_context& io_context() { return io().connections.context(); }
 
 boost::asio::io_context& long_work_context() { return io().long_work.context(); }
 
-bool transport_backlogged() { return io().backlog.sample(io_context()); }
+PacedQueue& handshake_queue() { return io().handshakes; }
+
+bool transport_backlogged() { return io().backlog.sample(handshake_queue()); }
 
 bool transport_lost() { return false; }
 

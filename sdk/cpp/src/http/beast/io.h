@@ -3,11 +3,14 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "http/beast/paced_queue.h"
+
 namespace conclave::inline v1::internal {
 
 // Throws std::system_error if the process can have no more threads or descriptors: only the first call of it does.
 boost::asio::io_context& io_context();
 // For what takes long enough that other connections would seem dead meanwhile.
 boost::asio::io_context& long_work_context();
+PacedQueue& handshake_queue();  // runs on io_context()
 
 }  // namespace conclave::inline v1::internal
