@@ -120,7 +120,8 @@ class Deployment:
 
     def run(self, name: str, role: str, argument: object = "", endpoints: list[str] = MEMBERS, user: str = "app") -> Service:
         self.network.add(name)
-        environment = {key: value for key, value in os.environ.items() if key == "PATH" or key.endswith("SAN_OPTIONS")}
+        environment = {key: value for key, value in os.environ.items()
+                       if key in ("PATH", "OPENSSL_CONF") or key.endswith("SAN_OPTIONS")}
         environment.update(CONCLAVE_ENDPOINTS=",".join(f"https://{host}.test:2379" for host in endpoints),
                            CONCLAVE_CA_FILE=self.authority.cert, CONCLAVE_USER=user,
                            CONCLAVE_PASSWORD_FILE=f"/run/{user}.password")

@@ -1,5 +1,6 @@
 // The services of network_test.py: network_service ROLE [ARGUMENT]. Each uses the SDK's default options, takes its
 // connection settings from the environment and runs until stdin closes. An output line is "SECONDS EVENT TEXT".
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <map>
@@ -102,22 +103,25 @@ void orders(const std::string& name) {
   ready_until_input();
 }
 
-// Keeps calls of one kind in flight, so that a fault meets them. Every call has its own order ID.
+// Keeps two calls of one kind in flight, so that a fault meets them. Every call has its own order ID.
 void writer(const std::string& call) {
   const Client client = open_client();
   const Session session = open_session(client);
   const Lock lock = Mutex{session, "app/writer-" + call}.lock().or_throw();
   const Queue queue{client, "app/direct"};
-  const std::jthread worker([&](const std::stop_token& stop) {
-    for (int n = 0; !stop.stop_requested(); ++n) {
-      const std::string id = call + '-' + std::to_string(n);
+  std::atomic<int> next{0};
+  const auto work = [&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      const std::string id = call + '-' + std::to_string(next++);
       const std::string key = "app/direct/" + id;
       const bool stored = call == "push"     ? succeeded("push " + id, queue.push(id))
                           : call == "commit" ? succeeded("commit " + id, lock.commit(Txn().then(op::put(key, id))))
                                              : succeeded("put " + id, client.put(key, id));
       if (stored) emit("pushed", id);
     }
-  });
+  };
+  const std::jthread first(work);
+  const std::jthread second(work);
   ready_until_input();
 }
 
