@@ -54,7 +54,7 @@ Error connect_timeout(Core& core, std::size_t member) {
   return {.code = Code::kUnavailable,
           .message = endpoints.with_dns_problem(member, std::move(error.message)),
           .endpoint = endpoints.url(member),
-          .detail = std::move(error.detail)};
+          .detail = error.detail};
 }
 
 // The login is still retrying, so only the endpoint knows why its attempts fail.

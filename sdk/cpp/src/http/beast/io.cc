@@ -61,8 +61,8 @@ class Backlog {
 
  private:
   using Clock = std::chrono::steady_clock;
-  static constexpr std::chrono::milliseconds kLate{
-      160};  // two passes of the thread; a first request over TLS needs about eight
+  // A measurement takes two passes of the thread, and a first request over TLS about eight.
+  static constexpr std::chrono::milliseconds kLate{160};
 
   std::atomic<Clock::time_point> posted_{};
   std::atomic<Clock::time_point> late_until_{};
