@@ -201,6 +201,22 @@ TEST(Endpoints, LeaveAFailedMemberAloneAndComeBack) {
   EXPECT_FALSE(endpoints.connected());
 }
 
+TEST(Endpoints, TheClientsOfAFailedMemberSpreadOverTheHealthyOnes) {
+  std::uint64_t chosen = 0;
+  for (int client = 0; client < 64; ++client) {
+    internal::Endpoints endpoints({"http://a:1", "http://b:1", "http://c:1", "http://d:1"});
+    std::string logged;
+    endpoints.set_logger([&](LogLevel, std::string line) { logged = std::move(line); });
+    endpoints.good(0);
+    endpoints.bad(2, "down");
+    endpoints.bad(0, "down");
+    const auto next = endpoints.choose(0);
+    EXPECT_EQ(logged, "member http://a:1 failed: down; failing over to " + endpoints.url(next));
+    chosen |= internal::endpoint_bit(next);
+  }
+  EXPECT_EQ(chosen, 0b1010U);
+}
+
 TEST(Endpoints, UseOnlyActiveOnesAndKeepAtLeastOne) {
   internal::Endpoints endpoints({"http://a:1"});
   ASSERT_TRUE(endpoints.belongs(0, 7));

@@ -13,6 +13,11 @@ namespace {
 constexpr std::chrono::milliseconds kLeftAloneMin{250};
 constexpr std::chrono::milliseconds kLeftAloneMax{5000};
 constexpr int kDoublingsMax = 5;
+
+std::size_t random_index(std::uint64_t set) {
+  const std::vector<std::size_t> indexes = endpoint_indexes(set);
+  return indexes[random_below(indexes.size())];
+}
 }  // namespace
 
 std::vector<std::size_t> endpoint_indexes(std::uint64_t set) {
@@ -117,12 +122,12 @@ void Endpoints::clear_failure(std::size_t i) {
     logger_(LogLevel::kInfo, "member " + entry.url + " recovered after " + std::to_string(outage->count()) + " ms");
 }
 
-void Endpoints::log_failure(std::size_t i, std::string_view cause) {
+void Endpoints::log_failure(std::size_t i, std::string_view cause, bool was_in_use) {
   const auto note = entries_[i].outages.failed(BootClock::now());
   if (!note || !logger_) return;
   std::string line = "member " + entries_[i].url + " failed: " + printable_excerpt(cause) + "; ";
   if (const auto next = next_in(active() & ~failing_, current_)) {
-    line += (current_ == i ? "failing over to " : "continuing with ") + entries_[*next].url;
+    line += (was_in_use ? "failing over to " : "continuing with ") + entries_[*next].url;
   } else {
     line += "no other member is available";
   }
@@ -174,9 +179,11 @@ void Endpoints::bad(std::size_t i, std::string_view cause) {
     ++entry.failures;
     entry.cluster = 0;
     failing_ |= endpoint_bit(i);
-    log_failure(i, explained);
     const std::uint64_t healthy = active() & ~failing_;
-    if (current_ == i) current_ = next_in(healthy != 0 ? healthy : active(), i + 1).value_or(i);
+    const bool was_in_use = current_ == i;
+    // If every client took the next member, a rolling restart would gather them all on the last one.
+    if (was_in_use) current_ = healthy != 0 ? random_index(healthy) : next_in(active(), i + 1).value_or(i);
+    log_failure(i, explained, was_in_use);
     connected_ = connected_ && healthy != 0;
   });
 }

@@ -86,7 +86,7 @@ class Endpoints {
   bool is_active(std::size_t i) const { return (active() & endpoint_bit(i)) != 0; }
   std::optional<std::size_t> next_in(std::uint64_t set, std::size_t from) const;
   void clear_failure(std::size_t i);
-  void log_failure(std::size_t i, std::string_view cause);
+  void log_failure(std::size_t i, std::string_view cause, bool was_in_use);
 
   const Credentials credentials_;
   std::function<void()> listener_;
