@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <boost/asio/bind_executor.hpp>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -161,6 +162,10 @@ class Wire : public std::enable_shared_from_this<Wire> {
   }
 
   void close_socket() {
+    if (handshaking_) {
+      ::shutdown(socket_.native_handle(), SHUT_RDWR);  // fails the handshake, whose end closes the socket
+      return;
+    }
     ErrorCode ignored;
     patience_.cancel();
     socket_.shutdown(Tcp::socket::shutdown_both, ignored);  // a forked child may hold it, too
@@ -248,21 +253,31 @@ class Wire : public std::enable_shared_from_this<Wire> {
     socket_.set_option(Tcp::no_delay(true), ignored);
     socket_.set_option(asio::socket_base::keep_alive(true), ignored);
     if (!tls_) return opened();
-    handshake_queue().post(weak_call(this, &Wire::handshake));
-  }
-
-  void handshake() {
-    if (is_closed()) return;
     const std::string& name = route_->server_name;
     ErrorCode not_an_address;
     asio::ip::make_address(name, not_an_address);
     if (not_an_address) SSL_set_tlsext_host_name(tls_->native_handle(), name.c_str());
     tls_->set_verify_mode(ssl::verify_peer);
     tls_->set_verify_callback(ssl::host_name_verification(name));
-    tls_->async_handshake(ssl::stream_base::client, [self = shared_from_this()](ErrorCode failed) {
-      if (failed) return self->broke("TLS with " + self->route_->authority + ": " + failed.message());
-      self->opened();
-    });
+    PacedQueue& queue = next_handshake_queue();
+    handshaking_ = true;
+    queue.post(weak_call(this, &Wire::handshake, queue.executor()));
+  }
+
+  // Runs on a handshake thread, which has the stream to itself until on_handshake().
+  void handshake(const asio::io_context::executor_type& thread) {
+    const auto done = [self = shared_from_this()](ErrorCode failed) {
+      asio::post(self->io_, [self, failed] { self->on_handshake(failed); });
+    };
+    if (is_closed()) return done(asio::error::operation_aborted);
+    tls_->async_handshake(ssl::stream_base::client, asio::bind_executor(thread, done));
+  }
+
+  void on_handshake(ErrorCode failed) {
+    handshaking_ = false;
+    if (is_closed()) return close_socket();
+    if (failed) return broke("TLS with " + route_->authority + ": " + failed.message());
+    opened();
   }
 
   void opened() {
@@ -337,6 +352,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   std::vector<char> buffer_ = std::vector<char>(kReadBytes);
   std::string sending_;
   std::optional<AnswerReader> answer_;
+  bool handshaking_ = false;
   bool used_ = false;  // it has carried an exchange before the one at hand
 
   std::mutex mutex_;
@@ -368,6 +384,7 @@ class BeastDialer : public Dialer {
  public:
   explicit BeastDialer(Target target) : route_(std::make_shared<const Target>(std::move(target))) {
     io_context();  // if there can be none, whoever opens the client hears so
+    if (route_->tls) next_handshake_queue();
   }
 
   std::shared_ptr<HttpConnection> dial() override {

@@ -1,16 +1,19 @@
 #include "http/beast/io.h"
 
+#include <algorithm>
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <chrono>
 #include <cstdlib>
+#include <deque>
 #include <exception>
 #include <memory>
 #include <thread>
 
 #include "http/transport.h"
 #include "runtime/fork.h"
+#include "runtime/guarded.h"
 #include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
@@ -45,23 +48,58 @@ class Worker {
   std::thread thread_;
 };
 
-// Measures how long a new handshake would wait for its turn.
+// A handshake takes milliseconds of CPU time, so hundreds would stall the open connections if they shared their thread.
+class HandshakeThreads {
+ public:
+  void start() {
+    const MutexGuard lock(mutex_);
+    if (threads_.empty()) threads_.resize(std::clamp(std::thread::hardware_concurrency(), 1U, kThreadsMax));
+  }
+  PacedQueue* next() {  // null before start()
+    const MutexGuard lock(mutex_);
+    return threads_.empty() ? nullptr : &threads_[next_++ % threads_.size()].queue;
+  }
+  void stop() {
+    const MutexGuard lock(mutex_);
+    for (Thread& thread : threads_) thread.worker.stop();
+  }
+
+ private:
+  static constexpr unsigned kThreadsMax = 4;
+  struct Thread {
+    Worker worker{"conclave-tls"};
+    PacedQueue queue{worker.context()};
+  };
+
+  AnnotatedMutex mutex_;
+  std::deque<Thread> threads_ CONCLAVE_EXCLUDES(mutex_);
+  std::size_t next_ CONCLAVE_EXCLUDES(mutex_) = 0;
+};
+
+// Measures how long a new connection would wait for the threads that it needs.
 class Backlog {
  public:
-  bool sample(PacedQueue& queue) {
+  bool sample(HandshakeThreads& handshakes, boost::asio::io_context& connections) {
     const auto now = Clock::now();
     Clock::time_point posted{};
     if (!posted_.compare_exchange_strong(posted, now)) return now - posted > kLate || now < late_until_.load();
-    queue.post([this, now] {
+    const auto finish = [this, now] {
       if (Clock::now() - now > kLate) late_until_ = Clock::now() + 2 * kBacklogCheck;
       posted_ = Clock::time_point{};
-    });
+    };
+    const auto second_pass = [&connections, finish] { boost::asio::post(connections, finish); };
+    const auto first_pass = [&connections, second_pass] { boost::asio::post(connections, second_pass); };
+    if (PacedQueue* const queue = handshakes.next()) {
+      queue->post(first_pass);
+    } else {
+      first_pass();
+    }
     return now < late_until_.load();
   }
 
  private:
   using Clock = std::chrono::steady_clock;
-  // A measurement takes two passes of the thread, and a first request over TLS about eight.
+  // A measurement takes two passes of each thread, and a first request over TLS about eight.
   static constexpr std::chrono::milliseconds kLate{160};
 
   std::atomic<Clock::time_point> posted_{};
@@ -75,7 +113,7 @@ struct Io {
   Backlog backlog;
   Worker connections{"conclave-io"};
   Worker long_work{"conclave-large"};
-  PacedQueue handshakes{connections.context()};
+  HandshakeThreads handshakes;
 };
 
 std::atomic<Io*> current{nullptr};
@@ -86,6 +124,7 @@ void end() {
   if (io->birthplace.left()) return;
   io->connections.stop();
   io->long_work.stop();
+  io->handshakes.stop();
 }
 
 Io& io() {
@@ -105,9 +144,12 @@ boost::asio::io_context& io_context() { return io().connections.context(); }
 
 boost::asio::io_context& long_work_context() { return io().long_work.context(); }
 
-PacedQueue& handshake_queue() { return io().handshakes; }
+PacedQueue& next_handshake_queue() {
+  io().handshakes.start();
+  return *io().handshakes.next();
+}
 
-bool transport_backlogged() { return io().backlog.sample(handshake_queue()); }
+bool transport_backlogged() { return io().backlog.sample(io().handshakes, io_context()); }
 
 bool transport_lost() { return false; }
 

@@ -11,6 +11,7 @@ namespace conclave::inline v1::internal {
 boost::asio::io_context& io_context();
 // For what takes long enough that other connections would seem dead meanwhile.
 boost::asio::io_context& long_work_context();
-PacedQueue& handshake_queue();  // runs on io_context()
+// The queues of the threads that perform TLS handshakes, in rotation. The first call starts them, and can throw too.
+PacedQueue& next_handshake_queue();
 
 }  // namespace conclave::inline v1::internal

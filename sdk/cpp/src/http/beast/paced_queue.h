@@ -15,6 +15,8 @@ class PacedQueue {
  public:
   explicit PacedQueue(boost::asio::io_context& context) : context_(context) {}
 
+  auto executor() const { return context_.get_executor(); }
+
   // From any thread.
   void post(std::function<void()> task) {
     boost::asio::post(context_, [this, task = std::move(task)]() mutable {
