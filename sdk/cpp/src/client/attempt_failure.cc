@@ -48,22 +48,22 @@ AttemptFailure classify_failure(Core& core, std::size_t member, const Request& r
   return failure;
 }
 
+// The last error often explains the timeout, but may date from an earlier phase of the outage.
 Error connect_timeout(Core& core, std::size_t member) {
   const Endpoints& endpoints = core.endpoints();
-  Error error = endpoints.last_error(member).value_or(Error{.message = "timed out connecting"});
+  const auto last = endpoints.last_error(member);
+  const std::string cause = last ? "; last error: " + last->message : "";
   return {.code = Code::kUnavailable,
-          .message = endpoints.with_dns_problem(member, std::move(error.message)),
+          .message = endpoints.with_dns_problem(member, "timed out connecting" + cause),
           .endpoint = endpoints.url(member),
-          .detail = error.detail};
+          .detail = last ? last->detail : ErrorDetail{}};
 }
 
 // The login is still retrying, so only the endpoint knows why its attempts fail.
 Error login_timeout(Core& core, std::size_t member) {
   Error error = core.login()->timeout_error();
-  if (error.outcome != Outcome::kNeverWorks && core.endpoints().last_error(member)) {
-    error = connect_timeout(core, member);
-    error.message.insert(0, "cannot log in: ");
-  }
+  if (const auto last = core.endpoints().last_error(member); last && error.outcome != Outcome::kNeverWorks)
+    error = {.code = Code::kUnavailable, .message = "cannot log in: " + last->message, .detail = last->detail};
   error.message = core.endpoints().with_dns_problem(member, std::move(error.message));
   error.endpoint = core.endpoints().url(member);
   return error;

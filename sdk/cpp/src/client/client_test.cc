@@ -13,6 +13,7 @@
 #include <string>
 #include <thread>
 
+#include "client/core.h"
 #include "client/endpoints.h"
 #include "conclave/shutdown.h"
 #include "support/test_log.h"
@@ -215,6 +216,14 @@ TEST(Endpoints, TheClientsOfAFailedMemberSpreadOverTheHealthyOnes) {
     chosen |= internal::endpoint_bit(next);
   }
   EXPECT_EQ(chosen, 0b1010U);
+}
+
+TEST(Endpoints, AnEarlierErrorDoesNotReplaceAConnectTimeout) {
+  const Client client = Client::open({.endpoints = {"http://a:1"}}).or_throw();
+  internal::Core& core = internal::Access::core(client);
+  EXPECT_EQ(internal::connect_timeout(core, 0).message, "timed out connecting");
+  core.endpoints().set_last_error(0, {.message = "refused"});
+  EXPECT_EQ(internal::connect_timeout(core, 0).message, "timed out connecting; last error: refused");
 }
 
 TEST(Endpoints, UseOnlyActiveOnesAndKeepAtLeastOne) {
