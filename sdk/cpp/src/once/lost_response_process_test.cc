@@ -75,6 +75,16 @@ class LostResponse : public ::testing::Test {
     EXPECT_EQ(stored(id).version, 3) << id;
   }
 
+  void expect_commit_after_abandoned_one(const Lock& lock) {
+    std::stop_source stop;
+    auto abandoned = delay_request([stop] { stop.request_stop(); });
+    EXPECT_EQ(lock.commit(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
+    (void)delay_request(abandoned.get());
+    EXPECT_TRUE(lock.commit(order("2")).or_throw().succeeded);
+    EXPECT_EQ(stored("1").version, 0);
+    EXPECT_EQ(stored("2").version, 1);
+  }
+
   testing::AuthServer secured;
   const Client& root = secured.root;
   testing::TestProxy proxy{secured.server.port()};
@@ -110,13 +120,7 @@ TEST_F(LostResponse, ALostLockAndALostRequestMeanThatNothingHappened) {
 
 TEST_F(LostResponse, AnAbandonedCommitIsNotMistakenForTheNext) {
   const Lock lock = Mutex(session, "locks/m").lock().or_throw();
-  std::stop_source stop;
-  auto abandoned = delay_request([stop] { stop.request_stop(); });
-  EXPECT_EQ(lock.commit(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
-  (void)delay_request(abandoned.get());
-  EXPECT_TRUE(lock.commit(order("2")).or_throw().succeeded);
-  EXPECT_EQ(stored("1").version, 0);
-  EXPECT_EQ(stored("2").version, 1);
+  expect_commit_after_abandoned_one(lock);
 }
 
 TEST_F(LostResponse, AnotherClientsWriteToTheLockKeyIsNotMistakenForTheCommit) {
@@ -182,13 +186,7 @@ TEST_F(ConcurrentCommit, OvertakesAStalledOneAndIsAppliedOnce) {
 TEST_F(ConcurrentCommit, IsResolvedAfterAnAbandonedOneAndAfterTheLeaseHasEnded) {
   const Lock lock = Mutex(permitted, "locks/m").lock().or_throw();
   const std::jthread stalled = stalled_commit(lock);
-  std::stop_source stop;
-  auto abandoned = delay_request([stop] { stop.request_stop(); });
-  EXPECT_EQ(lock.commit(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
-  (void)delay_request(abandoned.get());
-  EXPECT_TRUE(lock.commit(order("2")).or_throw().succeeded);
-  EXPECT_EQ(stored("1").version, 0);
-  EXPECT_EQ(stored("2").version, 1);
+  expect_commit_after_abandoned_one(lock);
 
   lose_response([&] { revoke_lease(root, permitted.lease()).or_throw(); });
   EXPECT_TRUE(lock.commit(order("3")).or_throw().succeeded);
