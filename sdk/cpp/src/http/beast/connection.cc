@@ -383,8 +383,8 @@ class BeastConnection : public HttpConnection {
 class BeastDialer : public Dialer {
  public:
   explicit BeastDialer(Target target) : route_(std::make_shared<const Target>(std::move(target))) {
-    io_context();  // if there can be none, whoever opens the client hears so
-    if (route_->tls) next_handshake_queue();
+    io_context();                             // if there can be none, whoever opens the client hears so
+    if (route_->tls) next_handshake_queue();  // starts the threads, for the same reason
   }
 
   std::shared_ptr<HttpConnection> dial() override {

@@ -51,15 +51,17 @@ class Worker {
 // A handshake takes milliseconds of CPU time, so hundreds would stall the open connections if they shared their thread.
 class HandshakeThreads {
  public:
-  void start() {
+  PacedQueue& next() CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
     if (threads_.empty()) threads_.resize(std::clamp(std::thread::hardware_concurrency(), 1U, kThreadsMax));
+    current_ = (current_ + 1) % threads_.size();
+    return threads_[current_].queue;
   }
-  PacedQueue* next() {  // null before start()
+  PacedQueue* current() CONCLAVE_EXCLUDES(mutex_) {  // null until next() has started the threads
     const MutexGuard lock(mutex_);
-    return threads_.empty() ? nullptr : &threads_[next_++ % threads_.size()].queue;
+    return threads_.empty() ? nullptr : &threads_[current_].queue;
   }
-  void stop() {
+  void stop() CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
     for (Thread& thread : threads_) thread.worker.stop();
   }
@@ -72,8 +74,8 @@ class HandshakeThreads {
   };
 
   AnnotatedMutex mutex_;
-  std::deque<Thread> threads_ CONCLAVE_EXCLUDES(mutex_);
-  std::size_t next_ CONCLAVE_EXCLUDES(mutex_) = 0;
+  std::deque<Thread> threads_ CONCLAVE_GUARDED_BY(mutex_);
+  std::size_t current_ CONCLAVE_GUARDED_BY(mutex_) = 0;
 };
 
 // Measures how long a new connection would wait for the threads that it needs.
@@ -89,7 +91,7 @@ class Backlog {
     };
     const auto second_pass = [&connections, finish] { boost::asio::post(connections, finish); };
     const auto first_pass = [&connections, second_pass] { boost::asio::post(connections, second_pass); };
-    if (PacedQueue* const queue = handshakes.next()) {
+    if (PacedQueue* const queue = handshakes.current()) {
       queue->post(first_pass);
     } else {
       first_pass();
@@ -144,10 +146,7 @@ boost::asio::io_context& io_context() { return io().connections.context(); }
 
 boost::asio::io_context& long_work_context() { return io().long_work.context(); }
 
-PacedQueue& next_handshake_queue() {
-  io().handshakes.start();
-  return *io().handshakes.next();
-}
+PacedQueue& next_handshake_queue() { return io().handshakes.next(); }
 
 bool transport_backlogged() { return io().backlog.sample(io().handshakes, io_context()); }
 
