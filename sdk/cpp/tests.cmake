@@ -48,6 +48,8 @@ conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
   CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
+set_property(TEST sdk_security_process_test APPEND PROPERTY LABELS threads)
+add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc

@@ -77,6 +77,18 @@ int verify_like_go(X509_STORE_CTX* check, void* /*data*/) {
   return valid ? 1 : 0;
 }
 
+// OpenSSL decodes a certificate's extensions at its first use. If handshakes do that concurrently, an application's
+// ThreadSanitizer reports a race, because it cannot see the library's atomics.
+void decode_trusted_certificates(SSL_CTX* raw) {
+  const auto* const objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(raw));
+  ERR_set_mark();
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    X509* const certificate = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
+    if (certificate != nullptr) X509_get_extension_flags(certificate);
+  }
+  ERR_pop_to_mark();
+}
+
 }  // namespace
 
 void set_up(context& context, const TlsTexts& texts) {
@@ -113,6 +125,7 @@ std::shared_ptr<context> TlsContextCache::get(const std::shared_ptr<const TlsTex
   const auto fresh = std::make_shared<context>(context::tls_client);
   if (texts->ca.empty()) fresh->set_default_verify_paths();
   set_up(*fresh, *texts);
+  decode_trusted_certificates(fresh->native_handle());
   texts_ = texts;
   return context_ = fresh;
 }
