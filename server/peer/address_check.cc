@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/asio/steady_timer.hpp>
 #include <cstring>
+#include <utility>
 
 #include "base/text.h"
-#include "peer/limits.h"
 #include "peer/reverse_names.h"
 
 namespace peer {
@@ -25,34 +26,48 @@ Tcp::endpoint endpoint_of(const std::string& address) {
   return {ip::address_v6(v6), 0};
 }
 
-bool resolves_to(const std::string& name, const std::string& address) {
-  if (name.starts_with("*.") || name.find('\0') != std::string::npos) return false;
+enum class Match : uint8_t { kNo, kLookupFailed, kYes };  // of several lookups, the highest result counts
+
+bool is_wildcard(const std::string& name) { return name.starts_with("*."); }
+
+Match match_of_error(int error) { return error == EAI_AGAIN ? Match::kLookupFailed : Match::kNo; }
+
+Match resolves_to(const std::string& name, const std::string& address) {
+  if (is_wildcard(name) || name.find('\0') != std::string::npos) return Match::kNo;
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  if (::getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0) return false;
+  if (const int error = ::getaddrinfo(name.c_str(), nullptr, &hints, &found); error != 0) return match_of_error(error);
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
   for (const addrinfo* info = found; info != nullptr; info = info->ai_next) {
-    if (address_bytes(info->ai_addr) == address) return true;
+    if (address_bytes(info->ai_addr) == address) return Match::kYes;
   }
-  return false;
+  return Match::kNo;
+}
+
+Match has_reverse_name(const std::vector<std::string>& names, const std::string& address) {
+  const Tcp::endpoint endpoint = endpoint_of(address);
+  std::array<char, NI_MAXHOST> host{};
+  const int error = ::getnameinfo(endpoint.data(), static_cast<socklen_t>(endpoint.size()), host.data(), host.size(),
+                                  nullptr, 0, NI_NAMEREQD);
+  // Many networks have no working reverse zone. That must not outweigh a name that resolves to another address.
+  if (error != 0) return std::ranges::any_of(names, is_wildcard) ? match_of_error(error) : Match::kNo;
+  const auto is_listed = [&](const std::string& found) {
+    const std::string reverse = lower_case(found);
+    return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+      return is_wildcard(name) ? reverse.ends_with(lower_case(name.substr(1))) : reverse == lower_case(name);
+    });
+  };
+  return is_listed(host.data()) || std::ranges::any_of(reverse_names(address), is_listed) ? Match::kYes : Match::kNo;
 }
 
 // Blocks on the name servers.
-bool is_named_in_dns(const std::vector<std::string>& names, const std::string& address) {
-  const Tcp::endpoint endpoint = endpoint_of(address);
-  std::array<char, NI_MAXHOST> host{};
-  if (::getnameinfo(endpoint.data(), static_cast<socklen_t>(endpoint.size()), host.data(), host.size(), nullptr, 0,
-                    NI_NAMEREQD) == 0) {
-    const auto is_listed = [&](const std::string& found) {
-      const std::string reverse = lower_case(found);
-      return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-        return name.starts_with("*.") ? reverse.ends_with(lower_case(name.substr(1))) : reverse == lower_case(name);
-      });
-    };
-    if (is_listed(host.data()) || std::ranges::any_of(reverse_names(address), is_listed)) return true;
+Match match_in_dns(const std::vector<std::string>& names, const std::string& address) {
+  Match best = has_reverse_name(names, address);
+  for (const std::string& name : names) {
+    if (best != Match::kYes) best = std::max(best, resolves_to(name, address));
   }
-  return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return resolves_to(name, address); });
+  return best;
 }
 
 }  // namespace
@@ -70,18 +85,29 @@ void AddressCheck::check(const http::AlternativeNames& names, const std::string&
   std::string key = "names of " + text;
   for (const std::string& name : names.dns) key += " " + std::to_string(name.size()) + ":" + name;
   const auto matched = matched_.find(key);
-  if (matched != matched_.end() && std::chrono::steady_clock::now() - matched->second < kAddressMatchLifetime) {
-    return done({});
+  if (matched != matched_.end() && std::chrono::steady_clock::now() - matched->second < lifetime_) return done({});
+
+  const auto finish = [pending = std::make_shared<decltype(done)>(std::move(done))](const Status& status) {
+    if (const auto first = std::exchange(*pending, nullptr)) first(status);
+  };
+  if (matched != matched_.end()) {
+    const auto overdue = std::make_shared<boost::asio::steady_timer>(io_, kResolveAgainTimeout);
+    overdue->async_wait([overdue, finish](const boost::system::error_code&) { finish({}); });
   }
   const auto look_up = [dns = names.dns, address, mismatch]() -> Result<Resolver::Endpoints> {
-    if (!is_named_in_dns(dns, address)) return fail(mismatch);
-    return Resolver::Endpoints{endpoint_of(address)};
+    const Match match = match_in_dns(dns, address);
+    if (match == Match::kYes) return Resolver::Endpoints{endpoint_of(address)};
+    if (match == Match::kNo) return fail(mismatch);
+    return fail(Code::kUnavailable, "a DNS lookup failed, and without it " + mismatch.message);
   };
-  resolver_.run(key, look_up, [this, key, done = std::move(done)](const Result<Resolver::Endpoints>& result) {
-    if (!result) return done(fail(result.error()));
-    if (matched_.size() >= kAddressMatchesMax) matched_.clear();
-    matched_[key] = std::chrono::steady_clock::now();
-    done({});
+  resolver_.run(key, look_up, [this, key, finish](const Result<Resolver::Endpoints>& result) {
+    if (result) {
+      if (matched_.size() >= kAddressMatchesMax) matched_.clear();
+      matched_[key] = std::chrono::steady_clock::now();
+    } else if (result.error().code == Code::kPermissionDenied) {
+      matched_.erase(key);
+    }
+    finish(matched_.contains(key) ? Status{} : fail(result.error()));
   });
 }
 

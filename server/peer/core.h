@@ -75,7 +75,7 @@ struct Core {
   Roster roster;
   std::atomic<uint16_t> format_required{kFormatOldest};  // any thread
   Resolver resolver{io};
-  AddressCheck address_check{resolver};
+  AddressCheck address_check{io, resolver};
   LogLimit log_limit;
   std::minstd_rand jitter;  // so that members do not dial in step; nothing else hangs on it
   Network::Receiver* receiver = nullptr;

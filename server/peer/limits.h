@@ -33,7 +33,7 @@ inline constexpr Milliseconds kBackOffMax{1'000};
 inline constexpr Milliseconds kBackOffForgotten{1'000};  // a connection that lived so long starts the back-off anew
 inline constexpr Milliseconds kGoodbyeTimeout{1'000};    // for it to read why it is refused
 inline constexpr Milliseconds kResolveTimeout{5'000};
-inline constexpr Milliseconds kResolveAgainTimeout{250};  // then the last known addresses are dialed
+inline constexpr Milliseconds kResolveAgainTimeout{250};  // then the last successful lookup is used
 // A TLS handshake needs processor time and perhaps DNS; retrying too early on a busy machine only adds to the load.
 inline constexpr Milliseconds kTlsDialTimeoutMin{3'000};
 inline constexpr Milliseconds kAddressMatchLifetime{60'000};
