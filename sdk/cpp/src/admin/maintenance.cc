@@ -64,7 +64,12 @@ Result<MemberStatus> Maintenance::status(const CallOptions& call) const {
 Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& call) const {
   internal::Core& core = internal::Access::core(client_);
   const Json body = Json::object().set("revision", internal::int64(number(revision)));
-  const auto reply = core.call("/v3/maintenance/hashkv", body, internal::Effect::kNone, call);
+  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+  const auto reply = core.call({.path = "/v3/maintenance/hashkv",
+                                .body = body.dump(),
+                                .deadline = internal::deadline_of(call, core.call_timeout()),
+                                .hedged = false},  // each attempt makes the member read its whole store
+                               call.stop);
   if (!reply && reply.error().detail.http_status == 404)
     return fail(Code::kUnimplemented, "the server has no /v3/maintenance/hashkv; etcd 3.4 offers it only over gRPC");
   if (!reply) return fail(reply.error());

@@ -85,7 +85,7 @@ std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
 }
 
 void Core::log(LogLevel level, std::string text) {
-  if (!log_ || log_ended_) return;
+  if (!log_ || ended_) return;
   if (closed_ && text.find(closed_error().message) != text.npos) level = LogLevel::kInfo;  // canceled by close()
   if (level != LogLevel::kInfo) warned_ = true;
   log_queue_->post([log = log_, line = LogLine{level, std::move(text)}] {
@@ -96,9 +96,8 @@ void Core::log(LogLevel level, std::string text) {
   });
 }
 
-// Delivers the warnings of a short-lived client. The calls that the shutdown itself cancels are not worth a line.
-void Core::end_log() {
-  log_ended_ = true;
+// Delivers the warnings of a short-lived client.
+void Core::flush_log() {
   if (!warned_ || on_own_thread()) return;
   const auto flushed = std::make_shared<std::promise<void>>();
   const auto done = flushed->get_future();
@@ -286,7 +285,8 @@ Status Core::close(const CallOptions& call) {
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
   if (!on_own_thread()) wait_idle(after(kFarewell), {});
-  end_log();
+  ended_ = true;  // the calls that the shutdown itself cancels are not worth a warning
+  flush_log();
   closed_ = true;
   cancel_calls(true);
   probes_->end();

@@ -114,6 +114,7 @@ class Core : public std::enable_shared_from_this<Core> {
   bool forked() const { return birthplace_.left(); }
   static Error forked_error();
   bool closed() const { return closed_ || forked(); }
+  bool ended() const { return ended_; }  // background work is canceled too, and nothing more is logged
   static Error closed_error();
   Error why_closed() const { return forked() ? forked_error() : closed_error(); }
   Status close(const CallOptions& call);
@@ -125,7 +126,7 @@ class Core : public std::enable_shared_from_this<Core> {
   void forget(Call* call);
   void finished(const CallReport& report, bool by_caller);
   void tell(const CallReport& report);
-  void end_log();
+  void flush_log();
   void cancel_calls(bool background_too);
   bool wait_idle(TimePoint until, const std::stop_token& stop);
   bool on_own_thread() const;
@@ -154,7 +155,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::atomic<bool> closed_{false};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> warned_{false};
-  std::atomic<bool> log_ended_{false};
+  std::atomic<bool> ended_{false};
   std::mutex mutex_;
   std::condition_variable_any idle_;
   int busy_ = 0;

@@ -122,13 +122,10 @@ void Call::wait_on(int attempt) {
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
 }
 
-// Logins and maintenance are slow and expensive on a healthy member too. A login is sent at most twice.
+// A login is slow and expensive on a healthy member too, so it is sent at most twice.
 bool Call::may_hedge() const {
   if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= request_.deadline) return false;
-  if (!request_.hedged) return false;
-  if (request_.patient) return !overtaken_sent();
-  const std::string_view call = request_.path;
-  return call == path::kStatus || (call != path::kCompact && !call.starts_with("/v3/maintenance/"));
+  return request_.hedged && !(request_.patient && overtaken_sent());
 }
 
 bool Call::overtaken_sent() const {

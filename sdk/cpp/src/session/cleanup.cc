@@ -16,8 +16,7 @@ class CleanupRun : public std::enable_shared_from_this<CleanupRun> {
 
  private:
   void on_reply(const Result<Reply>& reply) {
-    const bool client_ended = !reply && reply.error().message == Core::closed_error().message;
-    if (client_ended || !cleanup_.unfinished(reply)) return;
+    if (core_.ended() || !cleanup_.unfinished(reply)) return;
     if (!reply && !std::exchange(warned_, true))
       core_.log(LogLevel::kWarning, "cannot " + cleanup_.action + "; retrying: " + to_string(reply.error()));
     core_.loop().at(after(backoff_.next()), [self = shared_from_this()] { self->send(); });

@@ -4,6 +4,8 @@
 
 #include <future>
 
+#include "conclave/cluster_admin.h"
+#include "conclave/maintenance.h"
 #include "conclave/watch.h"
 #include "support/test_log.h"
 #include "support/test_proxy.h"
@@ -66,6 +68,18 @@ TEST_F(SingleEndpoint, AWriteThatWasSentIsNotRepeated) {
   EXPECT_EQ(put.error().outcome, Outcome::kMayHaveHappened);
   const std::string metrics = client_.metrics();  // SetUp made the other attempt
   EXPECT_NE(metrics.find("attempts_total{method=\"kv/put\"} 2\n"), std::string::npos) << metrics;
+}
+
+TEST_F(SingleEndpoint, ASlowHashIsNotRepeated) {
+  const Maintenance member = Maintenance::open({.quiet = true}, proxy_.endpoint()).or_throw();
+  proxy_.swallow("/v3/maintenance/hashkv");
+  EXPECT_FALSE(member.hash_kv({}, {.timeout = 2500ms}));
+  EXPECT_EQ(proxy_.swallowed(), 1);
+}
+
+TEST_F(SingleEndpoint, TheAlarmListMovesToANewConnection) {
+  proxy_.kill_connections_silently();
+  EXPECT_TRUE(ClusterAdmin(client_).alarms({.timeout = 5s}));
 }
 
 TEST_F(SingleEndpoint, AWatchMovesOnlyWhenItsHeartbeatsStop) {
