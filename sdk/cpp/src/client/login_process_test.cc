@@ -12,6 +12,7 @@
 #include "conclave/election.h"
 #include "conclave/leader_view.h"
 #include "conclave/lease.h"
+#include "conclave/maintenance.h"
 #include "conclave/mutex.h"
 #include "conclave/session.h"
 #include "conclave/testing.h"
@@ -266,6 +267,26 @@ TEST(Permissions, ARefusedWatchEndsWithTheReason) {
     EXPECT_EQ(error.outcome, Outcome::kNeverWorks);
     EXPECT_EQ(error.message, "etcdserver: permission denied");
   }
+}
+
+TEST(Permissions, AHolderWatchesItsKeyAgainWhenTheyReturn) {
+  const AuthServer secured(testing::built_server());
+  testing::add_user(secured.root, "app", {app_keys()});
+  const LogCounter refusals("cannot watch the key");
+  ClientOptions options = secured.options("app");
+  options.log = refusals.sink();
+  const auto session = Session::open(Client::open(options).or_throw(), {.ttl = 60s}).or_throw();
+  const Lock lock = Mutex(session, "app/lock").lock().or_throw();
+  secured.admin.revoke_permission("app", app_keys().range).or_throw();
+  ASSERT_TRUE(eventually([&] { return refusals.count() == 1; }));
+
+  secured.admin.grant_permission("app", app_keys()).or_throw();
+  const Maintenance member = Maintenance::open(secured.options("root"), secured.server.endpoint()).or_throw();
+  EXPECT_TRUE(eventually([&] {
+    return member.fetch("/metrics").or_throw().body.find("\netcd_debugging_mvcc_watcher_total 1\n") !=
+           std::string::npos;
+  }));
+  EXPECT_EQ(refusals.count(), 1);
 }
 
 TEST(Permissions, TheirLossIsReportedByWatchesWaitersViewsAndSessions) {

@@ -88,9 +88,9 @@ void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
     }
   } else if (reply.error().outcome == Outcome::kNeverWorks && !Login::caused(reply.error()) &&
              !std::exchange(refusal_logged_, true)) {
-    session.core().log(LogLevel::kWarning, "session " + lease_name(session.lease()) +
-                                               ": cannot list its keys to find released locks after a restore: " +
-                                               to_string(reply.error()));
+    session.core().log(LogLevel::kWarning,
+                       "session " + lease_name(session.lease()) +
+                           ": cannot list its keys for the periodic check of its locks: " + to_string(reply.error()));
   }
   {
     const MutexGuard lock(mutex_);

@@ -10,6 +10,7 @@ namespace conclave::inline v1::internal {
 
 namespace {
 constexpr std::chrono::milliseconds kWatchKeyAfter{250};
+constexpr std::chrono::seconds kWatchAfterRefusal{2};
 constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only behind a slow stop callback
 }  // namespace
 
@@ -79,8 +80,10 @@ void Ownership::follow() {
       removed = removed || !batch->events.empty();  // puts are not watched
     }
     if (const auto why = watch_->ended()) {
-      session_->core().log(LogLevel::kWarning, key_ + ": cannot watch the key: " + to_string(*why));
+      if (std::exchange(refusal_, why->message) != why->message)
+        session_->core().log(LogLevel::kWarning, key_ + ": cannot watch the key, retrying: " + to_string(*why));
       watch_ = nullptr;
+      timer_ = session_->core().loop().at(after(kWatchAfterRefusal), weak_call(this, &Ownership::watch));
     }
   }
   if (removed) return gone();

@@ -71,6 +71,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   std::mutex mutex_;
   Loop::TimerId timer_ = 0;
   std::shared_ptr<WatchCore> watch_;
+  std::string refusal_;  // the last one that was logged
   std::shared_ptr<Call> call_;
 };
 
