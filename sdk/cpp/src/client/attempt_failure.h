@@ -18,6 +18,7 @@ struct AttemptFailure {
   bool may_have_happened = false;
   bool unsent = false;        // no member was reached
   bool dead = false;          // the member went away, or was found hanging
+  bool timed_out = false;     // the client gave the attempt up
   bool leaderless = false;    // refused because the member cannot serve at present, as during a leadership transfer
   bool inconclusive = false;  // the response is no evidence of a working member
   bool unknown = false;       // the member does not know our token

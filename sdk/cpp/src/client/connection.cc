@@ -68,7 +68,8 @@ void Connection::look_later() {
 // A member that has not failed yet gets a second chance, because the first connection needs a lookup and a handshake.
 void Connection::look_at(std::size_t member, bool again) {
   const auto limit = core_.tuning().probe * (again ? 2 : 1);
-  core_.probes().ask(member, limit, [weak = core_.weak_from_this(), member, again](Probes::Finding finding) {
+  const TimePoint since = BootClock::now();
+  core_.probes().ask(member, limit, [weak = core_.weak_from_this(), member, again, since](Probes::Finding finding) {
     const auto core = weak.lock();
     if (!core) return;
     if (finding == Probes::Finding::kAnswers) {
@@ -77,7 +78,7 @@ void Connection::look_at(std::size_t member, bool again) {
                (core->endpoints().failing() & endpoint_bit(member)) == 0) {
       core->connection().look_at(member, true);
     } else {
-      core->endpoints().bad(member, Probes::describe(finding));
+      core->endpoints().bad(member, Probes::describe(finding), since);
     }
   });
 }

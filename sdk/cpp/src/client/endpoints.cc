@@ -111,6 +111,7 @@ void Endpoints::set_active(std::uint64_t set) {
 
 void Endpoints::clear_failure(std::size_t i) {
   heard();
+  entries_[i].responded_at = BootClock::now();
   entries_[i].last_error.reset();
   if ((failing_ & endpoint_bit(i)) == 0) return;
   Entry& entry = entries_[i];
@@ -168,12 +169,13 @@ std::optional<Error> Endpoints::last_error(std::size_t i) const {
   return entries_[i].last_error;
 }
 
-void Endpoints::bad(std::size_t i, std::string_view cause) {
+void Endpoints::bad(std::size_t i, std::string_view cause, TimePoint since) {
   if (size() == 1) member(i)->forget_idle();
   const std::string explained = with_dns_problem(i, std::string(cause));
   change([&] {
     if (!is_active(i)) return;
     Entry& entry = entries_[i];
+    if ((active() & ~failing_) == endpoint_bit(i) && entry.responded_at > since) return;
     const auto now = BootClock::now();
     entry.bad_until = now + std::min(kLeftAloneMax, kLeftAloneMin * (1 << std::min(entry.failures, kDoublingsMax)));
     ++entry.failures;

@@ -46,12 +46,14 @@ class Endpoints {
   std::size_t choose(std::uint64_t tried);
   bool any_untried(std::uint64_t tried) const { return (active() & ~tried) != 0; }
 
-  void good(std::size_t i);                         // it answered
-  void bad(std::size_t i, std::string_view cause);  // it did not, or cannot work: others come first for a while
-  void recovered(std::size_t i);                    // it answers again, but another one is in use
-  bool connected() const;                           // one answered, and not all have failed since
-  std::uint64_t failing() const;                    // a bit for each that failed and has not answered since
-  void heard() { heard_at_ = BootClock::now(); }    // from any member; good() and recovered() imply it
+  // It did not respond, or cannot work: others come first for a while. `since` is the start of a wait that failed. If
+  // the last healthy member has responded after that, only one connection is dead, and the report is ignored.
+  void bad(std::size_t i, std::string_view cause, TimePoint since = kNever);
+  void good(std::size_t i);                       // it answered
+  void recovered(std::size_t i);                  // it answers again, but another one is in use
+  bool connected() const;                         // one answered, and not all have failed since
+  std::uint64_t failing() const;                  // a bit for each that failed and has not answered since
+  void heard() { heard_at_ = BootClock::now(); }  // from any member; good() and recovered() imply it
   TimePoint heard_at() const { return heard_at_; }
   std::string with_dns_problem(std::size_t i, std::string cause) const;
   // The last error other than a timeout, until the endpoint recovers. It explains the timeouts of other calls.
@@ -73,6 +75,7 @@ class Endpoints {
     std::string url = {};
     std::shared_ptr<Member> member = nullptr;
     TimePoint bad_until{};
+    TimePoint responded_at{};
     int failures = 0;
     std::uint64_t cluster = 0;  // as it reported last, if it still answers
     OutageLog outages = {};

@@ -198,7 +198,7 @@ void Call::succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent
 
 void Call::failed(std::unique_lock<std::mutex>& lock, AttemptFailure failure) {
   if (failure.bad_member) {
-    core_->endpoints().bad(endpoint_, failure.error.message);
+    core_->endpoints().bad(endpoint_, failure.error.message, failure.timed_out ? sent_at_ : kNever);
   } else if (!failure.inconclusive) {
     core_->endpoints().good(endpoint_);
   }
@@ -301,7 +301,7 @@ void Call::on_timer(int attempt) {
   const bool unsent = given_up_unsent();
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
-  core_->endpoints().bad(endpoint_, unsent ? "timed out connecting" : "timed out waiting for a response");
+  core_->endpoints().bad(endpoint_, unsent ? "timed out connecting" : "timed out waiting for a response", sent_at_);
   finish(lock, fail(out_of_time(unsent)));
 }
 
@@ -339,7 +339,8 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
           .bad_member = true,
           .may_have_happened = !unsent,
           .unsent = unsent,
-          .dead = dead});
+          .dead = dead,
+          .timed_out = true});
 }
 
 void Call::cancel(Code code, std::string message) {

@@ -95,7 +95,7 @@ void WatchHub::lose(After& after, std::uint64_t id, const Failure& failure) {
   report(*carrier, failure);
   const TimePoint now = BootClock::now();
   if (carrier->asked == 0 && carrier->opened_at + core_.tuning().watch_gather < now) works();
-  if (failure.member_at_fault) core_.endpoints().bad(carrier->endpoint, "a watch stream failed");
+  if (failure.member_at_fault) core_.endpoints().bad(carrier->endpoint, "a watch stream failed", carrier->opened_at);
   failed_ |= std::uint64_t{1} << carrier->endpoint;
   // Streams that end together are one failure.
   if (!core_.endpoints().any_untried(failed_) && now >= not_before_) not_before_ = now + backoff_.next();
@@ -203,9 +203,9 @@ void WatchHub::open() {
 
 WatchHub::Failure WatchHub::unconfirmed(const Carrier& carrier) const {
   if (carrier.stream && carrier.stream->sent()) return {.cause = kUnconfirmed};
-  return {.cause = "could not be opened",
-          .detail = core_.login() != nullptr ? "timed out connecting or logging in" : "timed out connecting",
-          .member_at_fault = core_.login() == nullptr || !core_.login()->needed()};
+  const bool logging_in = core_.login() != nullptr && core_.login()->needed();
+  const Error why = logging_in ? login_timeout(core_, carrier.endpoint) : connect_timeout(core_, carrier.endpoint);
+  return {.cause = "could not be opened", .detail = why.message, .member_at_fault = !logging_in};
 }
 
 TimePoint WatchHub::answer_by(const Carrier& carrier) const {

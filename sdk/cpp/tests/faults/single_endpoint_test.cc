@@ -43,6 +43,15 @@ TEST_F(SingleEndpoint, AReadMovesToANewConnection) {
   EXPECT_TRUE(client_.get("k", {.call = {.timeout = 5s}}));
 }
 
+TEST_F(SingleEndpoint, OneDeadConnectionIsNoOutage) {
+  proxy_.swallow("/v3/kv/put");
+  auto put = std::async(std::launch::async, [&] { return client_.put("k", "lost", {.call = {.timeout = 3s}}); });
+  ASSERT_TRUE(eventually([&] { return proxy_.swallowed() == 1; }));
+  ASSERT_TRUE(client_.get("k"));
+  EXPECT_FALSE(put.get());
+  EXPECT_EQ(client_.state(), ConnectionState::kConnected);
+}
+
 TEST_F(SingleEndpoint, ALoginMovesToANewConnection) {
   const Client client = Client::open({.endpoints = {proxy_.endpoint()}, .user = "app", .password = "x"}).or_throw();
   ASSERT_TRUE(client.get("k"));
@@ -92,13 +101,17 @@ TEST_F(SingleEndpoint, AWatchMovesOnlyWhenItsHeartbeatsStop) {
   EXPECT_EQ(watch.next({.timeout = 8s}).or_throw().events.size(), 1u);
 }
 
-TEST_F(SingleEndpoint, ACallThatWaitsForALoginReportsTheCause) {
+TEST_F(SingleEndpoint, ACallOrWatchThatWaitsForALoginReportsTheCause) {
   server_.kill();
   const Client client =
       Client::open({.endpoints = {server_.endpoint()}, .user = "app", .password = "secret"}).or_throw();
   const auto get = client.get("k", {.call = {.timeout = 1500ms}});
   ASSERT_FALSE(get);
   EXPECT_EQ(get.error().message.find("timed out"), std::string::npos) << get.error().message;
+  const Status ready = Watch::open(client, {.key = "k"}).or_throw().wait_ready({.timeout = 3s});
+  ASSERT_FALSE(ready);
+  EXPECT_NE(ready.error().message.find("could not be opened: " + get.error().message), std::string::npos)
+      << ready.error().message;
 }
 
 }  // namespace
