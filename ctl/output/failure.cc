@@ -39,7 +39,6 @@ std::string describe(const conclave::Error& error) {
   if (code == Exit::kMayHaveHappened) text += "; the change may have been applied, so check before repeating it";
   if (detail.cause == ErrorCause::kNoSuchRoute) text += "; this is not a client port, or the server lacks this call";
   if (detail.cause == ErrorCause::kLoginRequired) text += "; authentication is enabled, so log in with --user";
-  if (detail.cause == ErrorCause::kNotTls) text += "; the port may not use TLS, so try http://";
   return text;
 }
 

@@ -64,7 +64,7 @@ Error decode_cancel_reason(std::string_view reason) {
 // The transports pass on OpenSSL's errors as text.
 Error transport_error(std::string failure, std::string endpoint) {
   Error error{.code = Code::kUnavailable, .message = std::move(failure), .endpoint = std::move(endpoint)};
-  if (error.message.find("wrong version number") != std::string::npos) error.detail.cause = ErrorCause::kNotTls;
+  if (error.message.find(kNotTlsFailure) != std::string::npos) error.detail.cause = ErrorCause::kNotTls;
   return error;
 }
 

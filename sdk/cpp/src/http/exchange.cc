@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "codec/codec.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -10,6 +12,8 @@ namespace {
 // may have forwarded the request.
 constexpr std::string_view kClosingNotice = "the member is closing the connection and did not process the request";
 constexpr int kHttpRequestTimeout = 408;
+// The response of Conclave's and Go's TLS ports to plain HTTP, which they do not process.
+constexpr std::string_view kTlsRequired = "Client sent an HTTP request to an HTTPS server";
 
 thread_local int handlers_running = 0;
 
@@ -143,6 +147,10 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
   }
   if (reply.status == kHttpRequestTimeout && reply.body.find(kClosingNotice) != std::string::npos)
     reply = {.failure = std::string(kClosingNotice)};
+  if (reply.status != kHttpOk && reply.body.starts_with(kTlsRequired))
+    reply = {.failure = "the port requires TLS, so use https://"};
+  if (reply.failure.find(kNotTlsFailure) != std::string::npos)
+    reply.failure += "; the port may not use TLS, so try http://";
   const HttpDone done = std::move(done_);
   done(std::move(reply));
 }

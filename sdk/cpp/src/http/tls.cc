@@ -119,6 +119,14 @@ void require_server_name(context& context, const std::string& name) {
     throw std::runtime_error("the TLS server name is invalid");
 }
 
+std::string certificate_problem(const SSL* connection, const std::string& name) {
+  const long result = SSL_get_verify_result(connection);
+  if (result == X509_V_OK) return {};
+  // Asio's check of the name sets no reason.
+  if (result == X509_V_ERR_UNSPECIFIED) return ": the server's certificate is not valid for " + name;
+  return std::string(": ") + X509_verify_cert_error_string(result);
+}
+
 std::shared_ptr<context> TlsContextCache::get(const std::shared_ptr<const TlsTexts>& texts) {
   const MutexGuard lock(mutex_);
   if (texts == texts_) return context_;

@@ -14,6 +14,9 @@ void set_up(boost::asio::ssl::context& context, const TlsTexts& texts);
 // Makes OpenSSL verify that the server's certificate is for `name`, a host name or an IP address. Throws.
 void require_server_name(boost::asio::ssl::context& context, const std::string& name);
 
+// The reason why the handshake rejected the server's certificate, as a suffix for the error. Empty if it did not.
+std::string certificate_problem(const SSL* connection, const std::string& name);
+
 // One context for all members of a client, so that a failover does not have to parse the CA certificates.
 class TlsContextCache {
  public:

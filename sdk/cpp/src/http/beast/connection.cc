@@ -276,8 +276,9 @@ class Wire : public std::enable_shared_from_this<Wire> {
   void on_handshake(ErrorCode failed) {
     handshaking_ = false;
     if (is_closed()) return close_socket();
-    if (failed) return broke("TLS with " + route_->authority + ": " + failed.message());
-    opened();
+    if (!failed) return opened();
+    const std::string problem = tls_ ? certificate_problem(tls_->native_handle(), route_->server_name) : "";
+    broke("TLS with " + route_->authority + ": " + failed.message() + problem);
   }
 
   void opened() {
