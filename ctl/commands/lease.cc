@@ -86,6 +86,12 @@ void run_lease_list(Context& context, const Arguments&) {
   print_lease_result(context, {{"leases", list}}, text);
 }
 
+// A login fails between a password change and the update of --password-file.
+bool may_renew_later(const conclave::Error& error) {
+  if (error.detail.cause == conclave::ErrorCause::kLoginFailed) return true;
+  return error.code != conclave::Code::kNotFound && error.outcome != conclave::Outcome::kNeverWorks;
+}
+
 void run_lease_keep_alive(Context& context, const Arguments& arguments) {
   const conclave::LeaseId lease = lease_argument(arguments);
   std::chrono::seconds ttl = conclave::keep_lease_alive(context.client(), lease).or_throw();
@@ -102,8 +108,7 @@ void run_lease_keep_alive(Context& context, const Arguments& arguments) {
     // Retry for as long as the lease can be alive. Each attempt has the usual timeout, so that it can fail over.
     const auto give_up = std::chrono::steady_clock::now() + std::min<std::chrono::seconds>(ttl, std::chrono::hours(24));
     auto renewed = conclave::keep_lease_alive(context.client(), lease);
-    while (!renewed && renewed.error().code != conclave::Code::kNotFound &&
-           renewed.error().outcome != conclave::Outcome::kNeverWorks && std::chrono::steady_clock::now() < give_up) {
+    while (!renewed && may_renew_later(renewed.error()) && std::chrono::steady_clock::now() < give_up) {
       warn("cannot renew lease " + lease_text(lease) + ": " + renewed.error().message + "; retrying");
       std::this_thread::sleep_for(std::chrono::milliseconds(500));
       renewed = conclave::keep_lease_alive(context.client(), lease);

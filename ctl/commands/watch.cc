@@ -186,6 +186,7 @@ void watch_interactively(Context& context) {
 }
 
 void run_watch(Context& context, const Arguments& arguments) {
+  context.report_warnings();
   if (!arguments.flag("interactive")) {
     PrintedWatch watch(context, watch_request(arguments), arguments);
     for (;;) watch.step(kProgressCheckInterval);

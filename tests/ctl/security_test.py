@@ -33,8 +33,12 @@ class Security(unittest.TestCase):
 
     def test_untrusted_members_are_refused(self):
         self.root("get", "k", "--tls-server-name", "localhost")
-        self.root.fails(2, "get", "k", "--tls-server-name", "other.test", "--command-timeout=1s")
-        Ctl(self.members, *self.tls[2:], "--user", "root:se:cret").fails(2, "get", "k", "--command-timeout=1s")
+        self.assertIn("certificate is not valid for other.test",
+                      self.root.fails(2, "get", "k", "--tls-server-name", "other.test", "--command-timeout=3s"))
+        without_ca = Ctl(self.members, *self.tls[2:], "--user", "root:se:cret")
+        for command in "get", "watch":
+            self.assertRegex(without_ca.fails(2, command, "k", "--command-timeout=3s").splitlines()[-1],
+                             "certificate verify failed.*: (unable to get local issuer|self.signed) certificate")
         self.assertIn("missing.pem", self.root.fails(128, "get", "k", "--cacert", self.folder / "missing.pem"))
 
     def test_a_denied_config_command_names_the_permissions(self):
@@ -48,6 +52,29 @@ class Security(unittest.TestCase):
         process.terminate()
         read_until(process.stderr.fileno(), b"the instance was never registered")
         self.assertEqual(process.wait(TIMEOUT), 1)
+
+    def test_running_commands_report_and_survive_a_password_change(self):
+        password = self.folder / "rotated"
+        password.write_text("first")
+        self.root("user", "add", "rotated:first")
+        self.root("user", "grant-role", "rotated", "root")
+        user = Ctl(self.members, *self.tls, "--user", "rotated", "--password-file", password)
+        revision = self.root.json("put", "watched", "before")["header"]["revision"]
+        watch = user.start(self, "watch", "watched", "--rev", revision)
+        keeper = user.start(self, "lease", "keep-alive", self.root("lease", "grant", 12).split()[1])
+        read_until(watch.stdout.fileno(), b"before")
+        read_until(keeper.stdout.fileno(), b"TTL(12)\n")
+        self.root("user", "passwd", "rotated", "--new-user-password", "second")
+        for process in watch, keeper:
+            read_until(process.stderr.fileno(), b"authentication failed")
+        password.write_text("second")
+        self.root("put", "watched", "after")
+        read_until(watch.stdout.fileno(), b"after")
+        read_until(keeper.stdout.fileno(), b"TTL(12)\n")
+
+    def test_plain_http_to_a_tls_port_changes_nothing(self):
+        plain = Ctl((), "--endpoints", f"http://127.0.0.1:{self.members[0].port}")
+        self.assertIn("the port requires TLS", plain.fails(2, "put", "k", "v", "--command-timeout=2s"))
 
     def test_password_sources(self):
         for flags, env in ((["--user", "root", "--password", "se:cret"], {}),
