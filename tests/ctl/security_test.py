@@ -74,7 +74,7 @@ class Security(unittest.TestCase):
 
     def test_plain_http_to_a_tls_port_changes_nothing(self):
         plain = Ctl((), "--endpoints", f"http://127.0.0.1:{self.members[0].port}")
-        self.assertIn("the port requires TLS", plain.fails(2, "put", "k", "v", "--command-timeout=2s"))
+        self.assertIn("the port requires TLS", plain.fails(2, "put", "k", "v", "--command-timeout=10m"))
 
     def test_password_sources(self):
         for flags, env in ((["--user", "root", "--password", "se:cret"], {}),

@@ -13,7 +13,9 @@ AttemptFailure classify_failure(Core& core, std::size_t member, const Request& r
   AttemptFailure failure;
   if (reply.status == 0 || !reply.failure.empty()) {
     failure.error = transport_error(core.endpoints().with_dns_problem(member, reply.failure), endpoint);
-    failure.repeat = true;
+    // A port that has explained its refusal would refuse again, and a write in flight at the deadline is uncertain.
+    const bool refused_by_port = reply.status == 0 && !reply.sent && !reply.body.empty();
+    failure.repeat = !refused_by_port || request.effect != Effect::kOnce;
     failure.bad_member = true;
     failure.may_have_happened = reply.sent;
     failure.unsent = !reply.sent;

@@ -148,7 +148,7 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
   if (reply.status == kHttpRequestTimeout && reply.body.find(kClosingNotice) != std::string::npos)
     reply = {.failure = std::string(kClosingNotice)};
   if (reply.status != kHttpOk && reply.body.starts_with(kTlsRequired))
-    reply = {.failure = "the port requires TLS, so use https://"};
+    reply = {.body = std::string(kTlsRequired), .failure = "the port requires TLS, so use https://"};
   if (reply.failure.find(kNotTlsFailure) != std::string::npos)
     reply.failure += "; the port may not use TLS, so try http://";
   const HttpDone done = std::move(done_);
