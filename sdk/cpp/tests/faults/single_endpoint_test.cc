@@ -6,6 +6,7 @@
 
 #include "conclave/cluster_admin.h"
 #include "conclave/maintenance.h"
+#include "conclave/text.h"
 #include "conclave/watch.h"
 #include "support/test_log.h"
 #include "support/test_proxy.h"
@@ -44,7 +45,7 @@ TEST_F(SingleEndpoint, AReadMovesToANewConnection) {
 }
 
 TEST_F(SingleEndpoint, OneDeadConnectionIsNoOutage) {
-  proxy_.swallow("/v3/kv/put");
+  proxy_.swallow(base64_encode("lost"));
   auto put = std::async(std::launch::async, [&] { return client_.put("k", "lost", {.call = {.timeout = 3s}}); });
   ASSERT_TRUE(eventually([&] { return proxy_.swallowed() == 1; }));
   ASSERT_TRUE(client_.get("k"));
@@ -81,7 +82,7 @@ TEST_F(SingleEndpoint, AWriteThatWasSentIsNotRepeated) {
 
 TEST_F(SingleEndpoint, ASlowHashIsNotRepeated) {
   const Maintenance member = Maintenance::open({.quiet = true}, proxy_.endpoint()).or_throw();
-  proxy_.swallow("/v3/maintenance/hashkv");
+  proxy_.swallow("revision");  // in the body, which cpprestsdk sends separately
   EXPECT_FALSE(member.hash_kv({}, {.timeout = 2500ms}));
   EXPECT_EQ(proxy_.swallowed(), 1);
 }
