@@ -5,6 +5,7 @@
 #include "checker.h"
 #include "config/set_content.h"
 #include "rules.h"
+#include "typed_check.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -51,6 +52,14 @@ Result<ConfigSet> Schema::accept(const ConfigSet& set) const {
                                   : checker.check(mapping_of(content, rules_->has_leading_slashes));
   if (!checked) return fail(std::move(checked.error()));
   return SetAccess::with_trimmed(set, checker.padded_names());
+}
+
+struct internal::SchemaAccess {
+  static const SchemaRules& rules(const Schema& schema) { return *schema.rules_; }
+};
+
+Status internal::check_typed(const Schema& schema, const Value& document, config::Layout layout) {
+  return Checker(SchemaAccess::rules(schema), layout == config::Layout::kFlat).check(document);
 }
 
 }  // namespace v1

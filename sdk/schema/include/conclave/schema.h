@@ -29,8 +29,9 @@ namespace conclave {
 inline namespace v1 {
 
 namespace internal {
+struct SchemaAccess;
 struct SchemaRules;
-}
+}  // namespace internal
 
 // Cheap to copy; safe from all threads.
 class Schema {
@@ -51,6 +52,7 @@ class Schema {
   Result<ConfigSet> accept(const ConfigSet& set) const;
 
  private:
+  friend struct internal::SchemaAccess;
   explicit Schema(std::shared_ptr<const internal::SchemaRules> rules) : rules_(std::move(rules)) {}
   std::shared_ptr<const internal::SchemaRules> rules_;
 };
