@@ -26,6 +26,11 @@ std::size_t skip_string(std::string_view text, std::size_t start) {
   return at;
 }
 
+bool is_hexadecimal_float(std::string_view word) {
+  word.remove_prefix(word.find_first_of("+-") == 0 ? 1 : 0);
+  return equals_ignoring_case(word.substr(0, 2), "0x") && word.find_first_of("pP") != word.npos;
+}
+
 }  // namespace
 
 Result<DottedWords> prescan_toml(std::string_view text, const DocumentLimits& limits) {
@@ -34,6 +39,8 @@ Result<DottedWords> prescan_toml(std::string_view text, const DocumentLimits& li
   std::vector<std::size_t> depths{0};  // one more for each open bracket
   std::size_t dots = 0;                // in the current key
   std::size_t marks = 0;
+  std::vector<bool> arrays{false};  // like `depths`
+  bool in_value = false;
   for (std::size_t at = 0, next = 0; at < text.size(); at = next) {
     const char c = text[at];
     next = at + 1;
@@ -43,12 +50,19 @@ Result<DottedWords> prescan_toml(std::string_view text, const DocumentLimits& li
       next = skip_string(text, at);
     } else if (c == '[' || c == '{') {
       depths.push_back(depths.back() + std::exchange(dots, 0) + 1);
+      in_value = in_value && c == '[';
+      arrays.push_back(in_value);
     } else if (c == ']' || c == '}' || c == ',' || c == '\n') {
       if (c != ',' && c != '\n' && depths.size() > 1) depths.pop_back();
+      arrays.resize(depths.size());
+      in_value = arrays.back();
       dots = 0;
-    } else if (c != '=' && c != ' ' && c != '\t' && c != '\r') {
+    } else if (c == '=') {
+      in_value = true;
+    } else if (c != ' ' && c != '\t' && c != '\r') {
       next = text.find_first_of("#\"'[]{},= \t\r\n", at);
       const std::string_view word = text.substr(at, next - at);
+      if (in_value && is_hexadecimal_float(word)) return error_at(positions.at(at), "not TOML: a hexadecimal float");
       if (const auto count = static_cast<std::size_t>(std::ranges::count(word, '.')); count > 0) {
         const Position position = positions.at(at);
         words.emplace(std::pair(position.line, position.column), word);

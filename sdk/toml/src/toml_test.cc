@@ -55,9 +55,15 @@ host = "b"
   EXPECT_EQ(values("# defaults\n"), Values{});
 }
 
+TEST(Toml, ReadsVersion11) {
+  EXPECT_EQ(values("[0xp]\na = {\n  0xp = \"\\e\\x41\",  # comment\n  at = 07:30,\n}\n"),
+            (Values{{"0xp.a.0xp", "\033A"}, {"0xp.a.at", "07:30:00"}}));
+}
+
 TEST(Toml, RejectsMistakesWithTheirLine) {
-  for (const char* mistake : {"a = 2", "host = db1", "é = 1", "b = 1é", "host = \"db1", "b: 1", "[", "[.]", "[[]]",
-                              "b = [}", "b = {,}", "b = 1979-05-27T", "b = \xB1"}) {
+  for (const char* mistake :
+       {"a = 2", "host = db1", "é = 1", "b = 1é", "host = \"db1", "b: 1", "[", "[.]", "[[]]", "b = [}", "b = {,}",
+        "b = 0x1p2", "b = [{}, -0x1.8p1]", "b+c = 1", "b = 1979-05-27T", "b = \xB1"}) {
     EXPECT_THAT(error_of(read_toml(std::string("a = 1\n") + mistake)), StartsWith("line 2, ")) << mistake;
   }
   EXPECT_EQ(error_of(read_toml("")), "the document is empty");

@@ -1,4 +1,4 @@
-// Configuration as one TOML 1.0 document. conclave/document.h describes names, limits and errors.
+// Configuration as one TOML 1.1 document. conclave/document.h describes names, limits and errors.
 //
 //   options.prefix = "config/orders/";
 //   options.bind = conclave::toml_document("app.toml", fields);  // reads the key config/orders/app.toml
