@@ -21,7 +21,8 @@ Position start_of(const library::source_region& region) { return {region.begin.l
 
 class TomlConverter {
  public:
-  TomlConverter(const DocumentLimits& limits, DottedWords words) : builder_(limits), words_(std::move(words)) {}
+  TomlConverter(const DocumentLimits& limits, DottedWords words, Warnings* lenient)
+      : builder_(limits, lenient), words_(std::move(words)) {}
 
   Status add(const library::node& node) {
     using Kind = Value::Kind;
@@ -34,8 +35,8 @@ class TomlConverter {
     if (const auto* whole = node.as_integer())
       return builder_.scalar(Kind::kNumber, std::to_string(whole->get()), position);
     if (const auto* real = node.as_floating_point()) {
-      return builder_.scalar(std::isfinite(real->get()) ? Kind::kNumber : Kind::kString,
-                             float_text(real->get(), position), position);
+      const bool is_number = std::isfinite(real->get()) || builder_.lenient() != nullptr;
+      return builder_.scalar(is_number ? Kind::kNumber : Kind::kString, float_text(real->get(), position), position);
     }
     std::ostringstream out;
     out.imbue(std::locale::classic());
@@ -78,18 +79,27 @@ class TomlConverter {
   const DottedWords words_;
 };
 
-Result<Value> parse_toml(std::string_view text, const DocumentLimits& limits) {
+Result<Value> convert_toml(std::string_view text, const DocumentLimits& limits, Warnings* lenient) {
   auto words = prescan_toml(text, limits);
   if (!words) return fail(std::move(words.error()));
   const library::parse_result parsed = library::parse(text);
   if (!parsed)
     return error_at(start_of(parsed.error().source()), "not TOML: " + printable(parsed.error().description(), 200));
-  TomlConverter converter(limits, std::move(*words));
+  TomlConverter converter(limits, std::move(*words), lenient);
   if (auto added = converter.add(parsed.table()); !added) return fail(std::move(added.error()));
   return converter.take();
 }
 
+Result<Value> parse_toml(std::string_view text, const DocumentLimits& limits) {
+  return convert_toml(text, limits, nullptr);
+}
+
 }  // namespace
+
+Result<Documents> parse_lenient_toml(std::string_view text, const DocumentLimits& limits, Warnings& warnings) {
+  return single_document(convert_toml(text, limits, &warnings));
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_toml(std::string_view text, Revision revision, const DocumentLimits& limits) {

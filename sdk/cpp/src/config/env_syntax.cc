@@ -1,4 +1,5 @@
-// The .env format, as far as shells, Docker Compose and the dotenv libraries agree on it.
+// The .env format, as far as shells, Docker Compose and the dotenv libraries agree on it. Read leniently, it also has
+// the forms that only some of them accept.
 #include <algorithm>
 #include <utility>
 
@@ -11,17 +12,22 @@ inline namespace v1 {
 namespace internal::config {
 namespace {
 
+bool is_shell_word(std::string_view word) {
+  constexpr std::string_view kWords[] = {".", "[", "[[", "declare", "elif", "if", "readonly", "set", "source", "unset"};
+  return std::ranges::count(kWords, word) != 0;
+}
+
 class EnvParser {
  public:
-  EnvParser(std::string_view text, const DocumentLimits& limits)
-      : rest_(text), size_(text.size()), positions_(text), builder_(limits) {}
+  EnvParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr)
+      : rest_(text), size_(text.size()), positions_(text), builder_(limits, lenient) {}
 
   Result<Value> parse() {
     Status status = builder_.open(Value::Kind::kMapping, {});
     while (status) {
       skip(kWhiteSpace);
       if (rest_.empty()) break;
-      if (rest_.starts_with('#')) {
+      if (rest_.starts_with('#') || (lenient() && rest_.starts_with(';'))) {
         take_until("\r\n");
       } else {
         status = entry();
@@ -37,6 +43,10 @@ class EnvParser {
   static constexpr std::string_view kNoExpansion =
       "${...} is not expanded; write the value itself, or put it in single quotes to keep it literally";
 
+  bool lenient() const { return builder_.lenient() != nullptr; }
+  bool next_is(std::string_view characters) const {
+    return !rest_.empty() && characters.find(rest_.front()) != characters.npos;
+  }
   Position position() { return positions_.at(size_ - rest_.size()); }
   void skip(std::string_view characters) {
     rest_.remove_prefix(std::min(rest_.find_first_not_of(characters), rest_.size()));
@@ -55,14 +65,27 @@ class EnvParser {
   Status entry() {
     const Position start = position();
     std::string_view name = take_name();
-    if (name == "export" && !rest_.starts_with('=')) name = take_name();
+    const bool exported = name == "export" && !next_is("=");
+    if (exported) name = take_name();
+    const bool continues = std::exchange(continued_, false);
     const auto allowed = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
-    if (name.empty() || !std::ranges::all_of(name, allowed) || !rest_.starts_with('=')) {
-      return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote(name)));
+    const bool plain_name = std::ranges::all_of(name, allowed);
+    if (!name.empty() && next_is("=") && (plain_name || lenient())) {
+      rest_.remove_prefix(1);
+    } else if (lenient() && name.size() > 1 && name.ends_with(':')) {
+      name.remove_suffix(1);
+    } else {
+      const bool inherited = plain_name && !name.empty() && (exported || rest_.empty() || next_is("#\r\n"));
+      if (!lenient() || !(inherited || continues || is_shell_word(name)))
+        return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote(name)));
+      const std::string_view rest = take_until("\r\n");
+      continued_ = (rest.empty() ? name : rest).ends_with('\\');
+      return {};
     }
-    rest_.remove_prefix(1);
     const std::size_t first = rest_.find_first_not_of(kBlanks);
-    auto value = first != rest_.npos && (rest_[first] == '"' || rest_[first] == '\'') ? quoted_value() : plain_value();
+    const char opening = first == rest_.npos ? ' ' : rest_[first];
+    const bool backticks = lenient() && opening == '`' && rest_.find('`', first + 1) != rest_.npos;
+    auto value = opening == '"' || opening == '\'' || backticks ? quoted_value() : plain_value();
     if (!value) return fail(std::move(value.error()));
     builder_.key(std::string(name), start);
     return builder_.scalar(Value::Kind::kUntyped, std::move(*value), start);
@@ -73,7 +96,8 @@ class EnvParser {
     const Position start = position();
     std::string_view value = take_until("\r\n");
     value = value.substr(0, std::min(value.find(" #"), value.find("\t#")));
-    if (value.find("${") != value.npos) return error_at(start, kNoExpansion);
+    if (!lenient() && value.find("${") != value.npos) return error_at(start, kNoExpansion);
+    continued_ = value.ends_with('\\');
     value.remove_prefix(std::min(value.find_first_not_of(kBlanks), value.size()));
     return std::string(value.substr(0, value.find_last_not_of(kBlanks) + 1));
   }
@@ -84,11 +108,11 @@ class EnvParser {
     skip(kBlanks);
     const Position start = position();
     const char delimiter = rest_.front();
-    const bool literal = delimiter == '\'';
+    const bool literal = delimiter != '"';
     std::string out;
     for (rest_.remove_prefix(1); !rest_.starts_with(delimiter); rest_.remove_prefix(1)) {
       if (rest_.empty()) return error_at(start, "the quote is never closed");
-      if (!literal && rest_.starts_with("${")) return error_at(position(), kNoExpansion);
+      if (!literal && !lenient() && rest_.starts_with("${")) return error_at(position(), kNoExpansion);
       if (!literal && rest_.size() > 1 && rest_[0] == '\\' && kEscapes.find(rest_[1]) != kEscapes.npos) {
         rest_.remove_prefix(1);
         out += kMeanings[kEscapes.find(rest_[0])];
@@ -99,20 +123,31 @@ class EnvParser {
     rest_.remove_prefix(1);
     skip(kBlanks);
     const std::string_view after = take_until("\r\n");
-    if (!after.empty() && !after.starts_with('#'))
+    if (after.empty() || after.starts_with('#')) return out;
+    // A shell joins the parts of "$HOME"/bin. On a later line, the likely cause is a missing quote.
+    if (!lenient() || position().line != start.line)
       return error_at(start, "text follows the closing quote of this value");
-    return out;
+    continued_ = after.ends_with('\\');
+    return out.append(after);
   }
 
   std::string_view rest_;
   const std::size_t size_;
   PositionFinder positions_;
   TreeBuilder builder_;
+  bool continued_ = false;  // the previous line ended in a backslash, which only some programs take literally
 };
 
 Result<Value> parse_env(std::string_view text, const DocumentLimits& limits) { return EnvParser(text, limits).parse(); }
 
 }  // namespace
+
+Result<Documents> parse_lenient_env(std::string_view text, const DocumentLimits& limits, Warnings& warnings) {
+  // The strict reading comes first, because it takes a backtick literally.
+  if (auto strict = parse_env(text, limits); strict) return single_document(std::move(strict));
+  return single_document(EnvParser(text, limits, &warnings).parse());
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_env(std::string_view text, Revision revision, const DocumentLimits& limits) {

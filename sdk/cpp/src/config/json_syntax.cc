@@ -46,7 +46,8 @@ std::string json_error_cause(std::string_view what) {
 
 class JsonParser {
  public:
-  JsonParser(std::string_view text, const DocumentLimits& limits) : text_(text), positions_(text), builder_(limits) {}
+  JsonParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr)
+      : text_(text), positions_(text), builder_(limits, lenient) {}
 
   Result<Value> parse() {
     const CountingIterator begin{text_.data(), &consumed_};
@@ -101,6 +102,10 @@ class JsonParser {
 
 Result<Value> parse_json(std::string_view text, const DocumentLimits& limits) {
   return JsonParser(text, limits).parse();
+}
+
+Result<Documents> parse_lenient_json(std::string_view text, const DocumentLimits& limits, Warnings& warnings) {
+  return single_document(JsonParser(text, limits, &warnings).parse());
 }
 
 }  // namespace internal::config

@@ -1,5 +1,6 @@
 // Java's .properties format. Unlike java.util.Properties, it rejects what is probably a mistake: a line without a
-// value, a name that is given twice, and a backslash that would be dropped silently (C:\data).
+// value, a name that is given twice, and a backslash that would be dropped silently (C:\data). Read leniently,
+// only a malformed \u escape is an error, as in Java.
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -16,8 +17,10 @@ namespace {
 
 class PropertiesParser {
  public:
-  PropertiesParser(std::string_view text, const DocumentLimits& limits)
-      : rest_(text), size_(text.size()), positions_(text), builder_(limits) {}
+  PropertiesParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr)
+      : rest_(text), size_(text.size()), positions_(text), builder_(limits, lenient) {}
+
+  bool done() const { return rest_.empty(); }
 
   Result<Value> parse() {
     Status status = builder_.open(Value::Kind::kMapping, {});
@@ -25,7 +28,11 @@ class PropertiesParser {
       skip(kWhiteSpace);
       if (rest_.empty()) break;
       if (next_is("#!")) {
-        rest_.remove_prefix(std::min(rest_.find_first_of("\r\n"), rest_.size()));
+        const bool indented = position().column != 1;
+        const std::string_view comment = rest_.substr(0, rest_.find_first_of("\r\n"));
+        rest_.remove_prefix(comment.size());
+        // Spring's document separator.
+        if (lenient() && !indented && comment.substr(1, comment.find_last_not_of(kBlanks)) == "---") break;
       } else {
         status = entry();
       }
@@ -38,6 +45,7 @@ class PropertiesParser {
  private:
   static constexpr std::string_view kBlanks = " \t\f";
 
+  bool lenient() const { return builder_.lenient() != nullptr; }
   Position position() { return positions_.at(size_ - rest_.size()); }
   bool next_is(std::string_view characters) const {
     return !rest_.empty() && characters.find(rest_.front()) != characters.npos;
@@ -64,7 +72,7 @@ class PropertiesParser {
     auto name = token("=: \t\f\r\n");
     if (!name) return fail(std::move(name.error()));
     skip_blanks();
-    if (name->empty() || rest_.empty() || next_is("\r\n")) {
+    if (!lenient() && (name->empty() || rest_.empty() || next_is("\r\n"))) {
       return error_at(start, "expected name=value, but found " + (name->empty() ? "no name" : "only " + quote(*name)));
     }
     if (next_is("=:")) rest_.remove_prefix(1);
@@ -95,7 +103,9 @@ class PropertiesParser {
     if (rest_[1] == 'u') return unicode_escapes(out);
     const std::size_t known = kLetters.find(rest_[1]);
     if (known == kLetters.npos && is_alphanumeric(rest_[1])) {
-      return error_at(position(), "unknown escape " + quote(rest_.substr(0, 2)) + R"(; write a backslash as \\)");
+      const std::string problem = "unknown escape " + quote(rest_.substr(0, 2)) + R"(; write a backslash as \\)";
+      if (!lenient()) return error_at(position(), problem);
+      builder_.lenient()->add(position(), problem);
     }
     out += known == kLetters.npos ? rest_[1] : kMeanings[known];
     rest_.remove_prefix(2);
@@ -118,8 +128,8 @@ class PropertiesParser {
       skip_continuation();
     }
     const std::string text = utf8_from_utf16(units);
-    if (!is_utf8(text)) return error_at(start, R"(a \u escape is half of a surrogate pair)");
-    out += text;
+    if (!is_utf8(text) && !lenient()) return error_at(start, R"(a \u escape is half of a surrogate pair)");
+    out += is_utf8(text) ? text : "\xEF\xBF\xBD";  // the replacement character
     return {};
   }
 
@@ -134,6 +144,18 @@ Result<Value> parse_properties(std::string_view text, const DocumentLimits& limi
 }
 
 }  // namespace
+
+Result<Documents> parse_lenient_properties(std::string_view text, const DocumentLimits& limits, Warnings& warnings) {
+  PropertiesParser parser(text, limits, &warnings);
+  Documents documents;
+  do {
+    auto document = parser.parse();
+    if (!document) return fail(std::move(document.error()));
+    if (!document->members.empty() || (parser.done() && documents.empty())) documents.push_back(std::move(*document));
+  } while (!parser.done());
+  return documents;
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_properties(std::string_view text, Revision revision, const DocumentLimits& limits) {

@@ -102,8 +102,7 @@ std::string utf8_from_utf16(std::u16string_view units) {
   return out;
 }
 
-Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_max) {
-  if (bytes.size() > bytes_max) return error_at({}, "larger than " + std::to_string(bytes_max) + " bytes");
+Result<std::string> decode_text(std::string_view bytes) {
   const bool big_endian = bytes.starts_with("\xFE\xFF");
   const bool utf16 = (big_endian || bytes.starts_with("\xFF\xFE")) && bytes.size() % 2 == 0;
   std::string text = utf16 ? utf8_from_utf16(utf16_units(bytes, big_endian)) : std::string(bytes);
@@ -118,7 +117,13 @@ Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_ma
   if (const std::size_t nul = text.find('\0'); nul != text.npos) {
     return error_at(PositionFinder(text).at(nul), "NUL character; save the document as UTF-8 text");
   }
-  if (text.find_first_not_of(kWhiteSpace) == text.npos) return error_at({}, "the document is empty");
+  return text;
+}
+
+Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_max) {
+  if (bytes.size() > bytes_max) return error_at({}, "larger than " + std::to_string(bytes_max) + " bytes");
+  auto text = decode_text(bytes);
+  if (text && text->find_first_not_of(kWhiteSpace) == text->npos) return error_at({}, "the document is empty");
   return text;
 }
 

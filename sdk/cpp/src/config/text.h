@@ -47,6 +47,9 @@ std::string quote(std::string_view text);  // printable, in double quotes
 // Converts UTF-16 to UTF-8. An unpaired surrogate yields bytes that are not valid UTF-8.
 std::string utf8_from_utf16(std::u16string_view units);
 
+// Like decode_document, but accepts blank text of any size.
+Result<std::string> decode_text(std::string_view bytes);
+
 // The first step of every reader. Returns UTF-8 without a byte order mark; UTF-16 with one is converted. Rejects text
 // that is too large, blank, in another encoding, or contains a NUL character.
 Result<std::string> decode_document(std::string_view bytes, std::size_t bytes_max);

@@ -15,10 +15,27 @@ std::size_t default_expanded_bytes_max(std::size_t bytes_max) {
 
 void sort_members(std::vector<Value::Member>& members) { std::ranges::stable_sort(members, {}, &Value::Member::first); }
 
+void keep_first_of_each_name(std::vector<Value::Member>& members) {
+  sort_members(members);
+  const auto same_name = [](const Value::Member& a, const Value::Member& b) { return a.first == b.first; };
+  members.erase(std::unique(members.begin(), members.end(), same_name), members.end());
+}
+
+// `text` is a number of some format. It may be infinite, NaN, or outside the range of a double.
+long double numeric_value(std::string_view text) {
+  using Limits = std::numeric_limits<long double>;
+  if (const auto number = read_number(text)) return *number;
+  if (text.ends_with('n') || text.ends_with('N')) return Limits::quiet_NaN();
+  const bool tiny = text.find('-', 1) != text.npos || text.starts_with("0.") || text.starts_with("-0.");
+  if (tiny) return 0;
+  return text.starts_with('-') ? -Limits::infinity() : Limits::infinity();
+}
+
 }  // namespace
 
-TreeBuilder::TreeBuilder(const DocumentLimits& limits)
+TreeBuilder::TreeBuilder(const DocumentLimits& limits, Warnings* lenient)
     : limits_(limits),
+      lenient_(lenient),
       expanded_bytes_max_(limits.expanded_bytes_max.value_or(default_expanded_bytes_max(limits.bytes_max))) {}
 
 void TreeBuilder::key(std::string name, Position position) {
@@ -37,7 +54,7 @@ void TreeBuilder::merge_key(Position position) {
 Status TreeBuilder::scalar(Value::Kind kind, std::string text, Position position) {
   Value value{.kind = kind, .position = position, .text = std::move(text)};
   if (auto counted = count(value); !counted) return counted;
-  if (kind == Value::Kind::kNumber) value.number = read_number(value.text).value_or(0);  // 0: too small for a double
+  if (kind == Value::Kind::kNumber) value.number = numeric_value(value.text);
   return add(std::move(value));
 }
 
@@ -54,13 +71,15 @@ Status TreeBuilder::close() {
   sort_members(members);
   if (const auto first = std::ranges::adjacent_find(members, {}, &Value::Member::first); first != members.end()) {
     key(first->first, {});
-    return error_at(std::next(first)->second.position, printable(path()) + ": given twice");
+    const Position again = std::next(first)->second.position;
+    if (lenient_ == nullptr) return error_at(again, printable(path()) + ": given twice");
+    if (!lenient_->full()) lenient_->add(again, printable(path()) + ": given twice, which some programs refuse");
+    std::ranges::reverse(members);
+    keep_first_of_each_name(members);
   }
   if (!closed.merged.empty()) {
     for (Value& source : closed.merged) std::ranges::move(source.members, std::back_inserter(members));
-    sort_members(members);
-    const auto same_name = [](const Value::Member& a, const Value::Member& b) { return a.first == b.first; };
-    members.erase(std::unique(members.begin(), members.end(), same_name), members.end());
+    keep_first_of_each_name(members);
   }
   Value value = std::move(closed.value);
   open_.pop_back();
@@ -97,21 +116,32 @@ Status TreeBuilder::add(Value value) {
     return {};
   }
   Collection& parent = open_.back();
-  if (!std::exchange(parent.has_key, false)) {
+  if (expects_key()) {
+    const Position at = value.position;
+    key("(the key at " + std::to_string(at.line) + ":" + std::to_string(at.column) + ")", at);
+  } else if (!std::exchange(parent.has_key, false)) {
     parent.value.items.push_back(std::move(value));
   } else if (!parent.merging) {
     value.position = parent.key_position;
     parent.value.members.emplace_back(std::move(parent.key), std::move(value));
   } else {
-    if (!parent.merged.empty()) return error_at(parent.key_position, "<<: given twice; use a list, as in <<: [*a, *b]");
-    if (value.is(Value::Kind::kList)) {
-      parent.merged = std::move(value.items);
-    } else {
-      parent.merged.push_back(std::move(value));
-    }
-    if (!std::ranges::all_of(parent.merged, [](const Value& source) { return source.is(Value::Kind::kMapping); })) {
-      return error_at(parent.key_position, "a merge key (<<) needs a mapping or a list of mappings");
-    }
+    return add_merged(std::move(value));
+  }
+  return {};
+}
+
+Status TreeBuilder::add_merged(Value value) {
+  Collection& parent = open_.back();
+  const bool repeated = !parent.merged.empty();
+  if (value.is(Value::Kind::kList)) {
+    std::ranges::move(value.items, std::back_inserter(parent.merged));
+  } else {
+    parent.merged.push_back(std::move(value));
+  }
+  if (lenient_ != nullptr) return {};
+  if (repeated) return error_at(parent.key_position, "<<: given twice; use a list, as in <<: [*a, *b]");
+  if (!std::ranges::all_of(parent.merged, [](const Value& source) { return source.is(Value::Kind::kMapping); })) {
+    return error_at(parent.key_position, "a merge key (<<) needs a mapping or a list of mappings");
   }
   return {};
 }

@@ -7,6 +7,7 @@
 
 #include "conclave/document.h"
 #include "conclave/result.h"
+#include "config/lenient.h"
 #include "config/value.h"
 
 namespace conclave::inline v1::internal::config {
@@ -14,7 +15,10 @@ namespace conclave::inline v1::internal::config {
 // The caller sends well-formed events, with a key before each value of a mapping, and stops at the first error.
 class TreeBuilder {
  public:
-  explicit TreeBuilder(const DocumentLimits& limits);
+  // With `lenient`, names may repeat, a collection may stand in place of a key, and a merge key may have any value.
+  explicit TreeBuilder(const DocumentLimits& limits, Warnings* lenient = nullptr);
+
+  Warnings* lenient() const { return lenient_; }
 
   bool expects_key() const {
     return !open_.empty() && open_.back().value.is(Value::Kind::kMapping) && !open_.back().has_key;
@@ -44,9 +48,11 @@ class TreeBuilder {
   std::size_t next_path_bytes() const;
   Status count(const Value& value);
   Status add(Value value);
+  Status add_merged(Value value);
   std::string path() const;  // the dotted name of the pending key, or else of the innermost open collection
 
   const DocumentLimits limits_;
+  Warnings* const lenient_;
   const std::size_t expanded_bytes_max_;
   std::size_t values_ = 0;
   std::size_t expanded_bytes_ = 0;
