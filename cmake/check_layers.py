@@ -82,6 +82,8 @@ def resolve(root, source, header):
     if parts[0] in ("sdk", "samples", "ctl", "console", "tests", "bench"):
         places += ["sdk/cpp/include", "sdk/cpp/src", "sdk/cpp/tests", "sdk/c/include",
                    "sdk/yaml/include", "sdk/toml/include", "sdk/schema/include", "sdk/releases/include"]
+    if source.startswith("sdk/releases/"):
+        places += ["sdk/schema/src", "sdk/yaml/src"]
     for place in places:
         path = os.path.normpath(os.path.join(place, header))
         if os.path.isfile(os.path.join(root, path)):

@@ -3,9 +3,12 @@ if(NOT TARGET conclave_schema)
   message(STATUS "conclave::releases is left out: it needs conclave::schema")
   return()
 endif()
-conclave_sdk_component(releases LIBS conclave_schema
-  SOURCES src/adoption.cc src/canary.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc
-          src/types.cc src/validation.cc src/wait.cc)
+find_package(OpenSSL REQUIRED)
+conclave_sdk_component(releases LIBS conclave_schema OpenSSL::Crypto
+  SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/jsonc.cc src/nesting.cc
+          src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
+          src/validation.cc src/wait.cc)
+target_include_directories(conclave_releases PRIVATE ../schema/src ../yaml/src)
 set_target_properties(conclave_releases PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 foreach(format toml yaml)
   if(TARGET conclave_${format})
@@ -14,12 +17,27 @@ foreach(format toml yaml)
     target_compile_definitions(conclave_releases PRIVATE CONCLAVE_WITH_${name})
   endif()
 endforeach()
+conclave_find_library(yaml yaml.h)
+if(TARGET conclave_yaml AND TARGET conclave_dependency::yaml)
+  target_sources(conclave_releases PRIVATE src/libyaml_syntax.cc)
+  target_link_libraries(conclave_releases PRIVATE conclave_dependency::yaml)
+  target_compile_definitions(conclave_releases PRIVATE CONCLAVE_WITH_LIBYAML)
+elseif(TARGET conclave_yaml)
+  message(STATUS "conclave::releases accepts only strict YAML 1.2: libyaml (libyaml-dev) was not found")
+endif()
+
+if(CONCLAVE_TESTS AND TARGET conclave_toml AND TARGET conclave_yaml)
+  conclave_fuzzer(sdk_document_fuzzer SOURCES ../cpp/tests/documents/document_fuzzer.cc DEPS releases toml yaml)
+endif()
+if(TARGET sdk_document_fuzzer)
+  target_include_directories(sdk_document_fuzzer PRIVATE ../cpp/src)
+endif()
 
 # The tests join an existing program, which also runs against etcd.
 if(CONCLAVE_TESTS)
   target_link_libraries(sdk_recipe_tests PRIVATE conclave_releases)
   target_compile_definitions(sdk_recipe_tests PRIVATE
-    CONCLAVE_GOLDEN_RELEASES="${PROJECT_SOURCE_DIR}/tests/golden/releases-1/records.txt")
+    CONCLAVE_GOLDEN_RELEASES="${PROJECT_SOURCE_DIR}/tests/golden/releases-1/")
   foreach(stem layout_process_test releases_process_test rollout_process_test)
     target_sources(sdk_recipe_tests PRIVATE tests/${stem}.cc)
     add_test(NAME sdk_${stem} COMMAND sdk_recipe_tests --file=${stem}.cc)

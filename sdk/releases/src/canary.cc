@@ -2,6 +2,9 @@
 #include <utility>
 
 #include "config/text.h"
+#include "draft.h"
+#include "drift.h"
+#include "nesting.h"
 #include "steps.h"
 #include "validation.h"
 
@@ -29,6 +32,19 @@ Step ending_step(const Store& store, std::int64_t number, bool aborts) {
           }};
 }
 
+// For a forced promotion. Changes to keys that were not written since the canary started are the canary's own.
+Result<std::vector<std::string>> leave_newer_nested_keys(const Store& store, const Snapshot& snapshot,
+                                                         std::int64_t canary, Values& values) {
+  const auto record = store.client().get(store.keys().release(canary), {.call = store.call()});
+  if (!record) return fail(record.error());
+  const Revision started = record->value_or(KeyValue{}).create_revision;
+  std::set<std::string> named;
+  for (const auto& [name, revisions] : snapshot.revisions) {
+    if (revisions.modified < started) named.insert(name);
+  }
+  return leave_nested_keys(store, snapshot, named, values);
+}
+
 }  // namespace
 }  // namespace internal::releases
 
@@ -41,31 +57,36 @@ Result<Released> ConfigReleases::promote(std::optional<std::int64_t> number, con
   if (!canary) return fail(canary.error());
   if (auto counted = check_live_key_count(store, *snapshot); !counted) return fail(counted.error());
   const std::string name = release_name(canary->number);
-  if (!options.force && snapshot->digest != canary->base_digest && snapshot->digest != canary->digest) {
+  const bool changed = snapshot->digest != canary->base_digest && snapshot->digest != canary->digest;
+  if (changed && !options.force) {
     return store.refuse(Code::kAborted, "the live keys were changed directly after the canary started, and promoting " +
                                             name + " would overwrite that; abort it, or force the promotion");
   }
-  const auto record = store.record(canary->number);
+  auto record = store.record(canary->number);
   if (!record) return fail(record.error());
-  const auto values = store.content(canary->number, canary->digest);
+  auto values = store.content(canary->number, canary->digest);
   if (!values) return fail(values.error());
-  auto problems = find_problems(prefix_, *values, snapshot->schema);
-  if (auto problem = change_count_problem(store, *snapshot, *values)) problems.push_back(std::move(*problem));
-  if (!problems.empty())
-    return store.refuse(Code::kInvalidArgument, name + ": " + join_problems(problems) + "; nothing was written");
+  Result<std::vector<std::string>> left_alone;
+  if (changed) left_alone = leave_newer_nested_keys(store, *snapshot, canary->number, *values);
+  if (!left_alone) return fail(left_alone.error());
+  auto check = check_step(store, *snapshot, *values, {});
+  if (!check) return fail(check.error());
+  if (!check->problems.empty())
+    return store.refuse(Code::kInvalidArgument, name + ": " + join_problems(check->problems) + "; nothing was written");
+  check->left_alone = std::move(*left_alone);
+  if (auto saved = save_overwritten(store, *snapshot, check->overwritten, *record); !saved) return fail(saved.error());
 
   StateRecord state = snapshot->state;
   make_live(state, canary->number, canary->digest);
   Step step = ending_step(store, canary->number, false);
   require_settings(step.txn, store, *snapshot);
   require_live_keys(step.txn, store, *snapshot);
+  if (!record->overwritten.empty()) step.txn.then(op::put(store.keys().release(canary->number), encode(*record)));
   write_state(step.txn, store, state);
   write_live_keys(step.txn, store, *snapshot, *values);
   const auto revision = store.commit(std::move(step));
   if (!revision) return fail(revision.error());
-  return Released{.release = release_from(*record, state),
-                  .changes = diff_config(snapshot->values, *values),
-                  .revision = *revision};
+  return released_from(release_from(*record, state), std::move(*check), *revision);
 }
 
 // Reads neither the live keys nor the schema, so that a canary can be aborted whatever their condition.

@@ -32,8 +32,7 @@ Status check_current_values(const Store& store, const Snapshot& snapshot, const 
 Result<std::optional<ReleaseSchema>> ConfigReleases::schema(const CallOptions& call) const {
   const auto snapshot = internal::releases::Store(client_, prefix_, call).snapshot();
   if (!snapshot) return fail(snapshot.error());
-  const auto& stored = snapshot->schema;
-  return stored ? std::optional(ReleaseSchema{.document = stored->document, .text = stored->text}) : std::nullopt;
+  return schema_of(*snapshot);
 }
 
 Status ConfigReleases::set_schema(const ReleaseSchema& schema, const SchemaOptions& options) const {
@@ -41,10 +40,11 @@ Status ConfigReleases::set_schema(const ReleaseSchema& schema, const SchemaOptio
   const Store store(client_, prefix_, options.call);
   auto text = internal::config::decode_document(schema.text, kReleaseBytesMax);
   if (!text) return fail(Code::kInvalidArgument, "Schema: " + text.error().message);
-  const SchemaRecord record{.document = schema.document, .text = std::move(*text)};
+  const SchemaRecord record{.document = schema.document, .text = std::move(*text), .typed = !schema.coerce};
   if (auto valid = check_schema(record); !valid) return valid;
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
+  if (auto valid = check_new_prefix(store, snapshot->state); !valid) return valid;
 
   const std::string value = encode(record);
   Step step{.witness = store.keys().schema(), .judge = [&](const StoredState&, const std::optional<KeyValue>& stored) {
@@ -80,6 +80,7 @@ Status ConfigReleases::set_retention(std::int64_t count, const CallOptions& call
   }
   const auto before = store.state();
   if (!before) return fail(before.error());
+  if (auto valid = check_new_prefix(store, *before); !valid) return valid;
   if (before->keep == count) return {};
   StateRecord state = *before;
   state.keep = count;

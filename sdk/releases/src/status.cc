@@ -1,7 +1,9 @@
-// ConfigReleases::list, status, history and get.
+// ConfigReleases::list, status, history, get and overwritten.
 #include <utility>
 
 #include "adoption.h"
+#include "drift.h"
+#include "prefixes.h"
 #include "store.h"
 
 namespace conclave {
@@ -45,8 +47,7 @@ Result<ReleaseStatus> read_status(const Store& store) {
     if (!released) return fail(released.error());
     status.drift = diff_config(*released, snapshot->values);
   }
-  if (const auto& schema = snapshot->schema)
-    status.schema = ReleaseSchema{.document = schema->document, .text = schema->text};
+  status.schema = schema_of(*snapshot);
   for (const KeyValue& report : snapshot->reports) {
     const InstanceAdoption& instance = status.instances.emplace_back(adoption_of(report, *snapshot));
     count_instance(status.adoption, instance.state);
@@ -63,10 +64,10 @@ Result<ReleaseStatus> read_status(const Store& store) {
 Result<std::vector<ReleasePrefix>> ConfigReleases::list(const Client& client, const CallOptions& call) {
   using namespace internal::releases;
   const Store all(client, "", call);
-  const auto prefixes = all.prefixes_below();
+  const auto prefixes = find_prefixes(all);
   if (!prefixes) return fail(prefixes.error());
   std::vector<ReleasePrefix> listed;
-  for (const std::string& prefix : *prefixes) {
+  for (const std::string& prefix : prefixes->names) {
     const Store store(client, prefix, all.call());
     const auto state = store.state();
     auto current = state ? current_releases(store, *state) : Result<ReleasePrefix>(fail(state.error()));
@@ -74,9 +75,8 @@ Result<std::vector<ReleasePrefix>> ConfigReleases::list(const Client& client, co
       listed.push_back(std::move(*current));
       continue;
     }
-    const Code code = current.error().code;
-    if (code != Code::kDataLoss && code != Code::kUnimplemented && code != Code::kNotFound)
-      return fail(current.error());
+    if (current.error().code == Code::kPermissionDenied) continue;  // the user may read only a part of its data
+    if (!is_unreadable_record(current.error())) return fail(current.error());
     listed.push_back({.prefix = prefix, .problem = current.error().message});
   }
   return listed;
@@ -105,6 +105,13 @@ Result<ReleaseContent> ConfigReleases::get(std::int64_t number, const CallOption
   auto values = store.content(number, record->digest);
   if (!values) return fail(values.error());
   return ReleaseContent{.release = internal::releases::release_from(*record, *state), .values = std::move(*values)};
+}
+
+Result<ConfigMap> ConfigReleases::overwritten(std::int64_t number, const CallOptions& call) const {
+  const internal::releases::Store store(client_, prefix_, call);
+  const auto record = store.record(number);
+  if (!record) return fail(record.error());
+  return read_overwritten(store, *record);
 }
 
 }  // namespace v1

@@ -5,7 +5,6 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
-#include "conclave/range_pager.h"
 #include "config/text.h"
 #include "runtime/retry.h"
 
@@ -107,6 +106,7 @@ Result<Snapshot> Store::snapshot(bool with_reports) const {
   for (const KeyValue& kv : live.kvs) {
     std::string name = kv.key.substr(prefix_.size());
     if (kv.lease != LeaseId{}) snapshot.leased.insert(name);
+    snapshot.revisions[name] = {.created = kv.create_revision, .modified = kv.mod_revision};
     snapshot.values.emplace(std::move(name), kv.value);
     snapshot.values_modified = std::max(snapshot.values_modified, kv.mod_revision);
   }
@@ -150,23 +150,15 @@ Result<Values> Store::content(std::int64_t number, const std::string& digest) co
   return values;
 }
 
-// Reads one key per prefix, however many releases and instances it has.
-Result<std::vector<std::string>> Store::prefixes_below() const {
-  RangePager pager(client_, {.key = std::string(kRoot) + prefix_, .prefix = true, .limit = 1, .keys_only = true},
-                   PageRevision::kLatest);
-  std::vector<std::string> prefixes;
-  while (!pager.done()) {
-    const auto found = pager.next({.call = call()});
-    if (!found) return fail(found.error());
-    if (found->kvs.empty()) break;
-    const std::string& key = found->kvs.front().key;
-    const std::size_t mark = key.find('#');
-    if (mark == std::string::npos) continue;
-    pager.skip_past(key.substr(0, mark + 1));
-    prefixes.push_back(key.substr(kRoot.size(), mark - kRoot.size()));
+Result<std::map<Revision, ReleaseRecord>> Store::records_by_revision() const {
+  const auto found = client_.range({.key = keys_.releases(), .prefix = true, .call = call()});
+  if (!found) return fail(found.error());
+  std::map<Revision, ReleaseRecord> records;
+  for (const KeyValue& kv : found->kvs) {
+    // A malformed record must not prevent a rollback to another one.
+    if (auto record = decode_release(kv.value)) records.insert_or_assign(kv.create_revision, std::move(*record));
   }
-  std::ranges::sort(prefixes);
-  return prefixes;
+  return records;
 }
 
 Result<Revision> Store::commit(Step step) const {
@@ -208,12 +200,19 @@ Release release_from(const ReleaseRecord& record, const StateRecord& state) {
                   .author = record.author,
                   .time_ms = record.time_ms,
                   .message = record.message,
-                  .state = record.aborted ? ReleaseState::kAborted : ReleaseState::kSuperseded};
+                  .state = record.aborted ? ReleaseState::kAborted : ReleaseState::kSuperseded,
+                  .has_overwritten = !record.overwritten.empty()};
   if (record.rollback_of != 0) release.rollback_of = record.rollback_of;
   if (record.number == state.live) release.state = ReleaseState::kLive;
   if (state.canary && record.number == state.canary->number) release.state = ReleaseState::kCanary;
   if (release.state == ReleaseState::kAborted) release.note = record.aborted.value_or("");
   return release;
+}
+
+std::optional<ReleaseSchema> schema_of(const Snapshot& snapshot) {
+  const auto& stored = snapshot.schema;
+  if (!stored) return std::nullopt;
+  return ReleaseSchema{.document = stored->document, .text = stored->text, .coerce = !stored->typed};
 }
 
 }  // namespace conclave::inline v1::internal::releases

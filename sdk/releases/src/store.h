@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -19,6 +20,11 @@ struct StoredState : StateRecord {
   Revision modified{};  // zero if the key does not exist
 };
 
+struct KeyRevisions {
+  Revision created{};
+  Revision modified{};
+};
+
 // A prefix at one revision.
 struct Snapshot {
   Revision revision{};
@@ -28,6 +34,7 @@ struct Snapshot {
   Values values = {};  // the live keys
   std::string digest = {};
   Revision values_modified{};  // the latest put among them
+  std::map<std::string, KeyRevisions> revisions = {};
   std::set<std::string> leased = {};
   std::vector<KeyValue> reports = {};  // only if requested; the keys are instance IDs
 };
@@ -63,8 +70,8 @@ class Store {
   Result<ReleaseRecord> record(std::int64_t number) const;
   Result<Values> content(std::int64_t number, const std::string& digest) const;
 
-  // The prefixes that begin with prefix() and have any release data.
-  Result<std::vector<std::string>> prefixes_below() const;
+  // The retained releases, by the revision that created them.
+  Result<std::map<Revision, ReleaseRecord>> records_by_revision() const;
 
   // Applies the step at most once, repeating it after a lost response. kAborted if its compares fail.
   Result<Revision> commit(Step step) const;
@@ -82,6 +89,12 @@ class Store {
 };
 
 Release release_from(const ReleaseRecord& record, const StateRecord& state);
+std::optional<ReleaseSchema> schema_of(const Snapshot& snapshot);
+
+// A stored record is missing, malformed or too new, as opposed to a failed request.
+inline bool is_unreadable_record(const Error& error) {
+  return error.code == Code::kNotFound || error.code == Code::kDataLoss || error.code == Code::kUnimplemented;
+}
 
 inline std::string release_name(std::int64_t number) { return "release " + std::to_string(number); }
 

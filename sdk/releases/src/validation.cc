@@ -8,45 +8,17 @@
 #include "conclave/text.h"
 #include "config/set_content.h"
 #include "config/text.h"
-#ifdef CONCLAVE_WITH_TOML
-#include "conclave/toml.h"
-#endif
-#ifdef CONCLAVE_WITH_YAML
-#include "conclave/yaml.h"
-#endif
+#include "drift.h"
+#include "formats.h"
+#include "steps.h"
+#include "typed_check.h"
 
 namespace conclave::inline v1::internal::releases {
 namespace {
 
+constexpr std::size_t kSchemaDocumentsMax = 100;  // each has its own limit of work
 constexpr std::size_t kLabelsMax = 16;
 constexpr std::size_t kLabelBytesMax = 256;
-
-#ifdef CONCLAVE_WITH_YAML
-constexpr DocumentReader kYamlReader = read_yaml;
-#else
-constexpr DocumentReader kYamlReader = [](std::string_view, Revision, const DocumentLimits&) -> Result<ConfigSet> {
-  return fail(Code::kUnimplemented, "cannot be checked, because this program was built without YAML support");
-};
-#endif
-#ifdef CONCLAVE_WITH_TOML
-constexpr DocumentReader kTomlReader = read_toml;
-#else
-constexpr DocumentReader kTomlReader = [](std::string_view, Revision, const DocumentLimits&) -> Result<ConfigSet> {
-  return fail(Code::kUnimplemented, "cannot be checked, because this program was built without TOML support");
-};
-#endif
-
-// Null if the name has no known extension.
-DocumentReader reader_for(std::string_view name) {
-  constexpr std::pair<std::string_view, DocumentReader> kReaders[] = {
-      {".json", read_json},   {".yaml", kYamlReader},           {".yml", kYamlReader},
-      {".toml", kTomlReader}, {".properties", read_properties}, {".env", read_env}};
-  const std::string_view extension = name.substr(std::min(name.rfind('.'), name.size()));
-  for (const auto& [known, reader] : kReaders) {
-    if (config::equals_ignoring_case(extension, known)) return reader;
-  }
-  return nullptr;
-}
 
 ConfigProblem problem_from(std::string name, const Error& error) {
   const std::uint32_t line = error.detail.line;
@@ -57,13 +29,26 @@ ConfigProblem problem_from(std::string name, const Error& error) {
           .message = error.message.substr(config::line_prefix(line).size())};
 }
 
-std::optional<std::string> name_problem(const std::string& name) {
-  if (name.empty()) return "a key has an empty name";
+// Why a reader could take the text for another one.
+std::optional<std::string> look_alike_problem(const std::string& text) {
+  if (std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; }))
+    return "contains a control character";
+  const std::string path = "/" + text + "/";
+  // Also the no-break, zero-width and ideographic spaces and the byte order mark, which come with pasted text.
+  for (const std::string space : {" ", "\xC2\xA0", "\xE2\x80\xAF", "\xE2\x80\x8B", "\xE3\x80\x80", "\xEF\xBB\xBF"}) {
+    if (path.find(space + "/") != path.npos) return "has a trailing space";
+    if (path.find("/" + space) != path.npos) return "has a leading space";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> name_problem(const std::string& name, bool is_new) {
   if (name.size() > kReleaseNameBytesMax)
     return "the name is longer than " + std::to_string(kReleaseNameBytesMax) + " bytes";
-  const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
-  if (!is_utf8(name) || std::ranges::any_of(name, is_control))
-    return "the name is not UTF-8, or contains a control character";
+  if (!is_utf8(name)) return "the name is not UTF-8";
+  if (!is_new) return std::nullopt;
+  if (name.empty()) return "a key has an empty name";
+  if (const auto problem = look_alike_problem(name)) return "the name " + config::quote(name) + " " + *problem;
   return std::nullopt;
 }
 
@@ -80,45 +65,124 @@ std::optional<std::string> size_problem(const Values& values) {
          std::to_string(kReleaseBytesMax);
 }
 
+Status check_keys(const Schema& schema, bool typed, const std::string& prefix, const Values& values) {
+  if (!typed) return schema.check(config::set_below(prefix, values, {}));
+  config::Value mapping{.kind = config::Value::Kind::kMapping};
+  for (const auto& [name, text] : values)
+    mapping.members.emplace_back(name, config::Value{.kind = config::Value::Kind::kUntyped, .text = text});
+  return check_typed(schema, mapping, config::Layout::kFlat);
+}
+
+Status check_file(const Schema& schema, bool typed, const std::string& name, const Values& values) {
+  const auto file = values.find(name);
+  if (file == values.end()) return fail(Code::kInvalidArgument, "missing, but the schema requires it");
+  const Format* format = format_of(name);
+  if (format == nullptr) return fail(Code::kInvalidArgument, "the format is unknown");
+  if (!typed && format->read_as_reloader != nullptr) {
+    // Coercion is defined only for the files that a reloader reads.
+    if (const auto set = format->read_as_reloader(file->second, {}, {})) return schema.check(*set);
+  }
+  config::Warnings ignored;
+  auto documents = read_documents(*format, name, file->second, ignored);
+  if (!documents) {
+    documents.error().message += "; the schema of this prefix needs a well-formed document";
+    return fail(std::move(documents.error()));
+  }
+  if (documents->size() > kSchemaDocumentsMax)
+    return fail(Code::kInvalidArgument,
+                "a schema checks at most " + std::to_string(kSchemaDocumentsMax) + " documents in a file");
+  // Programs read a YAML file without documents as having no settings, so `required` must see it as such.
+  if (documents->empty()) documents->push_back({.kind = config::Value::Kind::kMapping});
+  for (const config::Value& document : *documents) {
+    if (auto checked = check_typed(schema, document, format->layout); !checked) return checked;
+  }
+  return {};
+}
+
+// Returns the syntax error, if any.
+std::optional<ConfigProblem> check_syntax(const std::string& name, const std::string& bytes,
+                                          std::vector<ConfigProblem>& warnings) {
+  const Format* format = format_of(name);
+  if (format == nullptr) return std::nullopt;
+  config::Warnings found;
+  if (const auto documents = read_documents(*format, name, bytes, found); !documents)
+    return problem_from(name, documents.error());
+  for (const Error& warning : found.items()) warnings.push_back(problem_from(name, warning));
+  return std::nullopt;
+}
+
+// A new file may be blank. One that replaces settings is more often what a failed export has left.
+void refuse_emptied_files(EditCheck& check) {
+  for (const ConfigChange& change : check.changes) {
+    if (!change.before || !change.after || trim_value(*change.before).empty() || !trim_value(*change.after).empty())
+      continue;
+    if (format_of(change.name) == nullptr) {
+      check.warnings.push_back({.name = change.name, .message = "the new value is empty"});
+    } else if (std::ranges::count(check.problems, change.name, &ConfigProblem::name) == 0) {
+      check.problems.push_back(
+          {.name = change.name,
+           .message = "the document is empty, but the live one is not; if that is intended, put a comment in it"});
+    }
+  }
+}
+
 }  // namespace
 
 std::optional<ConfigProblem> find_violation(const std::string& prefix, const Values& values,
                                             const SchemaRecord& schema) {
   const auto parsed = Schema::parse(schema.text);
   if (!parsed) return ConfigProblem{.message = "the stored schema is invalid: " + parsed.error().message};
-  Result<ConfigSet> set = config::set_below(prefix, values, {});
-  if (!schema.document.empty()) {
-    const std::string* text = set->find(schema.document);
-    if (text == nullptr)
-      return ConfigProblem{.name = schema.document, .message = "missing, but the schema requires it"};
-    const DocumentReader read = reader_for(schema.document);
-    if (read == nullptr) return ConfigProblem{.name = schema.document, .message = "the format is unknown"};
-    set = read(*text, {}, {});
-  }
-  const Status checked = set ? parsed->check(*set) : Status(fail(set.error()));
+  const Status checked = schema.document.empty() ? check_keys(*parsed, schema.typed, prefix, values)
+                                                 : check_file(*parsed, schema.typed, schema.document, values);
   if (checked) return std::nullopt;
   return problem_from(schema.document, checked.error());
 }
 
-std::vector<ConfigProblem> find_problems(const std::string& prefix, const Values& values,
-                                         const std::optional<SchemaRecord>& schema) {
-  if (auto problem = size_problem(values)) return {{.message = std::move(*problem)}};
-  std::vector<ConfigProblem> problems;
+Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const Values& values, Checks checks) {
+  const auto drifted = drifted_names(store, snapshot);
+  if (!drifted) return fail(drifted.error());
+  EditCheck check{.changes = diff_config(snapshot.values, values)};
+  std::set<std::string> changed;
+  for (const ConfigChange& change : check.changes) {
+    changed.insert(change.name);
+    if (drifted->contains(change.name)) check.overwritten.push_back(change.name);
+  }
+  if (auto problem = size_problem(values)) {
+    check.problems.push_back({.message = std::move(*problem)});
+    return check;
+  }
   for (const auto& [name, value] : values) {
-    if (auto problem = name_problem(name)) {
-      problems.push_back({.name = name, .message = std::move(*problem)});
-    } else if (const DocumentReader read = reader_for(name)) {
-      if (const auto set = read(value, {}, {}); !set) problems.push_back(problem_from(name, set.error()));
+    if (auto problem = name_problem(name, checks.new_names && !snapshot.values.contains(name))) {
+      check.problems.push_back({.name = name, .message = std::move(*problem)});
+    } else if (checks.syntax && (changed.contains(name) || drifted->contains(name))) {
+      if (auto error = check_syntax(name, value, check.warnings))
+        (changed.contains(name) ? check.problems : check.warnings).push_back(std::move(*error));
     }
   }
-  if (!schema || std::ranges::count(problems, schema->document, &ConfigProblem::name) != 0) return problems;
-  if (auto violation = find_violation(prefix, values, *schema)) problems.push_back(std::move(*violation));
-  return problems;
+  if (checks.syntax) refuse_emptied_files(check);
+  if (const auto& schema = snapshot.schema;
+      schema && std::ranges::count(check.problems, schema->document, &ConfigProblem::name) == 0) {
+    const bool unchanged = schema->document.empty()
+                               ? changed.empty()
+                               : values.contains(schema->document) && !changed.contains(schema->document);
+    if (auto violation = find_violation(store.prefix(), values, *schema))
+      (unchanged ? check.warnings : check.problems).push_back(std::move(*violation));
+  }
+  if (auto problem = change_count_problem(store, snapshot, values); problem && check.problems.empty())
+    check.problems.push_back(std::move(*problem));
+  return check;
+}
+
+Status check_new_prefix(const Store& store, const StateRecord& state) {
+  const auto problem = look_alike_problem(store.prefix());
+  if (!problem || state.last != 0) return {};
+  return fail(Code::kInvalidArgument,
+              "the prefix " + config::quote(store.prefix()) + " " + *problem + "; nothing was written");
 }
 
 Status check_schema(const SchemaRecord& schema) {
   if (auto valid = check_text("the schema", schema.text, kReleaseBytesMax); !valid) return valid;
-  if (!schema.document.empty() && (name_problem(schema.document) || reader_for(schema.document) == nullptr)) {
+  if (!schema.document.empty() && (name_problem(schema.document, true) || format_of(schema.document) == nullptr)) {
     return fail(Code::kInvalidArgument,
                 "the schema's document " + config::quote(schema.document) +
                     " must be a name that ends in .json, .yaml, .yml, .toml, .properties or .env");

@@ -6,13 +6,21 @@
 #include <string_view>
 #include <vector>
 
-#include "conclave/config_releases.h"
-#include "config/release_layout.h"
+#include "store.h"
 
 namespace conclave::inline v1::internal::releases {
 
-std::vector<ConfigProblem> find_problems(const std::string& prefix, const Values& values,
-                                         const std::optional<SchemaRecord>& schema);
+// Limits and the schema are always checked. Content that was released before needs neither of these.
+struct Checks {
+  bool new_names = false;
+  bool syntax = false;
+};
+
+// Checks the step from the live keys to `values`. The fault of a value that stays the same is at most a warning.
+Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const Values& values, Checks checks);
+
+// Refuses a prefix that only looks like another one, unless it has releases already.
+Status check_new_prefix(const Store& store, const StateRecord& state);
 
 // Only the schema's verdict, or the syntax error of the document that it describes.
 std::optional<ConfigProblem> find_violation(const std::string& prefix, const Values& values,

@@ -11,8 +11,8 @@ namespace layout = internal::releases;
 using ReleaseLayout = testing::ReleasesFixture;
 
 // Each line is a key, a space and the value.
-ConfigMap golden_records() {
-  std::ifstream file(CONCLAVE_GOLDEN_RELEASES);
+ConfigMap golden_records(const std::string& name = "records.txt") {
+  std::ifstream file(CONCLAVE_GOLDEN_RELEASES + name);
   ConfigMap records;
   for (std::string line; std::getline(file, line);)
     records[line.substr(0, line.find(' '))] = line.substr(line.find(' ') + 1);
@@ -44,6 +44,7 @@ TEST_F(ReleaseLayout, ContinuesFromTheGoldenRecords) {
   const ConfigReleases orders = ConfigReleases::open(client, "config/orders/").or_throw();
   const ReleaseStatus found = orders.status().or_throw();
   EXPECT_TRUE(found.drift.empty());
+  EXPECT_TRUE(found.schema.value_or(ReleaseSchema{}).coerce);
   EXPECT_EQ(found.live.value_or(Release{}).rollback_of, 1);
   EXPECT_EQ(found.live.value_or(Release{}).time_ms, 1'700'000'003'000);
   EXPECT_EQ(found.adoption, (AdoptionCounts{.total = 2, .applied = 1, .rejected = 1}));
@@ -52,6 +53,21 @@ TEST_F(ReleaseLayout, ContinuesFromTheGoldenRecords) {
   EXPECT_EQ(orders.status().or_throw().values, (ConfigMap{{"app.yaml", "name: juice\n"}}));
   EXPECT_EQ(orders.rollback(1).or_throw().release.number, 5);
   EXPECT_EQ(orders.status().or_throw().values, first);
+}
+
+TEST_F(ReleaseLayout, ReadsAndWritesTheOptionalMembers) {
+  const ConfigMap golden = golden_records("optional.txt");
+  const layout::Keys stored("config/billing/");
+  EXPECT_EQ(encode(layout::decode_release(golden.at(stored.release(1))).or_throw()), golden.at(stored.release(1)));
+  EXPECT_EQ(encode(layout::decode_schema(golden.at(stored.schema())).or_throw()), golden.at(stored.schema()));
+  for (const auto& [key, value] : golden) (void)client.put(key, value).or_throw();
+  const ConfigReleases billing = ConfigReleases::open(client, "config/billing/").or_throw();
+  EXPECT_EQ(billing.overwritten(1).or_throw(), (ConfigMap{{"app.yaml", "name: hotfix"}}));
+  expect_refusal(Code::kInvalidArgument, "line 1: name", [&] {
+    return billing.publish({.set = {{"app.yaml", "name: 1.10"}}});
+  });
+  (void)client.del(stored.content(1) + "/", {.prefix = true}).or_throw();
+  expect_refusal(Code::kDataLoss, "do not match their digest", [&] { return billing.overwritten(1); });
 }
 
 TEST_F(ReleaseLayout, SelectionIsFixedEvenAndMonotonic) {

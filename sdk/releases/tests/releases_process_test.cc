@@ -66,9 +66,22 @@ TEST_F(Releases, RecordsDriftButNoEmptyChange) {
   EXPECT_EQ(live(), (ConfigMap{{"a", "direct"}}));
 }
 
+TEST_F(Releases, SavesOverwrittenValuesOfAnySizeUntilTheReleaseIsDeleted) {
+  publish({{"a", "1"}});
+  const ConfigMap direct = {{"a", std::string(1 << 20, '\xff')}, {"b\xff", std::string(1 << 20, '\0')}};
+  for (const auto& [name, value] : direct) put(name, value);
+  EXPECT_THAT(releases.rollback(1, {.call = {.timeout = 90s}}).or_throw().overwritten,
+              ::testing::ElementsAre("a", "b\xff"));
+  releases.set_retention(1).or_throw();
+  publish({{"a", "3"}});
+  EXPECT_TRUE(releases.overwritten(2, {.timeout = 90s}).or_throw() == direct);
+  publish({{"a", "4"}});
+  EXPECT_EQ(client.range({.key = keys.base(), .prefix = true, .count_only = true}).or_throw().count, 5);
+}
+
 TEST_F(Releases, ChecksSyntaxByExtensionInAnyCase) {
   const ConfigMap broken = {{"a.JSON", "{\n\"a\": ,}"},
-                            {"b.Yml", "a: 1\na: 2\n"},
+                            {"b.Yml", "a: 1\nb: *missing\n"},
                             {"c.yaml", "a: 1\nb: }"},
                             {"d.toml", "a = 1\nb = \n"},
                             {"e.properties", "a=1\nb=\\u12"},
@@ -317,6 +330,27 @@ TEST(ReleasePermissions, TwoPrefixPermissionsSuffice) {
   ASSERT_FALSE(denied);
   EXPECT_EQ(denied.error().code, Code::kPermissionDenied);
   EXPECT_EQ(reader.status().or_throw().revision, before);
+}
+
+TEST(ReleasePermissions, ListsWhatTheRolesAllowWithinTheKeyPrefix) {
+  testing::AuthServer secured;
+  const std::string root = "tenant//config-releases/v1/";
+  for (const char* name : {"a", "b", "c", "d/1", "d/2", "e", "z"})
+    (void)secured.root.put(root + name + "/#state", encode(internal::releases::StateRecord{})).or_throw();
+  (void)secured.root.put(root + "e/#instance/i", "").or_throw();
+  testing::add_user(secured.root, "lister",
+                    {{AuthAccess::kRead, AuthRange::prefix(root + "a/#")},
+                     {AuthAccess::kWrite, AuthRange::prefix(root + "b/#")},
+                     {AuthAccess::kRead, AuthRange::prefix("/config-releases/")},
+                     {AuthAccess::kReadWrite, AuthRange::prefix(root + "d/")},
+                     {AuthAccess::kReadWrite, AuthRange::prefix(root + "e/#instance/")},
+                     {AuthAccess::kRead, AuthRange::from(root + "x")}});
+  ClientOptions options = secured.options("lister");
+  options.key_prefix = "tenant/";
+  std::vector<std::string> listed;
+  for (const ReleasePrefix& one : ConfigReleases::list(Client::open(options).or_throw()).or_throw())
+    listed.push_back(one.prefix);
+  EXPECT_THAT(listed, ::testing::ElementsAre("a/", "d/1/", "d/2/", "z/"));
 }
 
 }  // namespace

@@ -83,7 +83,8 @@ class Core : public std::enable_shared_from_this<Core> {
   History& history() { return history_; }
   Denials& denials() { return denials_; }
   Throttle& lists() { return lists_; }
-  Login* login() const { return login_.get(); }  // null without a user
+  Login* login() const { return login_.get(); }              // null without a user
+  const Secrets* secrets() const { return secrets_.get(); }  // may be null
   RetryBudget& budget() { return budget_; }
   Probes& probes() { return *probes_; }
   Connection& connection() { return connection_; }

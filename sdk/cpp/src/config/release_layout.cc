@@ -168,6 +168,7 @@ std::string encode(const ReleaseRecord& release) {
   json.set("message", release.message).set("digest", release.digest).set("token", release.token);
   if (release.rollback_of != 0) json.set("rollback_of", release.rollback_of);
   if (release.aborted) json.set("aborted", *release.aborted);
+  if (!release.overwritten.empty()) json.set("overwritten", release.overwritten);
   return json.dump();
 }
 
@@ -182,17 +183,23 @@ Result<ReleaseRecord> decode_release(std::string_view text) {
                           .token = read.text(json, "token")};
     if (json.has("rollback_of")) release.rollback_of = read.integer(json, "rollback_of");
     if (json.has("aborted")) release.aborted = read.text(json, "aborted");
+    if (json.has("overwritten")) release.overwritten = read.text(json, "overwritten");
     return release;
   });
 }
 
 std::string encode(const SchemaRecord& schema) {
-  return new_record().set("document", schema.document).set("text", schema.text).dump();
+  Json json = new_record();
+  json.set("document", schema.document).set("text", schema.text);
+  if (schema.typed) json.set("typed", true);
+  return json.dump();
 }
 
 Result<SchemaRecord> decode_schema(std::string_view text) {
   return decode_record<SchemaRecord>("schema", text, [](const Json& json, MemberReader& read) {
-    return SchemaRecord{.document = read.text(json, "document"), .text = read.text(json, "text")};
+    read.require(!json.has("typed") || json["typed"].is_bool(), "typed");
+    return SchemaRecord{
+        .document = read.text(json, "document"), .text = read.text(json, "text"), .typed = json["typed"].boolean()};
   });
 }
 

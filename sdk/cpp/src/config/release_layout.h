@@ -38,6 +38,10 @@ class Keys {
   std::string releases() const { return base_ + "release/"; }
   std::string release(std::int64_t number) const;
   std::string content(std::int64_t number) const;
+  // Followed by a name. It sorts between content(number) and the next content, so retention deletes them together.
+  std::string overwritten(std::int64_t number, const std::string& digest) const {
+    return content(number) + "/" + digest + "/";
+  }
   std::string instances() const { return base_ + "instance/"; }
   std::string instance(std::string_view id) const { return instances().append(id); }
 
@@ -85,12 +89,14 @@ struct ReleaseRecord {
   std::string token = {};  // random; lets a publisher recognize its own write after a lost response
   std::int64_t rollback_of = 0;
   std::optional<std::string> aborted = std::nullopt;  // the reason
+  std::string overwritten = {};  // the digest of the directly written values that it replaced, if any
   friend bool operator==(const ReleaseRecord&, const ReleaseRecord&) = default;
 };
 
 struct SchemaRecord {
   std::string document = {};  // empty: the schema describes the keys as one object
   std::string text = {};
+  bool typed = false;  // false: values are coerced, as reloaders do
   friend bool operator==(const SchemaRecord&, const SchemaRecord&) = default;
 };
 

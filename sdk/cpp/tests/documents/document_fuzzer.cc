@@ -6,6 +6,7 @@
 
 #include "conclave/toml.h"
 #include "conclave/yaml.h"
+#include "sdk/releases/src/formats.h"
 
 namespace {
 
@@ -43,9 +44,16 @@ void parse_values(std::string_view text) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   parse_values(text);
-  for (const auto read : {read_yaml, read_toml, read_properties, read_env}) check_message(read(text, {}, {}));
+  for (const char* name : {".yaml", ".toml", ".properties", ".env", ".json"}) {
+    const internal::releases::Format& format = *internal::releases::format_of(name);
+    const auto bound = format.read_as_reloader(text, {}, {});
+    check_message(bound);
+    internal::config::Warnings warnings;
+    const auto published = read_documents(format, name, text, warnings);
+    check_message(published);
+    require(published || !bound);
+  }
   const auto json = read_json(text);
-  check_message(json);
   if (json) require(read_yaml(text)->values() == json->values());
   return 0;
 }

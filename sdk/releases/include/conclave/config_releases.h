@@ -55,7 +55,8 @@ struct Release {
   std::string message = {};
   std::optional<std::int64_t> rollback_of = std::nullopt;
   ReleaseState state = ReleaseState::kLive;
-  std::string note = {};  // why it was aborted
+  std::string note = {};         // why it was aborted
+  bool has_overwritten = false;  // ConfigReleases::overwritten() has values for it
 };
 
 struct ReleaseContent {
@@ -86,6 +87,8 @@ std::string to_string(const ConfigProblem& problem);  // "app.yaml: line 3: pool
 struct ReleaseSchema {
   std::string document = {};  // the name of the document that it describes; empty: all keys as one object
   std::string text = {};      // JSON Schema
+  // Check values as a reloader does, so that `hosts: a` is an array. Set for the schemas that version 0.2.0 stored.
+  bool coerce = false;
 };
 
 // Selects, among the instances that accept canaries, `percent` of those that have all `labels`. Set at least one.
@@ -168,11 +171,16 @@ struct ConfigEdit {
   std::set<std::string> remove = {};
   bool replace = false;  // also remove every key that is not in `set`
   EditBase based_on = {};
+  bool check_syntax = true;  // false for templates; the schema still applies
 };
 
 struct EditCheck {
   std::vector<ConfigProblem> problems = {};  // the edit can be published if there are none
   std::vector<ConfigChange> changes = {};    // from the live keys
+  // As in Released.
+  std::vector<ConfigProblem> warnings = {};
+  std::vector<std::string> overwritten = {};
+  std::vector<std::string> left_alone = {};
 };
 
 struct ReleaseOptions {
@@ -182,6 +190,7 @@ struct ReleaseOptions {
   // Run all checks and return the result, but write nothing.
   bool dry_run = false;
   CallOptions call = {};  // for the whole step; without a timeout, three times the client's call_timeout
+  bool force = false;     // also change keys that belong, or may belong, to a nested prefix
 };
 
 struct PromoteOptions {
@@ -196,9 +205,14 @@ struct SchemaOptions {
 
 struct Released {
   Release release = {};
-  std::vector<ConfigChange> changes = {};  // from the live keys as they were
-  bool created = false;                    // false: `release` existed already, with this content
-  Revision revision{};                     // the step is visible from this revision on
+  std::vector<ConfigChange> changes = {};    // from the live keys as they were
+  bool created = false;                      // false: `release` existed already, with this content
+  Revision revision{};                       // the step is visible from this revision on
+  std::vector<ConfigProblem> warnings = {};  // probable mistakes that do not prevent a release
+  // Keys whose direct changes the step undoes. A canary does so when it is promoted.
+  std::vector<std::string> overwritten = {};
+  // Keys that the step would have changed, but that belong, or may belong, to a nested prefix with its own releases.
+  std::vector<std::string> left_alone = {};
 };
 
 enum class RolloutOutcome : std::uint8_t {
@@ -232,7 +246,7 @@ class [[nodiscard]] ConfigReleases {
   // longer than 256 bytes, contains "#" or overlaps "/config-releases/".
   static Result<ConfigReleases> open(const Client& client, std::string_view prefix);
 
-  // The prefixes that have releases, a schema or reporting instances. Needs read permission for all release data.
+  // The prefixes that have releases, a schema or reporting instances, among those that the user may read.
   static Result<std::vector<ReleasePrefix>> list(const Client& client, const CallOptions& call = {});
 
   const std::string& prefix() const { return prefix_; }
@@ -241,16 +255,18 @@ class [[nodiscard]] ConfigReleases {
   Result<ReleaseStatus> status(const CallOptions& call = {}) const;
   Result<std::vector<Release>> history(const CallOptions& call = {}) const;  // newest first
   Result<ReleaseContent> get(std::int64_t number, const CallOptions& call = {}) const;
+  // The directly written values that this release replaced or removed. They are retained as long as the release.
+  Result<ConfigMap> overwritten(std::int64_t number, const CallOptions& call = {}) const;
 
-  // Checks limits, syntax and the schema, and writes nothing. A name that ends in .json, .yaml, .yml, .toml,
-  // .properties or .env, in any letter case, is parsed as reloaders parse it.
+  // Checks limits, syntax and the schema, and writes nothing. A changed key whose name ends in .json, .yaml, .yml,
+  // .toml, .properties or .env, in any letter case, must be well-formed. A reloader may still reject it.
   Result<EditCheck> check(const ConfigEdit& edit, const CallOptions& call = {}) const;
 
   // Checks the edit and writes the release together with the live keys. An edit that changes nothing creates no
   // release, unless there is drift to record. During a canary, only the canary's own content is accepted, to change the
   // selector.
   Result<Released> publish(const ConfigEdit& edit, const ReleaseOptions& options = {}) const;
-  // Publishes the content of release `number` as a new release.
+  // Publishes the content of release `number` as a new release. Only the schema is checked again.
   Result<Released> rollback(std::int64_t number, const ReleaseOptions& options = {},
                             const EditBase& based_on = {}) const;
 

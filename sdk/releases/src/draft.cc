@@ -1,0 +1,111 @@
+#include "draft.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "nesting.h"
+#include "steps.h"
+#include "validation.h"
+
+namespace conclave::inline v1::internal::releases {
+namespace {
+
+// Whether a key that existed at `base` may have been deleted, given that no key was put since.
+Result<bool> key_deleted_since(const Store& store, const Draft& draft, Revision base,
+                               std::optional<std::size_t> key_count) {
+  const Snapshot& now = draft.snapshot;
+  if (key_count) return *key_count != now.values.size();
+  const auto then = store.client().range(
+      {.key = store.prefix(), .prefix = true, .revision = base, .count_only = true, .call = store.call()});
+  if (then) return std::cmp_not_equal(then->count, now.values.size());
+  if (then.error().code != Code::kOutOfRange) return fail(then.error());
+
+  // The revision is compacted. Assume a deletion wherever the edit could undo one, or the live release suggests one.
+  const auto missing_now = [&](const auto& value) { return !now.values.contains(value.first); };
+  if (std::ranges::any_of(draft.values, missing_now)) return true;
+  if (now.state.live == 0 || now.state.digest == now.digest) return false;
+  const auto live = store.content(now.state.live, now.state.digest);
+  if (!live) return fail(live.error());
+  return std::ranges::any_of(*live, missing_now);
+}
+
+Status check_base(const Store& store, const Draft& draft, const EditBase& base) {
+  const Snapshot& now = draft.snapshot;
+  const auto conflict = [&](const std::string& why) {
+    return store.refuse(Code::kAborted, why + "; nothing was written");
+  };
+  if (base.release && *base.release != now.state.live) {
+    return conflict("the edit is based on " + release_name(*base.release) + ", but " +
+                    (now.state.live == 0 ? "no release" : release_name(now.state.live)) + " is live");
+  }
+  if (base.release && now.state.live != 0 && now.digest != now.state.digest)
+    return conflict("the live keys were changed directly after " + release_name(now.state.live));
+  if (!base.revision) return {};
+  if (number(*base.revision) <= 0) return store.refuse(Code::kInvalidArgument, "based_on is not a revision");
+  const std::string since = "revision " + std::to_string(number(*base.revision));
+  if (*base.revision > now.revision) return conflict("the edit is based on " + since + ", which does not exist");
+  if (std::max(now.state.modified, now.values_modified) > *base.revision)
+    return conflict("the configuration has changed since " + since);
+  const auto deleted = key_deleted_since(store, draft, *base.revision, base.key_count);
+  if (!deleted) return fail(deleted.error());
+  if (*deleted) return conflict("a key may have been deleted since " + since);
+  return {};
+}
+
+}  // namespace
+
+Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOptions options) {
+  auto snapshot = store.snapshot();
+  if (!snapshot) return fail(snapshot.error());
+  if (auto valid = check_new_prefix(store, snapshot->state); !valid) return fail(valid.error());
+  if (auto counted = check_live_key_count(store, *snapshot); !counted) return fail(counted.error());
+  Draft draft{.snapshot = std::move(*snapshot), .values = edit.set};
+  for (const auto& live : draft.snapshot.values) {
+    if (!edit.replace && !edit.remove.contains(live.first)) draft.values.insert(live);
+  }
+  if (auto current = check_base(store, draft, edit.based_on); !current) return fail(current.error());
+
+  const auto& canary = draft.snapshot.state.canary;
+  const bool is_canary = canary && canary->digest == digest_of(draft.values);
+  Result<std::vector<std::string>> left_alone;
+  if (!options.force && !is_canary) {
+    std::set<std::string> named = edit.remove;
+    if (!options.rollback) {
+      for (const auto& value : edit.set) named.insert(value.first);
+    }
+    left_alone = leave_nested_keys(store, draft.snapshot, named, draft.values);
+    if (!left_alone) return fail(left_alone.error());
+  }
+  const bool is_new = !options.rollback && !is_canary;
+  auto check =
+      check_step(store, draft.snapshot, draft.values, {.new_names = is_new, .syntax = is_new && edit.check_syntax});
+  if (!check) return fail(check.error());
+  draft.check = std::move(*check);
+  draft.check.left_alone = std::move(*left_alone);
+
+  std::vector<ConfigProblem>& problems = draft.check.problems;
+  for (const std::string& name : edit.remove) {
+    if (edit.set.contains(name)) {
+      problems.push_back({.name = name, .message = "cannot be both set and removed"});
+    } else if (!draft.snapshot.values.contains(name)) {
+      problems.push_back({.name = name, .message = "cannot be removed, because there is no such key"});
+    }
+  }
+  for (const std::string& name : draft.snapshot.leased) {
+    if (edit.set.contains(name) || edit.remove.contains(name)) continue;
+    problems.push_back(
+        {.name = name, .message = "has a lease, so a running program may own it; set or remove it explicitly"});
+  }
+  return draft;
+}
+
+Released released_from(Release release, EditCheck check, Revision revision) {
+  return {.release = std::move(release),
+          .changes = std::move(check.changes),
+          .revision = revision,
+          .warnings = std::move(check.warnings),
+          .overwritten = std::move(check.overwritten),
+          .left_alone = std::move(check.left_alone)};
+}
+
+}  // namespace conclave::inline v1::internal::releases

@@ -1,0 +1,77 @@
+#include "formats.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "conclave/fields.h"
+#include "jsonc.h"
+#include "libyaml_syntax.h"
+#ifdef CONCLAVE_WITH_TOML
+#include "conclave/toml.h"
+#endif
+#ifdef CONCLAVE_WITH_YAML
+#include "conclave/yaml.h"
+#endif
+
+namespace conclave::inline v1::internal::releases {
+namespace {
+
+// A file that fits a release reaches the number of values only through YAML aliases.
+constexpr DocumentLimits kFileLimits{
+    .depth_max = 100, .values_max = 300'000, .expanded_bytes_max = std::size_t{64} << 20U};
+
+constexpr Format kJson{.parse = config::parse_lenient_json, .read_as_reloader = read_json};
+constexpr Format kEnv{config::Layout::kFlat, config::parse_lenient_env, read_env};
+constexpr Format kProperties{config::Layout::kFlat, config::parse_lenient_properties, read_properties};
+#if defined(CONCLAVE_WITH_LIBYAML)
+constexpr Format kYaml{.parse = parse_any_yaml, .read_as_reloader = read_yaml};
+#elif defined(CONCLAVE_WITH_YAML)
+constexpr Format kYaml{.parse = config::parse_lenient_yaml, .read_as_reloader = read_yaml};
+#else
+constexpr Format kYaml;
+#endif
+#ifdef CONCLAVE_WITH_TOML
+constexpr Format kToml{.parse = config::parse_lenient_toml, .read_as_reloader = read_toml};
+#else
+constexpr Format kToml;
+#endif
+
+std::string utf8_from_latin1(std::string_view bytes) {
+  std::u16string units;
+  for (const unsigned char byte : bytes) units += byte;
+  return config::utf8_from_utf16(units);
+}
+
+}  // namespace
+
+const Format* format_of(std::string_view name) {
+  constexpr std::pair<std::string_view, const Format*> kFormats[] = {
+      {".json", &kJson}, {".yaml", &kYaml}, {".yml", &kYaml}, {".toml", &kToml}, {".properties", &kProperties},
+      {".env", &kEnv}};
+  const std::string_view extension = name.substr(std::min(name.rfind('.'), name.size()));
+  for (const auto& [known, format] : kFormats) {
+    if (config::equals_ignoring_case(extension, known)) return format;
+  }
+  return nullptr;
+}
+
+Result<config::Documents> read_documents(const Format& format, std::string_view name, std::string_view bytes,
+                                         config::Warnings& warnings) {
+  if (format.parse == nullptr)
+    return fail(Code::kUnimplemented, "cannot be checked, because this program was built without its format");
+  auto text = config::decode_text(bytes);
+  // Java reads .properties as ISO 8859-1, and shells take any bytes.
+  if (!text && format.layout == config::Layout::kFlat) text = config::decode_text(utf8_from_latin1(bytes));
+  if (!text) return fail(std::move(text.error()));
+  if (&format == &kJson) {
+    if (trim_value(*text).empty()) return config::error_at({}, "the document is empty");
+    text = plain_json(name, std::move(*text));
+  }
+  auto documents = format.parse(*text, kFileLimits, warnings);
+  if (&format == &kYaml && documents && documents->size() == 1 && documents->front().is(config::Value::Kind::kString))
+    warnings.add(documents->front().position,
+                 "the whole document is one text; a mapping needs a space after each colon");
+  return documents;
+}
+
+}  // namespace conclave::inline v1::internal::releases

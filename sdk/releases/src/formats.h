@@ -1,0 +1,25 @@
+// The file formats that a release is checked for, by the extension of a key's name.
+#pragma once
+
+#include <string_view>
+
+#include "conclave/document.h"
+#include "config/lenient.h"
+#include "config/reader.h"
+
+namespace conclave::inline v1::internal::releases {
+
+struct Format {
+  config::Layout layout = config::Layout::kNested;
+  // Both are null if this program was built without the format.
+  decltype(&config::parse_lenient_json) parse = nullptr;
+  DocumentReader read_as_reloader = nullptr;
+};
+
+const Format* format_of(std::string_view name);  // null if the extension is unknown
+
+// Fails unless the file is well-formed in its format as commonly used.
+Result<config::Documents> read_documents(const Format& format, std::string_view name, std::string_view bytes,
+                                         config::Warnings& warnings);
+
+}  // namespace conclave::inline v1::internal::releases
