@@ -6,26 +6,28 @@
 
 namespace ctl {
 
-conclave::ConfigReleases open_releases(Context& context, const Arguments& arguments) {
-  auto releases = conclave::ConfigReleases::open(context.client(), arguments.positional[0]);
+conclave::ConfigReleases open_releases(Context& context, const Arguments& arguments, std::size_t position) {
+  auto releases = conclave::ConfigReleases::open(context.client(), arguments.positional[position]);
   if (!releases) throw Failure(Exit::kBadArguments, releases.error().message);
   return std::move(*releases);
 }
 
+// The server does not say which key it refused, and users rarely expect the second range.
+void explain_config_denial(const conclave::Error& error, const conclave::ConfigReleases& releases) {
+  if (error.code != conclave::Code::kPermissionDenied) return;
+  throw Failure(Exit::kError, describe(error) + "; this command needs permission on the keys that begin with " +
+                                  releases.prefix() + " and with /config-releases/v1/" + releases.prefix() + "#");
+}
+
 namespace {
 
-// The server does not say which key it refused, and users rarely expect the second range.
 template <void (*Run)(Context&, const Arguments&)>
 void explain_denial(Context& context, const Arguments& arguments) {
   try {
     Run(context, arguments);
   } catch (const conclave::Exception& error) {
-    if (error.error().code != conclave::Code::kPermissionDenied) throw;
-    const std::string prefix = arguments.positional.empty() ? "" : open_releases(context, arguments).prefix();
-    throw Failure(
-        Exit::kError,
-        describe(error.error()) + "; this command needs permission on the keys that begin with " +
-            (prefix.empty() ? "/config-releases/v1/" : prefix + " and with /config-releases/v1/" + prefix + "#"));
+    explain_config_denial(error.error(), open_releases(context, arguments));
+    throw;
   }
 }
 
@@ -42,6 +44,7 @@ std::vector<Option> with_release_options(std::vector<Option> options) {
        {.name = "author", .value = "NAME", .help = "The author, if not --user or the local user"},
        {.name = "dry-run", .help = "Run the checks and print the differences, but write nothing"},
        {.name = "based-on", .value = "RELEASE", .help = "Fail unless this release is live, without drift; 0 for none"},
+       {.name = "force", .help = "Also change keys that may belong to a nested prefix"},
        {.name = "canary", .value = "PERCENT", .help = "Release only to this share of the instances, until promote"},
        {.name = "canary-label",
         .value = "KEY=VALUE",
@@ -61,6 +64,7 @@ Command config_schema_command() {
                .details = "Without --document, the schema describes the keys below PREFIX as one object.",
                .example = "conclavectl config schema set config/orders/ schema.json --document app.yaml",
                .options = {{.name = "document", .value = "NAME", .help = "The document that the schema describes"},
+                           {.name = "coerce", .help = "Convert values to the types of the schema, as C++ reloaders do"},
                            {.name = "force", .help = "Store it even if the live keys or the canary violate it"}},
                .output = Output::kFixed,
                .run = explain_denial<run_config_schema_set>},
@@ -86,20 +90,24 @@ std::vector<Command> config_commands() {
       .name = "config", .summary = "Publish, inspect and roll back releases of a configuration", .has_fields = false};
   config.subcommands = {
       {.name = "publish",
-       .usage = "PREFIX [FILE...]",
+       .usage = "PREFIX [[NAME=]PATH...]",
        .min_arguments = 1,
        .max_arguments = kAnyNumber,
        .summary = "Validate changes and publish them as a new release",
-       .details = "Each FILE becomes the key PREFIX + its name, without the directory. Other keys keep their values. "
-                  "Names that end in .json, .yaml, .yml, .toml, .properties or .env are checked for syntax. A release "
-                  "has at most 100 keys and 512 KiB.\n"
+       .details = "A file becomes the key PREFIX + NAME, by default its name without the directory. A directory is "
+                  "published as a tree, with names relative to it. Other keys keep their values. Changed keys whose "
+                  "names end in .json, .yaml, .yml, .toml, .properties or .env must be well-formed. A release has at "
+                  "most 100 keys and 512 KiB.\n"
                   "With --wait, a canary is aborted if an instance rejects it or stops reporting.",
        .example = "conclavectl config publish config/orders/ app.yaml -m 'Raise the pool size' --wait\n"
+                  "conclavectl config publish config/nginx/ conf --replace\n"
+                  "conclavectl config publish config/nginx/ sites/a.conf=conf/sites/a.conf\n"
                   "conclavectl config publish config/orders/ --set workers=16 --canary 10 --wait",
-       .options =
-           with_release_options({{.name = "set", .value = "KEY=VALUE", .help = "Set the key PREFIX + KEY; repeatable"},
-                                 {.name = "remove", .value = "KEY", .help = "Remove the key PREFIX + KEY; repeatable"},
-                                 {.name = "replace", .help = "Remove all keys that are not given"}}),
+       .options = with_release_options(
+           {{.name = "set", .value = "KEY=VALUE", .help = "Set the key PREFIX + KEY; repeatable"},
+            {.name = "remove", .value = "KEY", .help = "Remove the key PREFIX + KEY; repeatable"},
+            {.name = "replace", .help = "Remove all keys that are not given"},
+            {.name = "no-validate", .help = "Skip the syntax check, for templates; a schema still applies"}}),
        .run = explain_denial<run_config_publish>},
       {.name = "rollback",
        .usage = "PREFIX NUMBER",
@@ -142,7 +150,10 @@ std::vector<Command> config_commands() {
        .summary = "Print the live keys or the content of a release",
        .details = "With NAME, the command prints exactly that key's value.",
        .example = "conclavectl config get config/orders/ app.yaml --release 6 > app.yaml",
-       .options = {{.name = "release", .value = "NUMBER", .help = "Read this release, or \"canary\""}},
+       .options = {{.name = "release", .value = "NUMBER", .help = "Read this release, or \"canary\""},
+                   {.name = "overwritten-by",
+                    .value = "NUMBER",
+                    .help = "Read the directly written values that this release replaced"}},
        .run = explain_denial<run_config_get>},
       {.name = "history",
        .usage = "PREFIX",
@@ -153,19 +164,21 @@ std::vector<Command> config_commands() {
        .output = Output::kJsonAndTable,
        .run = explain_denial<run_config_history>},
       {.name = "diff",
-       .usage = "PREFIX [FROM [TO]]",
+       .usage = "PREFIX [FROM [TO] | OTHER_PREFIX]",
        .min_arguments = 1,
        .max_arguments = 3,
-       .summary = "Print the differences between two releases",
+       .summary = "Print the differences between two releases or two prefixes",
        .details = "FROM and TO are release numbers, \"canary\", or \"live\" for the live keys. TO defaults to the live "
-                  "keys and FROM to the live release, so without both the command prints the drift.",
-       .example = "conclavectl config diff config/orders/ 6 7\nconclavectl config diff config/orders/ live canary",
+                  "keys and FROM to the live release, so without both the command prints the drift. With "
+                  "OTHER_PREFIX, it compares the live keys of the two prefixes.",
+       .example = "conclavectl config diff config/orders/ 6 7\nconclavectl config diff config/orders/ live canary\n"
+                  "conclavectl config diff staging/orders/ production/orders/",
        .run = explain_denial<run_config_diff>},
       {.name = "list",
-       .summary = "List the prefixes that have release data",
+       .summary = "List the prefixes with release data that you may read",
        .example = "conclavectl config list -w table",
        .output = Output::kJsonAndTable,
-       .run = explain_denial<run_config_list>},
+       .run = run_config_list},
       {.name = "retention",
        .usage = "PREFIX COUNT",
        .min_arguments = 2,

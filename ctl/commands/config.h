@@ -6,8 +6,11 @@
 
 namespace ctl {
 
-// The releases of the prefix in the first argument.
-conclave::ConfigReleases open_releases(Context& context, const Arguments& arguments);
+// The releases of the prefix in this positional argument.
+conclave::ConfigReleases open_releases(Context& context, const Arguments& arguments, std::size_t position = 0);
+
+// If the error is a denial, throws a Failure that names the permissions for this prefix.
+void explain_config_denial(const conclave::Error& error, const conclave::ConfigReleases& releases);
 
 // config_change.cc
 void run_config_publish(Context& context, const Arguments& arguments);

@@ -26,6 +26,31 @@ conclave::ConfigMap read_config_version(const conclave::ConfigReleases& releases
   return releases.get(status.canary->release.number).or_throw().values;
 }
 
+// A mistyped prefix must not look like one whose keys were all removed.
+conclave::ConfigMap read_live_keys(const conclave::ConfigReleases& releases) {
+  conclave::ConfigMap values = releases.status().or_throw().values;
+  if (values.empty()) throw Failure(Exit::kError, releases.prefix() + " has no keys");
+  return values;
+}
+
+conclave::ConfigMap read_requested_values(const conclave::ConfigReleases& releases, const Arguments& arguments) {
+  if (!arguments.given("overwritten-by"))
+    return read_config_version(releases, arguments.given("release") ? arguments.text("release") : "live", "--release");
+  if (arguments.given("release"))
+    throw Failure(Exit::kBadArguments, "--release and --overwritten-by cannot be combined");
+  const std::int64_t number = arguments.integer("overwritten-by");
+  conclave::ConfigMap values = releases.overwritten(number).or_throw();
+  if (values.empty())
+    throw Failure(Exit::kError,
+                  releases.prefix() + ": release " + std::to_string(number) + " has saved no overwritten values");
+  return values;
+}
+
+bool is_config_version(const std::string& text) {
+  const std::string word = lower_case(trim(text));
+  return word == "live" || word == "canary" || word.find_first_not_of("+-0123456789") == std::string::npos;
+}
+
 Json config_status_json(const conclave::ReleaseStatus& status) {
   Json canary;
   if (status.canary) {
@@ -154,7 +179,8 @@ void run_config_status(Context& context, const Arguments& arguments) {
     drift.emplace_back(change.name).append(" ").append(to_string(change.kind));
   if (status.live) print_status_row("Drift:", drift.empty() ? "none" : join(drift, ", "));
   if (status.schema)
-    print_status_row("Schema:", "for " + (status.schema->document.empty() ? "all keys" : status.schema->document));
+    print_status_row("Schema:", "for " + (status.schema->document.empty() ? "all keys" : status.schema->document) +
+                                    (status.schema->coerce ? ", with coercion" : ""));
   print_status_row("Retention:", std::to_string(status.retention));
   print_status_instances(status, arguments.flag("all"));
   explain_status(status);
@@ -162,8 +188,7 @@ void run_config_status(Context& context, const Arguments& arguments) {
 
 void run_config_get(Context& context, const Arguments& arguments) {
   const conclave::ConfigReleases releases = open_releases(context, arguments);
-  const conclave::ConfigMap values =
-      read_config_version(releases, arguments.given("release") ? arguments.text("release") : "live", "--release");
+  const conclave::ConfigMap values = read_requested_values(releases, arguments);
   if (arguments.positional.size() == 2) {
     const auto found = values.find(arguments.positional[1]);
     if (found == values.end())
@@ -191,6 +216,7 @@ void run_config_history(Context& context, const Arguments& arguments) {
     const std::string restored = "release " + std::to_string(release.rollback_of.value_or(0));
     if (release.rollback_of && !message.ends_with(restored)) message += " (content of " + restored + ")";
     if (!release.note.empty()) message += " (" + release.note + ")";
+    if (release.has_overwritten) message += " (overwrote direct changes)";
     table.rows.push_back({std::to_string(release.number), std::string(to_string(release.state)), release_time(release),
                           release.author, std::string(trim(message))});
     list.push_back(release_json(release));
@@ -207,6 +233,15 @@ void run_config_diff(Context& context, const Arguments& arguments) {
     const conclave::ReleaseStatus status = releases.status().or_throw();
     if (!status.live) throw Failure(Exit::kError, releases.prefix() + " has no live release");
     changes = status.drift;
+  } else if (words.size() == 2 && !is_config_version(words[1])) {
+    const conclave::ConfigMap from = read_live_keys(releases);
+    const conclave::ConfigReleases other = open_releases(context, arguments, 1);
+    try {
+      changes = conclave::diff_config(from, read_live_keys(other));
+    } catch (const conclave::Exception& error) {
+      explain_config_denial(error.error(), other);
+      throw;
+    }
   } else {
     const conclave::ConfigMap from = read_config_version(releases, words[1], "FROM");
     changes = conclave::diff_config(from, read_config_version(releases, words.size() == 3 ? words[2] : "live", "TO"));
@@ -220,7 +255,8 @@ void run_config_schema_get(Context& context, const Arguments& arguments) {
   const conclave::ConfigReleases releases = open_releases(context, arguments);
   const auto schema = releases.schema().or_throw();
   if (!schema) throw Failure(Exit::kError, releases.prefix() + " has no schema");
-  context.json() ? print_json({{"document", schema->document}, {"text", schema->text}}) : print(schema->text);
+  context.json() ? print_json({{"document", schema->document}, {"text", schema->text}, {"coerce", schema->coerce}})
+                 : print(schema->text);
 }
 
 }  // namespace ctl

@@ -47,17 +47,18 @@ std::string adoption_text(const conclave::InstanceAdoption& instance) {
          std::to_string(*instance.running);
 }
 
-std::string config_command_line(const std::string& command, const std::string& prefix, const std::string& rest) {
+std::string shell_word(const std::string& text) {
   const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view("/._-:").find(static_cast<char>(c)) != std::string_view::npos;
+    return std::isalnum(c) != 0 || std::string_view("/._-:=").find(static_cast<char>(c)) != std::string_view::npos;
   };
-  std::string word = prefix;
-  if (!std::ranges::all_of(prefix, is_plain)) {
-    word = '\'';
-    for (const char c : prefix) word.append(c == '\'' ? "'\\''" : std::string(1, c));
-    word += '\'';
-  }
-  return "conclavectl config " + command + " " + word + (rest.empty() ? "" : " " + rest);
+  if (std::ranges::all_of(text, is_plain)) return text;
+  std::string word = "'";
+  for (const char c : text) word.append(c == '\'' ? "'\\''" : std::string(1, c));
+  return word + '\'';
+}
+
+std::string config_command_line(const std::string& command, const std::string& prefix, const std::string& rest) {
+  return "conclavectl config " + command + " " + shell_word(prefix) + (rest.empty() ? "" : " " + rest);
 }
 
 void print_config_changes(const std::vector<conclave::ConfigChange>& changes) {
@@ -96,7 +97,7 @@ Json release_json(const conclave::Release& release) {
   return {{"number", release.number},   {"state", to_string(release.state)},
           {"author", release.author},   {"time_ms", release.time_ms},
           {"message", release.message}, {"rollback_of", release.rollback_of ? Json(*release.rollback_of) : Json()},
-          {"note", release.note}};
+          {"note", release.note},       {"has_overwritten", release.has_overwritten}};
 }
 
 Json adoption_json(const conclave::AdoptionCounts& counts) {

@@ -13,6 +13,7 @@ std::string release_time(const conclave::Release& release);             // "2025
 std::string selector_text(const conclave::CanarySelector& selector);    // "10% of the instances with zone=a"
 std::string adoption_text(const conclave::InstanceAdoption& instance);  // "web-1: rejected: REASON"
 
+std::string shell_word(const std::string& text);  // quoted if a shell would not take it literally
 // A command line that can be pasted into a shell: "conclavectl config promote config/orders/ 7".
 std::string config_command_line(const std::string& command, const std::string& prefix, const std::string& rest = {});
 

@@ -31,3 +31,6 @@ foreach(version ${versions})
     sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload" "$1"]]
     ${PROJECT_SOURCE_DIR} ${version})
 endforeach()
+conclave_long_test(long_released_publisher env ${environment}
+  sh -ec [[old=$("$0/scripts/build-release" 0.2.0 conclave conclavectl) && python3 "$0/tests/ctl/released_publisher.py" "$old/bin"]]
+  ${PROJECT_SOURCE_DIR})

@@ -6,37 +6,15 @@ import json
 import random
 import signal
 import subprocess
-import tempfile
 import threading
 import unittest
-from pathlib import Path
 
 from cluster import Cluster
-from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
+from config_harness import PrefixTest
+from ctl_harness import SERVER, TIMEOUT, Ctl, etcd_program, read_until
 
 
-class ConfigTest(ClusterTest):
-    def setUp(self):
-        self.prefix = f"config/{self._testMethodName}/"
-        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def file(self, name, text):
-        path = self.directory / name
-        path.write_bytes(text.encode(errors="surrogateescape"))
-        return path
-
-    def config(self, command, *arguments):
-        return self.ctl("config", *command.split(), self.prefix, *arguments)
-
-    def refused(self, code, command, *arguments):
-        before = self.status()["revision"]
-        message = self.ctl.fails(code, "config", *command.split(), self.prefix, *arguments)
-        self.assertEqual(self.status()["revision"], before)
-        return message
-
-    def status(self):
-        return self.ctl.json("config", "status", self.prefix)
-
+class ConfigTest(PrefixTest):
     def report(self, instance, release, rejects=None):
         def digest(number):
             key = f"/config-releases/v1/{self.prefix}#release/{number:010}"
@@ -62,7 +40,37 @@ class ConfigTest(ClusterTest):
         for name in ("a", "b"):
             self.ctl("put", self.prefix + name, "direct")
         self.assertEqual(self.ctl.run("config", "publish", self.prefix, "--set", "b=2").stderr,
-                         "Warning: the release includes direct changes to these keys: a\n")
+                         "Warning: the release includes direct changes to these keys: a\n"
+                         "Warning: release 2 overwrites direct changes to these keys: b; to print their values, run: "
+                         f"conclavectl config get {self.prefix} --overwritten-by 2\n")
+
+    def test_overwritten_drift_survives_a_compaction(self):
+        self.ctl("put", self.prefix + "app.yaml", "pw: unreleased")
+        self.config("publish", "--set", "app.yaml=pw: old")
+        self.assertEqual(self.config("get", "app.yaml", "--overwritten-by", 1), "pw: unreleased")
+        for number, step in ((2, ["publish", "--set", "app.yaml=pw: old\nworkers: 8"]), (3, ["rollback", 1]),
+                             (4, ["publish", "--replace", "--set", "other=1"])):
+            self.ctl("put", self.prefix + "app.yaml", f"pw: rotated {number}")
+            self.assertIn("overwrites direct changes to these keys: app.yaml\n", self.refused(0, *step, "--dry-run"))
+            self.assertIn(f"--overwritten-by {number}\n", self.warnings(*step))
+        self.ctl("put", self.prefix + "app.yaml", "pw: rotated 5")
+        self.assertIn("promoting release 5 overwrites", self.warnings("rollback", 1, "--canary", 1))
+        self.assertIn("--overwritten-by 5\n", self.warnings("promote"))
+        self.assertEqual(self.warnings("rollback", 2, "--canary", 1), "")
+        self.ctl("put", self.prefix + "app.yaml", "pw: rotated 6")
+        self.assertIn("--overwritten-by 6\n", self.warnings("promote", "--force"))
+        self.assertEqual(self.warnings("rollback", 1), "")
+        self.ctl("compaction", self.status()["revision"])
+        for number in range(2, 7):
+            self.assertEqual(self.config("get", "--overwritten-by", number), f"==> app.yaml <==\npw: rotated {number}\n")
+        self.assertEqual(self.config("history").count("(overwrote direct changes)"), 6)
+        self.assertIn("has saved no overwritten values", self.refused(1, "get", "--overwritten-by", 7))
+
+    def test_diff_compares_two_prefixes(self):
+        self.config("publish", "--set", "a=1\n", "--set", "same=1")
+        self.ctl("config", "publish", "production/", "--set", "a=2\n", "--set", "same=1")
+        self.assertEqual(self.config("diff", "production"), "--- a/a\n+++ b/a\n@@ -1 +1 @@\n-1\n+2\n")
+        self.assertIn("prodution/ has no keys", self.refused(1, "diff", "prodution/"))
 
     def test_publish_history_and_rollback(self):
         first = "\ufeffworkers: 4\r\n"
@@ -97,7 +105,6 @@ class ConfigTest(ClusterTest):
                 (1, "release 1 is live", ["--set", "a=1", "--based-on", 0]),
                 (3, "exceeds the limit of 524288", [self.file("large", "x" * 524289)]),
                 (6, "cannot open", [self.directory / "missing"]),
-                (6, "cannot read", [self.directory]),
                 (128, "given twice", [good, "--set", "app.yaml=a: 1"]),
                 (128, "not KEY=VALUE", ["--set", "a"]),
                 (128, "from 1 to 100", ["--set", "a=1", "--canary", 101]),

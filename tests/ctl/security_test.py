@@ -46,6 +46,16 @@ class Security(unittest.TestCase):
         self.assertIn("begin with config/a/ and with /config-releases/v1/config/a/#",
                       self.ctl.fails(1, "--user", "unprivileged:secret", "config", "publish", "config/a", "--set", "k=v"))
 
+    def test_a_certificate_user_lists_their_config_prefixes(self):
+        for name in "mine/", "theirs/":
+            self.root("config", "publish", name, "--set", "k=v")
+        self.root("user", "add", "deployer", "--no-password")
+        self.root("role", "add", "deployer")
+        self.root("role", "grant-permission", "deployer", "read", "--prefix", "/config-releases/v1/mine/#")
+        self.root("user", "grant-role", "deployer", "deployer")
+        cert, key = self.authority.issue("deployer")
+        self.assertEqual(Ctl(self.members, *self.tls[:2], "--cert", cert, "--key", key)("config", "list"), "mine/, 1, none\n")
+
     def test_a_refused_registration_is_reported_and_fails(self):
         process = self.ctl.start(self, "service", "register", "web", "10.0.0.7:80")
         read_until(process.stderr.fileno(), b"user name is empty")

@@ -1,0 +1,85 @@
+"""Teams that share a cluster, each with the two permissions of a publisher."""
+import unittest
+
+from accounts import FAST_HASHES, add_user, call, enable_auth, password, prefix
+from config_harness import PrefixTest
+from ctl_harness import Ctl
+
+
+class TeamsTest(PrefixTest):
+    flags = FAST_HASHES
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        enable_auth(*cls.members)
+        cls.ctl = Ctl(cls.members, "--user", f"root:{password('root')}")
+
+    def setUp(self):
+        super().setUp()
+        self.outer, self.inner = self.publisher(self.prefix), self.publisher(self.prefix + "a/")
+
+    def publisher(self, keys):
+        user = f"user{len(call(self.members[0], 'auth/user/list')['users'])}"
+        add_user(self.members[0], user, readwrite=prefix(keys))
+        call(self.members[0], "auth/role/grant", name=user,
+             perm={"permType": "READWRITE", **prefix(f"/config-releases/v1/{keys}#")})
+        ctl = Ctl(self.members, "--user", f"{user}:{password(user)}")
+        return lambda command, *arguments, code=0: ctl.run("config", command, *[keys] * (command != "list"), *arguments, code=code)
+
+    def test_each_user_lists_their_own_prefixes(self):
+        self.outer("publish", "--set", "x=1")
+        self.assertEqual(self.inner("list").stdout, "")
+        self.inner("publish", "--set", "y=1")
+        self.assertEqual(self.outer("list").stdout, f"{self.prefix}, 1, none\n")
+        self.assertEqual(self.inner("list").stdout, f"{self.prefix}a/, 1, none\n")
+        self.assertIn("begin with other/ and with", self.inner("diff", "other", code=1).stderr)
+
+    def test_the_outer_team_leaves_the_inner_keys_alone(self):
+        self.outer("publish", "--set", "x=1")
+        self.inner("publish", "--set", "y=1", "--set", "removed=1")
+        self.assertRegex(self.outer("rollback", 1).stderr, "left alone.*: a/removed, a/y;")
+        self.outer("publish", "--set", "x=3")
+        self.outer("rollback", 1)
+        self.assertEqual(self.live(), {"x": "1", "a/y": "1", "a/removed": "1"})
+        self.inner("publish", "--set", "y=2", "--replace")
+        self.outer("rollback", 3)
+        self.assertEqual(self.live(), {"x": "3", "a/y": "2"})
+        self.outer("publish", "--replace", "--set", "x=4", "--canary", 1)
+        self.inner("publish", "--set", "y=3", "--set", "z=1")
+        self.outer("promote", "--force")
+        self.assertEqual(self.live(), {"x": "4", "a/y": "3", "a/z": "1"})
+
+        self.config("rollback", 3)
+        self.assertEqual(self.live(), {"x": "3", "a/y": "3", "a/z": "1"})
+        self.assertIn("which has its own releases", self.refused(1, "publish", "--remove", "a/y"))
+        self.outer("rollback", 1, "--force")
+        self.assertEqual(self.live(), {"x": "1"})
+
+    def test_the_inner_team_came_first(self):
+        self.inner("publish", "--set", "y=1")
+        self.outer("publish", "--replace", "--set", "x=1")
+        self.inner("publish", "--set", "y=2")
+        self.outer("rollback", 1)
+        self.assertEqual(self.live(), {"x": "1", "a/y": "2"})
+
+    def test_own_subdirectories_are_rolled_back(self):
+        self.outer("publish", "--set", "sites/a=1", "--set", "old/a=1")
+        self.outer("publish", "--set", "sites/b=1", "--remove", "old/a")
+        self.outer("publish", "--set", "promoted/c=1", "--canary", 1)
+        self.outer("promote")
+        for name in "sites/a", "promoted/c", "direct":
+            self.ctl("put", self.prefix + name, "hotfix")
+        self.ctl("compaction", self.status()["revision"])
+        self.outer("rollback", 1)
+        self.assertEqual(self.live(), {"sites/a": "1", "old/a": "1"})
+
+    def test_a_user_who_can_see_that_nothing_is_nested_undoes_all_drift(self):
+        self.config("publish", "--set", "x=1")
+        self.ctl("put", self.prefix + "a/y", "direct")
+        self.config("rollback", 1)
+        self.assertEqual(self.live(), {"x": "1"})
+
+
+if __name__ == "__main__":
+    unittest.main()
