@@ -11,8 +11,11 @@ namespace conclave::inline v1::internal::releases {
 namespace {
 
 bool is_jsonc_name(std::string_view name) {
-  constexpr const char* kPatterns[] = {"*/appsettings*", "*/launchsettings.json", "*/[jt]sconfig*",    "*/.vscode/*",
-                                       "*/launch.json",  "*/tasks.json",          "*devcontainer.json"};
+  constexpr const char* kPatterns[] = {"*/appsettings*",     "*/launchsettings.json",
+                                       "*/[jt]sconfig*",     "*/.vscode/*",
+                                       "*/launch.json",      "*/tasks.json",
+                                       "*devcontainer.json", "*-color-theme.json",
+                                       "*-icon-theme.json",  "*language-configuration.json"};
   const std::string path = "/" + std::string(name);
   return std::ranges::any_of(kPatterns,
                              [&](const char* pattern) { return fnmatch(pattern, path.c_str(), FNM_CASEFOLD) == 0; });
