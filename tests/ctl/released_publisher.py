@@ -31,7 +31,7 @@ class ReleasedPublisher(unittest.TestCase):
         old("config", "publish", PREFIX, "--set", "app.yaml=hosts: b", "--canary", 1)
         old("config", "sync", PREFIX, out, "--once")
 
-        members[0].stop()
+        members[0].kill()
         members[0].program = SERVER
         members[0].start()
         self.assertEqual(new("config", "list"), f"{PREFIX}, 2, 3\n")
