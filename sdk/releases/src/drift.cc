@@ -28,7 +28,7 @@ Status save_overwritten(const Store& store, const Snapshot& snapshot, const std:
   for (const auto& [name, value] : values) {
     Step step{.witness = store.keys().state(), .judge = [](const auto&, const auto&) { return Verdict::kNotWritten; }};
     require_settings(step.txn, store, snapshot);
-    step.txn.when(compare::mod_revision(store.prefix() + name) == snapshot.revisions.at(name).modified);
+    require_live_keys(step.txn, store, snapshot);
     step.txn.then(op::put(store.keys().overwritten(record.number, record.overwritten) + name, value));
     auto saved = store.commit(std::move(step));
     if (saved) continue;

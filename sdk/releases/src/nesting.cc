@@ -102,12 +102,14 @@ Status check_overlap(const Store& store) {
 Result<std::vector<std::string>> leave_nested_keys(const Store& store, const Snapshot& snapshot,
                                                    const std::set<std::string>& named, Values& values) {
   std::vector<ConfigChange> changes = diff_config(snapshot.values, values);
-  std::erase_if(changes, [&](const ConfigChange& change) { return directory_of(store, change.name).empty(); });
+  const auto is_named = [&](const ConfigChange& change) { return named.contains(change.name); };
+  std::erase_if(changes, [&](const ConfigChange& change) {
+    return is_named(change) && directory_of(store, change.name).empty();
+  });
   std::vector<std::string> left;
   if (changes.empty()) return left;
   const auto nested = other_prefixes(store, {});
   if (!nested) return fail(nested.error());
-  const auto is_named = [&](const ConfigChange& change) { return named.contains(change.name); };
   Result<std::set<std::string>> doubtful;
   if (!nested->complete && !std::ranges::all_of(changes, is_named))
     doubtful = doubtful_changes(store, snapshot, changes);

@@ -45,6 +45,7 @@ Result<std::vector<AuthRange>> readable_ranges(const Store& store) {
   if (!roles) return fail(roles.error());
   std::vector<AuthRange> ranges;
   for (const std::string& role : *roles) {
+    if (role == "root") return std::vector{AuthRange::prefix("")};
     const auto permissions = admin.permissions_of(role, store.call());
     if (!permissions) return fail(permissions.error());
     for (const AuthPermission& permission : *permissions) {
@@ -76,19 +77,24 @@ Status scan_prefixes(const Store& store, const std::string& from, const std::str
 Result<Prefixes> find_prefixes(const Store& store) {
   const std::string root = std::string(kRoot) + store.prefix();
   Prefixes prefixes;
-  const Status all = scan_prefixes(store, root, prefix_end(root), prefixes);
-  if (all) return prefixes;
-  if (all.error().code != Code::kPermissionDenied) return fail(all.error());
+  Core& core = Access::core(store.client());
+  if (!core.denials().contains(root)) {
+    const Status all = scan_prefixes(store, root, prefix_end(root), prefixes);
+    if (all) return prefixes;
+    if (all.error().code != Code::kPermissionDenied) return fail(all.error());
+    core.denials().add(root);
+  }
 
   prefixes.complete = false;
   const auto ranges = readable_ranges(store);
   if (!ranges) return fail(ranges.error());
-  const KeySpace& space = Access::core(store.client()).keys();  // permissions include the client's key prefix
+  const KeySpace& space = core.keys();  // permissions include the client's key prefix
   for (const AuthRange& range : *ranges) {
     const std::string from = std::max(range.key, space.key(root));
     std::string to = space.key(prefix_end(root));
     if (range != AuthRange::from(range.key)) to = std::min(to, range.range_end);
     if (from >= to) continue;
+    if (from == space.key(root) && to == space.key(prefix_end(root))) prefixes.complete = true;
     if (auto part = scan_prefixes(store, space.strip(from), space.strip(to), prefixes); !part)
       return fail(part.error());
   }
