@@ -49,6 +49,7 @@ conclave::ConfigOptions<Bound> options_from(const conclave_config_options& given
   options.prefix = text(given.prefix);
   options.cache_file = text(given.cache_file);
   options.call = call_of(given.timeout_ms, given.stop);
+  options.allow_empty = given.allow_empty != 0;
   options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<Bound> {
     return std::make_shared<const Values>(set);
   };

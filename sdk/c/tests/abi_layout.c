@@ -19,7 +19,7 @@ SIZE_IS(conclave_session_options, 56);
 SIZE_IS(conclave_service_options, 176);
 SIZE_IS(conclave_discovery_options, 112);
 SIZE_IS(conclave_pick_options, 72);
-SIZE_IS(conclave_config_options, 136);
+SIZE_IS(conclave_config_options, 144);
 SIZE_IS(conclave_leader_view_options, 40);
 
 LIES_AT(conclave_error, message, 8);
@@ -46,6 +46,7 @@ LIES_AT(conclave_pick_options, filter_version, 40);
 LIES_AT(conclave_session_options, reopen, 48);
 // The same for release 0.3.
 LIES_AT(conclave_client_options, on_state, 192);
+LIES_AT(conclave_config_options, allow_empty, 136);
 #endif
 
 // Nothing to do at run time: that this file compiles is the check.

@@ -50,10 +50,11 @@ INSTANTIATE_TEST_SUITE_P(, C,
                                            "errors_are_filled", "null_is_fine", "struct_sizes", "environment",
                                            "lock_excludes", "lock_is_lost", "shared_lock_and_semaphore", "barriers",
                                            "queues_and_counter", "register_and_discover", "health_and_refusals",
-                                           "configuration", "election_changes_leader", "leadership_is_lost",
-                                           "filter_update_and_list", "follows_members", "environment_with_callbacks",
-                                           "default_options", "plain_leases", "session_reopens",
-                                           "async_mutex_and_contenders", "async_shared_mutex_and_semaphore"),
+                                           "configuration", "config_emptied", "election_changes_leader",
+                                           "leadership_is_lost", "filter_update_and_list", "follows_members",
+                                           "environment_with_callbacks", "default_options", "plain_leases",
+                                           "session_reopens", "async_mutex_and_contenders",
+                                           "async_shared_mutex_and_semaphore"),
                          [](const auto& info) { return std::string(info.param); });
 
 TEST(CScenarios, ConfigurationTakesACanaryAndReports) {

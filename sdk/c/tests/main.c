@@ -86,6 +86,7 @@ int main(int argc, char** argv) {
       {"register_and_discover", register_and_discover},
       {"health_and_refusals", health_and_refusals},
       {"configuration", configuration},
+      {"config_emptied", config_emptied},
       {"config_adoption", config_adoption},
       {"election_changes_leader", election_changes_leader},
       {"leadership_is_lost", leadership_is_lost},

@@ -57,6 +57,7 @@ void queues_and_counter(const char* endpoint);
 void register_and_discover(const char* endpoint);
 void health_and_refusals(const char* endpoint);
 void configuration(const char* endpoint);
+void config_emptied(const char* endpoint);
 void config_adoption(const char* endpoint);
 void election_changes_leader(const char* endpoint);
 void leadership_is_lost(const char* endpoint);

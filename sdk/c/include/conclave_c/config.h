@@ -44,12 +44,17 @@ typedef struct conclave_config_options {
   const conclave_pair* labels;  // `labels_count` of them, copied
   size_t labels_count;
   int64_t adoption_ttl_s;  // how long the report outlives a crash; 1 s to 1 day
+  // Not 0: a prefix without keys may replace values that are in use or in `cache_file`. By default it is rejected.
+  int64_t allow_empty;
 } conclave_config_options;
-#define CONCLAVE_CONFIG_OPTIONS_INIT \
-  { sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL, 0, {NULL, 0}, NULL, 0, 10 }
+#define CONCLAVE_CONFIG_OPTIONS_INIT                                                                                \
+  {                                                                                                                 \
+    sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL, 0, {NULL, 0}, NULL, 0, \
+        10, 0                                                                                                       \
+  }
 
 // Waits for a valid set, from the server or from disk; without one there is no object. No keys are a set too, of size
-// 0.
+// 0; but see `allow_empty`.
 CONCLAVE_API conclave_code conclave_config_open(conclave_client* client, const conclave_config_options* options,
                                                 conclave_config** config, conclave_error* error);
 // The set of this moment, to be freed; NULL only for NULL. Never older than the one before.

@@ -61,6 +61,8 @@ struct ReloaderHooks {
   CallOptions call;
   std::chrono::milliseconds settle{0};
   std::optional<AdoptionOptions> adoption = std::nullopt;
+  bool allow_empty = false;
+  std::function<bool()> recheck = nullptr;
 };
 
 class [[nodiscard]] Reloader {
@@ -99,6 +101,12 @@ struct ConfigOptions {
   CallOptions call = {};                                                  // of open
   std::chrono::milliseconds settle{100};  // changes are taken over together after so much quiet, at most ten times that
   std::optional<AdoptionOptions> adoption = std::nullopt;  // unset: follows the live keys only, and writes nothing
+  // Whether a prefix without keys may replace values that are in use or in `cache_file`. By default it is rejected.
+  bool allow_empty = false;
+  // For a `bind` that depends on local state. Called about once a second from the first set on, also during open(), and
+  // never concurrently with `bind`. If it returns true, the newest set is bound and validated again, unless it was
+  // rejected with a code other than kUnavailable. Binding the active set again does not call on_change.
+  std::function<bool()> recheck = nullptr;
 };
 
 template <class T>
@@ -115,7 +123,9 @@ class [[nodiscard]] ConfigReloader {
                                   .on_rejected = std::move(options.on_rejected),
                                   .call = std::move(options.call),
                                   .settle = options.settle,
-                                  .adoption = std::move(options.adoption)};
+                                  .adoption = std::move(options.adoption),
+                                  .allow_empty = options.allow_empty,
+                                  .recheck = std::move(options.recheck)};
     if (!options.bind) return fail(Code::kInvalidArgument, "ConfigReloader: bind is not set");
     hooks.build = [bind = std::move(options.bind), validate = std::move(options.validate)](
                       const ConfigSet& set, ViewSource source,

@@ -19,6 +19,22 @@
 namespace conclave {
 inline namespace v1 {
 namespace internal {
+namespace {
+
+constexpr std::chrono::seconds kRecheckInterval{1};
+
+// Errors show a text value in double quotes. It may contain further quotes, or be cut with "..." before the closing
+// one.
+std::string without_quoted_values(std::string message) {
+  const std::size_t begin = message.find('"');
+  if (begin == std::string::npos) return message;
+  std::size_t end = message.rfind('"') + 1;
+  if (const std::size_t cut = message.rfind("..."); cut != std::string::npos && cut >= end) end = cut + 3;
+  return message.replace(begin, end - begin, "<value>");
+}
+
+}  // namespace
+
 class Reloader::Impl : public std::enable_shared_from_this<Impl> {
  public:
   Impl(std::shared_ptr<Handle> handle, ReloaderHooks hooks)
@@ -42,7 +58,11 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   void on_view();
   void on_trouble(const Error& error);
   void refresh();
+  void schedule_recheck();
+  void on_recheck_timer();
+  std::optional<Status> recheck();
   std::optional<Status> apply();
+  std::optional<Status> apply_view(const ConfigView& view, bool again);
   bool is_open() const;
   void rejected(Revision revision, const Error& why);
 
@@ -54,10 +74,12 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   std::shared_ptr<ConfigSource> source_;
   std::unique_ptr<ConfigApplier> applier_;
   std::uint64_t closer_ = 0;
+  std::optional<ConfigView> applied_view_;  // for recheck(); the source's view may not have settled
 
   mutable std::mutex mutex_;
   std::condition_variable_any news_came_;
-  bool news_ = false;  // a view that open() has not applied
+  bool news_ = false;         // a view that open() has not applied
+  bool recheck_due_ = false;  // for open()
   bool open_ = false;
   std::optional<Error> trouble_;  // why there is nothing newer
   Settle settle_;
@@ -84,6 +106,7 @@ void Reloader::Impl::start() {
   }
   applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporter_.get());
   source_->start();
+  schedule_recheck();
 }
 
 // Builds in the caller's thread until there is a valid set.
@@ -97,12 +120,18 @@ Status Reloader::Impl::open() {
   std::optional<Error> why;
   while (true) {
     bool has_news = false;
+    bool recheck_due = false;
     {
       std::unique_lock lock(mutex_);
-      wait_until(news_came_, lock, until, hooks_.call.stop, [this] { return news_; });
+      wait_until(news_came_, lock, until, hooks_.call.stop, [this] { return news_ || recheck_due_; });
       has_news = std::exchange(news_, false);
+      recheck_due = !has_news && std::exchange(recheck_due_, false);
     }
     if (hooks_.call.stop.stop_requested()) return fail(Code::kCancelled, hooks_.prefix + ": cancelled");
+    if (recheck_due) {
+      if (const std::optional<Status> built = recheck(); built && *built) break;
+      if (BootClock::now() < until) continue;
+    }
     if (has_news) {
       const std::optional<Status> built = apply();
       if (!built) continue;
@@ -126,6 +155,7 @@ Status Reloader::Impl::open() {
   {
     const std::lock_guard lock(mutex_);
     open_ = true;
+    if (recheck_due_) schedule_recheck();
     if (!news_) return {};
   }
   hooks_.adoption ? on_view() : on_change();  // see on_change()
@@ -182,13 +212,42 @@ bool Reloader::Impl::is_open() const {
   return open_;
 }
 
+void Reloader::Impl::schedule_recheck() {
+  if (hooks_.recheck) core().loop().at(after(kRecheckInterval), weak_call(this, &Impl::on_recheck_timer));
+}
+
+void Reloader::Impl::on_recheck_timer() {
+  const std::lock_guard lock(mutex_);
+  if (open_) queue_->post(weak_call(this, &Impl::recheck));
+  recheck_due_ = true;
+  news_came_.notify_all();
+}
+
+// Needs no response from the cluster, so local failures are also retried during an outage.
+std::optional<Status> Reloader::Impl::recheck() {
+  schedule_recheck();
+  if (!applied_view_) return std::nullopt;
+  try {
+    if (!hooks_.recheck()) return std::nullopt;
+  } catch (...) {
+    core().log(LogLevel::kWarning, hooks_.prefix + ": recheck threw an exception");
+    return std::nullopt;
+  }
+  return apply_view(*applied_view_, true);
+}
+
+std::optional<Status> Reloader::Impl::apply() {
+  const ConfigView view = source_->view();
+  if (hooks_.recheck) applied_view_ = view;
+  return apply_view(view, false);
+}
+
 // Runs in open(), and later on the callback thread. Returns nothing if the applier cannot decide yet. Reports last, so
 // that a program that crashes in on_change never counts as having applied the release.
-std::optional<Status> Reloader::Impl::apply() {
+std::optional<Status> Reloader::Impl::apply_view(const ConfigView& view, bool again) {
   const auto before = applier_->snapshot();  // null during open()
   const auto content_before = applier_->content();
-  const ConfigView view = source_->view();
-  const auto choice = applier_->apply(view);
+  const auto choice = applier_->apply(view, again);
   if (!choice) return std::nullopt;
   std::exception_ptr thrown;
   const auto notify = [&](const auto& callback) {
@@ -207,8 +266,8 @@ std::optional<Status> Reloader::Impl::apply() {
 }
 
 void Reloader::Impl::rejected(Revision revision, const Error& why) {
-  core().log(LogLevel::kWarning,
-             "configuration of revision " + std::to_string(number(revision)) + " is not usable: " + why.message);
+  core().log(LogLevel::kWarning, "configuration of revision " + std::to_string(number(revision)) +
+                                     " is not usable: " + without_quoted_values(why.message));
   if (!hooks_.on_rejected) return;
   if (is_open()) {
     hooks_.on_rejected(revision, why);  // apply() runs on the callback thread

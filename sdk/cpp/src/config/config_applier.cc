@@ -24,7 +24,7 @@ bool ConfigApplier::may_run_canary(const releases::CanaryRecord& canary) const {
          (runs_it && standing != AdoptionReporter::Standing::kRefused);
 }
 
-std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view) {
+std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view, bool again) {
   reports_ = view.state.has_value();
   const releases::StateRecord state = view.state.value_or(releases::StateRecord{});
   Choice choice;
@@ -38,7 +38,7 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
     const Offer canary{.values = {content.value_or(releases::Values{}), view.live.revision, view.live.resets},
                        .digest = state.canary->digest,
                        .release = {.number = state.canary->number, .canary = true}};
-    refused_canary_ = attempt(canary, content ? Status{} : fail(content.error()), choice);
+    refused_canary_ = attempt(canary, content ? Status{} : fail(content.error()), again, choice);
     if (!refused_canary_) {
       refused_live_.reset();
       return choice;
@@ -49,12 +49,13 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
   const Offer live{.values = view.live,
                    .digest = digest,
                    .release = {.number = state.live, .drift = state.live != 0 && digest != state.digest}};
-  refused_live_ = attempt(live, {}, choice);
+  refused_live_ = attempt(live, check_not_emptied(view), again, choice);
   if (!view.canary || !state.canary || (refused_canary_ && refused_canary_->release != state.canary->number))
     refused_canary_.reset();
   if (refused_live_) {
     choice.accepted = fail(refused_live_->why);
-    if (running_ && running_->release.canary) leave_canary(view);
+    const bool wiped = view.live.values.empty() && state.last == 0;  // the canary was lost, not aborted
+    if (running_ && running_->release.canary && !wiped) leave_canary(view);
     return choice;
   }
   if (!last_live_ || !last_live_->same_as(live)) save(live.values);
@@ -62,18 +63,35 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
   return choice;
 }
 
-std::optional<ConfigApplier::Refusal> ConfigApplier::attempt(const Offer& offer, const Status& usable, Choice& choice) {
+// A prefix that loses all its keys is more often an accident than a request for the defaults.
+Status ConfigApplier::check_not_emptied(const ConfigView& view) const {
+  if (hooks_.allow_empty || !view.live.values.empty()) return {};
+  const bool only_canaries = view.state && view.state->live == 0 && view.state->last != 0;
+  const bool loses_canary = running_ && running_->release.canary && !only_canaries;
+  const Result<Offer> former = last_live_ ? *last_live_ : load();
+  if (!loses_canary && (!former || former->values.values.empty())) return {};
+  return fail(
+      Code::kFailedPrecondition,
+      hooks_.prefix +
+          ": the prefix no longer has any keys; restore them, or set allow_empty to give up the previous values");
+}
+
+std::optional<ConfigApplier::Refusal> ConfigApplier::attempt(const Offer& offer, const Status& usable, bool again,
+                                                             Choice& choice) {
   // The same content in a later release is validated again: the cause may have been temporary.
+  bool retry = false;
   for (const std::optional<Refusal>& known : {refused_canary_, refused_live_}) {
-    if (known && known->release == offer.reported_number() && known->digest == offer.digest) return known;
+    if (!known || known->release != offer.reported_number() || known->digest != offer.digest) continue;
+    retry = again && known->why.code == Code::kUnavailable;
+    if (!retry) return known;
   }
-  const bool same = running_ && running_->same_as(offer);
+  const bool same = !again && running_ && running_->same_as(offer);
   const Status installed = !usable || same ? usable : install(offer.values, offer.source);
   if (installed) {
     run(offer);
     return std::nullopt;
   }
-  choice.rejections.push_back(installed.error());
+  if (!retry || installed.error().code != Code::kUnavailable) choice.rejections.push_back(installed.error());
   return Refusal{.release = offer.reported_number(), .digest = offer.digest, .why = installed.error()};
 }
 
@@ -192,6 +210,11 @@ Status ConfigApplier::install(const ConfigValues& state, ViewSource source) {
 
 void ConfigApplier::save(const ConfigValues& state) {
   if (hooks_.cache_file.empty()) return;
+  if (state.values.empty() && !hooks_.allow_empty) {
+    // After a start with a mistyped prefix, the file still holds the values of the right one.
+    if (const auto cached = load(); !cached && cached.error().code == Code::kInvalidArgument)
+      return core_.log(LogLevel::kWarning, "cannot write the configuration cache file: " + cached.error().message);
+  }
   if (auto written = write_config(hooks_.cache_file, hooks_.prefix, state); !written) {
     core_.log(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
   }

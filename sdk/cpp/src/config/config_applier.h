@@ -28,8 +28,9 @@ class ConfigApplier {
   ConfigApplier(Core& core, const ReloaderHooks& hooks, AdoptionReporter* reporter)
       : core_(core), hooks_(hooks), reporter_(reporter) {}
 
-  // These are called by one thread at a time. apply() returns nothing while it cannot decide yet.
-  std::optional<Choice> apply(const ConfigView& view);
+  // These are called by one thread at a time. apply() returns nothing while it cannot decide yet. For `again`, see
+  // ConfigOptions::recheck.
+  std::optional<Choice> apply(const ConfigView& view, bool again);
   bool apply_cache_file();
   void report();
   std::pair<std::string, std::uint64_t> content() const;  // the digest and reset count of the current snapshot
@@ -56,7 +57,8 @@ class ConfigApplier {
 
   bool may_run_canary(const releases::CanaryRecord& canary) const;
   // Runs the offer, unless it is not `usable`, was refused before, or fails validation.
-  std::optional<Refusal> attempt(const Offer& offer, const Status& usable, Choice& choice);
+  std::optional<Refusal> attempt(const Offer& offer, const Status& usable, bool again, Choice& choice);
+  Status check_not_emptied(const ConfigView& view) const;
   void leave_canary(const ConfigView& view);
   void run(Offer offer);
   Status install(const ConfigValues& state, ViewSource source);  // validates a set and makes it current

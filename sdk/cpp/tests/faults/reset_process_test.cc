@@ -107,7 +107,8 @@ TEST_F(Reset, AnotherClusterBehindTheSameAddressIsToldToo) {
                                                              return workers != nullptr ? *workers : "none";
                                                            },
                                                            .on_change = [&](const auto&, const auto&) { ++changes; },
-                                                           .call = {.timeout = 20s}})
+                                                           .call = {.timeout = 20s},
+                                                           .allow_empty = true})
                     .or_throw();
   auto session = Session::open(client, {.ttl = 60s, .call = {.timeout = 20s}}).or_throw();
   write(5);
