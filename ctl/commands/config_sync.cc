@@ -6,15 +6,14 @@
 #include <cctype>
 #include <charconv>
 #include <filesystem>
-#include <memory>
+#include <optional>
 
 #include "conclave/config.h"
 #include "ctl/cli/context.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/process/waiting.h"
-#include "ctl/sync/reload_command.h"
-#include "ctl/sync/synced_directory.h"
+#include "ctl/sync/file_sync.h"
 
 namespace ctl {
 namespace {
@@ -49,74 +48,32 @@ std::optional<conclave::AdoptionOptions> read_sync_adoption(const Arguments& arg
   return adoption;
 }
 
-std::unique_ptr<ReloadCommand> read_reload_command(const Arguments& arguments) {
+std::optional<ReloadCommand> read_reload_command(const Arguments& arguments, const std::string& prefix) {
   const auto timeout = arguments.duration("exec-timeout");
   if (timeout.count() == 0) throw Failure(Exit::kBadArguments, "--exec-timeout must be greater than zero");
-  if (!arguments.given("exec")) return nullptr;
+  if (!arguments.given("exec")) return std::nullopt;
   if (trim(arguments.text("exec")).empty()) throw Failure(Exit::kBadArguments, "--exec must not be empty");
-  return std::make_unique<ReloadCommand>(arguments.text("exec"), timeout);
+  const std::string directory = std::filesystem::absolute(arguments.positional[1]);
+  return ReloadCommand(arguments.text("exec"), timeout,
+                       {{"CONCLAVE_SYNC_DIR", directory}, {"CONCLAVE_SYNC_PREFIX", prefix}});
 }
 
-// Applies sets of keys to the directory, as the reloader's `bind` function: an error rejects the set.
-class FileSync {
- public:
-  FileSync(std::string prefix, const Arguments& arguments)
-      : prefix_(std::move(prefix)),
-        path_(arguments.positional[1]),
-        command_(read_reload_command(arguments)),
-        directory_(path_, prefix_, read_sync_mode(arguments)) {}
+void log_sync_rejection(conclave::Revision revision, const conclave::Error& why) {
+  print_diagnostic("conclavectl: configuration of revision " + std::to_string(number(revision)) + " is not usable: " +
+                   why.message + (why.code == conclave::Code::kUnavailable ? "; retrying" : "; waiting for a change"));
+}
 
-  conclave::Result<bool> apply(const conclave::ConfigSet& set) {
-    try {
-      update(files_of_keys(set), set.revision());
-      return true;
-    } catch (const Failure& failure) {
-      exit_code_ = failure.code();
-      return conclave::fail(conclave::Code::kInvalidArgument, failure.what());
-    }
-  }
-  Exit rejection_code() const { return exit_code_; }
-
- private:
-  void update(const SyncFiles& files, conclave::Revision revision) {
-    const std::string what = std::to_string(files.size()) + (files.size() == 1 ? " file" : " files") + " in " + path_ +
-                             " at revision " + std::to_string(number(revision));
-    if (directory_.is_up_to_date(files)) return print_diagnostic("conclavectl: up to date: " + what);
-    try {
-      directory_.show(files);
-      run_command();
-      directory_.commit();
-    } catch (const Failure&) {
-      restore();
-      throw;
-    }
-    print_diagnostic("conclavectl: synced " + what);
-  }
-
-  // The command runs again, because its failed run may have stopped the program or loaded part of the files.
-  void restore() {
-    try {
-      if (!directory_.roll_back()) return;
-      run_command();
-      directory_.commit();
-    } catch (const Failure& failure) {
-      warn(std::string("while restoring the previous files: ") + failure.what());
-    }
-  }
-
-  void run_command() {
-    if (!command_) return;
-    const auto ran = command_->run(
-        {{"CONCLAVE_SYNC_DIR", std::filesystem::absolute(path_).string()}, {"CONCLAVE_SYNC_PREFIX", prefix_}});
-    if (!ran) throw Failure(Exit::kError, ran.error().message);
-  }
-
-  const std::string prefix_;
-  const std::string path_;
-  const std::unique_ptr<ReloadCommand> command_;
-  SyncedDirectory directory_;
-  Exit exit_code_ = Exit::kError;
-};
+// Logs the SDK's warnings, except those that log_sync_rejection() replaces.
+conclave::Client open_sync_client(Context& context) {
+  context.report_warnings();
+  conclave::ClientOptions options = context.options();
+  options.log = [log = options.log](const conclave::LogLine& line) {
+    if (!line.text.starts_with("configuration of revision ") &&
+        !line.text.starts_with("configuration: there are no keys"))
+      log(line);
+  };
+  return conclave::Client::open(std::move(options)).or_throw();
+}
 
 // The reloader would wait for an acceptable set, so a rejection cancels it.
 void sync_files_once(Context& context, FileSync& files, const std::string& prefix) {
@@ -146,11 +103,15 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   if (last >= 0x80 || std::isalnum(last) != 0) prefix += '/';
   auto adoption = read_sync_adoption(arguments);
   const std::stop_token stop = context.stop();
-  FileSync files(prefix, arguments);
+  FileSync files({.prefix = prefix,
+                  .path = arguments.positional[1],
+                  .command = read_reload_command(arguments, prefix),
+                  .mode = read_sync_mode(arguments),
+                  .allow_empty = arguments.flag("allow-empty"),
+                  .once = arguments.flag("once")});
   if (arguments.flag("once")) return sync_files_once(context, files, prefix);
 
-  context.report_warnings();
-  conclave::Client client = conclave::Client::open(context.options()).or_throw();
+  conclave::Client client = open_sync_client(context);
   {
     const auto bind = [&files](const conclave::ConfigSet& set) {
       auto applied = files.apply(set);
@@ -161,8 +122,11 @@ void run_config_sync(Context& context, const Arguments& arguments) {
     const auto reloader = conclave::ConfigReloader<bool>::open(
         client, {.prefix = prefix,
                  .bind = bind,
+                 .on_rejected = log_sync_rejection,
                  .call = {.timeout = std::chrono::milliseconds::max(), .stop = stop},
-                 .adoption = std::move(adoption)});
+                 .adoption = std::move(adoption),
+                 .allow_empty = true,  // FileSync decides
+                 .recheck = [&files] { return files.recheck(); }});
     if (!reloader && !stop.stop_requested()) throw Failure(Exit::kBadArguments, reloader.error().message);
     wait_for_any({stop});
   }
@@ -181,11 +145,14 @@ Command config_sync_command() {
           .details =
               "Each key below PREFIX becomes a file in DIR, and all files change at once. Other files in DIR are "
               "never replaced or removed. If the command of --exec fails, the change is rejected: the previous "
-              "files are restored and the command runs again. With --id or --label, the instance reports which "
+              "files are restored and the command runs again. Local failures are retried. A prefix without keys is "
+              "rejected. With --id or --label, the instance reports which "
               "release it runs and takes part in canaries.",
-          .example = "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec 'nginx -t && nginx -s reload'",
+          .example =
+              "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec 'nginx -t && (nginx -s reload || nginx)'",
           .options =
-              {{.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},
+              {{.name = "allow-empty", .help = "Accept a prefix without keys, and remove the synced files"},
+               {.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},
                {.name = "exec-timeout", .value = "DURATION", .help = "Time limit of the command", .fallback = "30s"},
                {.name = "id", .value = "ID", .help = "Report adoption under this instance ID"},
                {.name = "label", .value = "KEY=VALUE", .help = "Report adoption with this label; may be repeated"},

@@ -46,6 +46,18 @@ Directory::~Directory() {
   if (descriptor_ >= 0) ::close(descriptor_);
 }
 
+bool Directory::is_at(const std::string& path) const {
+  struct stat own {};
+  struct stat found {};
+  return ::fstat(descriptor_, &own) == 0 && ::stat(path.c_str(), &found) == 0 && own.st_dev == found.st_dev &&
+         own.st_ino == found.st_ino;
+}
+
+bool Directory::is_owned() const {
+  struct stat status {};
+  return ::fstat(descriptor_, &status) == 0 && status.st_uid == ::geteuid();
+}
+
 Directory::Entry Directory::entry(const std::string& name) const {
   struct stat status {};
   if (::fstatat(descriptor_, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0) {

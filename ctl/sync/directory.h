@@ -22,6 +22,9 @@ class Directory {
   int descriptor() const { return descriptor_; }
   std::string path(const std::string& name) const { return path_ + "/" + name; }  // for messages
 
+  bool is_at(const std::string& path) const;  // whether the path leads to this directory now
+  bool is_owned() const;                      // by this process's user
+
   Entry entry(const std::string& name) const;
   mode_t mode(const std::string& name) const;
   std::vector<std::string> names() const;

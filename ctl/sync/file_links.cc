@@ -1,5 +1,7 @@
 #include "ctl/sync/file_links.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -26,6 +28,19 @@ void require_own_entry(const Directory& parent, const std::string& component, co
     throw Failure(Exit::kIo,
                   parent.path(component) + " is in the way and was not created by config sync; move it away");
   }
+}
+
+// `below` is the directory's name with a final slash, or empty for the root.
+bool holds_only_links(const Directory& directory, const std::string& below, bool or_nothing) {
+  const std::vector<std::string> children = directory.names();
+  if (!directory.is_owned() || (children.empty() && !or_nothing)) return false;
+  return std::ranges::all_of(children, [&](const std::string& child) {
+    const std::string name = below + child;
+    if (name == kSyncStateDirectory) return true;
+    if (directory.entry(child) != Directory::Entry::kDirectory)
+      return directory.link_target(child) == link_target_for(name);
+    return holds_only_links(directory.open(child), name + "/", or_nothing);
+  });
 }
 
 }  // namespace
@@ -67,6 +82,21 @@ void FileLinks::unlink(const std::string& name) const {
   if (step.name != name || step.parent.link_target(step.component) != link_target_for(name)) return;
   step.parent.remove(step.component);
   step.parent.sync();
+}
+
+void FileLinks::update_mode(const std::string& name) const {
+  try {
+    const Step step = walk(name.empty() ? "." : name, false);
+    if (step.parent.entry(step.component) != Directory::Entry::kDirectory) return;
+    const mode_t mode = step.parent.mode(step.component);
+    if (mode == directory_mode_ || (mode & (S_IWGRP | S_IWOTH)) != 0) return;  // sync never grants the latter
+    // An empty directory has nothing to expose, but another program may need to reach it.
+    const bool opens = (mode & ~directory_mode_) == 0;
+    const Directory directory = step.parent.open(step.component);
+    if (holds_only_links(directory, name.empty() ? "" : name + "/", opens)) directory.set_mode(directory_mode_);
+  } catch (const Failure& failure) {
+    warn(std::string("cannot apply --mode to a directory: ") + failure.what());
+  }
 }
 
 }  // namespace ctl

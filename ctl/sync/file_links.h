@@ -31,6 +31,9 @@ class FileLinks {
   // Creates the link, or replaces it so that file watchers notice a change. Clears a blocked place first.
   void link(const std::string& name) const;
   void unlink(const std::string& name) const;  // only if it is a link of sync
+  // Applies the directory mode to a subdirectory, or to the root if `name` is empty, unless that would change who can
+  // reach something that sync did not create.
+  void update_mode(const std::string& name) const;
 
  private:
   // The deepest existing directory on the way to a file, and the next path component.

@@ -4,10 +4,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
-#include <sys/eventfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
+#include <cerrno>
 #include <cstdio>
 #include <system_error>
 #include <utility>
@@ -24,13 +25,18 @@ constexpr std::size_t kErrorTailMax = 300;
 constexpr std::size_t kErrorPipeBytes = 65536;
 constexpr int kRunningPollMillis = 5;
 
-conclave::Result<pid_t> spawn_shell(const std::string& command, const std::map<std::string, std::string>& variables,
-                                    int errors) {
+// Copies descriptor 3 to stderr in the background, and discards the rest once stderr is closed.
+constexpr int kRelayInput = 3;
+constexpr const char* kRelayScript = "cd /; exec >&2; (command -p cat || command -p cat >/dev/null) <&3 &";
+
+// The shell gets `descriptor` under the number `target`.
+pid_t spawn_shell(const std::string& command, const std::map<std::string, std::string>& variables, int descriptor,
+                  int target) {
   std::vector<std::string> arguments = {"sh", "-c", command};
   std::vector<std::string> environment = environment_with(variables);
   posix_spawn_file_actions_t files;
   ::posix_spawn_file_actions_init(&files);
-  ::posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
+  ::posix_spawn_file_actions_adddup2(&files, descriptor, target);
   ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   // The SDK's threads block all signals, and this program ignores SIGPIPE.
   sigset_t signals;
@@ -47,68 +53,78 @@ conclave::Result<pid_t> spawn_shell(const std::string& command, const std::map<s
   ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&files);
   if (error == 0) return pid;
-  return conclave::fail(conclave::Code::kResourceExhausted,
-                        "cannot start the command: " + std::generic_category().message(error));
+  throw Failure(Exit::kError, "cannot start /bin/sh: " + std::generic_category().message(error));
 }
+
+// The stderr of one run.
+class ErrorPipe {
+ public:
+  ErrorPipe() {
+    if (::pipe2(ends_.data(), O_CLOEXEC) != 0) throw io_failure("cannot create a pipe");
+  }
+  // A program that the command left running would get SIGPIPE without a reader, so a relay process takes over.
+  ~ErrorPipe() {
+    ::close(ends_[1]);
+    try {
+      if (events(0) != POLLHUP) {
+        const pid_t shell = spawn_shell(kRelayScript, {}, ends_[0], kRelayInput);
+        while (::waitpid(shell, nullptr, 0) < 0 && errno == EINTR) continue;
+      }
+    } catch (const Failure& failure) {
+      warn(std::string("cannot forward the output of a background program: ") + failure.what());
+    }
+    ::close(ends_[0]);
+  }
+  ErrorPipe(const ErrorPipe&) = delete;
+  ErrorPipe& operator=(const ErrorPipe&) = delete;
+
+  int write_end() const { return ends_[1]; }
+
+  std::string read(int timeout_millis) const {
+    if ((events(timeout_millis) & POLLIN) == 0) return {};
+    std::string text(kErrorPipeBytes, '\0');
+    const ssize_t size = ::read(ends_[0], text.data(), text.size());
+    text.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
+    return text;
+  }
+
+ private:
+  int events(int timeout_millis) const {
+    pollfd readable = {ends_[0], POLLIN, 0};
+    ::poll(&readable, 1, timeout_millis);
+    return readable.revents;
+  }
+
+  std::array<int, 2> ends_ = {-1, -1};
+};
 
 }  // namespace
 
-ReloadCommand::ReloadCommand(std::string command, std::chrono::milliseconds timeout)
-    : command_(std::move(command)), timeout_(timeout), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  if (wake_ < 0 || ::pipe2(errors_.data(), O_CLOEXEC) != 0 || ::fcntl(errors_[0], F_SETFL, O_NONBLOCK) != 0)
-    throw io_failure("cannot create a pipe");
+ReloadCommand::ReloadCommand(std::string command, std::chrono::milliseconds timeout,
+                             std::map<std::string, std::string> variables)
+    : command_(std::move(command)), timeout_(timeout), variables_(std::move(variables)) {
   ::signal(SIGCHLD, SIG_DFL);  // if it was inherited as ignored, the exit status would be lost
 }
 
-ReloadCommand::~ReloadCommand() {
-  forwarder_ = {};
-  for (const int descriptor : {errors_[0], errors_[1], wake_}) ::close(descriptor);
-}
-
-void ReloadCommand::wait_for_errors(int millis) const {
-  std::array<pollfd, 2> readable = {{{errors_[0], POLLIN, 0}, {wake_, POLLIN, 0}}};
-  ::poll(readable.data(), readable.size(), millis);
-  eventfd_t count = 0;
-  ::eventfd_read(wake_, &count);
-}
-
-std::string ReloadCommand::forward_errors() const {
-  std::string text(kErrorPipeBytes, '\0');
-  const ssize_t size = ::read(errors_[0], text.data(), text.size());
-  text.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
-  std::fwrite(text.data(), 1, text.size(), stderr);
-  return text;
-}
-
-void ReloadCommand::forward_while_idle() {
-  forwarder_ = std::jthread([this](const std::stop_token& stop) {
-    const std::stop_callback wake(stop, [this] { ::eventfd_write(wake_, 1); });
-    while (!stop.stop_requested()) {
-      wait_for_errors(-1);
-      forward_errors();
-    }
-  });
-}
-
-conclave::Status ReloadCommand::run(const std::map<std::string, std::string>& variables) {
-  forwarder_ = {};
+conclave::Status ReloadCommand::run(bool quiet) const try {
+  const ErrorPipe errors;
   const auto started = std::chrono::steady_clock::now();
-  const auto pid = spawn_shell(command_, variables, errors_[1]);
+  const pid_t pid = spawn_shell(command_, variables_, errors.write_end(), STDERR_FILENO);
   std::string tail;
-  std::string problem = pid ? "" : pid.error().message;
+  std::string problem;
   int status = 0;
-  for (bool running = pid.has_value(); running;) {
-    wait_for_errors(kRunningPollMillis);
-    running = ::waitpid(*pid, &status, WNOHANG) == 0;
-    tail += forward_errors();
+  for (bool running = true; running;) {
+    running = ::waitpid(pid, &status, WNOHANG) == 0;
+    const std::string text = errors.read(running ? kRunningPollMillis : 0);
+    if (!quiet) std::fwrite(text.data(), 1, text.size(), stderr);
+    tail += text;
     if (tail.size() > kErrorTailMax) tail.erase(0, tail.size() - kErrorTailMax);
     const auto elapsed = std::chrono::steady_clock::now() - started;
     if (running && std::chrono::duration_cast<std::chrono::milliseconds>(elapsed) >= timeout_) {
-      ::kill(-*pid, SIGKILL);
+      ::kill(-pid, SIGKILL);
       problem = "the command did not finish within " + human_duration(timeout_) + " (--exec-timeout)";
     }
   }
-  forward_while_idle();
   if (problem.empty() && status == 0) return {};
   if (problem.empty()) {
     problem = WIFSIGNALED(status) ? "the command was ended by signal " + std::to_string(WTERMSIG(status))
@@ -116,6 +132,8 @@ conclave::Status ReloadCommand::run(const std::map<std::string, std::string>& va
   }
   tail.erase(tail.find_last_not_of(" \t\r\n") + 1);
   return conclave::fail(conclave::Code::kInvalidArgument, problem + (tail.empty() ? "" : ": " + escape(tail)));
+} catch (const Failure& failure) {
+  return conclave::fail(conclave::Code::kResourceExhausted, failure.what());
 }
 
 }  // namespace ctl

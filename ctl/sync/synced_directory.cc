@@ -9,8 +9,10 @@
 #include <charconv>
 #include <cstdint>
 #include <filesystem>
+#include <set>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -48,38 +50,62 @@ void collect_files(const Directory& directory, const std::string& below, SyncFil
 
 }  // namespace
 
-SyncedDirectory::SyncedDirectory(const std::string& path, const std::string& prefix, mode_t file_mode)
-    : file_mode_(file_mode),
+SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, mode_t file_mode)
+    : path_(std::move(path)),
+      prefix_(std::move(prefix)),
+      file_mode_(file_mode),
       directory_mode_(directory_mode_for(file_mode)),
-      root_(create_sync_root(path, directory_mode_)),
+      root_(create_sync_root(path_, directory_mode_)),
       state_(root_.make(std::string(kSyncStateDirectory), directory_mode_)),
       links_(root_, state_, directory_mode_) {
-  struct stat status {};
-  if (::fstat(state_.descriptor(), &status) != 0 || status.st_uid != ::geteuid())
+  if (!state_.is_owned())
     throw Failure(Exit::kIo, root_.path(std::string(kSyncStateDirectory)) + " belongs to another user");
   if (::flock(state_.descriptor(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno == EWOULDBLOCK) throw Failure(Exit::kIo, path + " is in use by another config sync");
-    throw io_failure("cannot lock " + path);
+    if (errno == EWOULDBLOCK) throw Failure(Exit::kIo, path_ + " is in use by another config sync");
+    throw io_failure("cannot lock " + path_);
   }
-  claim(prefix);
-  state_.set_mode(directory_mode_);
-  if (state_.entry(kPendingMarker) != Directory::Entry::kMissing) roll_back();
+  // A mistyped prefix may name another program's keys, which would replace all files.
+  const std::string owner = recorded_prefix().value_or(prefix_);
+  if (owner != prefix_ && !(accepted_files().empty() && visible_files().empty())) {
+    throw Failure(Exit::kIo, "the directory holds the files of the prefix \"" + escape(owner) + "\", not \"" +
+                                 escape(prefix_) + "\"; correct the prefix or, to replace the files, remove " +
+                                 state_.path(kPrefixRecord));
+  }
+  adopt_mode();
+  shown_before_ = state_.link_target(kCurrentGeneration);
+  if (is_pending()) roll_back();
 }
 
-// A mistyped prefix has no keys, so following it would remove all files.
-void SyncedDirectory::claim(const std::string& prefix) const {
-  if (state_.entry(kPrefixRecord) != Directory::Entry::kMissing) {
-    const std::string owner = state_.read(kPrefixRecord);
-    if (owner == prefix) return;
-    if (!read_generation(state_.link_target(kAcceptedGeneration)).empty()) {
-      throw Failure(Exit::kIo, "the directory holds the files of the prefix \"" + escape(owner) +
-                                   "\"; to change the prefix, remove " + state_.path(kPrefixRecord));
-    }
-    state_.remove(kPrefixRecord);
+// The state directory has the mode of the previous start, and the prefix record that of the first one.
+void SyncedDirectory::adopt_mode() {
+  const mode_t previous = state_.mode(".");
+  mode_changed_ = previous != directory_mode_ ||
+                  (recorded_prefix() && directory_mode_for(state_.mode(kPrefixRecord)) != directory_mode_);
+  if (root_.mode(".") == previous) links_.update_mode("");  // any other mode was chosen by the operator
+  update_subdirectory_modes(visible_files());
+  state_.set_mode(directory_mode_);
+}
+
+void SyncedDirectory::update_subdirectory_modes(const SyncFiles& files) const {
+  if (!mode_changed_) return;
+  std::set<std::string> directories;
+  for (const auto& file : files) {
+    for (auto path = std::filesystem::path(file.first).parent_path(); !path.empty(); path = path.parent_path())
+      directories.insert(path);
   }
+  for (const std::string& name : directories) links_.update_mode(name);
+}
+
+std::optional<std::string> SyncedDirectory::recorded_prefix() const {
+  if (state_.entry(kPrefixRecord) == Directory::Entry::kMissing) return std::nullopt;
+  return state_.read(kPrefixRecord);
+}
+
+void SyncedDirectory::claim() const {
+  if (recorded_prefix() == prefix_) return;
   const std::string scratch = std::string(kPrefixRecord) + ".new";
   state_.remove(scratch);
-  state_.create_file(scratch, prefix, file_mode_);
+  state_.create_file(scratch, prefix_, file_mode_);
   if (::renameat(state_.descriptor(), scratch.c_str(), state_.descriptor(), kPrefixRecord) != 0)
     throw io_failure("cannot write " + state_.path(kPrefixRecord));
 }
@@ -139,43 +165,67 @@ void SyncedDirectory::switch_to(const std::optional<std::string>& generation) co
     if (old == before.end() || old->second != content || links_.examine(name) != FileLinks::Place::kLinked)
       links_.link(name);
   }
+  update_subdirectory_modes(files);
 }
 
-bool SyncedDirectory::is_up_to_date(const SyncFiles& files) const {
+void SyncedDirectory::keep_generations(std::initializer_list<std::optional<std::string>> kept) const {
+  for (const std::string& generation : generations()) {
+    if (std::find(kept.begin(), kept.end(), generation) == kept.end()) state_.remove(generation);
+  }
+}
+
+bool SyncedDirectory::is_at_its_path() const {
+  return root_.is_at(path_) && state_.is_at(root_.path(std::string(kSyncStateDirectory)));
+}
+
+bool SyncedDirectory::is_pending() const { return state_.entry(kPendingMarker) != Directory::Entry::kMissing; }
+
+SyncFiles SyncedDirectory::visible_files() const { return read_generation(state_.link_target(kCurrentGeneration)); }
+
+SyncFiles SyncedDirectory::accepted_files() const { return read_generation(state_.link_target(kAcceptedGeneration)); }
+
+bool SyncedDirectory::shows(const SyncFiles& files) const {
   bool linked = true;
   for (const auto& file : files) linked = links_.examine(file.first) == FileLinks::Place::kLinked && linked;
   const auto current = state_.link_target(kCurrentGeneration);
-  if (!linked || !current || state_.entry(kPendingMarker) != Directory::Entry::kMissing) return false;
-  if (read_generation(current) != files) return false;
+  if (!linked || !current || read_generation(current) != files) return false;
   return files.empty() || state_.open(*current).mode(files.begin()->first) == file_mode_;
 }
 
 void SyncedDirectory::show(const SyncFiles& files) {
-  if (state_.entry(kPendingMarker) == Directory::Entry::kMissing) state_.create_file(kPendingMarker, "", file_mode_);
-  state_.sync();
-  switch_to(write_generation(files));
+  const bool was_pending = is_pending();
+  shown_before_ = state_.link_target(kCurrentGeneration);
+  try {
+    if (!was_pending) state_.create_file(kPendingMarker, "", file_mode_);
+    state_.sync();
+    const std::string generation = write_generation(files);
+    switch_to(generation);
+    keep_generations({generation, shown_before_, state_.link_target(kAcceptedGeneration)});
+  } catch (const Failure&) {
+    roll_back();
+    if (!was_pending) state_.remove(kPendingMarker);
+    throw;
+  }
+}
+
+void SyncedDirectory::accept() {
+  const auto current = state_.link_target(kCurrentGeneration);
+  if (current && current != state_.link_target(kAcceptedGeneration))
+    state_.replace_link(kAcceptedGeneration, *current, state_);
 }
 
 void SyncedDirectory::commit() {
-  const auto current = state_.link_target(kCurrentGeneration);
-  const auto previous = state_.link_target(kAcceptedGeneration);
-  if (current && current != previous) {
-    for (const std::string& generation : generations()) {
-      if (generation != current && generation != previous) state_.remove(generation);
-    }
-    state_.replace_link(kAcceptedGeneration, *current, state_);
-  }
+  accept();
   state_.remove(kPendingMarker);
   state_.sync();
 }
 
 bool SyncedDirectory::roll_back() {
   const auto accepted = state_.link_target(kAcceptedGeneration);
-  switch_to(accepted);
-  for (const std::string& generation : generations()) {
-    if (generation != accepted) state_.remove(generation);
-  }
-  return accepted.has_value();
+  const auto target = read_generation(accepted).empty() ? shown_before_ : accepted;
+  switch_to(target);
+  keep_generations({target, accepted});
+  return target.has_value();
 }
 
 }  // namespace ctl

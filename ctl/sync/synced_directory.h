@@ -2,7 +2,7 @@
 //
 //   files-N/   one complete, immutable set of files (a generation)
 //   current    a link to the visible generation; replacing it switches all files at once
-//   accepted   a link to the last generation that commit() confirmed
+//   accepted   a link to the last generation that the program accepted
 //   pending    exists from the start of a change until the program is known to have loaded `current`
 //   prefix     the key prefix that the directory belongs to
 //
@@ -11,6 +11,7 @@
 
 #include <sys/types.h>
 
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,32 +24,47 @@ namespace ctl {
 
 class SyncedDirectory {
  public:
-  // Creates and locks the directory, and rolls back a change that was interrupted.
-  SyncedDirectory(const std::string& path, const std::string& prefix, mode_t file_mode);
+  // Creates and locks the directory, and rolls back a change that was interrupted. Throws if the directory holds
+  // the files of another prefix.
+  SyncedDirectory(std::string path, std::string prefix, mode_t file_mode);
   SyncedDirectory(const SyncedDirectory&) = delete;
   SyncedDirectory& operator=(const SyncedDirectory&) = delete;
 
-  // Whether exactly these files are visible and committed. Throws if a foreign file is in the way of one.
-  bool is_up_to_date(const SyncFiles& files) const;
-  // Makes the files visible. Follow it with commit() or roll_back(), and with roll_back() if it throws.
+  bool is_at_its_path() const;  // false once the directory has been moved, replaced or deleted
+  bool is_pending() const;
+  SyncFiles visible_files() const;
+  SyncFiles accepted_files() const;
+  // Whether exactly these files are visible. Throws if a foreign file is in the way of one.
+  bool shows(const SyncFiles& files) const;
+
+  void claim() const;  // records the prefix
+  // Makes the files visible and pending. If that fails, it rolls back and throws. The previous generation is kept for
+  // programs that are still reading it.
   void show(const SyncFiles& files);
-  // Confirms the visible files. The previous generation is kept for programs that are still reading it.
-  void commit();
-  // Makes the last committed files visible again. Returns false if there are none.
+  void accept();  // makes the visible files the accepted ones
+  void commit();  // accept(), and the files are no longer pending
+  // Returns to the accepted files or, if there are none, to those before show(). Returns false if there were none.
   bool roll_back();
 
  private:
-  void claim(const std::string& prefix) const;
+  std::optional<std::string> recorded_prefix() const;
+  void adopt_mode();
+  void update_subdirectory_modes(const SyncFiles& files) const;
+  void keep_generations(std::initializer_list<std::optional<std::string>> kept) const;
   std::vector<std::string> generations() const;
   SyncFiles read_generation(const std::optional<std::string>& generation) const;
   std::string write_generation(const SyncFiles& files) const;
   void switch_to(const std::optional<std::string>& generation) const;
 
+  const std::string path_;
+  const std::string prefix_;
   const mode_t file_mode_;
   const mode_t directory_mode_;
   const Directory root_;
   const Directory state_;
   const FileLinks links_;
+  std::optional<std::string> shown_before_;  // the generation that the last show() replaced
+  bool mode_changed_ = false;                // an earlier sync created directories with another mode
 };
 
 }  // namespace ctl

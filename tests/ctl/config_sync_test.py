@@ -2,50 +2,15 @@
 import os
 import signal
 import stat
-import tempfile
 import threading
 import unittest
 from pathlib import Path
 
-from cluster import eventually
-from ctl_harness import TIMEOUT, ClusterTest, read_until
-from server import b64
-
-LOG_APP = 'cat "$CONCLAVE_SYNC_DIR/app" >> "$CONCLAVE_SYNC_DIR/../runs"'
-REJECT_BAD = LOG_APP + '; if grep -q bad "$CONCLAVE_SYNC_DIR/app"; then echo "app is bad" >&2; exit 3; fi'
+from ctl_harness import TIMEOUT, read_until
+from sync_harness import LOG_APP, REJECT_BAD, SyncCase
 
 
-class SyncTest(ClusterTest):
-    def setUp(self):
-        self.prefix = f"config/{self._testMethodName}/"
-        self.outer = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.dir = self.outer / "etc"
-        self.addCleanup(os.umask, os.umask(0o022))
-
-    def store(self, values):
-        """Changes keys in one transaction; None deletes."""
-        operations = [{"request_delete_range": {"key": b64(self.prefix + name)}} if value is None else
-                      {"request_put": {"key": b64(self.prefix + name), "value": b64(value)}}
-                      for name, value in values.items()]
-        code, response = self.members[0].post("/v3/kv/txn", {"success": operations}, timeout=TIMEOUT)
-        self.assertEqual(code, 200, response)
-
-    def once(self, *options, code=0):
-        return self.ctl.run("config", "sync", self.prefix, self.dir, "--once", *options, code=code).stderr
-
-    def follow(self, *options):
-        return self.ctl.start(self, "config", "sync", self.prefix, self.dir, *options)
-
-    def files(self):
-        paths = (path for path in self.dir.rglob("*") if ".conclave" not in path.parts and not path.is_dir())
-        return {str(path.relative_to(self.dir)): path.read_text() for path in paths}
-
-    def runs(self):
-        return (self.outer / "runs").read_text().split()
-
-    def wait_for(self, condition, what):
-        eventually(condition, TIMEOUT, what)
-
+class SyncTest(SyncCase):
     def test_mirrors_keys_and_leaves_other_files(self):
         self.dir.mkdir()
         (self.dir / "mine").write_text("kept")
@@ -108,7 +73,7 @@ class SyncTest(ClusterTest):
         (self.dir / "app").unlink()
         (self.dir / "app").write_text("taken over")
         self.store({"app": None})
-        self.once()
+        self.once("--allow-empty")
         self.assertEqual(self.files(), before | {"app": "taken over"})
 
         other = self.outer / "other"
@@ -183,10 +148,10 @@ class SyncTest(ClusterTest):
         self.wait_for(lambda: self.files() == {"app": "1\n"}, "the live files")
         self.assertRegex(publish("bad", "--canary-label", "zone=a", "--wait", code=1),
                          f"proxy-1.*{self.prefix}: the command exited with status 3: app is bad")
-        self.assertEqual(self.runs(), ["1", "2", "1", "bad", "1"])
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT), 0)
         self.assertEqual(self.ctl("get", report), "")
+        self.assertRegex(" ".join(self.runs()), "^1 2 1( bad 1){1,2}$")  # the one retry may precede the abort
 
     def test_refuses_bad_options(self):
         for options in (["--once", "--id=a"], ["--label=zone"], ["--mode=999"], ["--mode=044"], ["--exec= "],
