@@ -55,7 +55,8 @@ bool FileSync::recheck() {
 // A new directory first gets the accepted files, so that a rejection returns to them and not to an older copy.
 void FileSync::follow_path() {
   if (directory_ && directory_->is_at_its_path()) return;
-  if (directory_) print_diagnostic("conclavectl: " + options_.path + " was moved, replaced or deleted; opening it again");
+  if (directory_)
+    print_diagnostic("conclavectl: " + options_.path + " was moved, replaced or deleted; opening it again");
   directory_.reset();
   auto opened = std::make_unique<SyncedDirectory>(options_.path, options_.prefix, options_.mode);
   if (!accepted_) {

@@ -34,7 +34,9 @@ class ConfigRejection : public ::testing::Test {
     server.replace();
     server.start();
   }
-  bool rejects(int times) const { return testing::eventually([&] { return rejections == times; }, 30s); }
+  bool rejects(int times) const {
+    return testing::eventually([&] { return rejections == times; }, 30s);
+  }
   static bool reaches(const Reloader& reloader, int workers) {
     return testing::eventually([&] { return reloader.snapshot()->value.workers == workers; }, 30s);
   }
