@@ -145,11 +145,13 @@ Command config_sync_command() {
           .details =
               "Each key below PREFIX becomes a file in DIR, and all files change at once. Other files in DIR are "
               "never replaced or removed. If the command of --exec fails, the change is rejected: the previous "
-              "files are restored and the command runs again. Local failures are retried. A prefix without keys is "
+              "files are restored and the command runs again, unless it exited with 75 to report that it "
+              "has not touched the program. Local failures are retried. A prefix without keys is "
               "rejected. With --id or --label, the instance reports which "
               "release it runs and takes part in canaries.",
           .example =
-              "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec 'nginx -t && (nginx -s reload || nginx)'",
+              "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec '"
+              "nginx -t || exit 75; nginx -s reload || nginx'",
           .options =
               {{.name = "allow-empty", .help = "Accept a prefix without keys, and remove the synced files"},
                {.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},

@@ -84,6 +84,7 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
   // start. So the newest files stay until some are accepted.
   const bool stays = !accepted_ && !options_.once;
   const bool has_fallback = shown ? accepted_ && accepted_ != files : !stays || !directory_->visible_files().empty();
+  const bool settled = accepted_ && !directory_->is_pending();  // the program runs the accepted files
   if (!shown) directory_->show(files);
   const conclave::Status loaded = load_visible_files(retry);
   if (loaded) {
@@ -91,8 +92,16 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
     print_diagnostic("conclavectl: synced " + what);
     return true;
   }
-  const bool suspect = has_fallback && restore_previous_files(retry);
-  if (has_fallback && !suspect && stays) directory_->show(files);
+  const bool untouched = loaded.error().code == conclave::Code::kFailedPrecondition;
+  bool suspect = false;
+  if (untouched && settled) {
+    directory_->roll_back();
+    directory_->commit();
+  } else if (has_fallback) {
+    const bool restored = restore_previous_files(retry);
+    if (!restored && stays) directory_->show(files);
+    suspect = restored && !untouched;
+  }
   return reject(Failure(Exit::kError, loaded.error().message), retries_.record_failure(files, suspect));
 }
 

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <array>
@@ -131,7 +132,9 @@ conclave::Status ReloadCommand::run(bool quiet) const try {
                                   : "the command exited with status " + std::to_string(WEXITSTATUS(status));
   }
   tail.erase(tail.find_last_not_of(" \t\r\n") + 1);
-  return conclave::fail(conclave::Code::kInvalidArgument, problem + (tail.empty() ? "" : ": " + escape(tail)));
+  const bool untouched = WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL;
+  return conclave::fail(untouched ? conclave::Code::kFailedPrecondition : conclave::Code::kInvalidArgument,
+                        problem + (tail.empty() ? "" : ": " + escape(tail)));
 } catch (const Failure& failure) {
   return conclave::fail(conclave::Code::kResourceExhausted, failure.what());
 }

@@ -17,6 +17,7 @@ class ReloadCommand {
   // Runs it with /bin/sh in a process group of its own, which is killed at the timeout. Its stderr is copied to this
   // process's unless `quiet`. An error has the exit status and the end of that output. Programs that the command leaves
   // running can write to stderr even after this process has exited.
+  // kFailedPrecondition: with exit status 75, the command reports that it has not touched the program.
   conclave::Status run(bool quiet) const;
 
  private:

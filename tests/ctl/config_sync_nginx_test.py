@@ -43,7 +43,7 @@ class NginxTest(SyncCase):
         self.port = reserve_port()
         self.nginx = self.outer / "nginx"
         command = shlex.join([program, "-p", str(self.outer), "-c", str(self.dir / "nginx.conf"), "-e", "stderr"])
-        self.nginx.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+        self.nginx.write_text(f'#!/bin/sh\necho "$@" >> "$(dirname "$0")/runs"\nexec {command} "$@"\n')
         self.nginx.chmod(0o755)
         self.ctl = Ctl(self.members, env={"PATH": f"{self.outer}:{os.environ['PATH']}"})
         self.addCleanup(self.stop_nginx)
@@ -58,8 +58,11 @@ class NginxTest(SyncCase):
             self.wait_for(lambda: not pid_file.exists(), "the exit of nginx")
 
     def publish_tree(self, files, *options, code):
-        values = [word for name, text in files.items() for word in ("--set", f"{name}={text}")]
-        return self.ctl.run("config", "publish", self.prefix, *values, *options, code=code)
+        tree = self.outer / "source"
+        for name, text in files.items():
+            (tree / name).parent.mkdir(parents=True, exist_ok=True)
+            (tree / name).write_text(text)
+        return self.ctl.run("config", "publish", self.prefix, tree, *options, code=code)
 
     def release(self, directive, *options, code=0):
         site = f"server {{ listen 127.0.0.1:{self.port}; {directive}; }}\n"
@@ -106,8 +109,7 @@ class NginxTest(SyncCase):
             good = self.files()
 
             self.assertIn("unknown directive", self.release("retrun 200 bad", "--wait", code=1))
-            self.log_until(sync, "waiting for a change")
-            self.assertEqual(self.files(), good)
+            self.wait_for(lambda: self.files() == good, "the previous files, between two retries")
 
             self.wipe_cluster()
             self.reports("proxy-1.*rejected.*there are no keys")
@@ -122,6 +124,18 @@ class NginxTest(SyncCase):
         self.assertFalse(self.start_nginx())
         self.release("return 200 one")
         self.check_never_stops_serving(self.follow("--exec", MANUAL_COMMAND, "--id=proxy-1"))
+
+    def test_a_release_waits_for_a_local_file(self):
+        self.release("return 200 one")
+        self.follow("--exec", MANUAL_COMMAND, "--id=proxy-1")
+        self.serves("one")
+        self.reports("1 of 1 applied")
+        self.release(f"include {self.outer}/local.conf", "--wait", code=1)
+        self.wait_for(lambda: self.runs().count("-t") >= 4, "two retries")
+        self.assertEqual(self.runs().count("reload"), 1)
+        (self.outer / "local.new").write_text("return 200 local;")
+        (self.outer / "local.new").rename(self.outer / "local.conf")
+        self.serves("local")
 
     def test_sync_starts_before_nginx(self):
         self.release("return 200 one")
