@@ -44,7 +44,7 @@ typedef struct conclave_config_options {
   const conclave_pair* labels;  // `labels_count` of them, copied
   size_t labels_count;
   int64_t adoption_ttl_s;  // how long the report outlives a crash; 1 s to 1 day
-  // Not 0: a prefix without keys may replace values that are in use or in `cache_file`. By default it is rejected.
+  // Not 0: a cluster that has lost all keys of the prefix may replace the values in use or in `cache_file`.
   int64_t allow_empty;
 } conclave_config_options;
 #define CONCLAVE_CONFIG_OPTIONS_INIT                                                                                \

@@ -101,7 +101,7 @@ struct ConfigOptions {
   CallOptions call = {};                                                  // of open
   std::chrono::milliseconds settle{100};  // changes are taken over together after so much quiet, at most ten times that
   std::optional<AdoptionOptions> adoption = std::nullopt;  // unset: follows the live keys only, and writes nothing
-  // Whether a prefix without keys may replace values that are in use or in `cache_file`. By default it is rejected.
+  // Whether a cluster that has lost all keys of the prefix may replace the values in use or in `cache_file`.
   bool allow_empty = false;
   // For a `bind` that depends on local state. Called about once a second from the first set on, also during open(), and
   // never concurrently with `bind`. If it returns true, the newest set is bound and validated again, unless it was

@@ -10,6 +10,7 @@
 
 #include "client/core.h"
 #include "config/config_applier.h"
+#include "config/redaction.h"
 #include "config/release_follower.h"
 #include "runtime/callbacks.h"
 #include "runtime/settle.h"
@@ -22,16 +23,6 @@ namespace internal {
 namespace {
 
 constexpr std::chrono::seconds kRecheckInterval{1};
-
-// Errors show a text value in double quotes. It may contain further quotes, or be cut with "..." before the closing
-// one.
-std::string without_quoted_values(std::string message) {
-  const std::size_t begin = message.find('"');
-  if (begin == std::string::npos) return message;
-  std::size_t end = message.rfind('"') + 1;
-  if (const std::size_t cut = message.rfind("..."); cut != std::string::npos && cut >= end) end = cut + 3;
-  return message.replace(begin, end - begin, "<value>");
-}
 
 }  // namespace
 
@@ -267,7 +258,7 @@ std::optional<Status> Reloader::Impl::apply_view(const ConfigView& view, bool ag
 
 void Reloader::Impl::rejected(Revision revision, const Error& why) {
   core().log(LogLevel::kWarning, "configuration of revision " + std::to_string(number(revision)) +
-                                     " is not usable: " + without_quoted_values(why.message));
+                                     " is not usable: " + config::without_values(why.message));
   if (!hooks_.on_rejected) return;
   if (is_open()) {
     hooks_.on_rejected(revision, why);  // apply() runs on the callback thread

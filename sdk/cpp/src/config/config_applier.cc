@@ -2,6 +2,7 @@
 
 #include <exception>
 
+#include "codec/codec.h"
 #include "config/set_content.h"
 #include "config/text.h"
 
@@ -63,13 +64,26 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
   return choice;
 }
 
-// A prefix that loses all its keys is more often an accident than a request for the defaults.
+// Whether the cluster once had these keys, so that a client has deleted them.
+bool ConfigApplier::history_has(const Offer& former, const ConfigView& view) const {
+  const RangeOptions range{
+      .key = hooks_.prefix, .prefix = true, .revision = former.values.revision, .count_only = true};
+  const auto reply = core_.call(path::kRange, encode_range(range, core_.keys()), Effect::kNone,
+                                {.timeout = std::chrono::seconds(2), .stop = hooks_.call.stop});
+  if (reply) return decode_range(reply->json, core_.keys()).count != 0;
+  // The revision may be compacted. A reloader that has followed the cluster since then would have noticed a reset.
+  return former.source == ViewSource::kServer && former.values.resets == view.live.resets;
+}
+
+// Deleting the last key restores the defaults, but losing the cluster's data does not. A release is never empty.
 Status ConfigApplier::check_not_emptied(const ConfigView& view) const {
   if (hooks_.allow_empty || !view.live.values.empty()) return {};
   const bool only_canaries = view.state && view.state->live == 0 && view.state->last != 0;
   const bool loses_canary = running_ && running_->release.canary && !only_canaries;
   const Result<Offer> former = last_live_ ? *last_live_ : load();
   if (!loses_canary && (!former || former->values.values.empty())) return {};
+  const bool released = view.state && view.state->live != 0;
+  if (!loses_canary && !released && history_has(*former, view)) return {};
   return fail(
       Code::kFailedPrecondition,
       hooks_.prefix +

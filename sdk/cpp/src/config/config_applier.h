@@ -58,6 +58,7 @@ class ConfigApplier {
   bool may_run_canary(const releases::CanaryRecord& canary) const;
   // Runs the offer, unless it is not `usable`, was refused before, or fails validation.
   std::optional<Refusal> attempt(const Offer& offer, const Status& usable, bool again, Choice& choice);
+  bool history_has(const Offer& former, const ConfigView& view) const;
   Status check_not_emptied(const ConfigView& view) const;
   void leave_canary(const ConfigView& view);
   void run(Offer offer);

@@ -6,6 +6,7 @@
 
 #include "conclave/config.h"
 #include "config/config_values.h"
+#include "config/redaction.h"
 #include "runtime/random.h"
 #include "support/test_log.h"
 #include "support/test_releases.h"
@@ -52,15 +53,29 @@ class ConfigRejection : public ::testing::Test {
                                   .call = {.timeout = 60s}};
 };
 
-TEST_F(ConfigRejection, StartsWithDefaultsButDoesNotReturnToThem) {
+TEST_F(ConfigRejection, DeletingTheLastKeyRestoresTheDefaults) {
   (void)open();  // leaves an empty cache file
   const Reloader reloader = open();
   EXPECT_EQ(reloader.snapshot()->value.workers, 1);
   store("8");
   ASSERT_TRUE(reaches(reloader, 8));
+  (void)client.compact(client.put("other", "").or_throw().revision).or_throw();
   erase();
-  ASSERT_TRUE(rejects(1));
-  EXPECT_EQ(reloader.snapshot()->value.workers, 8);
+  EXPECT_TRUE(reaches(reloader, 1));
+  EXPECT_EQ(rejections, 0);
+}
+
+TEST_F(ConfigRejection, AStartDistinguishesDeletedKeysFromLostOnes) {
+  store("8");
+  (void)open();
+  erase();
+  EXPECT_EQ(open().snapshot()->value.workers, 1);
+  store("9");
+  (void)open();
+  wipe_cluster();
+  client = server.client();
+  for (int i = 0; i < 10; ++i) (void)client.put("other", "").or_throw();  // passes the cached revision
+  EXPECT_EQ(open().snapshot()->value.workers, 9);
 }
 
 TEST_F(ConfigRejection, KeepsValuesAndCacheWhenTheClusterComesBackEmpty) {
@@ -115,11 +130,23 @@ TEST_F(ConfigRejection, LogsKeyLineAndCauseWithoutTheValue) {
   }
 }
 
+TEST(ConfigRedaction, CoversUnquotedValues) {
+  using internal::config::without_values;
+  EXPECT_EQ(without_values("line 3: db.pin: 4711 is more than 64"), "line 3: db.pin: <value> is more than 64");
+  EXPECT_EQ(without_values("2fa: -1.5e3 is not a string"), "2fa: <value> is not a string");
+  EXPECT_EQ(without_values("line 1, column 5: the alias *secret has no anchor"),
+            "line 1, column 5: the alias <value> has no anchor");
+  EXPECT_EQ(without_values("the tag !secret is unknown; quote a value that starts with !"),
+            "the tag <value> is unknown; quote a value that starts with !");
+  EXPECT_EQ(without_values("line 1: not TOML: Error while parsing boolean: expected 'true', saw 'trus'"),
+            "line 1: not TOML: Error while parsing boolean: expected <value>");
+}
+
 TEST_F(ConfigRejection, AllowEmptyReturnsToTheDefaults) {
   store("8");
   options.allow_empty = true;
   const Reloader reloader = open();
-  erase();
+  wipe_cluster();
   EXPECT_TRUE(reaches(reloader, 1));
   EXPECT_EQ(rejections, 0);
 }
