@@ -6,28 +6,18 @@
 #include <vector>
 
 #include "conclave/fields.h"
-#include "regroup.h"
-#include "values.h"
+#include "untyped.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
 
-// A few lines of schema can ask for more than anybody waits for, or without end ({"$ref": "#"}). In units of work of
-// some 20 ns.
-constexpr std::size_t kWorkMax = 64'000'000;
-constexpr std::size_t kWorkOfSchema = 64;   // looking for each keyword
-constexpr std::size_t kWorkOfValue = 4;     // finding one, or comparing two
-constexpr std::size_t kWorkOfParsing = 64;  // reading untyped text as a number
-constexpr std::size_t kBytesOfUnit = 16;
-constexpr std::size_t kRoundsOfSorting = 16;
 constexpr std::size_t kDepthMax = 500;
 constexpr std::size_t kAlternativesShownMax = 3;
+constexpr std::size_t kReasonsBytesMax = 1000;  // nested alternatives multiply
 
-std::optional<std::string> wrong_count(const Value& schema, std::size_t count, const char* least, const char* most,
-                                       const char* what, const Place& place) {
-  const Value* low = schema.find(least);
-  const Value* high = schema.find(most);
+std::optional<std::string> wrong_count(std::size_t count, const Value* low, const Value* high, const char* what,
+                                       const Place& place) {
   if (low != nullptr && count < low->number)
     return fault_at(place, std::to_string(count) + " " + what + ", at least " + shown(*low) + " required");
   if (high != nullptr && count > high->number)
@@ -35,11 +25,9 @@ std::optional<std::string> wrong_count(const Value& schema, std::size_t count, c
   return std::nullopt;
 }
 
-std::size_t work_to_compare(const Value& value) {
-  std::size_t work = kWorkOfValue + value.text.size() / kBytesOfUnit;
-  for (const Value& item : value.items) work += work_to_compare(item);
-  for (const auto& [name, member] : value.members) work += name.size() / kBytesOfUnit + work_to_compare(member);
-  return work;
+// In draft 4, 1.0 is not an integer.
+bool is_written_as_fraction(const Value& value) {
+  return value.is(Value::Kind::kNumber) && value.text.find_first_of(".eE") < value.text.find_first_of("xX");
 }
 
 std::string type_names(const Value& types) {  // one, or a list
@@ -58,48 +46,62 @@ std::optional<std::string> missing(const Value& names, const Value& object, cons
 }  // namespace
 
 Status Checker::check(const Value& document) {
-  const Fault fault = check(rules_.root, document, {});
-  if (pattern_failure_) return fail(Code::kInvalidArgument, *pattern_failure_);
-  if (spent_ > kWorkMax)
-    return fail(Code::kInvalidArgument, "the schema recurses infinitely or exceeds the validation work limit");
+  const Fault fault = check(evaluation_.root(), document, {});
+  if (auto finished = evaluation_.status(); !finished) return finished;
   if (fault) return config::error_at({.line = fault->line}, fault->message);
   return {};
 }
 
-bool Checker::spend(std::size_t work) {
-  spent_ += depth_ < kDepthMax ? work : kWorkMax + 1;
-  return spent_ <= kWorkMax;
-}
-
 Checker::Fault Checker::check(const Value& schema, const Value& given, const Place& place) {
-  const bool untyped = given.is(Value::Kind::kUntyped);
-  const Value* types = untyped ? schema.find("type") : nullptr;
-  if (!spend(kWorkOfSchema + (untyped ? kWorkOfParsing : 0) + (types != nullptr ? given.text.size() : 0))) return "";
-  const std::optional<Value> read = types != nullptr ? read_as(*types, given) : std::nullopt;
-  const Value& value = read ? *read : given;
+  if (!spend(stack_.depth() < kDepthMax ? kWorkOfSchema : kWorkMax + 1)) return "";
   Fault fault;
   if (schema.is(Value::Kind::kBoolean) && !is_true(schema)) fault = fault_at(place, "is not allowed here");
-  ++depth_;
-  for (const auto part :
-       {&Checker::kind, &Checker::number, &Checker::text, &Checker::list, &Checker::object, &Checker::others})
-    if (!fault && !schema.members.empty()) fault = (this->*part)(schema, value, place);
-  --depth_;
+  if (!schema.members.empty()) {
+    stack_.push({&schema, in_condition_}, place);
+    const std::optional<Value> read = interpreter_.typed(text_mode_, schema, given);
+    fault = keywords(schema, read ? *read : given, place);
+    stack_.pop();
+  }
   // The first line of a document says nothing about a fault of the document as a whole.
   if (fault && fault->line == 0 && place.above != nullptr) fault->line = given.position.line;
   return fault;
 }
 
+Checker::Fault Checker::keywords(const Value& schema, const Value& value, const Place& place) {
+  const bool has_rest =
+      value.is_collection() &&
+      find(schema, value.is(Value::Kind::kList) ? "unevaluatedItems" : "unevaluatedProperties") != nullptr;
+  const Record outer = record_;
+  Names evaluated;
+  if (has_rest || outer.place == &place) record_ = {&place, &evaluated};
+  Fault fault;
+  for (const auto part :
+       {&Checker::kind, &Checker::number, &Checker::text, &Checker::list, &Checker::object, &Checker::others})
+    if (!fault) fault = (this->*part)(schema, value, place);
+  if (!fault && has_rest) fault = unevaluated(schema, value, Names(evaluated), place);
+  if (!fault && outer.place == &place && spend(kRoundsOfSorting * evaluated.size())) outer.evaluated->merge(evaluated);
+  record_ = outer;
+  return fault;
+}
+
+bool Checker::holds(const Value& condition, const Value& value, const Place& place) {
+  const bool outer = std::exchange(in_condition_, true);
+  const Fault fault = check(condition, value, place);
+  in_condition_ = outer;
+  return !fault;
+}
+
 Checker::Fault Checker::kind(const Value& schema, const Value& value, const Place& place) {
-  if (const Value* types = schema.find("type")) {
-    const auto fits = [&](const Value& type) { return is_of_type(value, type.text); };
-    if (types->is(Value::Kind::kList) ? std::ranges::none_of(types->items, fits) : !fits(*types))
+  if (const Value* types = find(schema, "type")) {
+    const bool fraction = evaluation_.draft() == Draft::k4 && is_written_as_fraction(value);
+    if ((named_types(*types) & (fraction ? kFractionType : type_of(value))) == 0)
       return fault_at(place, shown(value) + " is not of type " + type_names(*types));
   }
-  if (const Value* wanted = schema.find("const")) {
+  if (const Value* wanted = find(schema, "const")) {
     if (!spend(work_to_compare(*wanted))) return "";
     if (!is_allowed({wanted, 1}, value, place)) return fault_at(place, shown(value) + " is not " + shown(*wanted));
   }
-  const Value* wanted = schema.find("enum");
+  const Value* wanted = find(schema, "enum");
   if (wanted == nullptr) return std::nullopt;
   if (!spend(work_to_compare(*wanted))) return "";
   if (!is_allowed(wanted->items, value, place))
@@ -109,7 +111,8 @@ Checker::Fault Checker::kind(const Value& schema, const Value& value, const Plac
 
 bool Checker::is_allowed(std::span<const Value> allowed, const Value& value, const Place& place) {
   if (std::ranges::any_of(allowed, [&](const Value& one) { return equals(one, value); })) return true;
-  if (!value.is(Value::Kind::kUntyped) || !spend(value.text.size() / kBytesOfUnit)) return false;
+  const bool may_be_padded = evaluation_.mode() == CheckMode::kFlat ? is_text(value) : value.is(Value::Kind::kUntyped);
+  if (!may_be_padded || !spend(value.text.size() / kBytesOfUnit)) return false;
   const std::string_view word = trim_value(value.text);
   if (std::ranges::none_of(allowed, [&](const Value& one) { return is_text(one) && one.text == word; })) return false;
   std::string name = dotted_name(place, std::string::npos);
@@ -121,10 +124,7 @@ bool Checker::is_allowed(std::span<const Value> allowed, const Value& value, con
 // Untyped text, at any depth, is read as the type of the value that it is compared with.
 bool Checker::equals(const Value& wanted, const Value& value) {
   if (value.is(Value::Kind::kUntyped) && !is_text(wanted)) {
-    if (!spend(kWorkOfParsing + value.text.size() / kBytesOfUnit)) return false;
-    if (wanted.is(Value::Kind::kNumber)) return number_of(value) == wanted.number;
-    const auto flag = parse_bool(value.text);
-    return wanted.is(Value::Kind::kBoolean) && flag && *flag == is_true(wanted);
+    return spend(kWorkOfParsing + value.text.size() / kBytesOfUnit) && reads_as(wanted, value);
   }
   if (!wanted.is_collection() || wanted.kind != value.kind) return order(wanted, value) == 0;
   return std::ranges::equal(wanted.items, value.items,
@@ -137,63 +137,55 @@ bool Checker::equals(const Value& wanted, const Value& value) {
 Checker::Fault Checker::number(const Value& schema, const Value& value, const Place& place) {
   const std::optional<long double> read = number_of(value);
   if (!read) return std::nullopt;
-  const auto against = [&, number = *read](const char* keyword, const char* how, const auto& wrong) -> Fault {
-    const Value* limit = schema.find(keyword);
-    if (limit == nullptr || !wrong(number, limit->number)) return std::nullopt;
+  const auto against = [&, number = *read](const Value* limit, const char* how, const auto& right) -> Fault {
+    if (limit == nullptr || right(number, limit->number)) return std::nullopt;  // NaN is within no limit
     return fault_at(place, config::printable(trim_value(value.text)) + how + shown(*limit));
   };
-  if (Fault fault = against("minimum", " is less than ", std::less<>())) return fault;
-  if (Fault fault = against("maximum", " is more than ", std::greater<>())) return fault;
-  if (Fault fault = against("exclusiveMinimum", " is not more than ", std::less_equal<>())) return fault;
-  if (Fault fault = against("exclusiveMaximum", " is not less than ", std::greater_equal<>())) return fault;
-  return against("multipleOf", " is not a multiple of ", std::not_fn(is_multiple));
+  const auto exclusive = [&](const char* keyword, const Value* inclusive) {
+    const Value* limit = find(schema, keyword);
+    if (limit == nullptr || limit->is(Value::Kind::kNumber)) return limit;
+    return is_true(*limit) ? inclusive : nullptr;  // draft 4
+  };
+  const Value* low = find(schema, "minimum");
+  const Value* high = find(schema, "maximum");
+  if (Fault fault = against(low, " is less than ", std::greater_equal<>())) return fault;
+  if (Fault fault = against(high, " is more than ", std::less_equal<>())) return fault;
+  if (Fault fault = against(exclusive("exclusiveMinimum", low), " is not more than ", std::greater<>())) return fault;
+  if (Fault fault = against(exclusive("exclusiveMaximum", high), " is not less than ", std::less<>())) return fault;
+  return against(find(schema, "multipleOf"), " is not a multiple of ", is_multiple);
 }
 
 Checker::Fault Checker::text(const Value& schema, const Value& value, const Place& place) {
   if (!is_text(value)) return std::nullopt;
   const std::string& text = value.text;
-  if (schema.find("minLength") != nullptr || schema.find("maxLength") != nullptr) {
+  if (find(schema, "minLength") != nullptr || find(schema, "maxLength") != nullptr) {
     if (!spend(text.size() / kBytesOfUnit)) return "";
     const auto size = std::ranges::count_if(text, [](unsigned char byte) { return (byte & 0xC0U) != 0x80; });
-    if (Fault fault =
-            wrong_count(schema, static_cast<std::size_t>(size), "minLength", "maxLength", "characters", place))
+    if (Fault fault = wrong_count(static_cast<std::size_t>(size), find(schema, "minLength"), find(schema, "maxLength"),
+                                  "characters", place))
       return fault;
   }
-  if (const Value* pattern = schema.find("pattern"); pattern != nullptr && !matches(pattern->text, text, place))
+  if (const Value* pattern = find(schema, "pattern");
+      pattern != nullptr && !evaluation_.matches(pattern->text, text, place))
     return fault_at(place, shown(value) + " does not match " + config::printable(pattern->text, 200));
   return std::nullopt;
-}
-
-bool Checker::matches(const std::string& pattern, const std::string& text, const Place& place) {
-  if (!spend(kWorkOfSchema + (pattern.size() + text.size()) / kBytesOfUnit)) return false;
-  const Pattern::Match match = rules_.patterns.find(pattern)->second.search(text, spent_, kWorkMax);
-  if (match == Pattern::Match::kLimitExceeded) {
-    pattern_failure_ = fault_at(place, "matching " + shown(string_value(text)) + " against " +
-                                           config::printable(pattern, 200) + " exceeds the work or memory limit");
-    spend(kWorkMax + 1);
-  }
-  return match == Pattern::Match::kYes;
 }
 
 Checker::Fault Checker::list(const Value& schema, const Value& value, const Place& place) {
   if (!value.is(Value::Kind::kList)) return std::nullopt;
   const std::vector<Value>& items = value.items;
   if (!spend(kWorkOfValue * items.size())) return "";
-  if (Fault fault = wrong_count(schema, items.size(), "minItems", "maxItems", "items", place)) return fault;
-  const Value* first = schema.find("prefixItems");
-  const Value* rest = schema.find("items");
-  if (rest != nullptr && rest->is(Value::Kind::kList)) {  // as drafts before 2020 have it
-    first = rest;
-    rest = schema.find("additionalItems");
-  }
-  const std::size_t own = first != nullptr ? first->items.size() : 0;
+  if (Fault fault = wrong_count(items.size(), find(schema, "minItems"), find(schema, "maxItems"), "items", place))
+    return fault;
   for (std::size_t i = 0; i < items.size(); ++i) {
-    const Value* one = i < own ? &first->items[i] : rest;
+    const Value* one = evaluation_.item_schema(schema, i);
     if (one == nullptr) break;
-    if (Fault fault = check(*one, items[i], {.above = &place, .index = i})) return fault;
+    if (Fault fault = evaluate(*one, items[i], {.above = &place, .index = i})) return fault;
   }
-  if (const Value* unique = schema.find("uniqueItems"); unique != nullptr && is_true(*unique))
-    if (Fault fault = repeated(value, place)) return fault;
+  if (const Value* unique = find(schema, "uniqueItems"); unique != nullptr && is_true(*unique)) {
+    const std::optional<Value> typed = interpreter_.with_typed_items(value, place);
+    if (Fault fault = repeated(typed ? *typed : value, place)) return fault;
+  }
   return contained(schema, value, place);
 }
 
@@ -213,45 +205,39 @@ Checker::Fault Checker::repeated(const Value& list, const Place& place) {
 }
 
 Checker::Fault Checker::contained(const Value& schema, const Value& list, const Place& place) {
-  const Value* wanted = schema.find("contains");
+  const Value* wanted = find(schema, "contains");
   if (wanted == nullptr) return std::nullopt;
   std::size_t count = 0;
   Fault last;
   for (std::size_t i = 0; i < list.items.size(); ++i) {
-    Fault fault = check(*wanted, list.items[i], {.above = &place, .index = i});
+    const Place item{.above = &place, .index = i};
+    Fault fault = evaluation_.draft() >= Draft::k2020 ? evaluate(*wanted, list.items[i], item)
+                                                      : check(*wanted, list.items[i], item);
     if (fault)
       last = std::move(fault);
     else
       ++count;
   }
-  if (count == 0 && schema.find("minContains") == nullptr)
+  if (count == 0 && find(schema, "minContains") == nullptr)
     return fault_at(place, "no item matches the contains schema" + (last ? "; " + last->message : ""));
-  return wrong_count(schema, count, "minContains", "maxContains", "matching items", place);
+  return wrong_count(count, find(schema, "minContains"), find(schema, "maxContains"), "matching items", place);
 }
 
 Checker::Fault Checker::object(const Value& schema, const Value& value, const Place& place) {
   if (!value.is(Value::Kind::kMapping)) return std::nullopt;
-  if (!dotted_names_) return members(schema, value, place);
-  const auto count = [&](const char* keyword) {
-    const Value* names = schema.find(keyword);
-    return names != nullptr ? names->items.size() + names->members.size() : 0;
-  };
-  std::size_t work = kRoundsOfSorting * (count("properties") + count("required"));
-  for (const auto& member : value.members) work += kWorkOfValue + member.first.size();
-  if (!spend(work)) return "";
-  const std::optional<Value> regrouped = regroup(schema, value);
-  if (regrouped && !spend(kRoundsOfSorting * work_to_compare(*regrouped))) return "";
+  const std::optional<Value> regrouped = interpreter_.regrouped(schema, value);
   return members(schema, regrouped ? *regrouped : value, place);
 }
 
 Checker::Fault Checker::members(const Value& schema, const Value& value, const Place& place) {
-  const Value* names = schema.find("required");
+  const Value* names = find(schema, "required");
   if (!spend(kWorkOfValue * (value.members.size() + (names != nullptr ? names->items.size() : 0)))) return "";
   if (names != nullptr)
     if (Fault fault = missing(*names, value, "", place)) return fault;
   for (const auto& [name, inner] : value.members)
     if (Fault fault = member(schema, name, inner, {.above = &place, .name = name})) return fault;
-  if (Fault fault = wrong_count(schema, value.members.size(), "minProperties", "maxProperties", "members", place))
+  if (Fault fault = wrong_count(value.members.size(), find(schema, "minProperties"), find(schema, "maxProperties"),
+                                "members", place))
     return fault;
   return dependent(schema, value, place);
 }
@@ -259,26 +245,26 @@ Checker::Fault Checker::members(const Value& schema, const Value& value, const P
 Checker::Fault Checker::member(const Value& schema, const std::string& name, const Value& value, const Place& place) {
   bool known = false;
   if (!spend(kWorkOfValue + name.size() / kBytesOfUnit)) return "";
-  if (const Value* names = schema.find("propertyNames"))
+  if (const Value* names = find(schema, "propertyNames"))
     if (Fault fault = check(*names, string_value(name), place)) return "the name " + fault->message;
-  if (const Value* properties = schema.find("properties"))
+  if (const Value* properties = find(schema, "properties"))
     if (const Value* own = properties->find(name)) {
       known = true;
-      if (Fault fault = check(*own, value, place)) return fault;
+      if (Fault fault = evaluate(*own, value, place)) return fault;
     }
-  if (const Value* patterns = schema.find("patternProperties"))
+  if (const Value* patterns = find(schema, "patternProperties"))
     for (const auto& [pattern, own] : patterns->members) {
-      if (!matches(pattern, name, place)) continue;
+      if (!evaluation_.matches(pattern, name, place)) continue;
       known = true;
-      if (Fault fault = check(own, value, place)) return fault;
+      if (Fault fault = evaluate(own, value, place)) return fault;
     }
-  const Value* unknown = known ? nullptr : schema.find("additionalProperties");
-  return unknown != nullptr ? check(*unknown, value, place) : Fault();
+  const Value* unknown = known ? nullptr : find(schema, "additionalProperties");
+  return unknown != nullptr ? evaluate(*unknown, value, place) : Fault();
 }
 
 Checker::Fault Checker::dependent(const Value& schema, const Value& object, const Place& place) {
   for (const char* keyword : {"dependencies", "dependentRequired", "dependentSchemas"}) {
-    const Value* all = schema.find(keyword);
+    const Value* all = find(schema, keyword);
     if (all == nullptr) continue;
     for (const auto& [name, wants] : all->members) {
       if (!spend(kWorkOfValue * (1 + wants.items.size()))) return "";
@@ -292,19 +278,19 @@ Checker::Fault Checker::dependent(const Value& schema, const Value& object, cons
 }
 
 Checker::Fault Checker::others(const Value& schema, const Value& value, const Place& place) {
-  if (const Value* reference = schema.find("$ref"))
-    if (Fault fault = check(*rules_.references.find(reference->text)->second, value, place)) return fault;
-  if (const Value* all = schema.find("allOf"))
+  if (const Value* target = evaluation_.referenced(schema))
+    if (Fault fault = check(*target, value, place)) return fault;
+  if (const Value* all = find(schema, "allOf"))
     for (const Value& one : all->items)
       if (Fault fault = check(one, value, place)) return fault;
-  if (const Value* any = schema.find("anyOf"))
+  if (const Value* any = find(schema, "anyOf"))
     if (Fault fault = alternatives(*any, false, value, place)) return fault;
-  if (const Value* one = schema.find("oneOf"))
+  if (const Value* one = find(schema, "oneOf"))
     if (Fault fault = alternatives(*one, true, value, place)) return fault;
-  if (const Value* excluded = schema.find("not"); excluded != nullptr && !check(*excluded, value, place))
+  if (const Value* excluded = find(schema, "not"); excluded != nullptr && holds(*excluded, value, place))
     return fault_at(place, shown(value) + " is excluded by the schema");
-  if (const Value* condition = schema.find("if"))
-    if (const Value* then = schema.find(check(*condition, value, place) ? "else" : "then"))
+  if (const Value* condition = find(schema, "if"))
+    if (const Value* then = find(schema, holds(*condition, value, place) ? "then" : "else"))
       return check(*then, value, place);
   return std::nullopt;
 }
@@ -315,14 +301,66 @@ Checker::Fault Checker::alternatives(const Value& schemas, bool one_only, const 
   std::string why;
   for (const Value& schema : schemas.items) {
     const Fault fault = check(schema, value, place);
-    if (!fault && (++fitting > 1 || !one_only)) break;
-    if (fault && ++refused <= kAlternativesShownMax) why += (why.empty() ? "" : "; or ") + fault->message;
+    if (!fault && ++fitting > 1 && one_only) return ambiguous(schemas, value, place);
+    if (!fault && !one_only && record_.place != &place) break;
+    if (fault && ++refused <= kAlternativesShownMax && why.size() < kReasonsBytesMax)
+      why += (why.empty() ? "" : "; or ") + fault->message;
   }
-  // The text 8 reads as both an integer and a string. Decide as YAML does.
-  if (fitting > 1 && value.is(Value::Kind::kUntyped))
-    return alternatives(schemas, true, with_natural_type(value), place);
-  if (fitting > 1) return fault_at(place, shown(value) + " matches more than one oneOf alternative");
-  return fitting == 1 ? Fault() : Fault(why);
+  return fitting > 0 ? Fault() : Fault(why);
+}
+
+// The text 8 reads as both an integer and a string. Try again without letting the alternatives choose its type.
+Checker::Fault Checker::ambiguous(const Value& schemas, const Value& value, const Place& place) {
+  if (value.is(Value::Kind::kUntyped)) return alternatives(schemas, true, with_natural_type(value), place);
+  if (text_mode_ != CheckMode::kTyped && value.is_collection() && !(text_mode_ == CheckMode::kFlat && in_condition_)) {
+    const CheckMode outer = std::exchange(text_mode_, CheckMode::kFlat);
+    const auto fitting =
+        std::ranges::count_if(schemas.items, [&](const Value& one) { return holds(one, value, place); });
+    text_mode_ = outer;
+    if (fitting == 1) return std::nullopt;
+  }
+  return fault_at(place, shown(value) + " matches more than one oneOf alternative");
+}
+
+Checker::Fault Checker::evaluate(const Value& schema, const Value& value, const Place& place) {
+  Fault fault = check(schema, value, place);
+  if (fault || record_.place != place.above || !spend(kWorkOfSchema + place.name.size())) return fault;
+  const std::string name = place.index ? std::to_string(*place.index) : std::string(place.name);
+  record_.evaluated->insert(name);
+  // Another subschema may see the members of this one under dotted names.
+  if (evaluation_.mode() != CheckMode::kTyped)
+    for (const auto& member : value.members)
+      if (spend(kWorkOfSchema + name.size() + member.first.size()))
+        record_.evaluated->insert(name + '.' + member.first);
+  return std::nullopt;
+}
+
+Checker::Fault Checker::unevaluated(const Value& schema, const Value& value, const Names& evaluated,
+                                    const Place& place) {
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    if (evaluated.contains(std::to_string(i))) continue;
+    if (Fault fault = evaluate(*find(schema, "unevaluatedItems"), value.items[i], {.above = &place, .index = i}))
+      return fault;
+  }
+  const std::optional<Value> regrouped = interpreter_.regrouped(schema, value);
+  for (const auto& [name, member] : (regrouped ? *regrouped : value).members)
+    if (Fault fault = unevaluated_member(*find(schema, "unevaluatedProperties"), member, evaluated, {&place, name}))
+      return fault;
+  return std::nullopt;
+}
+
+Checker::Fault Checker::unevaluated_member(const Value& rule, const Value& value, const Names& evaluated,
+                                           const Place& place) {
+  if (!spend(kWorkOfValue + place.name.size() / kBytesOfUnit)) return "";
+  if (evaluated.contains(place.name)) return std::nullopt;
+  const std::string prefix = std::string(place.name) + '.';
+  const auto next = evaluated.lower_bound(prefix);
+  const bool flattened = evaluation_.mode() != CheckMode::kTyped && !value.members.empty() && next != evaluated.end() &&
+                         next->starts_with(prefix);
+  if (!flattened) return evaluate(rule, value, place);
+  for (const auto& [name, member] : value.members)
+    if (Fault fault = unevaluated_member(rule, member, evaluated, {place.above, prefix + name})) return fault;
+  return std::nullopt;
 }
 
 }  // namespace conclave::inline v1::internal

@@ -4,21 +4,22 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "conclave/result.h"
-#include "place.h"
-#include "rules.h"
+#include "evaluation.h"
+#include "interpreter.h"
+#include "schema_stack.h"
 
 namespace conclave::inline v1::internal {
 
 class Checker {
  public:
-  // `dotted_names`: "pool.size" and `pool: {size: ...}` are the same property; see regroup.h.
-  Checker(const SchemaRules& rules, bool dotted_names) : rules_(rules), dotted_names_(dotted_names) {}
+  Checker(const SchemaRules& rules, CheckMode mode) : evaluation_(rules, mode), text_mode_(mode) {}
 
   Status check(const Value& document);  // kInvalidArgument with the place and what is wrong there
 
@@ -35,6 +36,8 @@ class Checker {
   using Fault = std::optional<Violation>;
 
   Fault check(const Value& schema, const Value& given, const Place& place);
+  Fault keywords(const Value& schema, const Value& value, const Place& place);
+  bool holds(const Value& condition, const Value& value, const Place& place);
 
   // What the keywords of one kind have against the value; each leaves values alone that are not of its kind.
   Fault kind(const Value& schema, const Value& value, const Place& place);
@@ -50,20 +53,34 @@ class Checker {
   Fault member(const Value& schema, const std::string& name, const Value& value, const Place& place);
   Fault dependent(const Value& schema, const Value& object, const Place& place);
   Fault alternatives(const Value& schemas, bool one_only, const Value& value, const Place& place);
+  Fault ambiguous(const Value& schemas, const Value& value, const Place& place);
+
+  using Names = std::set<std::string, std::less<>>;
+  Fault unevaluated(const Value& schema, const Value& value, const Names& evaluated, const Place& place);
+  Fault unevaluated_member(const Value& rule, const Value& value, const Names& evaluated, const Place& place);
+  Fault evaluate(const Value& schema, const Value& value,
+                 const Place& place);  // checks a member or item, and records it
 
   bool equals(const Value& wanted, const Value& value);
   bool is_allowed(std::span<const Value> allowed, const Value& value, const Place& place);
-  bool matches(const std::string& pattern, const std::string& text, const Place& place);
-  // Before any work that grows with a value: a schema may ask for it as often as it has lines. False: it takes too
-  // long; leave it, as what is found from now on does not count.
-  bool spend(std::size_t work);
+  const Value* find(const Value& schema, std::string_view keyword) const {
+    return evaluation_.keyword(schema, keyword);
+  }
+  bool spend(std::size_t work) { return evaluation_.spend(work); }
 
-  const SchemaRules& rules_;
-  const bool dotted_names_;
+  Evaluation evaluation_;
+  SchemaStack stack_{evaluation_};
+  Interpreter interpreter_{evaluation_, stack_};
+  CheckMode text_mode_;        // the evaluation's mode, except within ambiguous()
+  bool in_condition_ = false;  // see AppliedSchema
   std::vector<std::string> padded_names_;
-  std::optional<std::string> pattern_failure_;  // which pattern exceeded a limit
-  std::size_t spent_ = 0;
-  std::size_t depth_ = 0;
+
+  // For unevaluatedProperties and unevaluatedItems: the names or indexes that the current subschema has evaluated.
+  struct Record {
+    const Place* place = nullptr;
+    Names* evaluated = nullptr;
+  };
+  Record record_;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -6,8 +6,8 @@ namespace conclave::inline v1::internal {
 
 std::string dotted_name(const Place& place, std::size_t part_bytes_max) {
   const std::string own = place.index ? std::to_string(*place.index) : config::printable(place.name, part_bytes_max);
-  const std::string above = place.above != nullptr ? dotted_name(*place.above, part_bytes_max) : "";
-  return above.empty() ? own : above + "." + own;
+  std::string above = place.above != nullptr ? dotted_name(*place.above, part_bytes_max) : "";
+  return above.empty() ? own : std::move(above) + "." + own;
 }
 
 std::string fault_at(const Place& place, const std::string& what) {

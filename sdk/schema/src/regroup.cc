@@ -1,6 +1,7 @@
 #include "regroup.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <set>
 #include <string>
@@ -9,29 +10,33 @@
 namespace conclave::inline v1::internal {
 namespace {
 
-bool may_describe_object(const Value& schema) {
-  if (const Value* types = schema.find("type")) return names_type(*types, "object");
-  constexpr std::string_view kKeywords[] = {
-      "properties", "patternProperties", "additionalProperties", "required", "$ref", "allOf", "anyOf", "oneOf"};
-  return std::ranges::any_of(kKeywords, [&](std::string_view keyword) { return schema.find(keyword) != nullptr; });
+std::string_view first_part(std::string_view name) { return name.substr(0, name.find('.')); }
+
+std::optional<std::size_t> leading_index(std::string_view name) {
+  std::size_t index = 0;
+  std::from_chars(name.data(), name.data() + name.size(), index);
+  if (std::to_string(index) != first_part(name)) return std::nullopt;
+  return index;
 }
 
 class Regrouper {
  public:
-  Regrouper(const Value& schema, const Value& mapping) : mapping_(mapping), properties_(schema.find("properties")) {
-    if (properties_ != nullptr) {
-      for (const auto& property : properties_->members) declared_.insert(property.first);
-    }
-    if (const Value* required = schema.find("required")) {
-      for (const Value& name : required->items) declared_.insert(name.text);
-    }
-  }
+  Regrouper(Evaluation& evaluation, Expectations& expectations, SchemaStack& stack, const Value& schema,
+            const Value& mapping)
+      : evaluation_(evaluation),
+        expectations_(expectations),
+        stack_(stack),
+        schema_(schema),
+        mapping_(mapping),
+        declared_(mentioned_names(evaluation, schema)) {}
 
   std::optional<Value> run() {
     const auto moves = [this](const Value::Member& member) {
-      return must_flatten(member.first, member.second) || parent_of(member.first).has_value();
+      return !evaluation_.spend(kWorkOfValue + member.first.size()) || must_flatten(member.first, member.second) ||
+             parent_of(member.first, member.second).has_value();
     };
     if (std::ranges::none_of(mapping_.members, moves)) return std::nullopt;
+    if (!evaluation_.spend(kRoundsOfSorting * work_to_compare(mapping_))) return std::nullopt;
     for (const auto& [name, value] : mapping_.members) add(name, value);
     Value result{.kind = Value::Kind::kMapping, .position = mapping_.position};
     for (auto& [name, value] : members_) {
@@ -49,45 +54,140 @@ class Regrouper {
     return next != declared_.end() && next->starts_with(prefix);
   }
 
-  // The declared object that an undeclared dotted name belongs to.
-  std::optional<std::string_view> parent_of(std::string_view name) const {
-    if (declared_.contains(name)) return std::nullopt;
+  // The shortest beginning of a dotted name that stands for an object or a list.
+  std::optional<std::string_view> parent_of(std::string_view name, const Value& value) {
+    if (name.find('.') == name.npos || declared_.contains(name)) return std::nullopt;
+    const bool whole = mentions(stack_.applied(), name) || has_own_pattern(name, value);
     for (std::size_t dot = name.find('.'); dot != name.npos; dot = name.find('.', dot + 1)) {
+      if (!evaluation_.spend(kWorkOfValue + dot)) break;
       const std::string_view parent = name.substr(0, dot);
-      if (!declared_.contains(parent)) continue;
-      const Value* rules = properties_ != nullptr ? properties_->find(parent) : nullptr;
-      if (rules == nullptr || may_describe_object(*rules)) return parent;
+      if ((!whole || declared_.contains(parent)) && contains(parent, name.substr(dot + 1), value, whole)) return parent;
     }
     return std::nullopt;
   }
 
-  // A parent sorts before its dotted names, so it is already there if the mapping has it.
-  void add(const std::string& name, const Value& value) {
-    if (must_flatten(name, value)) {
-      for (std::size_t i = 0; i < value.items.size(); ++i) add(name + '.' + std::to_string(i), value.items[i]);
-      for (const auto& [key, member] : value.members) add(name + '.' + key, member);
-      return;
+  // `whole`: the undivided name has rules, too.
+  bool contains(std::string_view parent, std::string_view rest, const Value& value, bool whole) {
+    const bool named = mentions(stack_.applied(), parent);
+    const AppliedSchemas rules =
+        named ? schemas_for(evaluation_, stack_.applied(), {.name = parent}) : rules_for_entry(parent);
+    TypeSet types = kAnyType;
+    bool describes_object = false;
+    for (const AppliedSchema& rule : rules) {
+      const Expectation& expected = expectations_.of(*rule.schema);
+      types &= expected.types;
+      describes_object |= expected.describes_object;
     }
-    if (const auto parent = parent_of(name)) {
-      auto found = members_.find(*parent);
-      if (found == members_.end()) found = members_.emplace(*parent, Value{.position = value.position});
-      if (found->second.is(Value::Kind::kNull)) found->second.kind = Value::Kind::kMapping;
-      if (found->second.is(Value::Kind::kMapping)) {
-        found->second.members.emplace_back(name.substr(parent->size() + 1), value);
-        return;
-      }
+    if (types != 0 && (types & kObjectType) == 0) {
+      // A reloader forms no list from indexes, but they do satisfy a subschema that only requires it.
+      const bool only_required =
+          declared_.contains(parent) && schemas_for(evaluation_, {{&schema_}}, {.name = parent}).empty();
+      return (evaluation_.mode() == CheckMode::kFlat || only_required) && (types & kArrayType) != 0 &&
+             leading_index(rest).has_value();
     }
-    members_.emplace(name, value);
+    if (named) {
+      const Value* present = mapping_.find(parent);
+      const bool taken = present != nullptr && (type_of(*present) & (kObjectType | kNullType)) == 0;
+      return describes_object || (!taken && (!whole || rules.empty()));
+    }
+    // The parent would be an entry of a map. But so could the whole name be, as in `hosts: {a.example: {port: 80}}`.
+    if (!describes_object) return false;
+    const bool untyped = value.is(Value::Kind::kUntyped);
+    const TypeSet given = untyped ? ~(kObjectType | kNullType) : type_of(value);
+    if (!value.is(Value::Kind::kMapping) && (types == kAnyType || (types & given) == 0)) return true;
+    if (!value.is(Value::Kind::kMapping) && (mentions(rules, rest) || mentions(rules, first_part(rest)))) return true;
+    const AppliedSchemas undivided = rules_for_entry(std::string(parent).append(".").append(rest));
+    return std::ranges::all_of(undivided, [](const AppliedSchema& rule) { return rule.schema->members.empty(); });
   }
 
+  AppliedSchemas rules_for_entry(std::string_view name) {
+    AppliedSchemas rules = schemas_for(evaluation_, stack_.applied(), {.name = name});
+    if (!rules.empty()) return rules;
+    // No rule is certain to apply. Go by those that may, as in an anyOf, if they agree on the type.
+    for (const AppliedSchema& outer : stack_.applied()) {
+      for (const Value* map : expectations_.of(*outer.schema).maps) {
+        if (!evaluation_.spend(kWorkOfValue)) return {};
+        AppliedSchemas possible = schemas_for(evaluation_, {{map}}, {.name = name});
+        const Value* others = evaluation_.keyword(*map, "unevaluatedProperties");
+        if (possible.empty() && others != nullptr) possible.push_back({others});
+        rules.insert(rules.end(), possible.begin(), possible.end());
+      }
+    }
+    const auto types = [this](const AppliedSchema& rule) { return expectations_.of(*rule.schema).types; };
+    std::erase_if(rules, [&](const AppliedSchema& rule) { return types(rule) == 0; });
+    TypeSet common = kAnyType;
+    for (const AppliedSchema& rule : rules) common &= types(rule);
+    return common != 0 ? rules : AppliedSchemas();
+  }
+
+  bool mentions(const AppliedSchemas& schemas, std::string_view name) {
+    return evaluation_.spend(schemas.size() * (kWorkOfValue + name.size() / kBytesOfUnit)) &&
+           std::ranges::any_of(
+               schemas, [&](const AppliedSchema& one) { return expectations_.of(*one.schema).names.contains(name); });
+  }
+
+  // Whether a pattern is meant for the undivided name. "^pool" with rules for an object is not meant for "pool1.size".
+  bool has_own_pattern(std::string_view name, const Value& value) {
+    const Value* patterns = evaluation_.keyword(schema_, "patternProperties");
+    return patterns != nullptr && std::ranges::any_of(patterns->members, [&](const Value::Member& pattern) {
+             if (!evaluation_.matches(pattern.first, name, {.name = name})) return false;
+             return value.is(Value::Kind::kMapping) || !expectations_.of(pattern.second).describes_object;
+           });
+  }
+
+  // A parent sorts before its dotted names, so it is already there if the mapping has it.
+  void add(const std::string& name, const Value& value) {
+    if (!evaluation_.spend(name.size())) return;
+    if (must_flatten(name, value)) {
+      for (std::size_t i = 0; i < value.items.size(); ++i) add(name + '.' + std::to_string(i), value.items[i]);
+      for (const auto& [key, member] : value.members) add(std::string(name).append(".").append(key), member);
+    } else if (const auto parent = parent_of(name, value)) {
+      group(*parent, value.position).members.emplace_back(name.substr(parent->size() + 1), value);
+    } else {
+      members_.emplace(name, value);
+    }
+  }
+
+  Value& group(std::string_view name, config::Position position) {
+    auto [found, last] = members_.equal_range(name);
+    while (found != last && (type_of(found->second) & (kObjectType | kNullType)) == 0) ++found;
+    if (found == last) found = members_.emplace(name, Value{.position = position});
+    found->second.kind = Value::Kind::kMapping;
+    return found->second;
+  }
+
+  Evaluation& evaluation_;
+  Expectations& expectations_;
+  SchemaStack& stack_;
+  const Value& schema_;
   const Value& mapping_;
-  const Value* const properties_;
-  std::set<std::string_view> declared_;
+  const std::set<std::string_view> declared_;
   std::multimap<std::string, Value, std::less<>> members_;  // `a.b: {x: 1}` and `a: {b: {y: 2}}` are both checked
 };
 
 }  // namespace
 
-std::optional<Value> regroup(const Value& schema, const Value& mapping) { return Regrouper(schema, mapping).run(); }
+std::optional<Value> regroup(Evaluation& evaluation, Expectations& expectations, SchemaStack& stack,
+                             const Value& schema, const Value& mapping) {
+  return Regrouper(evaluation, expectations, stack, schema, mapping).run();
+}
+
+std::optional<Value> indexed_list(const Value& mapping) {
+  std::map<std::size_t, Value> items;
+  for (const auto& [name, value] : mapping.members) {
+    const auto index = leading_index(name);
+    if (!index) return std::nullopt;
+    const std::size_t dot = name.find('.');
+    const Value empty{.kind = Value::Kind::kMapping, .position = value.position};
+    Value& item = items.try_emplace(*index, dot == name.npos ? value : empty).first->second;
+    if (dot == name.npos) continue;
+    if (!item.is(Value::Kind::kMapping)) return std::nullopt;
+    item.members.emplace_back(name.substr(dot + 1), value);
+  }
+  if (items.empty() || items.rbegin()->first != items.size() - 1) return std::nullopt;
+  Value list{.kind = Value::Kind::kList, .position = mapping.position};
+  for (auto& item : items) list.items.push_back(std::move(item.second));
+  return list;
+}
 
 }  // namespace conclave::inline v1::internal

@@ -4,12 +4,17 @@
 
 #include <optional>
 
-#include "values.h"
+#include "expectation.h"
+#include "schema_stack.h"
 
 namespace conclave::inline v1::internal {
 
-// Returns `mapping` with its members nested or flattened to the names in the schema's `properties` and `required`.
+// Returns `mapping` with its members nested or flattened to the names that `schema`, the top of `stack`, expects.
 // Null if it needs no change.
-std::optional<Value> regroup(const Value& schema, const Value& mapping);
+std::optional<Value> regroup(Evaluation& evaluation, Expectations& expectations, SchemaStack& stack,
+                             const Value& schema, const Value& mapping);
+
+// The list that names such as "0.host", "0.port" and "1.host" stand for. Null unless they count from 0 without a gap.
+std::optional<Value> indexed_list(const Value& mapping);
 
 }  // namespace conclave::inline v1::internal

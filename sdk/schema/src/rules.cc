@@ -1,7 +1,6 @@
 #include "rules.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <limits>
 #include <set>
@@ -10,7 +9,8 @@
 
 #include "config/reader.h"
 #include "place.h"
-#include "values.h"
+#include "references.h"
+#include "untyped.h"
 
 namespace conclave::inline v1::internal {
 
@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t kBytesMax = 1 << 20;
 constexpr std::size_t kNestingMax = 64;
 constexpr std::size_t kPatternBytesMax = 4096;
+constexpr std::size_t kUriBytesMax = 512;
 
 enum class Shape {
   kSchema,
@@ -27,6 +28,7 @@ enum class Shape {
   kSchemasByName,
   kSchemasByPattern,
   kNumber,
+  kExclusiveBound,
   kPositive,
   kCount,
   kFlag,
@@ -35,6 +37,7 @@ enum class Shape {
   kNamesOrSchemaByName,
   kTypes,
   kPattern,
+  kValue,
   kValues,
   kReference,
   kUnknownHere,
@@ -43,6 +46,8 @@ enum class Shape {
 struct Keyword {
   std::string_view name;
   Shape shape;
+  Draft since = Draft::k4;
+  Draft until = Draft::k2020;
 };
 
 constexpr Keyword kKeywords[] = {
@@ -54,23 +59,24 @@ constexpr Keyword kKeywords[] = {
     {"additionalProperties", Shape::kSchema},
     {"allOf", Shape::kSchemas},
     {"anyOf", Shape::kSchemas},
-    {"contains", Shape::kSchema},
+    {"const", Shape::kValue, Draft::k6},
+    {"contains", Shape::kSchema, Draft::k6},
     {"definitions", Shape::kSchemasByName},
-    {"dependencies", Shape::kNamesOrSchemaByName},
-    {"dependentRequired", Shape::kNamesByName},
-    {"dependentSchemas", Shape::kSchemasByName},
-    {"else", Shape::kSchema},
+    {"dependencies", Shape::kNamesOrSchemaByName, Draft::k4, Draft::k7},
+    {"dependentRequired", Shape::kNamesByName, Draft::k2019},
+    {"dependentSchemas", Shape::kSchemasByName, Draft::k2019},
+    {"else", Shape::kSchema, Draft::k7},
     {"enum", Shape::kValues},
-    {"exclusiveMaximum", Shape::kNumber},
-    {"exclusiveMinimum", Shape::kNumber},
-    {"if", Shape::kSchema},
+    {"exclusiveMaximum", Shape::kExclusiveBound},
+    {"exclusiveMinimum", Shape::kExclusiveBound},
+    {"if", Shape::kSchema, Draft::k7},
     {"items", Shape::kSchemaOrSchemas},
-    {"maxContains", Shape::kCount},
+    {"maxContains", Shape::kCount, Draft::k2019},
     {"maxItems", Shape::kCount},
     {"maxLength", Shape::kCount},
     {"maxProperties", Shape::kCount},
     {"maximum", Shape::kNumber},
-    {"minContains", Shape::kCount},
+    {"minContains", Shape::kCount, Draft::k2019},
     {"minItems", Shape::kCount},
     {"minLength", Shape::kCount},
     {"minProperties", Shape::kCount},
@@ -80,14 +86,14 @@ constexpr Keyword kKeywords[] = {
     {"oneOf", Shape::kSchemas},
     {"pattern", Shape::kPattern},
     {"patternProperties", Shape::kSchemasByPattern},
-    {"prefixItems", Shape::kSchemas},
+    {"prefixItems", Shape::kSchemas, Draft::k2020},
     {"properties", Shape::kSchemasByName},
-    {"propertyNames", Shape::kSchema},
+    {"propertyNames", Shape::kSchema, Draft::k6},
     {"required", Shape::kNames},
-    {"then", Shape::kSchema},
+    {"then", Shape::kSchema, Draft::k7},
     {"type", Shape::kTypes},
-    {"unevaluatedItems", Shape::kUnknownHere},
-    {"unevaluatedProperties", Shape::kUnknownHere},
+    {"unevaluatedItems", Shape::kSchema, Draft::k2019},
+    {"unevaluatedProperties", Shape::kSchema, Draft::k2019},
     {"uniqueItems", Shape::kFlag},
 };
 
@@ -105,52 +111,80 @@ Status expect(bool fine, const Place& place, const Value& value, const char* wan
   return {};
 }
 
-// "a~1b%20c", one step of a reference, as the name it stands for.
-std::string decoded(std::string_view step) {
-  std::string name;
-  for (std::size_t i = 0; i < step.size(); ++i) {
-    unsigned code = 0;
-    if (step[i] == '%' && i + 2 < step.size() &&
-        std::from_chars(step.data() + i + 1, step.data() + i + 3, code, 16).ptr == step.data() + i + 3) {
-      name += static_cast<char>(code);
-      i += 2;
-    } else {
-      name += step[i];
-    }
-  }
-  for (std::size_t at = name.find('~'); at != name.npos; at = name.find('~', at + 1))
-    if (const char next = name.c_str()[at + 1]; next == '0' || next == '1')
-      name.replace(at, 2, next == '0' ? "~" : "/");
-  return name;
+Draft declared_draft(const Value& schema) {
+  constexpr std::pair<std::string_view, Draft> kDrafts[] = {{"/draft-04/", Draft::k4},
+                                                            {"/draft-06/", Draft::k6},
+                                                            {"/draft-07/", Draft::k7},
+                                                            {"/draft/2019-09/", Draft::k2019},
+                                                            {"/draft/2020-12/", Draft::k2020}};
+  if (const Value* uri = schema.find("$schema"))
+    for (const auto& [part, draft] : kDrafts)
+      if (uri->text.find(part) != std::string::npos) return draft;
+  return Draft::kUndeclared;
 }
 
 class Reader {
  public:
-  explicit Reader(SchemaRules& rules) : rules_(rules) {}
+  explicit Reader(SchemaRules& rules) : rules_(rules), index_(rules.root), resource_(&index_.root()) {}
 
   Status read() {
+    rules_.draft = declared_draft(rules_.root);
     if (auto fine = walk(rules_.root, {}); !fine) return fine;
     // Places that are schemas only because a reference says so, one after the other: there may be many in a row.
     while (!referred_.empty()) {
-      const auto [schema, name] = std::move(referred_.back());
+      const Reference reference = std::move(referred_.back());
       referred_.pop_back();
-      if (auto fine = walk(*schema, {.name = name}); !fine) return fine;
+      const auto target = index_.resolve(reference.value->text, *reference.resource);
+      if (!target)
+        return fail(Code::kInvalidArgument,
+                    reference.place + ": " + shown(*reference.value) + " " + target.error().message);
+      rules_.references.emplace(reference.value, target->schema);
+      resource_ = target->resource;
+      if (auto fine = walk(*target->schema, {.name = reference.value->text}); !fine) return fine;
     }
     return {};
   }
 
  private:
+  struct Reference {
+    const Value* value;
+    SchemaResource* resource;
+    std::string place;
+  };
+
   Status walk(const Value& schema, const Place& place) {
     if (schema.is(Value::Kind::kBoolean) || !seen_.insert(&schema).second) return {};
     if (!schema.is(Value::Kind::kMapping)) return bad(place, schema, "a schema (an object, true or false)");
+    SchemaResource* const outer = resource_;
+    const bool only_reference = rules_.draft <= Draft::k7 && schema.find("$ref") != nullptr;
+    if (!only_reference || &schema == &rules_.root)
+      if (auto fine = identify(schema, place); !fine) return fine;
     for (const auto& [name, value] : schema.members) {
       const Place inner{.above = &place, .name = name};
-      if (name == "$id" && &schema != &rules_.root) return bad(inner, "is only supported at the schema root");
+      if (name == "$anchor" || name == "$dynamicAnchor") resource_->anchors.emplace(value.text, &schema);
       const auto* keyword = std::ranges::find(kKeywords, name, &Keyword::name);
       if (keyword == std::end(kKeywords)) continue;
+      const bool in_draft =
+          rules_.draft == Draft::kUndeclared || (keyword->since <= rules_.draft && rules_.draft <= keyword->until);
+      if (!in_draft || (only_reference && name != "$ref")) rules_.ignored.insert(&value);
       if (name == "properties" || name == "patternProperties" || name == "required") note_leading_slashes(value);
       if (auto fine = look_at(keyword->shape, value, inner); !fine) return fine;
     }
+    resource_ = outer;
+    return {};
+  }
+
+  Status identify(const Value& schema, const Place& place) {
+    const char* keyword = rules_.draft == Draft::k4 ? "id" : "$id";
+    const Value* id = schema.find(keyword);
+    if (id == nullptr || !is_text(*id)) return {};
+    resource_ = &index_.identify(schema, id->text, *resource_);
+    if (resource_->uri.size() > kUriBytesMax)
+      return bad({&place, keyword}, "the URI is longer than " + std::to_string(kUriBytesMax) + " bytes");
+    // Before 2019-09, a $schema below the root has no meaning.
+    const Draft own = declared_draft(schema);
+    if (rules_.draft >= Draft::k2019 && own != Draft::kUndeclared && own != std::min(rules_.draft, Draft::k2020))
+      return bad({&place, "$schema"}, "a draft other than that of the root is not supported");
     return {};
   }
 
@@ -178,10 +212,13 @@ class Reader {
         return each_named(value, Shape::kSchema, place);
       case Shape::kNumber:
         return expect(number, place, value, "a number");
+      case Shape::kExclusiveBound:
+        return expect(number || (rules_.draft == Draft::k4 && value.is(Value::Kind::kBoolean)), place, value,
+                      "a number");
       case Shape::kPositive:
         return expect(number && value.number > 0, place, value, "a positive number");
       case Shape::kCount:
-        return expect(is_of_type(value, "integer") && value.number >= 0, place, value, "a whole number of 0 or more");
+        return expect(type_of(value) == kIntegerType && value.number >= 0, place, value, "a whole number of 0 or more");
       case Shape::kFlag:
         return expect(value.is(Value::Kind::kBoolean), place, value, "true or false");
       case Shape::kNames:
@@ -200,6 +237,8 @@ class Reader {
       case Shape::kPattern:
         if (!is_text(value)) return bad(place, value, "a string");
         return add_pattern(value.text, place);
+      case Shape::kValue:
+        return {};
       case Shape::kValues:
         return expect(value.is(Value::Kind::kList), place, value, "a list of values");
       case Shape::kReference:
@@ -238,43 +277,26 @@ class Reader {
     auto pattern = Pattern::compile(text);
     if (!pattern)
       return bad(place, shown(string_value(text)) + " is not a regular expression: " + pattern.error().message);
+    pattern_bytes_ += pattern->bytes();
+    if (pattern_bytes_ > kCompiledPatternBytesMax)
+      return bad(place, "the compiled patterns need more than " + std::to_string(kCompiledPatternBytesMax) +
+                            " bytes; use maxLength instead of large repeat counts");
     rules_.patterns.emplace(text, std::move(*pattern));
     return {};
   }
 
   Status add_reference(const Value& value, const Place& place) {
-    const std::string& text = value.text;
-    if (!text.starts_with('#'))
-      return bad(
-          place, value,
-          "in this schema, and external references are not fetched: copy it into $defs and refer to #/$defs/NAME");
-    const Value* target = resolve(std::string_view(text).substr(1));
-    if (target == nullptr) return bad(place, value, "a location in this schema, such as #/$defs/NAME");
-    rules_.references.emplace(text, target);
-    referred_.emplace_back(target, text);
+    if (!is_text(value)) return bad(place, value, "a string");
+    referred_.push_back({&value, resource_, config::printable(dotted_name(place, 80), 400)});
     return {};
   }
 
-  const Value* resolve(std::string_view path) const {
-    const Value* at = &rules_.root;
-    while (!path.empty() && at != nullptr) {
-      if (path.front() != '/') return nullptr;
-      const std::string_view step = path.substr(1, path.find('/', 1) - 1);
-      path.remove_prefix(step.size() + 1);
-      if (at->is(Value::Kind::kList)) {
-        std::size_t index = at->items.size();
-        std::from_chars(step.data(), step.data() + step.size(), index);
-        at = index < at->items.size() ? &at->items[index] : nullptr;
-      } else {
-        at = at->find(decoded(step));
-      }
-    }
-    return at;
-  }
-
   SchemaRules& rules_;
+  ReferenceIndex index_;
+  SchemaResource* resource_;  // of the schema that is being read
   std::set<const Value*> seen_;
-  std::vector<std::pair<const Value*, std::string>> referred_;  // with what the reference says
+  std::vector<Reference> referred_;  // resolved once all identifiers are known
+  std::size_t pattern_bytes_ = 0;
 };
 
 }  // namespace

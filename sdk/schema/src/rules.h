@@ -1,11 +1,14 @@
 // A schema that was read: each of its keywords has been looked at, so that no document meets a fault of the schema.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_map>
+#include <unordered_set>
 
 #include "conclave/result.h"
 #include "pattern.h"
@@ -13,11 +16,16 @@
 
 namespace conclave::inline v1::internal {
 
+// Without a known $schema, a schema is read as 2020-12 plus the keywords that this draft has replaced.
+enum class Draft : std::uint8_t { k4, k6, k7, k2019, k2020, kUndeclared };
+
 struct SchemaRules {
   Value root;
-  std::map<std::string, Pattern, std::less<>> patterns;         // by their text
-  std::map<std::string, const Value*, std::less<>> references;  // into `root`, by what $ref says
-  bool has_leading_slashes = false;                             // it names properties such as "/workers"
+  Draft draft = Draft::kUndeclared;
+  std::map<std::string, Pattern, std::less<>> patterns;       // by their text
+  std::unordered_map<const Value*, const Value*> references;  // from the value of a $ref to its target
+  std::unordered_set<const Value*> ignored;                   // the values of keywords that have no effect in `draft`
+  bool has_leading_slashes = false;                           // it names properties such as "/workers"
 };
 
 Result<std::shared_ptr<const SchemaRules>> read_rules(std::string_view text);

@@ -36,7 +36,7 @@ Result<Schema> Schema::parse(std::string_view text) {
 Status Schema::check_document(std::string_view json) const {
   const auto document = internal::read_document(json);
   if (!document) return fail(document.error());
-  return internal::Checker(*rules_, false).check(*document);
+  return internal::Checker(*rules_, internal::CheckMode::kTyped).check(*document);
 }
 
 Status Schema::check(const ConfigSet& set) const {
@@ -47,7 +47,7 @@ Status Schema::check(const ConfigSet& set) const {
 Result<ConfigSet> Schema::accept(const ConfigSet& set) const {
   using internal::config::SetAccess;
   const auto& content = SetAccess::content(set);
-  internal::Checker checker(*rules_, true);
+  internal::Checker checker(*rules_, internal::CheckMode::kCoercing);
   auto checked = content.document ? checker.check(*content.document)
                                   : checker.check(mapping_of(content, rules_->has_leading_slashes));
   if (!checked) return fail(std::move(checked.error()));
@@ -59,7 +59,8 @@ struct internal::SchemaAccess {
 };
 
 Status internal::check_typed(const Schema& schema, const Value& document, config::Layout layout) {
-  return Checker(SchemaAccess::rules(schema), layout == config::Layout::kFlat).check(document);
+  const CheckMode mode = layout == config::Layout::kFlat ? CheckMode::kFlat : CheckMode::kTyped;
+  return Checker(SchemaAccess::rules(schema), mode).check(document);
 }
 
 }  // namespace v1

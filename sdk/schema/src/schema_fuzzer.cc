@@ -7,6 +7,7 @@
 
 #include "conclave/document.h"
 #include "conclave/schema.h"
+#include "typed_check.h"
 
 namespace {
 
@@ -39,7 +40,14 @@ constexpr const char* kKeywords[] = {"type",
                                      "b",
                                      "a.b",
                                      "a.0",
-                                     "/a"};
+                                     "/a",
+                                     "else",
+                                     "unevaluatedProperties",
+                                     "unevaluatedItems",
+                                     "$ref",
+                                     "$id",
+                                     "$anchor",
+                                     "$schema"};
 constexpr const char* kScalars[] = {"null",
                                     "true",
                                     "false",
@@ -59,7 +67,9 @@ constexpr const char* kScalars[] = {"null",
                                     R"("8")",
                                     R"("1, 2")",
                                     R"("a\n")",
-                                    R"({"$ref": "#/properties/a"})"};
+                                    R"({"$ref": "#/properties/a"})",
+                                    R"("#a")",
+                                    R"("[1, 2]")"};
 
 std::string random_string(FuzzedDataProvider& input) {
   std::string text = "\"";
@@ -93,11 +103,20 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!schema) return 0;
   const std::string document = random_json(input, 0);
   const auto checked = schema->check_document(document);
+  namespace config = conclave::internal::config;
+  using conclave::internal::check_typed;
+  const auto tree = config::read_tree(config::parse_json, document, {});
+  if (tree && check_typed(*schema, *tree, config::Layout::kNested).has_value() != checked.has_value()) std::abort();
   const auto set = conclave::read_json(document);
   if (!set) return 0;
-  // Without dotted names, checking the text and checking the set that was read from it must agree.
+  // Without dotted names or a declared draft, checking the text and checking the set that was read from it must agree.
   const bool dotted = (rules + document).find('.') != std::string::npos;
-  if (schema->check(*set).has_value() != checked.has_value() && !dotted) std::abort();
+  const bool draft = rules.find("/draft") != std::string::npos;
+  if (schema->check(*set).has_value() != checked.has_value() && !dotted && !draft) std::abort();
   (void)schema->check(conclave::ConfigSet(set->values(), {}));
+  config::Value flat{.kind = config::Value::Kind::kMapping};
+  for (const auto& [name, text] : set->values())
+    flat.members.emplace_back(name, config::Value{.kind = config::Value::Kind::kUntyped, .text = text});
+  (void)check_typed(*schema, flat, config::Layout::kFlat);
   return 0;
 }

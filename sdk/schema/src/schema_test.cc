@@ -67,7 +67,7 @@ TEST(Schema, RefusesABadSchema) {
             "Schema: pattern: \"[\" is not a regular expression: ");
   EXPECT_EQ(fault_of_schema(R"({"$ref": "#/$defs/none"})"),
             "Schema: $ref: \"#/$defs/none\" is not a location in this schema, such as #/$defs/NAME");
-  EXPECT_EQ(fault_of_schema(R"({"unevaluatedProperties": false})"), "Schema: unevaluatedProperties: is not supported");
+  EXPECT_EQ(fault_of_schema(R"({"$dynamicRef": "#a"})"), "Schema: $dynamicRef: is not supported");
   EXPECT_EQ(fault_of_schema(R"({"type": "object", "type": "array"})"), "Schema: line 1, column 25: type: given twice");
   EXPECT_EQ(fault_of_schema(R"({"x-note": [1], "format": "email"})"), "accepted");
   // A schema only because the reference says so.

@@ -1,10 +1,10 @@
 #include "values.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 #include <iterator>
-
-#include "conclave/fields.h"
+#include <numeric>
 
 namespace conclave::inline v1::internal {
 
@@ -15,8 +15,6 @@ using Kind = Value::Kind;
 constexpr std::size_t kShownMax = 60;  // bytes
 constexpr std::size_t kListedMax = 20;
 constexpr std::size_t kNumberBytesMax = 1024;
-
-bool is_whole(long double number) { return std::trunc(number) == number; }
 
 // Stops soon after kShownMax bytes, so that the cost does not depend on the size of the document.
 void write_beginning(std::string& out, const Value& value) {
@@ -44,27 +42,40 @@ void write_beginning(std::string& out, const Value& value) {
   }
 }
 
-Value boolean_value(bool value, config::Position position) {
-  return {.kind = Kind::kBoolean, .position = position, .text = value ? "true" : "false"};
+struct Decimal {
+  std::uint64_t digits = 0;  // without trailing zeros
+  int exponent = 0;
+};
+
+// A positive number is a 64-bit integer or a double. For a double, this is the shortest decimal that reads as it.
+Decimal decimal_of(long double number) {
+  Decimal decimal;
+  if (is_whole(number) && number < 0x1p64L) {
+    for (decimal.digits = static_cast<std::uint64_t>(number); decimal.digits % 10 == 0; decimal.digits /= 10)
+      ++decimal.exponent;
+    return decimal;
+  }
+  char text[32];
+  char* end = std::to_chars(text, std::end(text), static_cast<double>(number), std::chars_format::scientific).ptr;
+  end = std::remove_if(text, end, [](char c) { return c == '.' || c == '+'; });
+  const char* letter = std::from_chars(text, end, decimal.digits).ptr;
+  std::from_chars(letter + 1, end, decimal.exponent);
+  decimal.exponent -= static_cast<int>(letter - text) - 1;
+  return decimal;
 }
 
 }  // namespace
 
+bool is_whole(long double number) { return std::isfinite(number) && std::trunc(number) == number; }
+
 bool is_multiple(long double number, long double of) {
-  if (is_whole(number) && is_whole(of)) return std::fmod(number, of) == 0;
-  const long double quotient = number / of;  // 0.0075 is a multiple of 0.0001, about
-  return std::fabs(quotient - std::round(quotient)) <= 1e-14L * std::max(1.0L, std::fabs(quotient));
-}
-
-bool is_of_type(const Value& value, std::string_view type) {
-  if (value.is(Kind::kNumber)) return type == "number" || (type == "integer" && is_whole(value.number));
-  return (type == "string" && is_text(value)) || (type == "boolean" && value.is(Kind::kBoolean)) ||
-         (type == "object" && value.is(Kind::kMapping)) || (type == "array" && value.is(Kind::kList)) ||
-         (type == "null" && value.is(Kind::kNull));
-}
-
-bool names_type(const Value& types, std::string_view type) {
-  return types.text == type || std::ranges::any_of(types.items, [&](const Value& one) { return one.text == type; });
+  if (number == 0 || !std::isfinite(number)) return number == 0;
+  const Decimal dividend = decimal_of(std::fabs(number));
+  const Decimal divisor = decimal_of(of);
+  std::uint64_t rest = divisor.digits / std::gcd(dividend.digits, divisor.digits);
+  for (const unsigned factor : {2U, 5U})
+    for (int tens = dividend.exponent - divisor.exponent; tens > 0 && rest % factor == 0; --tens) rest /= factor;
+  return rest == 1 && dividend.exponent >= divisor.exponent;
 }
 
 std::weak_ordering order(const Value& a, const Value& b) {
@@ -87,35 +98,6 @@ std::optional<long double> number_of(const Value& value) {
   if (value.is(Kind::kNumber)) return value.number;
   if (!value.is(Kind::kUntyped) || value.text.size() > kNumberBytesMax) return std::nullopt;
   return config::read_number(value.text);
-}
-
-Value with_natural_type(const Value& untyped) {
-  const std::string_view word = trim_value(untyped.text);
-  if (const auto number = number_of(untyped)) {
-    return {.kind = Kind::kNumber, .position = untyped.position, .number = *number, .text = std::string(word)};
-  }
-  const bool yes = config::equals_ignoring_case(word, "true");
-  if (yes || config::equals_ignoring_case(word, "false")) return boolean_value(yes, untyped.position);
-  return {.kind = Kind::kString, .position = untyped.position, .text = untyped.text};
-}
-
-std::optional<Value> read_as(const Value& types, const Value& untyped) {
-  Value natural = with_natural_type(untyped);
-  for (const std::string_view type : {"integer", "number", "boolean"}) {
-    if (names_type(types, type) && is_of_type(natural, type)) return natural;
-  }
-  if (names_type(types, "string")) return std::nullopt;
-  if (names_type(types, "boolean")) {
-    if (const auto value = parse_bool(untyped.text)) return boolean_value(*value, untyped.position);
-  }
-  if (!names_type(types, "array")) return std::nullopt;
-  auto items = parse_list(untyped.text);
-  if (!items) return std::nullopt;
-  Value list{.kind = Kind::kList, .position = untyped.position};
-  list.items.reserve(items->size());
-  for (std::string& item : *items)
-    list.items.push_back({.kind = Kind::kUntyped, .position = untyped.position, .text = std::move(item)});
-  return list;
 }
 
 std::string shown(const Value& value) {

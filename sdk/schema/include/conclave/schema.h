@@ -5,10 +5,8 @@
 //   options.bind = conclave::yaml_document("app.yaml", conclave::with_schema(*schema, fields));  // any document format
 //   options.bind = conclave::with_schema("app.json", *schema, decode);  // one key that holds a JSON document
 //
-// Draft 2020-12; schemas of drafts 6, 7 and 2019-09 do, too, and what stands beside a $ref always counts. `format` and
-// unknown keywords are notes, as the draft has it. `pattern` sees UTF-8 characters. Nothing is ever fetched: a $ref
-// leads to another place of the same schema. What a schema asks for and this does not know (unevaluatedProperties,
-// $dynamicRef, an $id within) is refused by parse.
+// Drafts 4, 6, 7, 2019-09 and 2020-12. `format` and unknown keywords are not checked. Nothing is ever fetched: a $ref
+// leads to another place of the same schema. parse refuses $dynamicRef and $recursiveRef. See docs/use/schemas.md.
 //
 // Schemas and documents of more than 1 MiB, or nested deeper than 64, are refused, and patterns of more than 4 KiB. So
 // is a document that its schema has too much to do with: about a second's work.
@@ -39,12 +37,14 @@ class Schema {
   // kInvalidArgument with the place in the schema: "Schema: properties.workers.minimum: "1" is not a number".
   static Result<Schema> parse(std::string_view text);
 
+  // Follows the specification of the draft that $schema names, by default 2020-12.
   // kInvalidArgument with the first value that is wrong: "line 3: pool.workers: 80 is more than 64".
   Status check_document(std::string_view json) const;
 
   // Checks the keys of a prefix, or the document that the set was read from. Nested properties and dotted names
   // ("pool.workers") match each other. Text without a type of its own (a key's value, an unquoted YAML scalar) is read
-  // as the schema asks, by the rules of Fields: "8" as an integer, "north, south" as an array.
+  // as the schema asks, by the rules of Fields: "8" as an integer, "north, south" as an array. The keywords of all
+  // drafts apply, also beside a $ref.
   Status check(const ConfigSet& set) const;
 
   // Like check, but returns the set to bind: a value that matched an `enum` or `const` apart from surrounding white
