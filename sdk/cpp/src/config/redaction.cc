@@ -16,13 +16,14 @@ std::string without_values(std::string message) {
     if (const std::size_t cut = message.rfind("..."); cut != message.npos && cut >= end) end = cut + 3;
     message.replace(begin, end - begin, kMask);
   }
-  // Not quoted are a number after its name, and a password that YAML takes for an alias or a tag.
+  // Not quoted are a number or collection after its name, and a password that YAML takes for an alias or a tag.
   for (std::size_t space = message.find(' ', 1); space != message.npos; space = message.find(' ', space + 1)) {
     const std::string word =
         message.substr(space + 1, std::min(message.find(' ', space + 1), message.size()) - space - 1);
     if (word.empty() || word.ends_with(':')) continue;
-    const bool is_number = message[space - 1] == ':' && (is_digit(word[0]) || word.find_first_of("+-.") == 0);
-    if (is_number || (word.size() > 1 && word.find_first_of("*!") == 0)) message.replace(space + 1, word.size(), kMask);
+    const bool is_subject = message[space - 1] == ':' && (is_digit(word[0]) || word.find_first_of("+-.[{") == 0);
+    if (is_subject || (word.size() > 1 && word.find_first_of("*!") == 0))
+      message.replace(space + 1, word.size(), kMask);
   }
   return message;
 }

@@ -133,7 +133,7 @@ TEST_F(ConfigRejection, LogsKeyLineAndCauseWithoutTheValue) {
 TEST(ConfigRedaction, CoversUnquotedValues) {
   using internal::config::without_values;
   EXPECT_EQ(without_values("line 3: db.pin: 4711 is more than 64"), "line 3: db.pin: <value> is more than 64");
-  EXPECT_EQ(without_values("2fa: -1.5e3 is not a string"), "2fa: <value> is not a string");
+  EXPECT_EQ(without_values("2fa: [-1.5e3,7] is not a string"), "2fa: <value> is not a string");
   EXPECT_EQ(without_values("line 1, column 5: the alias *secret has no anchor"),
             "line 1, column 5: the alias <value> has no anchor");
   EXPECT_EQ(without_values("the tag !secret is unknown; quote a value that starts with !"),
