@@ -12,6 +12,7 @@ namespace console {
 namespace {
 
 constexpr int kBodyDepthMax = 8;
+constexpr int kBodyElementsMax = 4096;  // names, values and brackets
 
 // etcd reports the first three with the code of an invalid argument.
 bool needs_login(const conclave::Error& error) {
@@ -56,22 +57,26 @@ ApiError bad_parameter(const std::string& name, const std::string& problem) {
 ApiError::ApiError(const conclave::Error& error) : ApiError(status_of(error), message_of(error)) {}
 
 Parameters Parameters::of_query(const std::map<std::string, std::string>& query) {
-  Json values = Json::object();
+  auto values = nlohmann::json::object();
   for (const auto& [name, value] : query) values[name] = value;
   return {std::move(values), true};
 }
 
 Parameters Parameters::of_body(const std::string& body) {
-  const auto limit_depth = [](int depth, Json::parse_event_t /*event*/, Json& /*value*/) {
+  // With a callback, the parser rescans a container after each object in it. The element limit keeps its time linear.
+  int elements = 0;
+  const auto limit = [&elements](int depth, nlohmann::json::parse_event_t /*event*/, nlohmann::json& /*value*/) {
+    if (++elements > kBodyElementsMax)
+      throw ApiError(HttpStatus::kBadRequest, "the request body has too many elements");
     if (depth > kBodyDepthMax) throw ApiError(HttpStatus::kBadRequest, "the request body is nested too deeply");
     return true;
   };
-  Json values = Json::parse(body, limit_depth, false);
+  auto values = nlohmann::json::parse(body, limit, false);
   if (!values.is_object()) throw ApiError(HttpStatus::kBadRequest, "the request body is not a JSON object");
   return {std::move(values), false};
 }
 
-const Json& Parameters::json(const std::string& name) const {
+const nlohmann::json& Parameters::json(const std::string& name) const {
   if (!has(name)) throw bad_parameter(name, "is missing");
   return values_[name];
 }
@@ -99,7 +104,7 @@ std::string Parameters::key(const std::string& name) const {
 }
 
 std::int64_t Parameters::integer(const std::string& name) const {
-  const Json& value = json(name);
+  const auto& value = json(name);
   std::int64_t number = -1;
   if (!absl::SimpleAtoi(from_query_ ? text(name) : value.dump(), &number) || number < 0)
     throw bad_parameter(name, "must be a whole number that is not negative");

@@ -50,15 +50,15 @@ class Parameters {
   static Parameters of_body(const std::string& body);
 
   bool has(const std::string& name) const { return values_.contains(name) && !values_[name].is_null(); }
-  const Json& json(const std::string& name) const;
+  const nlohmann::json& json(const std::string& name) const;
   std::string text(const std::string& name) const;
   std::string key(const std::string& name) const;       // the bytes of an EncodedKey
   std::int64_t integer(const std::string& name) const;  // not negative
   std::int64_t integer(const std::string& name, std::int64_t fallback) const;
 
  private:
-  Parameters(Json values, bool from_query) : values_(std::move(values)), from_query_(from_query) {}
-  Json values_;
+  Parameters(nlohmann::json values, bool from_query) : values_(std::move(values)), from_query_(from_query) {}
+  nlohmann::json values_;  // not Json, whose objects take quadratic time to fill
   bool from_query_;
 };
 

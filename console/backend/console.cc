@@ -65,7 +65,7 @@ std::string describe_change(const Route& route, const Call& call) {
   std::string line = route.path + " by " + (call.user.empty() ? "an anonymous user" : json_text(call.user));
   for (const char* name : {"prefix", "number", "key", "service", "id"}) {
     if (call.parameters.has(name))
-      line += std::string(" ") + name + "=" + json_text(call.parameters.json(name)).substr(0, kLoggedBytesMax);
+      line += std::string(" ") + name + "=" + call.parameters.json(name).dump().substr(0, kLoggedBytesMax);
   }
   return line;
 }
@@ -78,12 +78,24 @@ Console::Console(ConsoleOptions options)
     : options_(std::move(options)),
       routes_(all_routes(options_)),
       sessions_(options_.client, options_.open_overview),
-      server_(options_.listen, [this](const HttpRequest& request) { return handle(request); }) {}
+      server_(options_.listen,
+              {.respond = [this](const HttpRequest& request) { return handle(request); },
+               .admit_large_body = [this](const HttpRequest& request) { admit_large_body(request); }}) {}
+
+void Console::admit_large_body(const HttpRequest& request) {
+  check_host(request, options_.allowed_hosts);
+  check_origin(request, uses_tls());
+  const auto route = std::ranges::find(routes_, request.path, &Route::path);
+  if (route == routes_.end() || route->kind == RouteKind::kRead)
+    throw ApiError(HttpStatus::kTooLarge, "the request exceeds " + std::to_string(kSmallBodyBytesMax >> 10U) + " KiB");
+  sessions_.authorize(session_id(request));
+}
 
 HttpResponse Console::handle(const HttpRequest& request) {
   HttpResponse response;
   std::string nonce;
   try {
+    if (request.refusal) std::rethrow_exception(request.refusal);
     check_host(request, options_.allowed_hosts);
     if (request.path.starts_with("/api/")) {
       response = handle_api(request);

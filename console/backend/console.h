@@ -36,6 +36,7 @@ class Console {
 
  private:
   bool uses_tls() const { return !options_.listen.certificate.empty(); }
+  void admit_large_body(const HttpRequest& request);
   HttpResponse handle(const HttpRequest& request);
   HttpResponse handle_api(const HttpRequest& request);
   HttpResponse run_route(const HttpRequest& request, const Route& route, const Parameters& parameters);

@@ -9,6 +9,7 @@
 
 #include <cerrno>
 #include <stdexcept>
+#include <string_view>
 #include <system_error>
 
 namespace console {
@@ -75,8 +76,20 @@ MHD_Result send_response(MHD_Connection* connection, HttpResponse response) {
   return MHD_queue_response(connection, response.status, message.get());
 }
 
+void receive_body(const HttpServer::Handler& handler, HttpRequest& request, std::string_view piece) {
+  if (request.refusal || request.body_too_large) return;
+  const std::size_t total = request.body.size() + piece.size();
+  try {
+    if (request.body.size() <= kSmallBodyBytesMax && total > kSmallBodyBytesMax) handler.admit_large_body(request);
+    request.body_too_large = total > kBodyBytesMax;
+    if (!request.body_too_large) request.body += piece;
+  } catch (const std::exception&) {
+    request.refusal = std::current_exception();
+  }
+}
+
 // Called once for the headers, once for each piece of the body, and once at the end of the request.
-MHD_Result on_request_part(void* handler, MHD_Connection* connection, const char* path, const char* method,
+MHD_Result on_request_part(void* argument, MHD_Connection* connection, const char* path, const char* method,
                            const char* /*version*/, const char* data, std::size_t* size, void** state) {
   if (*state == nullptr) {
     *state = new HttpRequest{.method = method,
@@ -87,9 +100,9 @@ MHD_Result on_request_part(void* handler, MHD_Connection* connection, const char
     return MHD_YES;
   }
   auto& request = *static_cast<HttpRequest*>(*state);
-  if (*size == 0) return send_response(connection, (*static_cast<const HttpServer::Handler*>(handler))(request));
-  request.body_too_large = request.body_too_large || request.body.size() + *size > kBodyBytesMax;
-  if (!request.body_too_large) request.body.append(data, *size);
+  const auto& handler = *static_cast<const HttpServer::Handler*>(argument);
+  if (*size == 0) return send_response(connection, handler.respond(request));
+  receive_body(handler, request, {data, *size});
   *size = 0;
   return MHD_YES;
 }

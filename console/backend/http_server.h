@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <map>
 #include <memory>
@@ -14,6 +15,7 @@ struct MHD_Daemon;
 
 namespace console {
 
+inline constexpr std::size_t kSmallBodyBytesMax = std::size_t{16} << 10U;
 inline constexpr std::size_t kBodyBytesMax = std::size_t{8} << 20U;
 
 struct HttpRequest {
@@ -23,7 +25,8 @@ struct HttpRequest {
   std::map<std::string, std::string> headers = {};  // names in lower case
   std::map<std::string, std::string> cookies = {};
   std::string body = {};
-  bool body_too_large = false;  // it exceeded kBodyBytesMax, and was discarded
+  bool body_too_large = false;           // it exceeded kBodyBytesMax, and was discarded
+  std::exception_ptr refusal = nullptr;  // what admit_large_body threw; the body was discarded
 
   std::string header(const std::string& name) const;  // empty if absent
 };
@@ -43,7 +46,11 @@ struct ListenOptions {
 
 class HttpServer {
  public:
-  using Handler = std::function<HttpResponse(const HttpRequest&)>;  // must not throw
+  struct Handler {
+    std::function<HttpResponse(const HttpRequest&)> respond;  // must not throw
+    // Called before a body grows beyond kSmallBodyBytesMax. Throws to refuse it.
+    std::function<void(const HttpRequest&)> admit_large_body;
+  };
 
   // Throws std::runtime_error if it cannot listen.
   HttpServer(const ListenOptions& options, Handler handler);

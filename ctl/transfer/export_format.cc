@@ -18,6 +18,7 @@ namespace {
 
 constexpr int kExportVersion = 1;
 constexpr double kExportTtlMax = 9e9;
+constexpr int kExportElementsMax = 256;  // names, values and brackets in one line
 
 // Text stays readable. Other bytes go to the field NAME_base64.
 void set_export_bytes(Json& record, const std::string& name, const std::string& bytes) {
@@ -118,7 +119,10 @@ conclave::Revision export_revision(std::string_view start) {
 }
 
 std::optional<ExportedKey> ExportReader::read_record(std::string_view line) {
-  const auto flat_only = [](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+  // The parser rescans the earlier elements for each field or object. The element limit keeps its time linear.
+  int elements = 0;
+  const auto flat_only = [&elements](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+    if (++elements > kExportElementsMax) throw std::runtime_error("the line has too many elements for one key");
     if (depth > 1)
       throw std::runtime_error("fields cannot be objects or arrays; create the file with \"conclavectl export\"");
     return true;

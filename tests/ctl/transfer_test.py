@@ -152,6 +152,8 @@ class Transfer(ClusterTest):
         file = self.directory / "bad.jsonl"
         for tail, message in (("", "is truncated"), ('{"end": true, "keys": 201}', "line 202: the end line"),
                               ('{"key": "a", "val', "line 202: expected one JSON object"), ("[" * 100_000, "arrays"),
+                              (json.dumps([{}] * 10_000), "too many elements"),
+                              (json.dumps(dict.fromkeys(range(10_000))), "too many elements"),
                               ('{"key": "a", "valeu": ""}', '"valeu"'), ('{"key": "a"}', '"value"'),
                               ('{"key": "a", "value": 1}', "string"), ('{"key": "", "value": ""}', "empty"),
                               ('{"key": "a", "value_base64": "AA"}', "base64"),
