@@ -55,9 +55,16 @@ void require_method(const HttpRequest& request, const std::string& method) {
   throw ApiError(HttpStatus::kMethodNotAllowed, "this path only accepts " + method);
 }
 
-std::string cause_of(const std::exception& error) {
-  const auto* from_sdk = dynamic_cast<const conclave::Exception*>(&error);
-  return from_sdk == nullptr ? error.what() : ApiError(from_sdk->error()).what();
+// The log gets only the kind of a failure, because its message may quote a value.
+std::string failure_kind(const std::exception& error) {
+  if (const auto* from_sdk = dynamic_cast<const conclave::Exception*>(&error)) {
+    const conclave::Error& cause = from_sdk->error();
+    if (ApiError(cause).status() == HttpStatus::kUnauthorized) return "authentication failed";
+    return (cause.outcome == conclave::Outcome::kMayHaveHappened ? "outcome unknown: " : "failed: ") +
+           std::string(to_string(cause.code));
+  }
+  const auto* own = dynamic_cast<const ApiError*>(&error);
+  return own == nullptr ? "failed" : "failed: HTTP status " + std::to_string(static_cast<unsigned>(own->status()));
 }
 
 // Names what a change applied to. Values stay out of the log.
@@ -111,7 +118,7 @@ HttpResponse Console::handle(const HttpRequest& request) {
   } catch (const Json::exception& error) {
     response = error_response({HttpStatus::kBadRequest, std::string("malformed request: ") + error.what()});
   } catch (const std::exception& error) {
-    options_.log(request.path + " failed: " + error.what());
+    options_.log(json_text(request.path.substr(0, kLoggedBytesMax)) + ": internal error");
     response = error_response({HttpStatus::kInternalError, error.what()});
   }
   add_security_headers(response, nonce);
@@ -155,7 +162,7 @@ HttpResponse Console::run_route(const HttpRequest& request, const Route& route, 
     if (writes) options_.log(describe_change(route, call) + ": done");
     return json_response(result);
   } catch (const std::exception& error) {
-    if (writes) options_.log(describe_change(route, call) + ": " + cause_of(error));
+    if (writes) options_.log(describe_change(route, call) + ": " + failure_kind(error));
     throw;
   }
 }
@@ -170,7 +177,7 @@ HttpResponse Console::log_in(const HttpRequest& request, const Parameters& param
     options_.log(action + ": done");
     return with_cookie(describe_session(user, false), request, id);
   } catch (const std::exception& error) {
-    options_.log(action + ": " + cause_of(error));
+    options_.log(action + ": " + failure_kind(error));
     throw;
   }
 }
