@@ -1,6 +1,7 @@
 # A three-member cluster with mutual TLS on all ports and authentication enabled:
 #   docker-compose -f docker-compose.secure.yml up -d --build
 #   docker-compose -f docker-compose.secure.yml run --rm -T setup credentials root | tar -x -C DIRECTORY
+# The web console is at https://localhost:8080. Log in as root, with root.password from that directory.
 # The first start generates the CAs, the certificates and root's password in the volume `secrets`.
 # `down` keeps the data and the secrets; `down --volumes` deletes both. Ports and variables are those of docker-compose.yml.
 x-member: &member
@@ -79,6 +80,27 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: https://conclave3:2379
     volumes: ["secure-data3:/var/lib/conclave", "secrets:/etc/conclave:ro"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_3:-2383}:2379"]
+
+  console:
+    <<: *member
+    user: "2380:2380"  # not the members' user, so that neither can read the other's keys
+    depends_on:
+      enable-auth: {condition: service_completed_successfully}  # Until then, it would require no login.
+    entrypoint:
+      - conclavectl
+      - console
+      - --listen=0.0.0.0:8080
+      - --tls-cert=/etc/conclave/console/server.crt
+      - --tls-key=/etc/conclave/console/server.key
+      - --cacert=/etc/conclave/console/ca.crt
+      - --cert=/etc/conclave/console/client.crt
+      - --key=/etc/conclave/console/client.key
+    environment:
+      CONCLAVE_ENDPOINTS: https://conclave1:2379,https://conclave2:2379,https://conclave3:2379
+    healthcheck:
+      test: openssl s_client -brief -connect 127.0.0.1:8080 -CAfile /etc/conclave/console/ca.crt -verify_return_error </dev/null
+    volumes: ["secrets:/etc/conclave:ro"]
+    ports: ["127.0.0.1:${CONCLAVE_CONSOLE_PORT:-8080}:8080"]
 
 volumes:
   secrets:

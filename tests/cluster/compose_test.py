@@ -300,8 +300,15 @@ def credentials(cluster, user, directory):
 def secure_up(cluster):
     cluster("up", "--detach", "--no-build")
     assert run("docker", "wait", cluster.container("enable-auth")) == "0"
-    containers = [cluster.container(name) for name in NAMES]
+    containers = [cluster.container(name) for name in (*NAMES, "console")]
     until(lambda: all(inspect(container, ".State.Health.Status") == "healthy" for container in containers))
+
+
+def secure_console(port, tls, password):
+    headers = {"Origin": f"https://127.0.0.1:{port}", "Content-Type": "application/json"}
+    assert call(port, "/api/overview", tls=tls)[0] == 401
+    for attempt, status in (("wrong", 401), (password, 200)):
+        assert call(port, "/api/login", {"user": "root", "password": attempt}, tls=tls, headers=headers)[0] == status
 
 
 def secure_cluster(image):
@@ -323,9 +330,12 @@ def secure_cluster(image):
             assert call(port, "/v3/kv/range", key, tls=app, headers={"Authorization": token})[0] == 200
         members = call(port, "/v3/cluster/member/list", {}, tls=root)[1]["members"]
         assert sorted(member["peerURLs"] for member in members) == [[f"https://{name}:2380"] for name in NAMES]
-        readable = run("docker", "exec", cluster.container(NAMES[0]), "find", "/etc/conclave", "-name", "*.key",
-                       "-readable", check=False)
-        assert sorted(map(os.path.basename, readable.split())) == ["peer.key", "server.key"], readable
+        for name, keys in ((NAMES[0], ["member/peer.key", "member/server.key"]),
+                           ("console", ["console/client.key", "console/server.key"])):
+            readable = run("docker", "exec", cluster.container(name), "find", "/etc/conclave", "-name", "*.key",
+                           "-readable", "-printf", "%P ", check=False)
+            assert sorted(readable.split()) == keys, readable
+        secure_console(cluster.console_port, no_certificate, login["password"])
 
         cluster("down")
         secure_up(cluster)
