@@ -51,6 +51,7 @@ class Parameters {
 
   bool has(const std::string& name) const { return values_.contains(name) && !values_[name].is_null(); }
   const nlohmann::json& json(const std::string& name) const;
+  bool flag(const std::string& name) const { return has(name) && json(name).get<bool>(); }
   std::string text(const std::string& name) const;
   std::string key(const std::string& name) const;       // the bytes of an EncodedKey
   std::int64_t integer(const std::string& name) const;  // not negative

@@ -2,6 +2,8 @@
 
 #include <absl/strings/str_replace.h>
 
+#include <algorithm>
+
 #include "console/backend/api.h"
 
 namespace console {
@@ -14,6 +16,13 @@ const char* media_type(std::string_view name) {
   return name.ends_with(".svg") ? "image/svg+xml" : "text/plain; charset=utf-8";
 }
 
+// A relative URL also works below a path that a proxy removes.
+std::string relative_root(std::string_view path) {
+  std::string root = ".";
+  for (auto depth = std::ranges::count(path, '/'); depth > 1; --depth) root += "/..";
+  return root;
+}
+
 }  // namespace
 
 HttpResponse serve_asset(const std::string& path, const std::string& nonce) {
@@ -22,7 +31,7 @@ HttpResponse serve_asset(const std::string& path, const std::string& nonce) {
   const auto file = embedded_files().find(name);
   if (file == embedded_files().end()) throw ApiError(HttpStatus::kNotFound, "there is no such file");
   std::string body(file->second);
-  if (name == "index.html") absl::StrReplaceAll({{"CSP_NONCE", nonce}}, &body);
+  if (name == "index.html") absl::StrReplaceAll({{"CSP_NONCE", nonce}, {"RELATIVE_ROOT", relative_root(path)}}, &body);
   return {.headers = {{"Content-Type", media_type(name)}, {"Cache-Control", "no-cache"}}, .body = std::move(body)};
 }
 

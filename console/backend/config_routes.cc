@@ -37,7 +37,10 @@ Json release_json(const std::optional<conclave::Release>& release) {
 
 Json values_json(const conclave::ConfigMap& values) {
   return array_of(values, [](const auto& value) {
-    return Json{{"name", value.first}, {"text", editable_text(value.second)}, {"bytes", value.second.size()}};
+    const auto& [name, bytes] = value;
+    Json entry = {{"name", name}, {"text", editable_text(bytes)}, {"bytes", bytes.size()}};
+    if (entry["text"].is_null()) entry["base64"] = conclave::base64_encode(bytes);
+    return entry;
   });
 }
 
@@ -74,6 +77,11 @@ Json canary_json(const std::optional<conclave::CanaryRelease>& canary) {
           {"selector", {{"percent", or_null(canary->selector.percent)}, {"labels", canary->selector.labels}}}};
 }
 
+Json schema_json(const std::optional<conclave::ReleaseSchema>& schema) {
+  if (!schema) return {};
+  return {{"document", schema->document}, {"text", schema->text}, {"coerce", schema->coerce}};
+}
+
 conclave::ConfigReleases releases_of(const Call& call) {
   return conclave::ConfigReleases::open(call.client, call.parameters.text("prefix")).or_throw();
 }
@@ -85,21 +93,31 @@ conclave::EditBase base_of(const Parameters& given) {
 }
 
 conclave::ConfigEdit edit_of(const Parameters& given) {
-  return {.set = given.json("set").get<conclave::ConfigMap>(),
+  conclave::ConfigMap values;
+  for (const auto& [name, content] : given.json("set").get_ref<const nlohmann::json::object_t&>()) {
+    values[name] = content.is_string() ? content.get<std::string>()
+                                       : conclave::base64_decode(content.at("base64").get<std::string>()).or_throw();
+  }
+  return {.set = std::move(values),
           .remove = given.json("remove").get<std::set<std::string>>(),
-          .based_on = base_of(given)};
+          .based_on = base_of(given),
+          .check_syntax = !given.flag("skip_syntax")};
+}
+
+conclave::CanarySelector selector_of(const Call& call) {
+  const Parameters given = Parameters::of_body(call.parameters.json("canary").dump());
+  conclave::CanarySelector selector;
+  given.json("labels").get_to(selector.labels);
+  if (given.has("percent"))
+    selector.percent =
+        static_cast<int>(std::min<std::int64_t>(given.integer("percent"), std::numeric_limits<int>::max()));
+  return selector;
 }
 
 conclave::ReleaseOptions release_options_of(const Call& call) {
   conclave::ReleaseOptions options{.message = call.parameters.text("message"),
                                    .author = call.user.empty() ? "console" : call.user};
-  if (!call.parameters.has("canary")) return options;
-  const Parameters given = Parameters::of_body(call.parameters.json("canary").dump());
-  conclave::CanarySelector& selector = options.canary.emplace();
-  given.json("labels").get_to(selector.labels);
-  if (given.has("percent"))
-    selector.percent =
-        static_cast<int>(std::min<std::int64_t>(given.integer("percent"), std::numeric_limits<int>::max()));
+  if (call.parameters.has("canary")) options.canary = selector_of(call);
   return options;
 }
 
@@ -115,14 +133,13 @@ Json get_configs(const Call& call) {
 Json get_config(const Call& call) {
   conclave::ReleaseStatus status = releases_of(call).status().or_throw();
   status.instances.resize(std::min(status.instances.size(), kReportsShownMax));
-  const auto& schema = status.schema;
   return {{"prefix", status.prefix},
           {"revision", number(status.revision)},
           {"values", values_json(status.values)},
           {"live", release_json(status.live)},
           {"canary", canary_json(status.canary)},
           {"drift", changes_json(status.drift)},
-          {"schema", schema ? Json{{"document", schema->document}, {"text", schema->text}} : Json()},
+          {"schema", schema_json(status.schema)},
           {"instances", array_of(status.instances, adoption_json)},
           {"adoption", counts_json(status.adoption)},
           {"canary_adoption", counts_json(status.canary_adoption)}};
@@ -141,12 +158,12 @@ Json get_release(const Call& call) {
   });
   const auto before =
       earlier == history.end() ? conclave::ConfigMap{} : releases.get(earlier->number).or_throw().values;
-  const conclave::ReleaseStatus status = releases.status().or_throw();
+  const auto overwritten =
+      content.release.has_overwritten ? releases.overwritten(content.release.number).or_throw() : conclave::ConfigMap{};
   return {{"release", release_json(content.release)},
           {"values", values_json(content.values)},
           {"changes", changes_json(conclave::diff_config(before, content.values))},
-          {"from_live", changes_json(conclave::diff_config(status.values, content.values))},
-          {"revision", number(status.revision)}};
+          {"overwritten", values_json(overwritten)}};
 }
 
 Json check_config(const Call& call) {
@@ -154,7 +171,10 @@ Json check_config(const Call& call) {
   const auto problem_json = [](const conclave::ConfigProblem& problem) {
     return Json{{"name", problem.name}, {"line", or_null(problem.line)}, {"message", problem.message}};
   };
-  return {{"problems", array_of(check.problems, problem_json)}, {"changes", changes_json(check.changes)}};
+  return {{"problems", array_of(check.problems, problem_json)},
+          {"changes", changes_json(check.changes)},
+          {"warnings", array_of(check.warnings, problem_json)},
+          {"overwritten", check.overwritten}};
 }
 
 Json publish_config(const Call& call) {
@@ -165,6 +185,30 @@ Json roll_back_config(const Call& call) {
   const Parameters& given = call.parameters;
   return release_json(
       releases_of(call).rollback(given.integer("number"), release_options_of(call), base_of(given)).or_throw().release);
+}
+
+Json check_rollback(const Call& call) {
+  const Parameters& given = call.parameters;
+  const auto result = releases_of(call).rollback(given.integer("number"), {.dry_run = true}, base_of(given)).or_throw();
+  return {{"changes", changes_json(result.changes)},
+          {"overwritten", result.overwritten},
+          {"left_alone", result.left_alone}};
+}
+
+// Publishing the canary's content again changes its selector, but would start a new canary if that one has ended. The
+// status excludes an earlier end, and the base revision a later one.
+Json widen_canary(const Call& call) {
+  const conclave::ConfigReleases releases = releases_of(call);
+  const std::int64_t canary = call.parameters.integer("number");
+  const conclave::ReleaseStatus status = releases.status().or_throw();
+  if (!status.canary || status.canary->release.number != canary) {
+    throw ApiError(HttpStatus::kConflict,
+                   "release " + std::to_string(canary) + " is no longer the canary; nothing was written");
+  }
+  conclave::EditBase base = base_of(call.parameters);
+  if (base.revision > status.revision) base.revision = status.revision;
+  releases.rollback(canary, {.canary = selector_of(call)}, base).or_throw();
+  return Json::object();
 }
 
 Json promote_canary(const Call& call) {
@@ -178,6 +222,22 @@ Json abort_canary(const Call& call) {
   return Json::object();
 }
 
+Json change_schema(const Call& call) {
+  const Parameters& given = call.parameters;
+  const conclave::ConfigReleases releases = releases_of(call);
+  const nlohmann::json stored = schema_json(releases.schema().or_throw());
+  if (given.has("base") ? given.json("base") != stored : !stored.is_null())
+    throw ApiError(HttpStatus::kConflict, "another client changed the schema; nothing was written");
+  if (given.flag("remove")) {
+    releases.remove_schema().or_throw();
+  } else {
+    releases
+        .set_schema({.document = given.text("document"), .text = given.text("text")}, {.force = given.flag("force")})
+        .or_throw();
+  }
+  return Json::object();
+}
+
 }  // namespace
 
 std::vector<Route> config_routes() {
@@ -188,6 +248,9 @@ std::vector<Route> config_routes() {
           {"/api/config/check", RouteKind::kCheck, check_config},
           {"/api/config/publish", RouteKind::kWrite, publish_config},
           {"/api/config/rollback", RouteKind::kWrite, roll_back_config},
+          {"/api/config/rollback/check", RouteKind::kCheck, check_rollback},
+          {"/api/config/schema", RouteKind::kWrite, change_schema},
+          {"/api/config/widen", RouteKind::kWrite, widen_canary},
           {"/api/config/promote", RouteKind::kWrite, promote_canary},
           {"/api/config/abort", RouteKind::kWrite, abort_canary}};
 }

@@ -42,9 +42,9 @@ std::string session_id(const HttpRequest& request) {
   return found == request.cookies.end() ? "" : found->second;
 }
 
+// Without a Path, the cookie applies to the directory of the login route, wherever a proxy has mounted it.
 HttpResponse with_cookie(HttpResponse response, const HttpRequest& request, const std::string& id) {
-  response.headers.emplace_back("Set-Cookie", cookie_name(request) + "=" + id +
-                                                  "; Path=/api; HttpOnly; SameSite=Strict" +
+  response.headers.emplace_back("Set-Cookie", cookie_name(request) + "=" + id + "; HttpOnly; SameSite=Strict" +
                                                   (request.header("origin").starts_with("https:") ? "; Secure" : "") +
                                                   (id.empty() ? "; Max-Age=0" : ""));
   return response;
@@ -144,7 +144,14 @@ HttpResponse Console::handle_api(const HttpRequest& request) {
   }
   if (request.path == "/api/overview") {
     require_method(request, "GET");
-    return json_response(sessions_.authorize(session_id(request))->overview());
+    // Confirming a session can need a quorum. The members still check the credentials of the survey's requests.
+    auto session = options_.outage().is_null() ? nullptr : sessions_.find(session_id(request));
+    if (!session) session = sessions_.authorize(session_id(request));
+    return json_response(session->overview());
+  }
+  if (request.path == "/api/outage") {  // public, because a login needs a quorum
+    require_method(request, "GET");
+    return json_response({{"outage", options_.outage()}});
   }
   const auto route = std::ranges::find(routes_, request.path, &Route::path);
   if (route == routes_.end()) throw ApiError(HttpStatus::kNotFound, "there is no such route");

@@ -16,7 +16,8 @@ constexpr std::chrono::hours kSessionAgeMax{12};
 
 ApiError login_needed() { return {HttpStatus::kUnauthorized, "log in to continue"}; }
 
-// Any member can serve this read, even without a quorum. Being denied the key also proves a valid identity.
+// Being denied the key also proves a valid identity. The read needs no quorum, but Conclave waits for one before a
+// denial.
 conclave::Status check_identity(const conclave::Client& client) {
   const auto read = client.get("health", {.serializable = true});
   if (read || read.error().code == conclave::Code::kPermissionDenied) return {};

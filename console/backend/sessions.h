@@ -36,6 +36,9 @@ class Sessions {
   // authentication is disabled, any other ID gets the anonymous session.
   std::shared_ptr<const UserSession> authorize(const std::string& id);
 
+  // Returns the session without consulting the cluster, or null. Also removes expired sessions.
+  std::shared_ptr<const UserSession> find(const std::string& id);
+
   // The user's name, an empty name if no login is needed, or nothing if one is. Also works while no member responds.
   std::optional<std::string> user_of(const std::string& id);
 
@@ -48,7 +51,6 @@ class Sessions {
   };
 
   std::shared_ptr<const UserSession> open_session(const std::string& user, const std::string& password) const;
-  std::shared_ptr<const UserSession> find(const std::string& id);  // also removes expired sessions
   bool authentication_enabled() const;
   std::string add(std::shared_ptr<const UserSession> session);
 

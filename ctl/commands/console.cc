@@ -68,9 +68,10 @@ void run_console(Context& context, const Arguments& arguments) {
       throw Failure(Exit::kBadArguments, "--allow-host takes host names such as console.example.com, not " + host);
   }
   hosts.push_back(listen.host);
-  TrafficSampler traffic(context.options());
-  const auto open_overview = [&traffic](const conclave::ClientOptions& options) {
-    return [overview = std::make_shared<Overview>(options, traffic)] { return overview->read(); };
+  Roster roster(context.options().endpoints);
+  TrafficSampler traffic(context.options(), roster);
+  const auto open_overview = [&roster, &traffic](const conclave::ClientOptions& options) {
+    return [overview = std::make_shared<Overview>(options, roster, traffic)] { return overview->read(); };
   };
   const console::Console running({.listen = listen,
                                   .client = context.options(),
@@ -79,6 +80,7 @@ void run_console(Context& context, const Arguments& arguments) {
                                   .read_only = arguments.flag("read-only"),
                                   .version = CONCLAVE_PROJECT_VERSION,
                                   .open_overview = open_overview,
+                                  .outage = [&roster] { return roster.outage(); },
                                   .log = log_with_time});
   const bool uses_tls = !listen.certificate.empty();
   if (!running.server().is_loopback() && !uses_tls)

@@ -71,8 +71,8 @@ Json overview_json(const Survey& survey) {
 
 }  // namespace
 
-Overview::Overview(const conclave::ClientOptions& options, TrafficSampler& traffic)
-    : connections_(with_survey_timeout(options)), traffic_(traffic) {}
+Overview::Overview(const conclave::ClientOptions& options, Roster& roster, const TrafficSampler& traffic)
+    : connections_(with_survey_timeout(options)), roster_(roster), traffic_(traffic) {}
 
 Json Overview::read() {
   std::shared_future<Survey> newest;
@@ -88,11 +88,7 @@ Json Overview::read() {
   }
   const bool is_late = fallback.valid() && newest.wait_for(kSurveyWait) != std::future_status::ready;
   const Survey& survey = (is_late ? fallback : newest).get();
-  std::vector<std::string> endpoints;
-  for (const MemberSurvey& found : survey.members) {
-    if (!found.endpoint.empty()) endpoints.push_back(found.endpoint);
-  }
-  traffic_.set_endpoints(std::move(endpoints));
+  roster_.set_members(survey);
   Json overview = overview_json(survey);
   overview["traffic"] = traffic_.columns();
   return overview;

@@ -14,7 +14,7 @@ namespace ctl {
 // Thread-safe.
 class Overview {
  public:
-  Overview(const conclave::ClientOptions& options, TrafficSampler& traffic);
+  Overview(const conclave::ClientOptions& options, Roster& roster, const TrafficSampler& traffic);
 
   // A member that is down delays a survey until its timeout. Meanwhile, this returns the survey that has just finished.
   // Throws conclave::Exception if no member responds.
@@ -22,7 +22,8 @@ class Overview {
 
  private:
   MemberConnections connections_;
-  TrafficSampler& traffic_;
+  Roster& roster_;
+  const TrafficSampler& traffic_;
   absl::Mutex mutex_;
   std::shared_future<Survey> running_ ABSL_GUARDED_BY(mutex_);
   std::shared_future<Survey> finished_ ABSL_GUARDED_BY(mutex_);

@@ -31,8 +31,8 @@ Json scaled(std::optional<double> value, double factor) { return value ? Json(*v
 
 }  // namespace
 
-TrafficSampler::TrafficSampler(const conclave::ClientOptions& options)
-    : connections_(options), endpoints_(options.endpoints), thread_([this] {
+TrafficSampler::TrafficSampler(const conclave::ClientOptions& options, Roster& roster)
+    : connections_(options), roster_(roster), thread_([this] {
         absl::Time next;
         do {
           next = absl::Now() + absl::FromChrono(kSampleInterval);
@@ -45,18 +45,18 @@ TrafficSampler::~TrafficSampler() {
   thread_.join();
 }
 
-void TrafficSampler::set_endpoints(std::vector<std::string> endpoints) {
-  const absl::MutexLock lock(&mutex_);
-  endpoints_ = std::move(endpoints);
-}
-
 std::optional<TrafficSampler::Reading> TrafficSampler::read_member(const std::string& endpoint) {
   const conclave::CallOptions call{.timeout = kSampleInterval};
   const auto member = connections_.connect(endpoint);
   const auto metrics = member ? member->fetch("/metrics", call) : conclave::fail(member.error());
-  if (!metrics || metrics->status != 200) return std::nullopt;
+  if (!metrics) {
+    roster_.record_no_response(endpoint);
+    return std::nullopt;
+  }
   Reading reading{.time = std::chrono::steady_clock::now()};
   const MetricsPage page(metrics->body);
+  roster_.record_metrics(endpoint, page);
+  if (metrics->status != 200) return std::nullopt;
   for (const auto& handled : page.samples("grpc_server_handled_total")) reading.requests += handled.value;
   reading.latency = request_latency(page);
   if (!reading.latency.empty()) return reading;
@@ -68,11 +68,8 @@ std::optional<TrafficSampler::Reading> TrafficSampler::read_member(const std::st
 
 void TrafficSampler::sample() {
   std::map<std::string, std::future<std::optional<Reading>>> running;
-  {
-    const absl::MutexLock lock(&mutex_);
-    for (const std::string& endpoint : endpoints_)
-      running.try_emplace(endpoint, std::async(std::launch::async, [this, endpoint] { return read_member(endpoint); }));
-  }
+  for (const std::string& endpoint : roster_.endpoints())
+    running.try_emplace(endpoint, std::async(std::launch::async, [this, endpoint] { return read_member(endpoint); }));
   const auto before = std::exchange(previous_, {});
   Point point{.time_ms = absl::ToUnixMillis(absl::Now())};
   Buckets latency;

@@ -10,23 +10,22 @@
 #include <optional>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "ctl/doctor/survey.h"
 #include "ctl/output/json.h"
+#include "ctl/overview/roster.h"
 
 namespace ctl {
 
 // Uses only /metrics and /health, which need no login. Thread-safe.
 class TrafficSampler {
  public:
-  explicit TrafficSampler(const conclave::ClientOptions& options);
+  // Samples the members of `roster`, and records their responses in it.
+  TrafficSampler(const conclave::ClientOptions& options, Roster& roster);
   ~TrafficSampler();
   TrafficSampler(const TrafficSampler&) = delete;
   TrafficSampler& operator=(const TrafficSampler&) = delete;
 
-  // Replaces the endpoints to sample, which at first are the given ones.
-  void set_endpoints(std::vector<std::string> endpoints);
   Json columns() const;
 
  private:
@@ -48,10 +47,10 @@ class TrafficSampler {
   void sample();
 
   MemberConnections connections_;
+  Roster& roster_;
   std::map<std::string, Reading> previous_;  // these two belong to the sampling thread
   std::deque<double> probes_;
   mutable absl::Mutex mutex_;
-  std::vector<std::string> endpoints_ ABSL_GUARDED_BY(mutex_);
   std::deque<Point> points_ ABSL_GUARDED_BY(mutex_);
   bool from_requests_ ABSL_GUARDED_BY(mutex_) = false;
   absl::Notification stop_;
