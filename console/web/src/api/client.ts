@@ -1,4 +1,4 @@
-import { withQuery } from "../state/location";
+import { rooted, withQuery } from "../state/location";
 import { loginNeeded } from "../state/session";
 import { Store } from "../state/store";
 import { encodeKey } from "../text/bytes";
@@ -65,7 +65,7 @@ export function get<T>(url: string): Promise<T> {
 /** For POST routes that change no data. */
 export function post<R extends keyof PostRoutes>(route: R, body: PostRoutes[R][0], noResponse = NO_RESPONSE) {
   const init = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
-  return request<PostRoutes[R][1]>(route, init, WRITE_TIMEOUT_MS, noResponse);
+  return request<PostRoutes[R][1]>(rooted(route), init, WRITE_TIMEOUT_MS, noResponse);
 }
 
 export async function write<R extends keyof PostRoutes>(route: R, body: PostRoutes[R][0]) {

@@ -4,6 +4,8 @@
 /** The bytes of a key, percent-encoded like a URL component. It is placed in a query string as it is. */
 export type EncodedKey = string;
 export type Base64 = string;
+/** The bytes of a value: a string if they are UTF-8. */
+export type Content = string | { base64: Base64 };
 
 /**
  * The body of every failed request. 400: bad input. 401: a login is needed. 403: permission denied, read-only console or
@@ -130,7 +132,8 @@ export interface Release {
 
 export interface ConfigValue {
   name: string;
-  text: string | null; // null: not UTF-8. Such a value can be kept or removed, but not edited.
+  text: string | null; // null: not UTF-8
+  base64?: Base64; // if `text` is null
   bytes: number;
 }
 
@@ -170,6 +173,12 @@ export interface ConfigSummary {
   problem: string; // why the release records cannot be read
 }
 
+export interface ConfigSchema {
+  document: string; // empty: all values as one object
+  text: string;
+  coerce: boolean; // stored by 0.2.0
+}
+
 export interface ConfigStatus {
   prefix: string;
   revision: number; // pass it as based_on
@@ -177,19 +186,23 @@ export interface ConfigStatus {
   live: Release | null;
   canary: { release: Release; selector: CanarySelector } | null;
   drift: ConfigChange[]; // from the live release to the live keys
-  schema: { document: string; text: string } | null;
+  schema: ConfigSchema | null;
   instances: ConfigInstance[]; // the first 500; rejected ones come first, then pending ones
   adoption: { total: number; applied: number; pending: number; rejected: number; drifted: number };
   canary_adoption: ConfigStatus["adoption"]; // the part of `adoption` that the canary selects
 }
 
-/** Changes to the live keys as they were at `based_on`. */
-export interface ConfigEdit {
+/** The state of a prefix that a change was made from. */
+export interface ConfigBase {
   prefix: string;
   based_on: number;
   key_count: number; // of the live keys at `based_on`
-  set: Record<string, string>;
+}
+
+export interface ConfigEdit extends ConfigBase {
+  set: Record<string, Content>;
   remove: string[];
+  skip_syntax: boolean;
 }
 
 type Done = Record<string, never>;
@@ -197,6 +210,8 @@ type Done = Record<string, never>;
 export interface GetRoutes {
   "/api/session": [Done, Session];
   "/api/overview": [Done, { cluster_id: string; members: Member[]; findings: Finding[]; traffic: Traffic }];
+  // Needs no login. Null while a member has a leader. A member whose name is unknown appears as its endpoint.
+  "/api/outage": [Done, { outage: { down: string[]; leaderless: string[]; unchecked: number } | null }];
   "/api/services": [Done, { services: Service[] }];
   // `filter` is a case-insensitive substring of the ID, address, health, version, zone or metadata. Pages have 100 rows.
   "/api/service": [
@@ -226,10 +241,10 @@ export interface GetRoutes {
   // Also succeeds for a prefix without keys or releases.
   "/api/config": [{ prefix: string }, ConfigStatus];
   "/api/config/history": [{ prefix: string }, { releases: Release[] }]; // newest first
-  // `changes`: from the retained release before it. `from_live`: what a rollback to it would change.
+  // `changes`: from the retained release before it. `overwritten`: the directly written values that it replaced.
   "/api/config/release": [
     { prefix: string; number: number },
-    { release: Release; values: ConfigValue[]; changes: ConfigChange[]; from_live: ConfigChange[]; revision: number },
+    { release: Release; values: ConfigValue[]; changes: ConfigChange[]; overwritten: ConfigValue[] },
   ];
 }
 
@@ -243,10 +258,26 @@ export interface PostRoutes {
   "/api/key/put": [{ key: EncodedKey; value: Base64; mod_revision: number }, { revision: number }];
   "/api/key/delete": [{ key: EncodedKey; mod_revision: number }, Done];
   "/api/lease/revoke": [{ id: string }, Done];
-  // Writes nothing, and also works in a read-only console.
-  "/api/config/check": [ConfigEdit, { problems: ConfigProblem[]; changes: ConfigChange[] }];
+  // The checks write nothing, and also work in a read-only console.
+  "/api/config/check": [
+    ConfigEdit,
+    { problems: ConfigProblem[]; warnings: ConfigProblem[]; changes: ConfigChange[]; overwritten: string[] },
+  ];
+  "/api/config/rollback/check": [
+    ConfigBase & { number: number },
+    { changes: ConfigChange[]; overwritten: string[]; left_alone: string[] },
+  ];
   "/api/config/publish": [ConfigEdit & { message: string; canary: CanarySelector | null }, Release];
-  "/api/config/rollback": [{ prefix: string; number: number; based_on: number; message: string }, Release];
+  "/api/config/rollback": [ConfigBase & { number: number; message: string }, Release];
+  // `base` is the schema that was edited.
+  "/api/config/schema": [
+    { prefix: string; base: ConfigSchema | null } & (
+      | { document: string; text: string; force: boolean }
+      | { remove: true }
+    ),
+    Done,
+  ];
+  "/api/config/widen": [ConfigBase & { number: number; canary: CanarySelector }, Done];
   "/api/config/promote": [{ prefix: string; number: number }, Done];
   "/api/config/abort": [{ prefix: string; number: number }, Done];
 }

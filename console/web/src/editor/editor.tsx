@@ -1,11 +1,13 @@
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching, type Language, syntaxHighlighting } from "@codemirror/language";
 import { type Diagnostic, lintGutter, setDiagnostics } from "@codemirror/lint";
+import { openSearchPanel, search, searchKeymap } from "@codemirror/search";
 import { EditorState } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { ConfigProblem } from "../api/types";
+import { Icon } from "../ui/icon";
 import { lineSplitting, styleOf, textOf } from "./text_style";
 
 const NONCE = document.querySelector<HTMLMetaElement>("meta[name=csp-nonce]")?.content ?? "";
@@ -34,9 +36,10 @@ function createState({ label, text, language, onChange }: EditorProps, changed: 
       onChange ? lintGutter() : [],
       highlightSpecialChars({ addSpecialChars: /[\p{Cf}]/u }),
       history(),
+      search({ top: true, literal: true }),
       bracketMatching(),
       // Tab is not bound, so that it moves the focus out of the editor.
-      keymap.of([...defaultKeymap, ...historyKeymap]),
+      keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap]),
       language ?? [],
       syntaxHighlighting(classHighlighter),
       EditorView.updateListener.of((update) => {
@@ -94,5 +97,18 @@ export function Editor(props: EditorProps) {
     }
   });
 
-  return <div ref={parent} class={props.onChange ? "editor editable" : "editor"} />;
+  return (
+    <div class={props.onChange ? "editor editable" : "editor"}>
+      <button
+        type="button"
+        class="button small editor-search"
+        aria-label="Search"
+        title="Search"
+        onClick={() => view.current && openSearchPanel(view.current)}
+      >
+        <Icon name="search" />
+      </button>
+      <div ref={parent} />
+    </div>
+  );
 }

@@ -13,13 +13,14 @@ import { LocksPage } from "../pages/locks/locks_page";
 import { OverviewPage } from "../pages/overview/overview_page";
 import { ServiceList } from "../pages/services/list";
 import { ServicePage } from "../pages/services/service_page";
-import { usePathname, useQuery } from "../state/location";
+import { rooted, usePath, useQuery } from "../state/location";
 import { loginNeeded, session, startSession } from "../state/session";
 import { useStore } from "../state/store";
 import { Empty, Page } from "../ui/layout";
 import { Loaded } from "../ui/loaded";
 import { Toast } from "../ui/toast";
 import { Login } from "./login";
+import { OutageNotice, useMemberSurvey } from "./outage";
 import { Sidebar } from "./sidebar";
 
 const PAGES: Record<string, ComponentType> = {
@@ -32,6 +33,7 @@ const PAGES: Record<string, ComponentType> = {
   "/config/history": ConfigPage,
   "/config/release": ConfigPage,
   "/config/schema": ConfigPage,
+  "/config/compare": ConfigPage,
   "/locks": LocksPage,
   "/keys": KeyBrowser,
   "/keys/value": KeyPage,
@@ -44,7 +46,7 @@ function NotFound() {
   return (
     <Page title="Page not found">
       <Empty icon="info" title="There is no page at this address">
-        <a href="/">Go to the overview</a>
+        <a href={rooted("/")}>Go to the overview</a>
       </Empty>
     </Page>
   );
@@ -55,7 +57,7 @@ function useSessionRefresh(): void {
   useEffect(() => {
     const refresh = async () => {
       // The page's own requests report failures and a missing login.
-      const next = await get<Session>("/api/session").catch(() => null);
+      const next = await get<Session>(rooted("/api/session")).catch(() => null);
       if (next?.user) startSession(next);
     };
     addEventListener("focus", refresh);
@@ -65,7 +67,8 @@ function useSessionRefresh(): void {
 
 function Shell({ current }: { current: Session }) {
   useSessionRefresh();
-  const path = usePathname().replace(/(.)\/$/, "$1");
+  useMemberSurvey();
+  const path = usePath();
   const query = useQuery();
   const Content = PAGES[path] ?? NotFound;
   // A page about another object starts afresh, so that an open dialog never outlives its subject.
@@ -92,11 +95,12 @@ function Shell({ current }: { current: Session }) {
       <Sidebar session={current} path={path} />
       <div class="content">
         <main ref={main} tabIndex={-1}>
+          <OutageNotice />
           <Content key={subject} />
         </main>
         <footer class="site-footer">
           <span>Conclave {current.version}</span>
-          <a href="/assets/licenses.txt" target="_blank" rel="noopener">
+          <a href={rooted("/assets/licenses.txt")} target="_blank" rel="noopener">
             Licenses
           </a>
         </footer>
@@ -113,7 +117,10 @@ function Connecting() {
   }, [polled.data]);
   return (
     <main class="centered">
-      <Loaded from={polled}>{() => null}</Loaded>
+      <div class="stack">
+        <OutageNotice />
+        <Loaded from={polled}>{() => null}</Loaded>
+      </div>
     </main>
   );
 }

@@ -2,9 +2,11 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { post } from "../api/client";
 import { useAction } from "../api/use_action";
 import { hasDrafts } from "../state/drafts";
+import { rooted } from "../state/location";
 import { session, startSession } from "../state/session";
 import { Button, Field, Form } from "../ui/controls";
 import { Failure, Notice } from "../ui/status";
+import { OutageNotice } from "./outage";
 
 export function Login() {
   const [user, setUser] = useState(session.value?.user ?? "");
@@ -19,11 +21,12 @@ export function Login() {
   return (
     <main ref={main} class="centered">
       <Form class="card login stack" onSubmit={submit}>
-        <img src="/assets/icon.svg" alt="" width="40" height="40" />
+        <img src={rooted("/assets/icon.svg")} alt="" width="40" height="40" />
         <div>
           <h1>Log in to Conclave</h1>
           <p class="muted">Use your cluster account. The console acts with your permissions.</p>
         </div>
+        <OutageNotice />
         {hasDrafts() && (
           <Notice tone="info" title="Your session has ended">
             <p>Log in as the same user to continue with your unsaved changes.</p>

@@ -2,8 +2,8 @@ import { useState } from "preact/hooks";
 import { post } from "../api/client";
 import type { Session } from "../api/types";
 import { useAction } from "../api/use_action";
-import { configDrafts, hasDrafts, keyDrafts } from "../state/drafts";
-import { links } from "../state/location";
+import { configDrafts, hasDrafts, keyDrafts, schemaDrafts } from "../state/drafts";
+import { links, rooted } from "../state/location";
 import { startSession } from "../state/session";
 import { useStore } from "../state/store";
 import { keyText } from "../text/visible";
@@ -25,6 +25,10 @@ const SECTIONS: [href: string, label: string, icon: IconName][] = [
 function UnsavedChanges() {
   const drafts = [
     ...[...useStore(configDrafts).keys()].map((prefix) => ({ name: prefix, href: links.config(prefix) })),
+    ...[...useStore(schemaDrafts).keys()].map((prefix) => ({
+      name: `Schema of ${prefix}`,
+      href: links.config(prefix, "schema"),
+    })),
     ...[...useStore(keyDrafts).keys()].map((key) => ({ name: keyText(key), href: links.key(key) })),
   ];
   if (drafts.length === 0) return null;
@@ -78,12 +82,12 @@ export function Sidebar({ session, path }: { session: Session; path: string }) {
   return (
     <aside class="sidebar">
       <div class="brand">
-        <img src="/assets/icon.svg" alt="" width="28" height="28" />
+        <img src={rooted("/assets/icon.svg")} alt="" width="28" height="28" />
         Conclave
       </div>
       <nav class="sections" aria-label="Main">
         {SECTIONS.map(([href, label, icon]) => (
-          <a key={href} href={href} aria-current={href === section ? "page" : undefined}>
+          <a key={href} href={rooted(href)} aria-current={href === section ? "page" : undefined}>
             <Icon name={icon} />
             {label}
           </a>

@@ -1,13 +1,19 @@
 // Unsaved edits are kept in memory, outside the pages, so that they survive navigation and a new login.
-import type { ConfigValue, KeyVersion } from "../api/types";
+import type { ConfigSchema, ConfigValue, Content, KeyVersion } from "../api/types";
 import { Store, useStore } from "./store";
 
 export interface ConfigDraft {
   basedOn: number;
   base: ConfigValue[];
-  /** The new text by name. Null removes the value. */
-  edits: ReadonlyMap<string, string | null>;
+  /** The new content by name. Null removes the value. */
+  edits: ReadonlyMap<string, Content | null>;
   message: string;
+}
+
+export interface SchemaDraft {
+  base: ConfigSchema | null;
+  document: string;
+  text: string;
 }
 
 export interface KeyDraft {
@@ -21,6 +27,7 @@ type Drafts<T> = Store<ReadonlyMap<string, T>>;
 
 /** By prefix. */
 export const configDrafts: Drafts<ConfigDraft> = new Store<ReadonlyMap<string, ConfigDraft>>(new Map());
+export const schemaDrafts: Drafts<SchemaDraft> = new Store<ReadonlyMap<string, SchemaDraft>>(new Map());
 /** By encoded key. */
 export const keyDrafts: Drafts<KeyDraft> = new Store<ReadonlyMap<string, KeyDraft>>(new Map());
 
@@ -36,11 +43,12 @@ export function useDraft<T>(drafts: Drafts<T>, id: string): [T | undefined, (dra
 }
 
 export function hasDrafts(): boolean {
-  return configDrafts.value.size + keyDrafts.value.size > 0;
+  return configDrafts.value.size + schemaDrafts.value.size + keyDrafts.value.size > 0;
 }
 
 export function discardAllDrafts(): void {
   configDrafts.set(new Map());
+  schemaDrafts.set(new Map());
   keyDrafts.set(new Map());
 }
 

@@ -2,7 +2,19 @@ import { navigate, usePathname, useSearch } from "wouter-preact/use-browser-loca
 import type { EncodedKey } from "../api/types";
 import { encodeKey, keyBytes, lossyText, normalizeKey } from "../text/bytes";
 
-export { navigate, usePathname };
+export { navigate };
+
+/** The path below which a proxy serves the console, without a final slash. */
+const ROOT = new URL("..", (document.currentScript as HTMLScriptElement).src).pathname.slice(0, -1);
+
+/** Turns a path of the console into one for the browser. */
+export const rooted = (path: string): string => ROOT + path;
+
+/** The current path within the console, without a final slash. */
+export const usePath = (): string =>
+  usePathname()
+    .slice(ROOT.length)
+    .replace(/(.)\/$/, "$1");
 
 /** The parameters of the page's URL. URLSearchParams would corrupt keys that are not UTF-8. */
 export class Query {
@@ -35,15 +47,15 @@ export function useQuery(): Query {
   return new Query(useSearch());
 }
 
-/** Takes values that are already encoded, and omits those that are undefined. */
+/** Returns a rooted URL. Takes values that are already encoded, and omits those that are undefined. */
 export function withQuery(path: string, parameters: Record<string, string | number | undefined>): string {
   const pairs = Object.entries(parameters).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`));
-  return pairs.length ? `${path}?${pairs.join("&")}` : path;
+  return rooted(pairs.length ? `${path}?${pairs.join("&")}` : path);
 }
 
 const optional = (text: string | undefined) => (text ? encodeKey(text) : undefined);
 
-export type ConfigTab = "values" | "instances" | "history" | "schema";
+export type ConfigTab = "values" | "instances" | "history" | "schema" | "compare";
 
 export const links = {
   services: (filter: string, offset = 0) =>
@@ -53,6 +65,8 @@ export const links = {
   config: (prefix: string, tab: ConfigTab = "values") => withQuery(`/config/${tab}`, { prefix: encodeKey(prefix) }),
   configValue: (prefix: string, name: string) =>
     withQuery("/config/values", { prefix: encodeKey(prefix), name: encodeKey(name) }),
+  compare: (prefix: string, other: string) =>
+    withQuery("/config/compare", { prefix: encodeKey(prefix), with: encodeKey(other) }),
   release: (prefix: string, number: number) => withQuery("/config/release", { prefix: encodeKey(prefix), number }),
   locks: (prefix: EncodedKey) => withQuery("/locks", { prefix }),
   keys: (prefix: EncodedKey, flat = false, from?: EncodedKey) =>

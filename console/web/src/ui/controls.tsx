@@ -115,7 +115,7 @@ export function OpenForm({ label, button, initial = "", allowEmpty, onOpen }: Op
 export function Choice<T extends string>(props: {
   label: string;
   options: T[];
-  value: T;
+  value: T | undefined;
   onValue: (value: T) => void;
 }) {
   return (

@@ -1,57 +1,29 @@
 import { useState } from "preact/hooks";
-import type { ConfigStatus } from "../../api/types";
 import { usePoll } from "../../api/use_poll";
-import { Editor } from "../../editor/editor";
-import { JSON_LANGUAGE } from "../../editor/languages";
-import { links, usePathname, useQuery } from "../../state/location";
-import { shellWord } from "../../text/visible";
-import { Card, Empty, Page, Tabs } from "../../ui/layout";
+import { links, rooted, usePath, useQuery } from "../../state/location";
+import { Page, Tabs } from "../../ui/layout";
 import { Loaded } from "../../ui/loaded";
-import { Text } from "../../ui/text";
 import { type CanaryDecision, CanaryDialog } from "./canary_dialog";
+import { Compare } from "./compare";
 import { History } from "./history";
 import { Instances } from "./instances";
 import { ReleaseView } from "./release_view";
+import { Schema } from "./schema";
 import { Summary } from "./summary";
 import { Values } from "./values";
 
-const TABS = { values: "Values", instances: "Instances", history: "History", schema: "Schema" } as const;
-
-function Schema({ status: { schema, prefix } }: { status: ConfigStatus }) {
-  if (!schema) {
-    return (
-      <Empty
-        icon="file"
-        title="This prefix has no schema"
-        command={`config schema set ${shellWord(prefix)} schema.json --document app.yaml`}
-      >
-        With a JSON Schema, invalid values are refused before they are published. Syntax is checked in any case.
-      </Empty>
-    );
-  }
-  return (
-    <Card
-      title={
-        <>
-          Schema
-          {schema.document && (
-            <>
-              {" "}
-              of <Text value={schema.document} />
-            </>
-          )}
-        </>
-      }
-    >
-      <Editor label="Schema" text={schema.text} language={JSON_LANGUAGE} />
-    </Card>
-  );
-}
+const TABS = {
+  values: "Values",
+  instances: "Instances",
+  history: "History",
+  schema: "Schema",
+  compare: "Compare",
+} as const;
 
 export function ConfigPage() {
   const query = useQuery();
   const prefix = query.text("prefix");
-  const view = usePathname().split("/")[2] ?? "values";
+  const view = usePath().split("/")[2] ?? "values";
   const polled = usePoll("/api/config", { prefix });
   const [decision, setDecision] = useState<CanaryDecision>();
   const tabs = (Object.keys(TABS) as (keyof typeof TABS)[]).map((id) => ({
@@ -61,7 +33,7 @@ export function ConfigPage() {
   }));
   const number = query.number("number");
   return (
-    <Page title={polled.data?.prefix ?? prefix} crumbs={[{ label: "Config", href: "/config" }]}>
+    <Page title={polled.data?.prefix ?? prefix} crumbs={[{ label: "Config", href: rooted("/config") }]}>
       <Loaded from={polled}>
         {(status) => (
           <>
@@ -74,6 +46,7 @@ export function ConfigPage() {
             {view === "history" && <History prefix={status.prefix} />}
             {view === "release" && <ReleaseView key={number} status={status} number={number} />}
             {view === "schema" && <Schema status={status} />}
+            {view === "compare" && <Compare status={status} other={query.text("with")} />}
           </>
         )}
       </Loaded>

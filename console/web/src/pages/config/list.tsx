@@ -1,6 +1,6 @@
 import { usePoll } from "../../api/use_poll";
 import { links, navigate } from "../../state/location";
-import { useWritable } from "../../state/session";
+import { session, useWritable } from "../../state/session";
 import { OpenForm } from "../../ui/controls";
 import { Card, Empty, Page } from "../../ui/layout";
 import { Loaded } from "../../ui/loaded";
@@ -22,7 +22,7 @@ export function ConfigList() {
           configs.length === 0 ? (
             <Empty
               icon="config"
-              title="Nothing has been published yet"
+              title={session.value?.user ? "Nothing is published that you may read" : "Nothing has been published yet"}
               command='config publish config/orders/ app.yaml -m "First release"'
             >
               Enter a prefix such as config/orders/ above, or publish files from the command line.

@@ -1,6 +1,5 @@
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { asApiError, write } from "../../api/client";
-import type { CanarySelector } from "../../api/types";
 import type { ConfigDraft } from "../../state/drafts";
 import { visible } from "../../text/visible";
 import { Checkbox, Field } from "../../ui/controls";
@@ -9,20 +8,10 @@ import { Changes } from "../../ui/diff";
 import { Failure } from "../../ui/status";
 import { toast } from "../../ui/toast";
 import { requestOf } from "./draft";
-import { Problems } from "./problems";
+import { Problems, Warnings } from "./problems";
+import { Overwrites } from "./release_parts";
+import { labelsOf, SelectorFields, selectorOf } from "./selector_fields";
 import { useCheck } from "./use_check";
-
-function selectorOf(percent: string, labels: string): CanarySelector {
-  const entries = new Map<string, string>();
-  for (const pair of labels.split(",").filter((part) => part.trim())) {
-    const [, name, value = ""] = pair.trim().match(/^([^=]+?)\s*=\s*(.*)$/) ?? [];
-    if (!name) throw new Error(`The label "${pair.trim()}" must have the form NAME=VALUE.`);
-    if (entries.has(name)) throw new Error(`The label "${name}" is given twice.`);
-    entries.set(name, value);
-  }
-  if (!percent && entries.size === 0) throw new Error("A canary needs a percentage, labels or both.");
-  return { percent: percent ? Number(percent) : null, labels: Object.fromEntries(entries) };
-}
 
 interface PublishDialogProps {
   prefix: string;
@@ -34,14 +23,22 @@ interface PublishDialogProps {
 }
 
 export function PublishDialog({ prefix, draft, onMessage, onPublished, onConflict, onClose }: PublishDialogProps) {
-  const { result, error } = useCheck(prefix, draft, 0);
+  const [skipSyntax, setSkipSyntax] = useState(false);
+  const edit = useMemo(() => requestOf(prefix, draft, skipSyntax), [prefix, draft, skipSyntax]);
+  const { result, error, pending } = useCheck("/api/config/check", edit);
+  const invalid = result !== undefined && result.problems.length > 0;
+  const [skipOffered, setSkipOffered] = useState(false);
+  if (invalid && !skipOffered) setSkipOffered(true);
   const [message, setMessage] = useState(draft.message);
   const [canary, setCanary] = useState(false);
-  const [percent, setPercent] = useState("");
-  const [labels, setLabels] = useState("");
+  const [selector, setSelector] = useState({ percent: "", labels: "" });
 
   const publish = async () => {
-    const request = { ...requestOf(prefix, draft), message, canary: canary ? selectorOf(percent, labels) : null };
+    const request = {
+      ...edit,
+      message,
+      canary: canary ? selectorOf(selector.percent, labelsOf(selector.labels)) : null,
+    };
     try {
       const { number } = await write("/api/config/publish", request);
       toast(canary ? `Started a canary of release ${number}` : `Published release ${number}`);
@@ -60,38 +57,24 @@ export function PublishDialog({ prefix, draft, onMessage, onPublished, onConflic
       title={`Publish ${visible(prefix)}`}
       confirm={canary ? "Start canary" : "Publish"}
       wide
-      disabled={!result || result.problems.length > 0}
+      disabled={!result || pending || invalid}
       onConfirm={publish}
       onClose={onClose}
     >
       <Failure error={error} />
       {!result && !error && <p class="muted">Checking…</p>}
       {result && <Problems problems={result.problems} />}
+      {skipOffered && (
+        <Checkbox label="Skip the syntax check (for templates)" checked={skipSyntax} onValue={setSkipSyntax} />
+      )}
+      {result && <Warnings warnings={result.warnings} />}
+      {result && <Overwrites names={result.overwritten} />}
       {result && (
         <Changes changes={result.changes} ifNone="The live keys do not change. They are recorded as a release." />
       )}
       <Field label="Message" placeholder="What changes, and why" required value={message} onValue={changeMessage} />
       <Checkbox label="Send to some instances first (canary)" checked={canary} onValue={setCanary} />
-      {canary && (
-        <div class="field-row">
-          <Field
-            label="Percentage"
-            hint="Among few instances, it may select none. Empty: all that have the labels."
-            type="number"
-            min={1}
-            max={100}
-            value={percent}
-            onValue={setPercent}
-          />
-          <Field
-            label="Labels"
-            hint="NAME=VALUE pairs, separated by commas. Optional."
-            placeholder="zone=eu-1"
-            value={labels}
-            onValue={setLabels}
-          />
-        </div>
-      )}
+      {canary && <SelectorFields value={selector} onValue={setSelector} />}
     </Dialog>
   );
 }

@@ -1,6 +1,6 @@
 import type { Release } from "../../api/types";
-import { Badge } from "../../ui/status";
-import { Ago, Text } from "../../ui/text";
+import { Badge, Notice } from "../../ui/status";
+import { Ago, Tags, Text } from "../../ui/text";
 
 const STATES = {
   live: { tone: "good" },
@@ -11,6 +11,16 @@ const STATES = {
 
 export function ReleaseState({ release: { state } }: { release: Release }) {
   return <Badge {...STATES[state]}>{state}</Badge>;
+}
+
+export function Overwrites({ names }: { names: string[] }) {
+  if (names.length === 0) return null;
+  return (
+    <Notice tone="warning" title="This overwrites changes that were written directly">
+      <Tags values={names} />
+      <p>They are in no release. The overwritten values are saved, and shown with the new release.</p>
+    </Notice>
+  );
 }
 
 export function Byline({ release }: { release: Release }) {

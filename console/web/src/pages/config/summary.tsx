@@ -1,3 +1,4 @@
+import { useState } from "preact/hooks";
 import type { CanarySelector, ConfigStatus, Release } from "../../api/types";
 import { links } from "../../state/location";
 import { useWritable } from "../../state/session";
@@ -7,7 +8,9 @@ import { Changes } from "../../ui/diff";
 import { Badge, Bar, Notice } from "../../ui/status";
 import { pairs, Tags, Text } from "../../ui/text";
 import type { CanaryDecision } from "./canary_dialog";
+import { baseOf } from "./draft";
 import { Byline, ReleaseState } from "./release_parts";
+import { WidenDialog, type Widening } from "./widen_dialog";
 
 function Adoption({ counts, ifNone }: { counts: ConfigStatus["adoption"]; ifNone: string }) {
   const { total, applied, pending, rejected, drifted } = counts;
@@ -75,6 +78,9 @@ function Audience({ selector: { percent, labels } }: { selector: CanarySelector 
 export function Summary({ status, onDecide }: { status: ConfigStatus; onDecide: (decision: CanaryDecision) => void }) {
   const { prefix, live, canary, drift } = status;
   const writable = useWritable();
+  const [widening, setWidening] = useState<Widening>();
+  const widen = () =>
+    canary && setWidening({ base: baseOf(status), number: canary.release.number, selector: canary.selector });
   const decide = (verb: CanaryDecision["verb"]) =>
     canary && onDecide({ verb, number: canary.release.number, adoption: status.canary_adoption });
   return (
@@ -99,6 +105,7 @@ export function Summary({ status, onDecide }: { status: ConfigStatus; onDecide: 
                 {writable && (
                   <div class="actions">
                     <Button onClick={() => decide("abort")}>Abort</Button>
+                    <Button onClick={widen}>Widen</Button>
                     <Button kind="primary" onClick={() => decide("promote")}>
                       Promote
                     </Button>
@@ -111,6 +118,7 @@ export function Summary({ status, onDecide }: { status: ConfigStatus; onDecide: 
           )}
         </div>
       )}
+      {widening && <WidenDialog {...widening} onClose={() => setWidening(undefined)} />}
       {live && drift.length > 0 && (
         <Notice tone="warning" title={`The live keys have drifted from release ${live.number}`}>
           <p>They were written directly. Publish to record them as a release, or roll back to undo the change.</p>

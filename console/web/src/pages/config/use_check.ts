@@ -1,33 +1,32 @@
 import { useEffect, useState } from "preact/hooks";
 import { type ApiError, asApiError, post } from "../../api/client";
 import type { PostRoutes } from "../../api/types";
-import type { ConfigDraft } from "../../state/drafts";
-import { requestOf } from "./draft";
 
 const RETRY_MS = 3000;
 
-export interface Check {
-  /** It may concern an earlier state of the draft while `pending`. */
-  result?: PostRoutes["/api/config/check"][1];
+type CheckRoute = "/api/config/check" | "/api/config/rollback/check";
+
+export interface Check<R extends CheckRoute> {
+  /** It may concern an earlier request while `pending`. */
+  result?: PostRoutes[R][1];
   error?: ApiError;
   pending: boolean;
 }
 
-/** Validates the draft once it has been unchanged for `delayMs`. */
-export function useCheck(prefix: string, draft: ConfigDraft | undefined, delayMs: number): Check {
-  const [state, setState] = useState<Omit<Check, "pending"> & { edits?: ConfigDraft["edits"] }>({});
-  const edits = draft?.edits;
+/** Validates a change once `request` has been the same object for `delayMs`. */
+export function useCheck<R extends CheckRoute>(route: R, request: PostRoutes[R][0] | undefined, delayMs = 0): Check<R> {
+  const [state, setState] = useState<Omit<Check<R>, "pending"> & { request?: unknown }>({});
   useEffect(() => {
-    if (!draft) return setState({});
+    if (!request) return setState({});
     let current = true;
     const check = async () => {
       try {
-        const result = await post("/api/config/check", requestOf(prefix, draft));
-        if (current) setState({ edits, result });
+        const result = await post(route, request);
+        if (current) setState({ request, result });
       } catch (thrown) {
         if (!current) return;
         const error = asApiError(thrown);
-        setState({ edits, error });
+        setState({ request, error });
         if (error.transient) timer = setTimeout(check, RETRY_MS);
       }
     };
@@ -36,6 +35,6 @@ export function useCheck(prefix: string, draft: ConfigDraft | undefined, delayMs
       current = false;
       clearTimeout(timer);
     };
-  }, [prefix, edits]);
-  return draft ? { ...state, pending: state.edits !== edits } : { pending: false };
+  }, [route, request]);
+  return request ? { ...state, pending: state.request !== request } : { pending: false };
 }

@@ -1,5 +1,6 @@
-import { useState } from "preact/hooks";
-import type { ConfigStatus } from "../../api/types";
+import { useMemo, useState } from "preact/hooks";
+import type { ConfigStatus, Content } from "../../api/types";
+import { KeepEdits } from "../../editor/keep_edits";
 import { type ConfigDraft, configDrafts, useDraft } from "../../state/drafts";
 import { links, navigate } from "../../state/location";
 import { useWritable } from "../../state/session";
@@ -8,11 +9,13 @@ import { shellWord } from "../../text/visible";
 import { Button, Field } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Changes } from "../../ui/diff";
+import { UploadButton } from "../../ui/files";
 import { Empty } from "../../ui/layout";
-import { Badge, Failure, Notice } from "../../ui/status";
-import { changesBetween, emptyDraft, rebased, valuesOf, withEdit } from "./draft";
+import { Badge, Failure } from "../../ui/status";
+import { changesBetween, emptyDraft, rebased, requestOf, valuesOf, versionsOf, withEdit } from "./draft";
 import { Problems } from "./problems";
 import { PublishDialog } from "./publish_dialog";
+import { UploadDialog } from "./upload_dialog";
 import { useCheck } from "./use_check";
 import { Workbench } from "./workbench";
 
@@ -45,7 +48,9 @@ export function Values({ status, selected }: { status: ConfigStatus; selected: s
   const [dialog, setDialog] = useState<"add" | "discard">();
   const [reviewed, setReviewed] = useState<ConfigDraft>();
   const [refusedRevision, setRefusedRevision] = useState<number>();
-  const check = useCheck(prefix, draft, CHECK_DELAY_MS);
+  const [uploaded, setUploaded] = useState<File[]>();
+  const request = useMemo(() => draft && requestOf(prefix, draft, false), [prefix, draft?.edits]);
+  const check = useCheck("/api/config/check", request, CHECK_DELAY_MS);
 
   const working = draft ?? emptyDraft(status);
   const values = valuesOf(working);
@@ -57,30 +62,26 @@ export function Values({ status, selected }: { status: ConfigStatus; selected: s
   const unrecorded = status.live ? status.drift.length > 0 : status.values.length > 0;
 
   // Reads the store, because two edits can arrive between renders.
-  const edit = (name: string, text: string | null | undefined) =>
-    setDraft(withEdit(configDrafts.value.get(prefix) ?? emptyDraft(status), name, text));
+  const edit = (name: string, content: Content | null | undefined) =>
+    setDraft(withEdit(configDrafts.value.get(prefix) ?? emptyDraft(status), name, content));
   const add = (name: string) => {
     edit(name, "");
     navigate(links.configValue(prefix, name));
   };
-  const rebase = () => {
+  const rebase = (merged: ConfigDraft["edits"]) => {
     setRefusedRevision(undefined);
-    setDraft(rebased(working, status));
+    setDraft(rebased(working, status, merged));
   };
   return (
     <>
       {conflict && !reviewed && (
-        <Notice
-          tone="warning"
+        <KeepEdits
           title="The config was changed while you were editing"
-          actions={<Button onClick={rebase}>Keep my edits</Button>}
+          versions={() => versionsOf(working, status)}
+          onMerged={rebase}
         >
-          <p>
-            Your edits have not been published. If you keep them, each value that you edited replaces the current one,
-            so merge what you need first.
-          </p>
           <Changes changes={theirs} ifNone="The text of the values is the same." />
-        </Notice>
+        </KeepEdits>
       )}
       {values.length > 0 ? (
         <Workbench
@@ -97,15 +98,18 @@ export function Values({ status, selected }: { status: ConfigStatus; selected: s
           command={`config publish ${shellWord(prefix)} app.yaml -m "First release"`}
         >
           {writable
-            ? "Add a value below, or publish files from the command line."
+            ? "Add a value or upload files below, or publish files from the command line."
             : "Publish files from the command line."}
         </Empty>
       )}
-      <Problems problems={problems} />
+      <Problems problems={problems} hint="For a template, you can skip the syntax check when you publish." />
       {!conflict && <Failure error={check.error} />}
       {writable && (
         <div class="toolbar">
-          <Button onClick={() => setDialog("add")}>Add value</Button>
+          <div class="actions">
+            <Button onClick={() => setDialog("add")}>Add value</Button>
+            <UploadButton multiple onFiles={setUploaded} />
+          </div>
           <div class="actions">
             {status.canary && <span class="muted">Promote or abort the canary before publishing.</span>}
             {draft && (
@@ -126,6 +130,9 @@ export function Values({ status, selected }: { status: ConfigStatus; selected: s
       )}
       {dialog === "add" && (
         <AddDialog taken={values.map((value) => value.name)} onAdd={add} onClose={() => setDialog(undefined)} />
+      )}
+      {uploaded && (
+        <UploadDialog files={uploaded} values={values} onEdit={edit} onClose={() => setUploaded(undefined)} />
       )}
       {dialog === "discard" && (
         <Dialog

@@ -6,6 +6,7 @@ import { styleOf } from "../../editor/text_style";
 import { links } from "../../state/location";
 import { visible } from "../../text/visible";
 import { Button } from "../../ui/controls";
+import { DownloadButton } from "../../ui/files";
 import { Icon } from "../../ui/icon";
 import { Text } from "../../ui/text";
 import type { DraftValue } from "./draft";
@@ -25,7 +26,8 @@ export function Workbench({ prefix, values, selected, problems, onEdit }: Workbe
   const shown = useRef<string>();
   const value = values.find(({ name }) => name === (selected ?? shown.current)) ?? values[0];
   if (!value) return null;
-  const { name, text, change } = value;
+  const { name, content, change } = value;
+  const text = typeof content === "string" ? content : null;
   shown.current = name;
   const style = styleOf(text ?? "");
   const removed = change === "removed";
@@ -56,6 +58,7 @@ export function Workbench({ prefix, values, selected, problems, onEdit }: Workbe
           <div class="actions">
             {style.bom && <span class="tag">BOM</span>}
             {style.endings !== "LF" && <span class="tag">{style.endings} line endings</span>}
+            {!removed && <DownloadButton name={name} content={content} />}
             {onEdit && (
               <Button
                 kind="small"
@@ -70,7 +73,9 @@ export function Workbench({ prefix, values, selected, problems, onEdit }: Workbe
         {removed ? (
           <p class="padded muted">This value will be removed when you publish.</p>
         ) : text === null ? (
-          <p class="padded muted">This value is not UTF-8 text. It can be kept or removed, but not edited here.</p>
+          <p class="padded muted">
+            This value is not UTF-8 text. To change it, download it and upload the edited file.
+          </p>
         ) : (
           <Editor
             key={name}

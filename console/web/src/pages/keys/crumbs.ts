@@ -1,5 +1,5 @@
 import type { EncodedKey } from "../../api/types";
-import { links } from "../../state/location";
+import { links, rooted } from "../../state/location";
 import { keyText } from "../../text/visible";
 import type { Crumb } from "../../ui/layout";
 
@@ -9,5 +9,5 @@ export function crumbsAbove(key: EncodedKey): Crumb[] {
     label: keyText(match[0]),
     href: links.keys(key.slice(0, match.index + match[0].length)),
   }));
-  return [{ label: "Keys", href: "/keys" }, ...directories];
+  return [{ label: "Keys", href: rooted("/keys") }, ...directories];
 }

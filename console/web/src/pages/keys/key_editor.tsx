@@ -1,49 +1,65 @@
 import { useMemo, useState } from "preact/hooks";
 import { write } from "../../api/client";
-import type { EncodedKey, KeyVersion } from "../../api/types";
+import type { Content, EncodedKey, KeyVersion } from "../../api/types";
 import { useAction } from "../../api/use_action";
 import { Editor } from "../../editor/editor";
+import { KeepEdits } from "../../editor/keep_edits";
 import { languageOf } from "../../editor/languages";
 import { type KeyDraft, keyDrafts } from "../../state/drafts";
-import { exactText, fromBase64, fromHex, toBase64, toHex, utf8 } from "../../text/bytes";
+import { fromBase64, fromHex, toBase64, toHex } from "../../text/bytes";
+import { bytesOf, contentOfBytes } from "../../text/content";
 import { keyText } from "../../text/visible";
 import { Button } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Diff } from "../../ui/diff";
+import { readFile, UploadButton } from "../../ui/files";
 import { Card } from "../../ui/layout";
-import { Failure, Notice } from "../../ui/status";
+import { Failure } from "../../ui/status";
 import { toast } from "../../ui/toast";
 
+/** In base64, this still fits a request to the backend. The cluster's own limit is usually lower. */
+const MAX_UPLOAD_BYTES = 5 << 20;
+
+const storedContent = (version: KeyVersion | null) => version && contentOfBytes(fromBase64(version.value));
+
 /** A value that is not UTF-8 is edited in hexadecimal. */
-export function draftOf(base: KeyVersion | null): KeyDraft {
-  const bytes = fromBase64(base?.value ?? "");
-  const text = exactText(bytes);
-  return text === null ? { base, encoding: "hex", text: toHex(bytes) } : { base, encoding: "text", text };
+export function draftOf(base: KeyVersion | null, content = storedContent(base) ?? ""): KeyDraft {
+  return typeof content === "string"
+    ? { base, encoding: "text", text: content }
+    : { base, encoding: "hex", text: toHex(bytesOf(content)) };
 }
 
-function Conflict({
-  base,
-  current,
-  onAccept,
-}: {
-  base: KeyVersion | null;
+function draftContent({ encoding, text }: KeyDraft): Content {
+  if (encoding === "text") return text;
+  const bytes = fromHex(text);
+  if (!bytes) throw new Error("The value must consist of pairs of hexadecimal digits.");
+  return contentOfBytes(bytes);
+}
+
+interface ConflictProps {
+  draft: KeyDraft;
   current: KeyVersion | null;
-  onAccept: () => void;
-}) {
+  onMerged: (content: Content | null) => void;
+}
+
+function Conflict({ draft, current, onMerged }: ConflictProps) {
+  const { base } = draft;
   const [before, after] = useMemo(() => [draftOf(base).text, draftOf(current).text], [base, current?.mod_revision]);
   const title = !base
     ? "This key already exists"
     : `This key was ${current ? "changed" : "deleted"} while you were editing`;
   return (
-    <Notice tone="warning" title={title} actions={<Button onClick={onAccept}>Keep my text</Button>}>
-      <p>
-        Your text has not been saved. Merge what you need into it, then choose “Keep my text” to save over the change
-        below.
-      </p>
+    <KeepEdits
+      title={title}
+      versions={() => [
+        ["Value", { base: storedContent(base), mine: draftContent(draft), theirs: storedContent(current) }],
+      ]}
+      onMerged={(merged) => onMerged(merged.get("Value") ?? null)}
+    >
       <div class="card">
         <Diff before={before} after={after} />
       </div>
-    </Notice>
+    </KeepEdits>
   );
 }
 
@@ -64,9 +80,7 @@ export function KeyEditor({ name, draft, current, onDraft }: KeyEditorProps) {
 
   const save = () =>
     action.run(async () => {
-      const bytes = hex ? fromHex(draft.text) : utf8(draft.text);
-      if (!bytes) throw new Error("The value must consist of pairs of hexadecimal digits.");
-      const value = toBase64(bytes);
+      const value = toBase64(bytesOf(draftContent(draft)));
       const { revision } = await write("/api/key/put", { key: name, value, mod_revision: basedOn });
       toast(`Saved at revision ${revision}`);
       // Text that was typed during the request remains a draft.
@@ -81,16 +95,21 @@ export function KeyEditor({ name, draft, current, onDraft }: KeyEditorProps) {
       };
       onDraft(now && now.text !== draft.text ? { ...now, base: saved } : undefined);
     });
-  const accept = () => {
+  const accept = (content: Content | null) => {
     action.clearError();
-    onDraft({ ...draft, base: current ?? null });
+    onDraft(content === null ? undefined : draftOf(current ?? null, content));
   };
+  const upload = (file: File) =>
+    action.run(async () => onDraft(draftOf(draft.base, await readFile(file, MAX_UPLOAD_BYTES))));
   const cancel = () => (draft.text === draftOf(draft.base).text ? onDraft(undefined) : setDiscarding(true));
   return (
     <>
-      {conflict && <Conflict base={draft.base} current={current} onAccept={accept} />}
+      {conflict && <Conflict draft={draft} current={current} onMerged={accept} />}
       {!(conflict && action.error?.status === 409) && <Failure error={action.error} />}
-      <Card title={`${draft.base ? "Edit value" : "New value"}${hex ? " (hexadecimal)" : ""}`}>
+      <Card
+        title={`${draft.base ? "Edit value" : "New value"}${hex ? " (hexadecimal)" : ""}`}
+        actions={<UploadButton kind="small" onFiles={([file]) => upload(file)} />}
+      >
         <Editor
           label="Value"
           text={draft.text}

@@ -7,6 +7,7 @@ import { exactText, fromBase64, hexDump } from "../../text/bytes";
 import { formatBytes } from "../../text/format";
 import { indentJson } from "../../text/json";
 import { Choice } from "../../ui/controls";
+import { DownloadButton } from "../../ui/files";
 import { Card } from "../../ui/layout";
 
 type Format = "Text" | "JSON" | "Hex";
@@ -25,6 +26,7 @@ export function ValueView({ title, name, value }: { title: ComponentChildren; na
     <>
       <span class="muted">{formatBytes(bytes.length)}</span>
       <Choice label="Format" options={formats} value={format} onValue={setChosen} />
+      <DownloadButton name={name} content={text ?? { base64: value }} />
     </>
   );
   return (

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { EncodedKey } from "../../api/types";
 import { usePoll } from "../../api/use_poll";
-import { links, navigate, useQuery } from "../../state/location";
+import { links, navigate, rooted, useQuery } from "../../state/location";
 import { encodeKey } from "../../text/bytes";
 import { formatNumber } from "../../text/format";
 import { keyText, shellWord } from "../../text/visible";
@@ -44,7 +44,7 @@ export function LocksPage() {
           button="Search"
           initial={query.text("prefix")}
           allowEmpty
-          onOpen={(text) => navigate(text ? links.locks(encodeKey(text)) : "/locks")}
+          onOpen={(text) => navigate(text ? links.locks(encodeKey(text)) : rooted("/locks"))}
         />
       }
     >

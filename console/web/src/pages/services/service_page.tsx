@@ -3,7 +3,7 @@ import { write } from "../../api/client";
 import type { Instance } from "../../api/types";
 import { useAction } from "../../api/use_action";
 import { usePoll } from "../../api/use_poll";
-import { links, navigate, useQuery } from "../../state/location";
+import { links, navigate, rooted, useQuery } from "../../state/location";
 import { useWritable } from "../../state/session";
 import { plural } from "../../text/format";
 import { shellWord, visible } from "../../text/visible";
@@ -77,7 +77,7 @@ export function ServicePage() {
   return (
     <Page
       title={name}
-      crumbs={[{ label: "Services", href: "/services" }]}
+      crumbs={[{ label: "Services", href: rooted("/services") }]}
       description={
         summary && (
           <span class="tags">
