@@ -1,6 +1,5 @@
 """The console's HTTP routes and their protection, against real members."""
 import base64
-import http.client
 import json
 import random
 import re
@@ -10,44 +9,12 @@ import urllib.parse
 
 from accounts import FAST_HASHES, add_user, call, enable_auth, password, prefix
 from cluster import Cluster
-from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
+from console_client import Console
+from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program
 
 
 def encoded(value):
     return base64.b64encode(value).decode()
-
-
-class Console:
-    """Starts a console, and sends the requests that its pages send."""
-
-    def __init__(self, test, ctl, *flags, tls=None):
-        self.process = ctl.start(test, "console", "--listen", "127.0.0.1:0", *flags)
-        self.origin = re.search(r"https?://[\d.:]+", read_until(self.process.stdout.fileno(), b"\n").decode()).group()
-        self.tls, self.cookie = tls, ""
-
-    def send(self, method, path, body=None, **headers):
-        address = self.origin.partition("//")[2]
-        connection = (http.client.HTTPSConnection(address, timeout=TIMEOUT, context=self.tls) if self.tls
-                      else http.client.HTTPConnection(address, timeout=TIMEOUT))
-        usual = {"Origin": self.origin, "Content-Type": "application/json"} if method == "POST" else {}
-        chosen = usual | {"Cookie": self.cookie} | {name.replace("_", "-"): text for name, text in headers.items()}
-        try:
-            connection.request(method, path, body, {name: text for name, text in chosen.items() if text})
-            response = connection.getresponse()
-            return response.status, response.read(), response.headers
-        finally:
-            connection.close()
-
-    def get(self, path, /, status=200, **query):
-        actual, body, _ = self.send("GET", f"/api/{path}?{urllib.parse.urlencode(query)}")
-        assert actual == status, (path, query, actual, body)
-        return json.loads(body)
-
-    def post(self, path, /, status=200, **fields):
-        actual, body, headers = self.send("POST", f"/api/{path}", json.dumps(fields))
-        assert actual == status, (path, actual, body)
-        self.cookie = headers.get("Set-Cookie", self.cookie).partition(";")[0]
-        return json.loads(body)
 
 
 class Routes(ClusterTest):
@@ -182,7 +149,7 @@ class Protection(ClusterTest):
     def test_read_only(self):
         console = Console(self, self.ctl, "--read-only")
         for path in ("key/put", "key/delete", "lease/revoke", "lock/release", "instance/drain", "instance/weight",
-                     "config/publish", "config/rollback", "config/promote", "config/abort"):
+                     "config/publish", "config/rollback", "config/promote", "config/abort", "config/widen", "config/schema"):
             self.assertIn("--read-only", console.post(path, status=403)["error"])
         self.assertTrue(console.get("session")["read_only"])
         console.process.send_signal(signal.SIGTERM)

@@ -11,9 +11,9 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 import accounts
-from cluster import Cluster, eventually
-from console_harness import PageTest, checked_page, running_browser, running_console
-from ctl_harness import SERVER, TIMEOUT, Ctl, read_until
+from cluster import eventually
+from console_harness import ConsoleTest, running_browser, running_console
+from ctl_harness import TIMEOUT, read_until
 from server import b64
 
 MARKUP = "<img src=x onerror=alert(1)><b>bold"
@@ -21,36 +21,6 @@ MARKUP = "<img src=x onerror=alert(1)><b>bold"
 
 def setUpModule():
     ConsoleTest.browser = unittest.enterModuleContext(running_browser())
-
-
-class ConsoleTest(PageTest):
-    """The tests of a class share a cluster and a console."""
-
-    size = 1
-
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(SERVER, cls.size, flags=accounts.FAST_HASHES))
-        cls.members = list(cls.cluster)
-        cls.ctl = Ctl(cls.members)
-        cls.url = cls.enterClassContext(running_console(cls.members))
-
-    def setUp(self):
-        self.page = self.enterContext(checked_page(self.browser, self.url))
-
-    def value(self, key):
-        return self.ctl("get", key, "--print-value-only").removesuffix("\n")
-
-    def register(self, service, instance, *options):
-        return self.ctl.start(self, "service", "register", service, "10.0.0.7:80", "--id", instance, *options)
-
-    def publish(self, prefix, name, text):
-        self.ctl("config", "publish", prefix, "--set", f"{name}={text}", "-m", "from the command line")
-
-    def review_and_publish(self, message):
-        self.button("Review and publish").click()
-        self.field("Message").fill(message)
-        self.confirm("Publish")
 
 
 class ThreeMembers(ConsoleTest):
@@ -246,7 +216,9 @@ class OneMember(ConsoleTest):
             self.page.evaluate("location.reload()")
         self.assertEqual(leaving.value.type, "beforeunload")
 
-        self.button("Keep my text").click()
+        self.button("Keep my edits").click()
+        self.button("Mine").click()
+        self.confirm("Merge")
         self.button("Save").click()
         expect(self.button("Edit")).to_be_visible()
         self.assertEqual(self.value("conflict"), "mixed\r\nendings\nmine\n")
@@ -408,14 +380,22 @@ class OneMember(ConsoleTest):
         })""")
         self.assertEqual(focused, "main")
 
+    def expect_buttons(self, *names):
+        for name in names:
+            expect(self.button(name)).to_be_visible()
+        expect(self.page.get_by_role("main").get_by_role("button")).to_have_count(len(names))
+
     def test_read_only_console_offers_no_writes(self):
         self.publish("/config/fixed/", "a.txt", "fixed")
         url = self.enterContext(running_console(self.members, "--read-only"))
         self.page.goto(f"{url}/config/values?prefix=/config/fixed/")
         expect(self.field("Content of a.txt")).to_have_attribute("aria-readonly", "true")
-        expect(self.page.get_by_role("main").get_by_role("button")).to_have_count(0)
+        self.expect_buttons("Download a.txt", "Search")
+        self.link("Schema").click()
+        self.expect_text("has no schema")
+        self.expect_buttons()
         self.page.goto(f"{url}/keys/value?key=/config/fixed/a.txt")
-        expect(self.page.get_by_role("main").get_by_role("button")).to_have_text(["Text", "Hex"])
+        self.expect_buttons("Text", "Hex", "Download /config/fixed/a.txt", "Search")
 
 
 class Outage(ConsoleTest):
@@ -443,11 +423,6 @@ class Authentication(ConsoleTest):
         accounts.add_user(member, "reader", read=accounts.prefix("team/"))
         accounts.add_user(member, "writer", readwrite=accounts.prefix("team/"))
         accounts.enable_auth(member)
-
-    def log_in(self, user, password=None):
-        self.field("User").fill(user)
-        self.field("Password").fill(password or accounts.password(user))
-        self.button("Log in").click()
 
     def test_user_acts_with_own_permissions_only(self):
         self.page.goto("/keys/value?key=secret/note")

@@ -1,5 +1,6 @@
 """Runs `conclavectl console` and opens it in headless Chromium. Needs tests/cluster and tests/ctl on PYTHONPATH."""
 import contextlib
+import os
 import re
 import shutil
 import subprocess
@@ -15,7 +16,9 @@ from playwright.sync_api import (  # type: ignore[import-not-found]
     sync_playwright,
 )
 
-from ctl_harness import TIMEOUT, Ctl, read_until
+import accounts
+from cluster import Cluster
+from ctl_harness import SERVER, TIMEOUT, Ctl, read_until
 from server import Server
 
 CHROMIUM_FLAGS = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
@@ -51,7 +54,7 @@ def running_browser() -> Iterator[Browser]:
 
 
 @contextlib.contextmanager
-def checked_page(browser: Browser, url: str) -> Iterator[Page]:
+def checked_page(browser: Browser, url: str, **options: object) -> Iterator[Page]:
     """Yields a page with its own cookies. Fails at the end after a script error or a CSP violation."""
     errors: list[str] = []
 
@@ -60,7 +63,7 @@ def checked_page(browser: Browser, url: str) -> Iterator[Page]:
         if message.type == "error" and not message.text.startswith("Failed to load resource"):
             errors.append(message.text)
 
-    context = browser.new_context(base_url=url, locale="en-US", viewport={"width": 1280, "height": 800})
+    context = browser.new_context(base_url=url, locale="en-US", viewport={"width": 1280, "height": 800}, **options)
     with contextlib.closing(context):
         context.set_default_timeout(TIMEOUT * 1000)
         context.add_init_script("addEventListener('securitypolicyviolation', "
@@ -113,3 +116,48 @@ class PageTest(unittest.TestCase):
         for line in lines:
             self.page.keyboard.insert_text(line)
             self.page.keyboard.press("Enter")
+
+
+class ConsoleTest(PageTest):
+    """The tests of a class share a cluster and a console. The module sets `browser`."""
+
+    size = 1
+    browser: Browser
+    cluster: Cluster
+    members: list[Server]
+    ctl: Ctl
+    url: str
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(SERVER, cls.size, flags=accounts.FAST_HASHES))
+        cls.members = list(cls.cluster)
+        cls.ctl = Ctl(cls.members)
+        cls.url = cls.enterClassContext(running_console(cls.members))
+
+    def setUp(self) -> None:
+        self.page = self.enterContext(checked_page(self.browser, self.url))
+
+    def value(self, key: str) -> str:
+        return self.ctl("get", key, "--print-value-only").removesuffix("\n")
+
+    def register(self, service: str, instance: str, *options: object) -> subprocess.Popen[bytes]:
+        return self.ctl.start(self, "service", "register", service, "10.0.0.7:80", "--id", instance, *options)
+
+    def publish(self, prefix: str, name: str, text: str) -> None:
+        self.ctl("config", "publish", prefix, "--set", f"{name}={text}", "-m", "from the command line")
+
+    def review_and_publish(self, message: str) -> None:
+        self.button("Review and publish").click()
+        self.field("Message").fill(message)
+        self.confirm("Publish")
+
+    def log_in(self, user: str, password: str | None = None) -> None:
+        self.field("User").fill(user)
+        self.field("Password").fill(password or accounts.password(user))
+        self.button("Log in").click()
+
+    def screenshot(self, name: str) -> None:
+        """Saves the page for a visual review, if TEST_SCREENSHOTS names a directory."""
+        if directory := os.environ.get("TEST_SCREENSHOTS"):
+            self.page.screenshot(path=f"{directory}/{name}.png", caret="initial")
