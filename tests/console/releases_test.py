@@ -93,7 +93,7 @@ class Releases(ConsoleTest):
         self.ctl(*too_large)
 
     def test_schema_of_an_earlier_version_is_marked(self):
-        self.ctl("put", "/config-releases/v1/old/#schema", json.dumps({"v": 1, "document": "app.yaml", "text": SCHEMA}))
+        self.ctl("put", "/config-releases/v1/old/#schema", json.dumps({"version": 1, "document": "app.yaml", "text": SCHEMA}))
         self.publish("old/", "app.yaml", "size: 1\n")
         self.page.goto("/config/schema?prefix=old/")
         self.expect_text("This schema converts types")
@@ -124,12 +124,24 @@ class Releases(ConsoleTest):
         self.confirm("Promote")
         self.assertEqual(self.value("template/app.json"), template)
 
+    def test_warnings_are_shown_before_publishing(self):
+        self.publish("warned/", "sites/a.conf", "old")
+        self.page.goto("/config/values?prefix=warned/")
+        self.button("Add value").click()
+        self.field("Name").fill("a.conf")
+        self.confirm("Add")
+        self.button("Review and publish").click()
+        expect(self.field("Warnings")).to_contain_text("sites/a.conf")
+        expect(self.button("Publish")).to_be_enabled()
+
     def test_overwritten_values_are_announced_and_kept(self):
         warning = self.dialog.locator(".notice", has_text="overwrites changes")
         self.publish("hotfix/", "db.yaml", "pw: old\n")
         self.ctl("put", "hotfix/db.yaml", "pw: rotated\n")
         self.page.goto("/config/values?prefix=hotfix/")
-        self.replace_text("Content of db.yaml", "pw: old\nsize: 2\n")
+        old_file = {"name": "db.yaml", "mimeType": "text/plain", "buffer": b"pw: old\nsize: 2\n"}
+        self.page.locator("[type=file]").set_input_files(old_file)
+        self.confirm("Upload")
         self.button("Review and publish").click()
         expect(warning).to_contain_text("db.yaml")
         self.field("Message").fill("Add a size")

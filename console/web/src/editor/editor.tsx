@@ -1,7 +1,7 @@
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching, type Language, syntaxHighlighting } from "@codemirror/language";
 import { type Diagnostic, lintGutter, setDiagnostics } from "@codemirror/lint";
-import { openSearchPanel, search, searchKeymap } from "@codemirror/search";
+import { openSearchPanel, SearchQuery, search, searchKeymap, setSearchQuery } from "@codemirror/search";
 import { EditorState } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
@@ -11,6 +11,12 @@ import { Icon } from "../ui/icon";
 import { lineSplitting, styleOf, textOf } from "./text_style";
 
 const NONCE = document.querySelector<HTMLMetaElement>("meta[name=csp-nonce]")?.content ?? "";
+
+/** The search panel drops the `literal` setting, and would read the \n in C:\new as a line break. */
+const KEEP_SEARCH_LITERAL = EditorState.transactionExtender.of(({ effects }) => {
+  const query: SearchQuery | undefined = effects.find((effect) => effect.is(setSearchQuery))?.value;
+  return query ? { effects: setSearchQuery.of(new SearchQuery({ ...query, literal: !query.regexp })) } : null;
+});
 
 interface EditorProps {
   label: string;
@@ -37,6 +43,7 @@ function createState({ label, text, language, onChange }: EditorProps, changed: 
       highlightSpecialChars({ addSpecialChars: /[\p{Cf}]/u }),
       history(),
       search({ top: true, literal: true }),
+      KEEP_SEARCH_LITERAL,
       bracketMatching(),
       // Tab is not bound, so that it moves the focus out of the editor.
       keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap]),

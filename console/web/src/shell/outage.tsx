@@ -22,9 +22,10 @@ export function OutageNotice() {
   const { data, error } = usePoll("/api/outage", {});
   if (error || !data?.outage) return null;
   const { down, leaderless, unchecked } = data.outage;
+  const diagnosis = unchecked ? "No known member has a leader" : "The cluster has no quorum";
   return (
     <section class="outage" aria-label="Outage">
-      <Notice tone="bad" title={leaderless.length ? "The cluster has no quorum" : "No member responds"}>
+      <Notice tone="bad" title={leaderless.length ? diagnosis : "No member responds"}>
         {down.length > 0 && (
           <p>
             Down or unreachable: <Tags values={down} />
