@@ -53,6 +53,10 @@ Json changes_json(const std::vector<conclave::ConfigChange>& changes) {
   });
 }
 
+Json problem_json(const conclave::ConfigProblem& problem) {
+  return {{"name", problem.name}, {"line", or_null(problem.line)}, {"message", problem.message}};
+}
+
 Json adoption_json(const conclave::InstanceAdoption& instance) {
   return {{"id", instance.id},
           {"labels", instance.labels},
@@ -168,9 +172,6 @@ Json get_release(const Call& call) {
 
 Json check_config(const Call& call) {
   const conclave::EditCheck check = releases_of(call).check(edit_of(call.parameters)).or_throw();
-  const auto problem_json = [](const conclave::ConfigProblem& problem) {
-    return Json{{"name", problem.name}, {"line", or_null(problem.line)}, {"message", problem.message}};
-  };
   return {{"problems", array_of(check.problems, problem_json)},
           {"changes", changes_json(check.changes)},
           {"warnings", array_of(check.warnings, problem_json)},
@@ -192,6 +193,7 @@ Json check_rollback(const Call& call) {
   const auto result = releases_of(call).rollback(given.integer("number"), {.dry_run = true}, base_of(given)).or_throw();
   return {{"changes", changes_json(result.changes)},
           {"overwritten", result.overwritten},
+          {"warnings", array_of(result.warnings, problem_json)},
           {"left_alone", result.left_alone}};
 }
 

@@ -127,11 +127,10 @@ class Releases(ConsoleTest):
     def test_warnings_are_shown_before_publishing(self):
         self.publish("warned/", "sites/a.conf", "old")
         self.page.goto("/config/values?prefix=warned/")
-        self.button("Add value").click()
-        self.field("Name").fill("a.conf")
-        self.confirm("Add")
+        for key in ("Control+a", "Delete"):
+            self.field("Content of sites/a.conf").press(key)
         self.button("Review and publish").click()
-        expect(self.field("Warnings")).to_contain_text("sites/a.conf")
+        expect(self.field("Warnings")).to_contain_text("sites/a.conf: the new value is empty")
         expect(self.button("Publish")).to_be_enabled()
 
     def test_overwritten_values_are_announced_and_kept(self):

@@ -265,7 +265,7 @@ export interface PostRoutes {
   ];
   "/api/config/rollback/check": [
     ConfigBase & { number: number },
-    { changes: ConfigChange[]; overwritten: string[]; left_alone: string[] },
+    { changes: ConfigChange[]; overwritten: string[]; warnings: ConfigProblem[]; left_alone: string[] },
   ];
   "/api/config/publish": [ConfigEdit & { message: string; canary: CanarySelector | null }, Release];
   "/api/config/rollback": [ConfigBase & { number: number; message: string }, Release];

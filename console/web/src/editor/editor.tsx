@@ -42,7 +42,7 @@ function createState({ label, text, language, onChange }: EditorProps, changed: 
       onChange ? lintGutter() : [],
       highlightSpecialChars({ addSpecialChars: /[\p{Cf}]/u }),
       history(),
-      search({ top: true, literal: true }),
+      search({ top: true, literal: true, scrollToMatch: (match) => EditorView.scrollIntoView(match, { yMargin: 64 }) }),
       KEEP_SEARCH_LITERAL,
       bracketMatching(),
       // Tab is not bound, so that it moves the focus out of the editor.

@@ -8,6 +8,7 @@ import { Changes } from "../../ui/diff";
 import { Failure, Notice } from "../../ui/status";
 import { Tags } from "../../ui/text";
 import { toast } from "../../ui/toast";
+import { Warnings } from "./problems";
 import { Overwrites } from "./release_parts";
 import { useCheck } from "./use_check";
 
@@ -36,6 +37,7 @@ export function RollbackDialog({ rollback, onClose }: { rollback: Rollback; onCl
       {pending && <p class="muted">Checking…</p>}
       {result && (
         <>
+          <Warnings warnings={result.warnings} />
           <Overwrites names={result.overwritten} />
           {result.left_alone.length > 0 && (
             <Notice tone="info" title="These keys are left alone, because they may belong to a nested prefix">
