@@ -42,9 +42,9 @@ std::string session_id(const HttpRequest& request) {
   return found == request.cookies.end() ? "" : found->second;
 }
 
+// Without a Path, the cookie applies to the directory of the login route, wherever a proxy has mounted it.
 HttpResponse with_cookie(HttpResponse response, const HttpRequest& request, const std::string& id) {
-  response.headers.emplace_back("Set-Cookie", cookie_name(request) + "=" + id +
-                                                  "; Path=/api; HttpOnly; SameSite=Strict" +
+  response.headers.emplace_back("Set-Cookie", cookie_name(request) + "=" + id + "; HttpOnly; SameSite=Strict" +
                                                   (request.header("origin").starts_with("https:") ? "; Secure" : "") +
                                                   (id.empty() ? "; Max-Age=0" : ""));
   return response;
@@ -55,9 +55,16 @@ void require_method(const HttpRequest& request, const std::string& method) {
   throw ApiError(HttpStatus::kMethodNotAllowed, "this path only accepts " + method);
 }
 
-std::string cause_of(const std::exception& error) {
-  const auto* from_sdk = dynamic_cast<const conclave::Exception*>(&error);
-  return from_sdk == nullptr ? error.what() : ApiError(from_sdk->error()).what();
+// The log gets only the kind of a failure, because its message may quote a value.
+std::string failure_kind(const std::exception& error) {
+  if (const auto* from_sdk = dynamic_cast<const conclave::Exception*>(&error)) {
+    const conclave::Error& cause = from_sdk->error();
+    if (ApiError(cause).status() == HttpStatus::kUnauthorized) return "authentication failed";
+    return (cause.outcome == conclave::Outcome::kMayHaveHappened ? "outcome unknown: " : "failed: ") +
+           std::string(to_string(cause.code));
+  }
+  const auto* own = dynamic_cast<const ApiError*>(&error);
+  return own == nullptr ? "failed" : "failed: HTTP status " + std::to_string(static_cast<unsigned>(own->status()));
 }
 
 // Names what a change applied to. Values stay out of the log.
@@ -65,7 +72,7 @@ std::string describe_change(const Route& route, const Call& call) {
   std::string line = route.path + " by " + (call.user.empty() ? "an anonymous user" : json_text(call.user));
   for (const char* name : {"prefix", "number", "key", "service", "id"}) {
     if (call.parameters.has(name))
-      line += std::string(" ") + name + "=" + json_text(call.parameters.json(name)).substr(0, kLoggedBytesMax);
+      line += std::string(" ") + name + "=" + call.parameters.json(name).dump().substr(0, kLoggedBytesMax);
   }
   return line;
 }
@@ -78,12 +85,24 @@ Console::Console(ConsoleOptions options)
     : options_(std::move(options)),
       routes_(all_routes(options_)),
       sessions_(options_.client, options_.open_overview),
-      server_(options_.listen, [this](const HttpRequest& request) { return handle(request); }) {}
+      server_(options_.listen,
+              {.respond = [this](const HttpRequest& request) { return handle(request); },
+               .admit_large_body = [this](const HttpRequest& request) { admit_large_body(request); }}) {}
+
+void Console::admit_large_body(const HttpRequest& request) {
+  check_host(request, options_.allowed_hosts);
+  check_origin(request, uses_tls());
+  const auto route = std::ranges::find(routes_, request.path, &Route::path);
+  if (route == routes_.end() || route->kind == RouteKind::kRead)
+    throw ApiError(HttpStatus::kTooLarge, "the request exceeds " + std::to_string(kSmallBodyBytesMax >> 10U) + " KiB");
+  sessions_.authorize(session_id(request));
+}
 
 HttpResponse Console::handle(const HttpRequest& request) {
   HttpResponse response;
   std::string nonce;
   try {
+    if (request.refusal) std::rethrow_exception(request.refusal);
     check_host(request, options_.allowed_hosts);
     if (request.path.starts_with("/api/")) {
       response = handle_api(request);
@@ -99,7 +118,7 @@ HttpResponse Console::handle(const HttpRequest& request) {
   } catch (const Json::exception& error) {
     response = error_response({HttpStatus::kBadRequest, std::string("malformed request: ") + error.what()});
   } catch (const std::exception& error) {
-    options_.log(request.path + " failed: " + error.what());
+    options_.log(json_text(request.path.substr(0, kLoggedBytesMax)) + ": internal error");
     response = error_response({HttpStatus::kInternalError, error.what()});
   }
   add_security_headers(response, nonce);
@@ -125,7 +144,14 @@ HttpResponse Console::handle_api(const HttpRequest& request) {
   }
   if (request.path == "/api/overview") {
     require_method(request, "GET");
-    return json_response(sessions_.authorize(session_id(request))->overview());
+    // Confirming a session can need a quorum. The members still check the credentials of the survey's requests.
+    auto session = options_.outage().is_null() ? nullptr : sessions_.find(session_id(request));
+    if (!session) session = sessions_.authorize(session_id(request));
+    return json_response(session->overview());
+  }
+  if (request.path == "/api/outage") {  // public, because a login needs a quorum
+    require_method(request, "GET");
+    return json_response({{"outage", options_.outage()}});
   }
   const auto route = std::ranges::find(routes_, request.path, &Route::path);
   if (route == routes_.end()) throw ApiError(HttpStatus::kNotFound, "there is no such route");
@@ -143,7 +169,7 @@ HttpResponse Console::run_route(const HttpRequest& request, const Route& route, 
     if (writes) options_.log(describe_change(route, call) + ": done");
     return json_response(result);
   } catch (const std::exception& error) {
-    if (writes) options_.log(describe_change(route, call) + ": " + cause_of(error));
+    if (writes) options_.log(describe_change(route, call) + ": " + failure_kind(error));
     throw;
   }
 }
@@ -158,7 +184,7 @@ HttpResponse Console::log_in(const HttpRequest& request, const Parameters& param
     options_.log(action + ": done");
     return with_cookie(describe_session(user, false), request, id);
   } catch (const std::exception& error) {
-    options_.log(action + ": " + cause_of(error));
+    options_.log(action + ": " + failure_kind(error));
     throw;
   }
 }

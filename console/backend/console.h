@@ -21,6 +21,7 @@ struct ConsoleOptions {
   bool read_only = false;
   std::string version = {};
   OverviewFactory open_overview = nullptr;
+  std::function<Json()> outage = nullptr;  // returns null while the cluster has a leader; must not block
   std::function<void(const std::string& line)> log = nullptr;  // logins and changes; called from any thread
 };
 
@@ -36,6 +37,7 @@ class Console {
 
  private:
   bool uses_tls() const { return !options_.listen.certificate.empty(); }
+  void admit_large_body(const HttpRequest& request);
   HttpResponse handle(const HttpRequest& request);
   HttpResponse handle_api(const HttpRequest& request);
   HttpResponse run_route(const HttpRequest& request, const Route& route, const Parameters& parameters);

@@ -1,14 +1,22 @@
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching, type Language, syntaxHighlighting } from "@codemirror/language";
 import { type Diagnostic, lintGutter, setDiagnostics } from "@codemirror/lint";
+import { openSearchPanel, SearchQuery, search, searchKeymap, setSearchQuery } from "@codemirror/search";
 import { EditorState } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { ConfigProblem } from "../api/types";
+import { Icon } from "../ui/icon";
 import { lineSplitting, styleOf, textOf } from "./text_style";
 
 const NONCE = document.querySelector<HTMLMetaElement>("meta[name=csp-nonce]")?.content ?? "";
+
+/** The search panel drops the `literal` setting, and would read the \n in C:\new as a line break. */
+const KEEP_SEARCH_LITERAL = EditorState.transactionExtender.of(({ effects }) => {
+  const query: SearchQuery | undefined = effects.find((effect) => effect.is(setSearchQuery))?.value;
+  return query ? { effects: setSearchQuery.of(new SearchQuery({ ...query, literal: !query.regexp })) } : null;
+});
 
 interface EditorProps {
   label: string;
@@ -34,9 +42,11 @@ function createState({ label, text, language, onChange }: EditorProps, changed: 
       onChange ? lintGutter() : [],
       highlightSpecialChars({ addSpecialChars: /[\p{Cf}]/u }),
       history(),
+      search({ top: true, literal: true, scrollToMatch: (match) => EditorView.scrollIntoView(match, { yMargin: 64 }) }),
+      KEEP_SEARCH_LITERAL,
       bracketMatching(),
       // Tab is not bound, so that it moves the focus out of the editor.
-      keymap.of([...defaultKeymap, ...historyKeymap]),
+      keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap]),
       language ?? [],
       syntaxHighlighting(classHighlighter),
       EditorView.updateListener.of((update) => {
@@ -94,5 +104,18 @@ export function Editor(props: EditorProps) {
     }
   });
 
-  return <div ref={parent} class={props.onChange ? "editor editable" : "editor"} />;
+  return (
+    <div class={props.onChange ? "editor editable" : "editor"}>
+      <button
+        type="button"
+        class="button small editor-search"
+        aria-label="Search"
+        title="Search"
+        onClick={() => view.current && openSearchPanel(view.current)}
+      >
+        <Icon name="search" />
+      </button>
+      <div ref={parent} />
+    </div>
+  );
 }
