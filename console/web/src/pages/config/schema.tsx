@@ -40,8 +40,8 @@ export function Schema({ status }: { status: ConfigStatus }) {
       {schema?.coerce && (
         <Notice tone="info" title="This schema converts types">
           <p>
-            It was stored by Conclave 0.2.0, and accepts "8" as a number, for example. Once you save it again, documents
-            are checked with their own types.
+            It was stored by Conclave 0.2.0 or with --coerce, and accepts a single YAML value as a list, for example.
+            Once you save it here, documents are checked with their own types.
           </p>
         </Notice>
       )}
