@@ -40,7 +40,8 @@ tl::unexpected<conclave::Error> FileSync::reject(const Failure& failure, bool re
 
 bool FileSync::recheck() {
   if (!retries_.is_scheduled()) retries_ = {};
-  checks_while_gone_ = directory_ && !directory_->is_at_its_path() ? checks_while_gone_ + 1 : 0;
+  const bool unlinked = directory_ && accepted_ && !retries_.is_scheduled() && !directory_->has_links(*accepted_);
+  checks_while_gone_ = unlinked || (directory_ && !directory_->is_at_its_path()) ? checks_while_gone_ + 1 : 0;
   const bool gone = checks_while_gone_ >= kChecksBeforeRestoring;
   if (!gone && !retries_.take_due()) return false;
   try {

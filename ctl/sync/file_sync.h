@@ -32,7 +32,8 @@ class FileSync {
   // Fails with kUnavailable if the set is to be retried.
   conclave::Result<bool> apply(const conclave::ConfigSet& set);
   Exit rejection_code() const { return exit_code_; }
-  // Call it once a second. Restores a directory that is gone, and returns whether apply() must run again.
+  // Call it once a second. Restores a directory that is gone. Returns whether apply() must run again, as after a
+  // failure or the loss of a link.
   bool recheck();
 
  private:

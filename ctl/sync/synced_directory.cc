@@ -79,6 +79,8 @@ SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, mode_t fi
 // The state directory has the mode of the previous start, and the prefix record that of the first one.
 void SyncedDirectory::adopt_mode() {
   const mode_t previous = state_.mode(".");
+  if ((directory_mode_ & ~previous) != 0 && recorded_prefix())
+    warn("the files in " + path_ + " become readable by more users than before; check --mode");
   mode_changed_ = previous != directory_mode_ ||
                   (recorded_prefix() && directory_mode_for(state_.mode(kPrefixRecord)) != directory_mode_);
   if (root_.mode(".") == previous) links_.update_mode("");  // any other mode was chosen by the operator
@@ -183,6 +185,13 @@ bool SyncedDirectory::is_pending() const { return state_.entry(kPendingMarker) !
 SyncFiles SyncedDirectory::visible_files() const { return read_generation(state_.link_target(kCurrentGeneration)); }
 
 SyncFiles SyncedDirectory::accepted_files() const { return read_generation(state_.link_target(kAcceptedGeneration)); }
+
+bool SyncedDirectory::has_links(const SyncFiles& files) const try {
+  return std::ranges::all_of(files,
+                             [&](const auto& file) { return links_.examine(file.first) == FileLinks::Place::kLinked; });
+} catch (const Failure&) {
+  return false;  // shows() reports the cause
+}
 
 bool SyncedDirectory::shows(const SyncFiles& files) const {
   bool linked = true;

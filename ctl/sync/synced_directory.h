@@ -32,6 +32,7 @@ class SyncedDirectory {
 
   bool is_at_its_path() const;  // false once the directory has been moved, replaced or deleted
   bool is_pending() const;
+  bool has_links(const SyncFiles& files) const;  // false once a link has been deleted or replaced
   SyncFiles visible_files() const;
   SyncFiles accepted_files() const;
   // Whether exactly these files are visible. Throws if a foreign file is in the way of one.

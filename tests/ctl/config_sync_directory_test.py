@@ -45,6 +45,17 @@ class DirectoryTest(SyncCase):
         self.log_until(process, "waiting for a change")
         self.assertEqual(self.files(), {"app": "2\n"})
 
+    def test_notices_a_deleted_or_replaced_link(self):
+        self.store({"sites/a": "1"})
+        process = self.follow("--id=a")
+        self.log_until(process, "synced")
+        shutil.rmtree(self.dir / "sites")
+        self.log_until(process, "synced")
+        self.assertEqual(self.files(), {"sites/a": "1"})
+        subprocess.run(["sed", "-i", "s/1/local/", self.dir / "sites/a"], check=True)
+        self.wait_for(lambda: "is in the way" in self.ctl("config", "status", self.prefix), "the rejection")
+        self.assertEqual(self.files(), {"sites/a": "local"})
+
     def test_leaves_a_replacement_of_another_prefix_alone(self):
         theirs = self.outer / "theirs"
         self.ctl("put", "theirs/app", "theirs")
@@ -63,7 +74,7 @@ class DirectoryTest(SyncCase):
     def test_directories_follow_the_mode(self):
         self.store({"a/b/c": "1"})
         for files, directories in ((0o600, 0o700), (0o640, 0o750), (0o644, 0o755), (0o600, 0o700)):
-            self.once("--mode", f"{files:o}")
+            self.assertEqual("readable by more users" in self.once("--mode", f"{files:o}"), files != 0o600)
             self.assertEqual(self.modes("a/b/c"), {files})
             self.assertEqual(self.modes(".", "a", "a/b", ".conclave", ".conclave/current/a/b"), {directories})
         self.store({"a/b/c": None, "app": "1"})
