@@ -119,7 +119,7 @@ void warn_of_included_drift(const conclave::ReleaseStatus& before, const conclav
   std::vector<std::string> names;
   for (const conclave::ConfigChange& change : before.drift) {
     if (!edit.replace && !edit.set.contains(change.name) && !edit.remove.contains(change.name))
-      names.push_back(change.name);
+      names.push_back(change.name + (change.after ? "" : " (removed)"));
   }
   if (!names.empty()) warn("the release includes direct changes to these keys: " + join(names, ", "));
 }
@@ -167,7 +167,12 @@ void run_config_schema_set(Context& context, const Arguments& arguments) {
   const conclave::ReleaseSchema schema{.document = arguments.text("document"),
                                        .text = read_file(arguments.positional[1], conclave::kReleaseBytesMax),
                                        .coerce = arguments.flag("coerce")};
-  open_releases(context, arguments).set_schema(schema, {.force = arguments.flag("force")}).or_throw();
+  const conclave::ConfigReleases releases = open_releases(context, arguments);
+  const auto before = releases.schema().or_throw();
+  releases.set_schema(schema, {.force = arguments.flag("force")}).or_throw();
+  if (before && before->document != schema.document)
+    warn("a prefix has one schema, so this replaces the one for " +
+         (before->document.empty() ? "all keys" : before->document));
   print_line("OK");
 }
 

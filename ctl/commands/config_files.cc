@@ -108,6 +108,8 @@ ConfigArgument read_config_argument(const std::string& text) {
     argument.files.push_back({.name = is_whole ? name : name + std::filesystem::path(argument.path).filename().string(),
                               .path = argument.path,
                               .bytes = read_file(argument.path, conclave::kReleaseBytesMax)});
+    if (!is_whole && (argument.path == "/dev/stdin" || std::filesystem::is_fifo(argument.path, ignored)))
+      warn(argument.path + " becomes the key \"" + argument.files[0].name + "\"; NAME=FILE gives it another one");
     return argument;
   }
   if (!name.empty() && !name.ends_with('/')) name += '/';

@@ -33,6 +33,7 @@ class FilesTest(PrefixTest):
         main = self.tree / "nginx.conf"
         self.config("publish", f"./x/y.conf={main}", f"z/={main}", f"more={self.tree}/sites", self.file("k=v", "whole"))
         self.assertEqual(self.live(), {"x/y.conf": "main", "z/nginx.conf": "main", "more/a.conf": "a", "k=v": "whole"})
+        self.assertIn('becomes the key "stdin"', self.warnings("publish", "/dev/stdin"))
         for name in "", "/etc/a", "../a":
             self.assertIn("relative NAME", self.refused(128, "publish", f"{name}={main}"))
 

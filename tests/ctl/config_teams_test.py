@@ -19,9 +19,9 @@ class TeamsTest(PrefixTest):
         super().setUp()
         self.outer, self.inner = self.publisher(self.prefix), self.publisher(self.prefix + "a/")
 
-    def publisher(self, keys):
+    def publisher(self, keys, **more):
         user = f"user{len(call(self.members[0], 'auth/user/list')['users'])}"
-        add_user(self.members[0], user, readwrite=prefix(keys))
+        add_user(self.members[0], user, readwrite=prefix(keys), **more)
         call(self.members[0], "auth/role/grant", name=user,
              perm={"permType": "READWRITE", **prefix(f"/config-releases/v1/{keys}#")})
         ctl = Ctl(self.members, "--user", f"{user}:{password(user)}")
@@ -38,9 +38,10 @@ class TeamsTest(PrefixTest):
     def test_the_outer_team_leaves_the_inner_keys_alone(self):
         self.outer("publish", "--set", "x=1")
         self.inner("publish", "--set", "y=1", "--set", "removed=1")
+        self.assertIn("a/y: may belong to a nested prefix", self.outer("rollback", 1, code=1).stderr)
+        for value in 2, 3:
+            self.outer("publish", "--set", f"x={value}")
         self.assertRegex(self.outer("rollback", 1).stderr, "left alone.*: a/removed, a/y;")
-        self.outer("publish", "--set", "x=3")
-        self.outer("rollback", 1)
         self.assertEqual(self.live(), {"x": "1", "a/y": "1", "a/removed": "1"})
         self.inner("publish", "--set", "y=2", "--replace")
         self.outer("rollback", 3)
@@ -60,6 +61,7 @@ class TeamsTest(PrefixTest):
         self.inner("publish", "--set", "y=1")
         self.outer("publish", "--replace", "--set", "x=1")
         self.inner("publish", "--set", "y=2")
+        self.outer("publish", "--set", "x=2")
         self.outer("rollback", 1)
         self.assertEqual(self.live(), {"x": "1", "a/y": "2"})
 
@@ -77,7 +79,7 @@ class TeamsTest(PrefixTest):
     def test_a_user_who_can_see_that_nothing_is_nested_undoes_all_drift(self):
         self.config("publish", "--set", "x=1")
         self.ctl("put", self.prefix + "a/y", "direct")
-        self.config("rollback", 1)
+        self.publisher(self.prefix, read=prefix(f"/config-releases/v1/{self.prefix}"))("rollback", 1)
         self.assertEqual(self.live(), {"x": "1"})
 
 

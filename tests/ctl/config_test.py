@@ -36,11 +36,12 @@ class ConfigTest(PrefixTest):
         self.assertIn("must be the key prefix", self.ctl.fails(128, "config", "publish", *files))
 
     def test_included_drift_is_named(self):
-        self.config("publish", "--set", "a=1", "--set", "b=1")
+        self.config("publish", "--set", "a=1", "--set", "b=1", "--set", "c=1")
+        self.ctl("del", self.prefix + "c")
         for name in ("a", "b"):
             self.ctl("put", self.prefix + name, "direct")
         self.assertEqual(self.ctl.run("config", "publish", self.prefix, "--set", "b=2").stderr,
-                         "Warning: the release includes direct changes to these keys: a\n"
+                         "Warning: the release includes direct changes to these keys: a, c (removed)\n"
                          "Warning: release 2 overwrites direct changes to these keys: b; to print their values, run: "
                          f"conclavectl config get {self.prefix} --overwritten-by 2\n")
 

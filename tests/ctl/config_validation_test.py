@@ -36,6 +36,8 @@ SUSPECT = {
     "twice.env": "A=1\n\nA=2\n",
     "escape.properties": "a=1\n\nb=C:\\data\n",
     "template.yaml": "a: 1\n\nb: {{ value }}\n",
+    "null.json": "\n\nnull",
+    "conflict.conf": "a\n\n<<<<<<< HEAD\nb\n=======\nc\n>>>>>>> topic\n",
     "colon.yaml": "\n\nworkers:8\n",
 }
 BROKEN = {
@@ -143,6 +145,10 @@ class ValidationTest(PrefixTest):
         self.set_schema({"patternProperties": {"^pool[0-9]$": pool}, "properties": {"pools": {"additionalProperties": pool}}})
         for name in "pool1.size", "pools.a.size":
             self.assertEqual([self.accepts(name, size) for size in ("8", "80")], [True, False])
+
+    def test_a_schema_for_another_document_names_the_one_that_it_replaces(self):
+        self.set_schema({}, "--document", "a.yaml")
+        self.assertIn("replaces the one for a.yaml", self.warnings("schema set", self.file("s", "{}"), "--document", "b.yaml"))
 
     def test_a_schema_of_0_2_0_keeps_its_coercion(self):
         schema = {"properties": {"hosts": {"type": "array"}, "version": {"type": "string"}}, "required": ["hosts"]}

@@ -84,6 +84,12 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
   draft.check.left_alone = std::move(*left_alone);
 
   std::vector<ConfigProblem>& problems = draft.check.problems;
+  if (options.rollback && draft.check.changes.empty()) {
+    // A release would record the drift that the caller wants to undo.
+    for (const std::string& name : draft.check.left_alone)
+      problems.push_back(
+          {.name = name, .message = "may belong to a nested prefix; if it is yours, force the rollback"});
+  }
   for (const std::string& name : edit.remove) {
     if (edit.set.contains(name)) {
       problems.push_back({.name = name, .message = "cannot be both set and removed"});

@@ -68,9 +68,11 @@ Result<config::Documents> read_documents(const Format& format, std::string_view 
     text = plain_json(name, std::move(*text));
   }
   auto documents = format.parse(*text, kFileLimits, warnings);
-  if (&format == &kYaml && documents && documents->size() == 1 && documents->front().is(config::Value::Kind::kString))
-    warnings.add(documents->front().position,
-                 "the whole document is one text; a mapping needs a space after each colon");
+  if (!documents || documents->size() != 1) return documents;
+  const config::Value& root = documents->front();
+  if (root.is(config::Value::Kind::kNull)) warnings.add(root.position, "the whole document is null");
+  if (&format == &kYaml && root.is(config::Value::Kind::kString))
+    warnings.add(root.position, "the whole document is one text; a mapping needs a space after each colon");
   return documents;
 }
 

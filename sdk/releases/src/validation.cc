@@ -102,6 +102,10 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
 // Returns the syntax error, if any.
 std::optional<ConfigProblem> check_syntax(const std::string& name, const std::string& bytes,
                                           std::vector<ConfigProblem>& warnings) {
+  const std::size_t conflict = ("\n" + bytes).find("\n<<<<<<< ");
+  if (bytes.find("\n>>>>>>> ", conflict) != bytes.npos)
+    warnings.push_back(problem_from(
+        name, config::error_at(config::PositionFinder(bytes).at(conflict), "an unresolved merge conflict").value()));
   const Format* format = format_of(name);
   if (format == nullptr) return std::nullopt;
   config::Warnings found;
