@@ -27,7 +27,7 @@ elseif(TARGET conclave_yaml)
 endif()
 
 if(CONCLAVE_TESTS AND TARGET conclave_toml AND TARGET conclave_yaml)
-  conclave_fuzzer(sdk_document_fuzzer SOURCES ../cpp/tests/documents/document_fuzzer.cc DEPS releases toml yaml)
+  conclave_fuzzer(sdk_document_fuzzer SOURCES src/document_fuzzer.cc DEPS releases toml yaml)
 endif()
 if(TARGET sdk_document_fuzzer)
   target_include_directories(sdk_document_fuzzer PRIVATE ../cpp/src)

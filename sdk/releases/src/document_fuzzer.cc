@@ -6,7 +6,7 @@
 
 #include "conclave/toml.h"
 #include "conclave/yaml.h"
-#include "sdk/releases/src/formats.h"
+#include "formats.h"
 
 namespace {
 
