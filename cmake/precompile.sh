@@ -4,4 +4,6 @@
 for argument; do
   case $argument in *.gch) rm -f "$argument" ;; esac
 done
+# Without this, ccache ignores a changed comment, and "#pragma once" then no longer recognizes that header.
+export CCACHE_DEPEND=1
 exec "$@"
