@@ -33,13 +33,13 @@ std::string certificate_user(const std::string& pem) {
   return user;
 }
 
+std::string user_of(const Core& core) {
+  if (core.login() != nullptr) return core.login()->user();
+  return core.secrets() != nullptr ? certificate_user(core.secrets()->tls()->certificate) : "";
+}
+
 // Users may read their own roles.
-Result<std::vector<AuthRange>> readable_ranges(const Store& store) {
-  const Core& core = Access::core(store.client());
-  std::string user = core.login() != nullptr ? core.login()->user() : "";
-  if (user.empty() && core.secrets() != nullptr) user = certificate_user(core.secrets()->tls()->certificate);
-  if (user.empty())
-    return fail(Code::kPermissionDenied, "permission denied, and the client has no user whose roles it could read");
+Result<std::vector<AuthRange>> readable_ranges(const Store& store, const std::string& user) {
   const AuthAdmin admin(store.client());
   const auto roles = admin.roles_of(user, store.call());
   if (!roles) return fail(roles.error());
@@ -77,16 +77,17 @@ Status scan_prefixes(const Store& store, const std::string& from, const std::str
 Result<Prefixes> find_prefixes(const Store& store) {
   const std::string root = std::string(kRoot) + store.prefix();
   Prefixes prefixes;
-  Core& core = Access::core(store.client());
-  if (!core.denials().contains(root)) {
+  const Core& core = Access::core(store.client());
+  const std::string user = user_of(core);
+  // Starting from the roles keeps denials out of the audit log, but not every version of etcd reports this status.
+  if (user.empty() || !AuthAdmin(store.client()).status(store.call()).value_or(AuthStatus{}).enabled) {
     const Status all = scan_prefixes(store, root, prefix_end(root), prefixes);
     if (all) return prefixes;
-    if (all.error().code != Code::kPermissionDenied) return fail(all.error());
-    core.denials().add(root);
+    if (all.error().code != Code::kPermissionDenied || user.empty()) return fail(all.error());
   }
 
   prefixes.complete = false;
-  const auto ranges = readable_ranges(store);
+  const auto ranges = readable_ranges(store, user);
   if (!ranges) return fail(ranges.error());
   const KeySpace& space = core.keys();  // permissions include the client's key prefix
   for (const AuthRange& range : *ranges) {
