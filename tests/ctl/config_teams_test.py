@@ -65,6 +65,23 @@ class TeamsTest(PrefixTest):
         self.outer("rollback", 1)
         self.assertEqual(self.live(), {"x": "1", "a/y": "2"})
 
+    def test_an_inner_rollback_is_not_taken_for_an_outer_promotion(self):
+        self.outer("publish", "--set", "x=1")
+        self.inner("publish", "--set", "y=1")
+        self.outer("publish", "--set", "x=2")
+        self.inner("publish", "--set", "y=2")
+        self.inner("rollback", 1)
+        self.outer("rollback", 1)
+        self.assertEqual(self.live(), {"x": "1", "a/y": "1"})
+
+    def test_the_promotion_of_an_adopted_key_is_rolled_back(self):
+        self.ctl("put", self.prefix + "db/host", "1")
+        self.outer("publish")
+        self.outer("publish", "--set", "db/host=2", "--canary", 1)
+        self.outer("promote")
+        self.outer("rollback", 1)
+        self.assertEqual(self.live(), {"db/host": "1"})
+
     def test_own_subdirectories_are_rolled_back(self):
         self.outer("publish", "--set", "sites/a=1", "--set", "old/a=1")
         self.outer("publish", "--set", "sites/b=1", "--remove", "old/a")

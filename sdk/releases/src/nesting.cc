@@ -37,27 +37,25 @@ Result<std::set<std::string>> unclaimed_keys(const Store& store, const Snapshot&
   const auto records = store.records_by_revision();
   if (!records) return fail(records.error());
   std::set<std::string> unclaimed;
-  std::multimap<Revision, std::string> writes;
+  std::multimap<Revision, std::string> creations;
   for (const auto& [name, revisions] : snapshot.revisions) {
-    // A release writes its record and its keys at one revision.
+    // A release writes its record and its keys at one revision, and a promotion the state and its keys.
     if (directory_of(store, name).empty() || records->contains(revisions.created) ||
-        records->contains(revisions.modified))
+        records->contains(revisions.modified) || revisions.modified == snapshot.state.modified)
       continue;
     unclaimed.insert(name);
-    writes.insert({{revisions.created, name}, {revisions.modified, name}});
+    creations.emplace(revisions.created, name);
   }
-  // A promotion writes the keys later: they are then in the newest release before the write.
+  // A key that an earlier promotion created is in the newest release before its creation.
   std::int64_t loaded = 0;
   Result<Values> content;
-  for (const auto& [revision, name] : writes) {
+  for (const auto& [revision, name] : creations) {
     const auto next = records->upper_bound(revision);
     if (next == records->begin()) continue;
     const ReleaseRecord& record = std::prev(next)->second;
     if (std::exchange(loaded, record.number) != record.number) content = store.content(record.number, record.digest);
     if (!content && !is_unreadable_record(content.error())) return fail(content.error());
-    if (!content || record.aborted || !content->contains(name)) continue;
-    if (revision != snapshot.revisions.at(name).modified || content->at(name) == snapshot.values.at(name))
-      unclaimed.erase(name);
+    if (content && !record.aborted && content->contains(name)) unclaimed.erase(name);
   }
   return unclaimed;
 }
