@@ -39,12 +39,11 @@ endif()
 find_package(absl REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(OpenSSL REQUIRED)
-pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 
 file(GLOB sources CONFIGURE_DEPENDS backend/*.cc)
 add_library(conclave_console STATIC ${sources} ${embedded})
 target_link_libraries(conclave_console
-  PUBLIC conclave_options conclave_sdk absl::synchronization nlohmann_json::nlohmann_json
-  PRIVATE conclave_releases absl::strings OpenSSL::Crypto PkgConfig::MICROHTTPD)
+  PUBLIC conclave_options conclave_sdk conclave_serve absl::synchronization nlohmann_json::nlohmann_json
+  PRIVATE conclave_releases absl::strings OpenSSL::Crypto)
 target_compile_options(conclave_console PRIVATE $<$<CONFIG:Release>:-O1>)
 set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -Wno-overlength-strings)

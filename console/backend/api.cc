@@ -56,9 +56,9 @@ ApiError bad_parameter(const std::string& name, const std::string& problem) {
 
 ApiError::ApiError(const conclave::Error& error) : ApiError(status_of(error), message_of(error)) {}
 
-Parameters Parameters::of_query(const std::map<std::string, std::string>& query) {
+Parameters Parameters::of_query(const serve::Fields& query) {
   auto values = nlohmann::json::object();
-  for (const auto& [name, value] : query) values[name] = value;
+  for (const auto& [name, value] : query) values.emplace(name, value);
   return {std::move(values), true};
 }
 

@@ -13,8 +13,12 @@
 #include <vector>
 
 #include "conclave/client.h"
+#include "ctl/serve/http_server.h"
 
 namespace console {
+
+using serve::HttpRequest;
+using serve::HttpResponse;
 
 using Json = nlohmann::ordered_json;
 
@@ -46,7 +50,7 @@ class ApiError : public std::runtime_error {
 // The query of a GET request or the JSON body of a POST request. A missing or malformed parameter throws ApiError.
 class Parameters {
  public:
-  static Parameters of_query(const std::map<std::string, std::string>& query);
+  static Parameters of_query(const serve::Fields& query);
   static Parameters of_body(const std::string& body);
 
   bool has(const std::string& name) const { return values_.contains(name) && !values_[name].is_null(); }

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "console/backend/http_server.h"
+#include "console/backend/api.h"
 
 namespace console {
 

@@ -10,6 +10,7 @@ namespace console {
 namespace {
 
 constexpr std::size_t kLoggedBytesMax = 200;
+constexpr std::size_t kBodyBytesMax = std::size_t{8} << 20U;
 
 std::vector<Route> all_routes(const ConsoleOptions& options) {
   std::vector<Route> routes;
@@ -86,7 +87,12 @@ Console::Console(ConsoleOptions options)
       routes_(all_routes(options_)),
       sessions_(options_.client, options_.open_overview),
       server_(options_.listen,
-              {.respond = [this](const HttpRequest& request) { return handle(request); },
+              {.blocks = true,
+               .connections_max = 256,
+               .header_bytes_max = std::size_t{128} << 10U,
+               .body_bytes_max = kBodyBytesMax,
+               .idle_max = std::chrono::seconds(30),
+               .handle = [this](const serve::Exchange& exchange) { exchange.respond(handle(exchange.request())); },
                .admit_large_body = [this](const HttpRequest& request) { admit_large_body(request); }}) {}
 
 void Console::admit_large_body(const HttpRequest& request) {
@@ -94,7 +100,8 @@ void Console::admit_large_body(const HttpRequest& request) {
   check_origin(request, uses_tls());
   const auto route = std::ranges::find(routes_, request.path, &Route::path);
   if (route == routes_.end() || route->kind == RouteKind::kRead)
-    throw ApiError(HttpStatus::kTooLarge, "the request exceeds " + std::to_string(kSmallBodyBytesMax >> 10U) + " KiB");
+    throw ApiError(HttpStatus::kTooLarge,
+                   "the request exceeds " + std::to_string(serve::kSmallBodyBytesMax >> 10U) + " KiB");
   sessions_.authorize(session_id(request));
 }
 

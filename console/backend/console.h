@@ -8,13 +8,13 @@
 
 #include "conclave/client.h"
 #include "console/backend/api.h"
-#include "console/backend/http_server.h"
 #include "console/backend/sessions.h"
+#include "ctl/serve/http_server.h"
 
 namespace console {
 
 struct ConsoleOptions {
-  ListenOptions listen = {};
+  serve::ListenOptions listen = {};
   conclave::ClientOptions client = {};  // without a user
   std::vector<std::string> allowed_hosts = {};
   std::vector<std::string> lock_prefixes = {};
@@ -33,7 +33,7 @@ class Console {
  public:
   explicit Console(ConsoleOptions options);  // throws std::runtime_error if it cannot listen
 
-  const HttpServer& server() const { return server_; }
+  const serve::HttpServer& server() const { return server_; }
 
  private:
   bool uses_tls() const { return !options_.listen.certificate.empty(); }
@@ -47,7 +47,7 @@ class Console {
   const ConsoleOptions options_;
   const std::vector<Route> routes_;
   Sessions sessions_;
-  HttpServer server_;  // last, because its threads use the other members
+  serve::HttpServer server_;  // last, because its threads use the other members
 };
 
 }  // namespace console

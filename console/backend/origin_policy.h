@@ -4,13 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "console/backend/http_server.h"
+#include "console/backend/api.h"
 
 namespace console {
 
 // Both throw ApiError.
 
-// Prevents DNS rebinding: the Host header must be an IP address, "localhost" or one of `allowed_hosts`.
 void check_host(const HttpRequest& request, const std::vector<std::string>& allowed_hosts);
 
 // For API requests. A POST must name the console itself as its origin, and carry JSON.

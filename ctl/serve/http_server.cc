@@ -1,0 +1,202 @@
+#include "ctl/serve/http_server.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <absl/strings/strip.h>
+#include <absl/synchronization/mutex.h>
+#include <arpa/inet.h>
+#include <microhttpd.h>
+#include <netdb.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <stdexcept>
+#include <string_view>
+
+namespace serve {
+
+class Exchange::State {
+ public:
+  State(MHD_Connection* connection, HttpRequest received)
+      : request(std::move(received)),
+        descriptor(MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd),
+        connection_(connection) {}
+
+  void respond(HttpResponse response) {
+    const absl::MutexLock lock(&mutex_);
+    if (response_) return;
+    response_ = std::move(response);
+    if (suspended_) MHD_resume_connection(connection_);
+  }
+
+  MHD_Result send_or_suspend() {
+    const absl::MutexLock lock(&mutex_);
+    if (!response_) {
+      suspended_ = true;
+      MHD_suspend_connection(connection_);
+      return MHD_YES;
+    }
+    const std::string& body = response_->shared_body ? *response_->shared_body : response_->body;
+    const std::unique_ptr<MHD_Response, decltype(&MHD_destroy_response)> message(
+        MHD_create_response_from_buffer(body.size(), const_cast<char*>(body.data()), MHD_RESPMEM_PERSISTENT),
+        MHD_destroy_response);
+    if (!message) return MHD_NO;
+    for (const auto& [name, value] : response_->headers) {
+      if (MHD_add_response_header(message.get(), name.c_str(), value.c_str()) == MHD_NO) return MHD_NO;
+    }
+    return MHD_queue_response(connection_, response_->status, message.get());
+  }
+
+  HttpRequest request;
+  bool dispatched = false;  // from then on, `request` is constant
+  const int descriptor;
+
+ private:
+  MHD_Connection* const connection_;
+  absl::Mutex mutex_;
+  std::optional<HttpResponse> response_ ABSL_GUARDED_BY(mutex_);
+  bool suspended_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+Exchange::~Exchange() {
+  if (state_) respond({.status = MHD_HTTP_SERVICE_UNAVAILABLE, .body = "shutting down\n"});
+}
+
+const HttpRequest& Exchange::request() const { return state_->request; }
+
+void Exchange::respond(HttpResponse response) const { state_->respond(std::move(response)); }
+
+// The library does not watch a suspended connection, and does not close it either.
+bool Exchange::client_has_left() const {
+  pollfd watched{.fd = state_->descriptor, .events = POLLRDHUP, .revents = 0};
+  return ::poll(&watched, 1, 0) > 0;
+}
+
+namespace {
+
+constexpr const char* kTlsPriorities = "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1";
+
+using SharedState = std::shared_ptr<Exchange::State>;
+
+std::string without_port(const std::string& host) {
+  const std::size_t colon = host.find_last_not_of("0123456789");
+  return colon != std::string::npos && host[colon] == ':' ? host.substr(0, colon) : host;
+}
+
+bool is_ip_address(const std::string& name) {
+  in6_addr parsed{};
+  if (name.starts_with('[') && name.ends_with(']'))
+    return ::inet_pton(AF_INET6, name.substr(1, name.size() - 2).c_str(), &parsed) == 1;
+  return ::inet_pton(AF_INET, name.c_str(), &parsed) == 1;
+}
+
+std::string peer_address(MHD_Connection* connection) {
+  const sockaddr* peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (::getnameinfo(peer, peer->sa_family == AF_INET6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in), text.data(),
+                    text.size(), nullptr, 0, NI_NUMERICHOST) != 0)
+    return {};
+  return std::string(absl::StripPrefix(text.data(), "::ffff:"));
+}
+
+Fields connection_values(MHD_Connection* connection, MHD_ValueKind kind) {
+  Fields values;
+  const auto add = [](void* target, MHD_ValueKind of, const char* name, std::size_t name_size, const char* value,
+                      std::size_t value_size) {
+    std::string key(name, name_size);
+    if (of == MHD_HEADER_KIND) absl::AsciiStrToLower(&key);
+    static_cast<decltype(values)*>(target)->emplace(key, value == nullptr ? "" : std::string(value, value_size));
+    return MHD_YES;
+  };
+  MHD_get_connection_values_n(connection, kind, add, &values);
+  return values;
+}
+
+void receive_body(const HttpServer::Handler& handler, HttpRequest& request, std::string_view piece) {
+  if (request.refusal || request.body_too_large) return;
+  const std::size_t total = request.body.size() + piece.size();
+  try {
+    if (handler.admit_large_body && request.body.size() <= kSmallBodyBytesMax && total > kSmallBodyBytesMax)
+      handler.admit_large_body(request);
+    request.body_too_large = total > handler.body_bytes_max;
+    if (!request.body_too_large) request.body += piece;
+  } catch (const std::exception&) {
+    request.refusal = std::current_exception();
+  }
+}
+
+// Called for the headers, for each piece of the body, at the end of the request, and after a suspension.
+MHD_Result on_request_part(void* argument, MHD_Connection* connection, const char* path, const char* method,
+                           const char* /*version*/, const char* data, std::size_t* size, void** state) {
+  if (*state == nullptr) {
+    *state = new SharedState(std::make_shared<Exchange::State>(
+        connection, HttpRequest{.method = method,
+                                .path = path,
+                                .query = connection_values(connection, MHD_GET_ARGUMENT_KIND),
+                                .headers = connection_values(connection, MHD_HEADER_KIND),
+                                .cookies = connection_values(connection, MHD_COOKIE_KIND),
+                                .peer = peer_address(connection)}));
+    return MHD_YES;
+  }
+  const SharedState& exchange = *static_cast<SharedState*>(*state);
+  const auto& handler = *static_cast<const HttpServer::Handler*>(argument);
+  if (*size != 0) {
+    receive_body(handler, exchange->request, {data, std::exchange(*size, 0)});
+    return MHD_YES;
+  }
+  if (!std::exchange(exchange->dispatched, true)) handler.handle(Exchange(exchange));
+  return exchange->send_or_suspend();
+}
+
+void on_request_end(void* /*argument*/, MHD_Connection* /*connection*/, void** state,
+                    MHD_RequestTerminationCode /*cause*/) {
+  delete static_cast<SharedState*>(std::exchange(*state, nullptr));
+}
+
+}  // namespace
+
+std::string HttpRequest::header(const std::string& name) const {
+  const auto found = headers.find(name);
+  return found == headers.end() ? "" : found->second;
+}
+
+std::string HttpRequest::host_name() const { return without_port(header("host")); }
+
+bool HttpRequest::has_allowed_host(const std::vector<std::string>& allowed_hosts) const {
+  const std::string name = host_name();
+  const auto matches = [&](const std::string& allowed) { return absl::EqualsIgnoreCase(name, without_port(allowed)); };
+  return is_ip_address(name) || matches("localhost") || std::ranges::any_of(allowed_hosts, matches);
+}
+
+HttpServer::HttpServer(const ListenOptions& options, Handler handler)
+    : handler_(std::move(handler)),
+      listener_(open_listener(options.address, SOCK_STREAM)),
+      uses_tls_(!options.certificate.empty()) {
+  unsigned flags = handler_.blocks ? MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC
+                                   : MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME;
+  std::vector<MHD_OptionItem> settings = {
+      {MHD_OPTION_LISTEN_SOCKET, listener_.descriptor, nullptr},
+      {MHD_OPTION_CONNECTION_LIMIT, handler_.connections_max, nullptr},
+      {MHD_OPTION_CONNECTION_TIMEOUT, handler_.idle_max.count(), nullptr},
+      {MHD_OPTION_CONNECTION_MEMORY_LIMIT, static_cast<std::intptr_t>(handler_.header_bytes_max), nullptr}};
+  if (uses_tls_) {
+    flags |= MHD_USE_TLS;
+    settings.push_back({MHD_OPTION_HTTPS_MEM_CERT, 0, const_cast<char*>(options.certificate.c_str())});
+    settings.push_back({MHD_OPTION_HTTPS_MEM_KEY, 0, const_cast<char*>(options.key.c_str())});
+    settings.push_back({MHD_OPTION_HTTPS_PRIORITIES, 0, const_cast<char*>(kTlsPriorities)});
+  }
+  settings.push_back({MHD_OPTION_END, 0, nullptr});
+  daemon_ = MHD_start_daemon(flags, 0, nullptr, nullptr, on_request_part, &handler_, MHD_OPTION_ARRAY, settings.data(),
+                             MHD_OPTION_NOTIFY_COMPLETED, on_request_end, nullptr, MHD_OPTION_END);
+  if (daemon_ != nullptr) return;
+  throw std::runtime_error(options.certificate.empty()
+                               ? "cannot start the HTTP server"
+                               : "cannot start TLS: the certificate and the key must be PEM files that belong "
+                                 "together, and the key must have no password");
+}
+
+HttpServer::~HttpServer() { MHD_stop_daemon(daemon_); }
+
+}  // namespace serve
