@@ -12,6 +12,7 @@ COPY base base
 COPY server server
 COPY sdk sdk
 COPY console console
+COPY gateway gateway
 COPY ctl ctl
 RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCONCLAVE_CONSOLE=ON -DCMAKE_UNITY_BUILD=ON \
  && cmake --build build --target conclave conclavectl --parallel "$(nproc)"

@@ -33,7 +33,8 @@ serve::Address read_listen_address(const Arguments& arguments, const std::string
   const std::int64_t port = parse_number(text.substr(colon + 1), "the port of --" + option);
   if (port > 65535) throw Failure(Exit::kBadArguments, "the port of --" + option + " must be from 0 to 65535");
   const bool bracketed = text.starts_with('[') && text[colon - 1] == ']';
-  return {.host = bracketed ? text.substr(1, colon - 2) : text.substr(0, colon), .port = static_cast<std::uint16_t>(port)};
+  return {.host = bracketed ? text.substr(1, colon - 2) : text.substr(0, colon),
+          .port = static_cast<std::uint16_t>(port)};
 }
 
 serve::ListenOptions read_listen_options(const Arguments& arguments) {

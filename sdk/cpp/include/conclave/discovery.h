@@ -36,6 +36,7 @@ struct Instance {
   std::string start = {};
   std::int64_t started_ms = 0;
   bool expiry_protected = false;  // it has expired, but stays listed for a while: see ExpiryProtection
+  std::vector<std::string> tags = {};
   std::string host_port() const;  // "10.0.0.7:8080", "[fd00::7]:8080"
   bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0; }
 };

@@ -1,0 +1,1 @@
+pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)

@@ -1,0 +1,51 @@
+// One immutable state of the registry, with the indexes that blocking queries compare.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "conclave/service_catalog.h"
+
+namespace gateway {
+
+// Rises with every change, even across a restore. It follows the revision, so it is similar on all gateways.
+using Index = std::uint64_t;
+Index next_index(Index previous, conclave::Revision revision);
+
+struct Service {
+  std::string name;
+  std::shared_ptr<const conclave::InstanceList> list;
+  Index index = 0;  // of its last change
+};
+
+bool has_tag(const conclave::Instance& instance, std::string_view tag);  // in any letter case
+
+class Catalog {
+ public:
+  Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previous);
+
+  const std::vector<Service>& services() const { return services_; }  // by name
+  const Service* find(const std::string& name) const;  // the exact name, or else one in another letter case, or null
+  Index index() const { return index_; }
+  Index index_of(const std::string& name) const;  // for an unknown service, that of the last removal
+  conclave::Revision revision() const { return revision_; }
+  std::size_t instances() const { return instances_; }
+
+ private:
+  const Service* find_exact(const std::string& name) const;
+
+  std::vector<Service> services_;
+  absl::flat_hash_map<std::string, std::size_t> positions_;  // by name, and by name in lower case
+  conclave::Revision revision_;
+  Index index_;
+  Index removal_index_;
+  std::size_t instances_ = 0;
+};
+
+}  // namespace gateway

@@ -1,0 +1,54 @@
+// All services of a registry, kept up to date in memory with the rules of Discovery. For proxies and gateways.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "conclave/call.h"
+#include "conclave/client.h"
+#include "conclave/discovery.h"
+#include "conclave/result.h"
+
+namespace conclave {
+inline namespace v1 {
+
+// Immutable. Successive snapshots share the list of a service that did not change.
+struct CatalogSnapshot {
+  // By name: the services that have an instance or an unreadable record.
+  std::map<std::string, std::shared_ptr<const InstanceList>, std::less<>> services = {};
+  Revision revision{};       // of the records
+  std::uint64_t resets = 0;  // see InstanceList
+};
+
+struct ServiceCatalogOptions {
+  std::string prefix = "/services/";  // records are at <prefix><service>/<id>
+  ExpiryProtection protection = {};
+  // On a callback thread, starting with the first load. A slow callback skips to the newest snapshot.
+  std::function<void(const std::shared_ptr<const CatalogSnapshot>& now)> on_change = nullptr;
+};
+
+// Needs read permission for the records and their overrides; without either, it does not load.
+class [[nodiscard]] ServiceCatalog {
+ public:
+  static Result<ServiceCatalog> open(const Client& client, ServiceCatalogOptions options = {});
+  ServiceCatalog(ServiceCatalog&&) noexcept;
+  ServiceCatalog& operator=(ServiceCatalog&&) noexcept;
+  ~ServiceCatalog();
+
+  const std::string& prefix() const;                        // with its final slash
+  Status wait_ready(CallOptions call = {}) const;           // after a timeout, the error names the cause
+  std::shared_ptr<const CatalogSnapshot> snapshot() const;  // null before the first load
+  std::chrono::milliseconds staleness() const;              // see Discovery::staleness()
+
+ private:
+  class Impl;
+  explicit ServiceCatalog(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace v1
+}  // namespace conclave

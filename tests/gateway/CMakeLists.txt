@@ -1,0 +1,15 @@
+# conclavectl gateway as a process, against real members. Each NAME_test.py runs as the test gateway_NAME.
+if(NOT CONCLAVE_TESTS)
+  return()
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+set(environment PYTHONDONTWRITEBYTECODE=1 TEST_SERVER=$<TARGET_FILE:conclave> TEST_CTL=$<TARGET_FILE:conclavectl>
+  PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/ctl:${CMAKE_CURRENT_SOURCE_DIR})
+file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
+foreach(script ${scripts})
+  cmake_path(GET script STEM name)
+  string(REGEX REPLACE "(.*)_test" "gateway_\\1" name ${name})
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${script} -v)
+  set_tests_properties(${name} PROPERTIES LABELS "process;memory_process" TIMEOUT 300 ENVIRONMENT "${environment}")
+endforeach()
