@@ -54,11 +54,11 @@ else()
   conclave_skip_tests("Node.js and npm are not installed" client_etcd3_node client_etcd3_node_secure)
 endif()
 
-# Go: the client, and with it etcdctl and benchmark of the same release
+# Go: the client, and with it etcdctl and benchmark of the same release, and the programs of ../gateway/consumers
 set(etcdctls ${ETCDCTL})
 if(GO)
   client_install(go ${CMAKE_COMMAND} -E chdir ${here}/go ${go_build} -o ${there}/go/
-                 . go.etcd.io/etcd/etcdctl/v3 go.etcd.io/etcd/v3/tools/benchmark)
+                 . ./consumers go.etcd.io/etcd/etcdctl/v3 go.etcd.io/etcd/v3/tools/benchmark)
   set_tests_properties(client_go_install PROPERTIES RESOURCE_LOCK go_build ${CONCLAVE_CPU_BOUND})  # shares packages with recipes/
   client_scenario(go client_go COMMAND ${there}/go/clients scenario)
   client_test(benchmark client_go COMMAND ${settings} sh ${here}/benchmark.sh ${there}/go/benchmark)

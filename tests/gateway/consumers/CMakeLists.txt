@@ -1,0 +1,32 @@
+# Unmodified third-party programs as the gateway's clients, configured with the snippets of docs/use/gateway.md.
+# The long tests need micromamba and Maven, and install their programs into this build directory.
+list(APPEND environment TEST_GO=${PROJECT_BINARY_DIR}/tests/clients/go/consumers TEST_WORK=${CMAKE_CURRENT_BINARY_DIR})
+find_program(GO go PATHS /usr/local/go/bin)
+
+# consumer_test(NAME [LONG] [NEEDS_GO] [PROPERTY VALUE]...) runs NAME_test.py.
+function(consumer_test name)
+  cmake_parse_arguments(ARG "LONG;NEEDS_GO" "" "" ${ARGN})
+  set(test gateway_consumers_${name})
+  set(command ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -v)
+  if(ARG_NEEDS_GO AND NOT GO)
+    conclave_skip_tests("Go is not installed" ${test} SCRIPTS ${name}_test.py)
+    return()
+  elseif(ARG_LONG)
+    conclave_long_test(${test} ${command})
+  else()
+    add_test(NAME ${test} COMMAND ${command})
+    set_tests_properties(${test} PROPERTIES LABELS process TIMEOUT 300)
+  endif()
+  set_tests_properties(${test} PROPERTIES ENVIRONMENT "${environment}" ${ARG_UNPARSED_ARGUMENTS})
+  if(ARG_NEEDS_GO)
+    set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED client_go)
+  endif()
+endfunction()
+
+consumer_test(lookup)
+consumer_test(go_client NEEDS_GO)
+consumer_test(balancers NEEDS_GO ${CONCLAVE_EXCLUSIVE})
+consumer_test(conda LONG NEEDS_GO)
+consumer_test(comparison LONG)
+list(APPEND environment TEST_SAMPLE=$<TARGET_FILE:service_registry>)
+consumer_test(spring LONG)

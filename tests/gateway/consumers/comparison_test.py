@@ -1,0 +1,141 @@
+"""Sends the same requests to a real Consul and to the gateway, and compares the responses field by field."""
+import json
+import re
+import subprocess
+import unittest
+
+from cluster import eventually
+from gateway_harness import Gateway
+from programs import ROOT, ProgramTest
+
+# Words of the manual -> the pattern of the differences that they explain: "REQUEST | FIELD: CONSUL'S != GATEWAY'S".
+DIFFERENCES = {
+}
+HEADERS = ("Content-Type", "X-Consul-Index", "X-Consul-KnownLeader", "X-Consul-LastContact")
+REGISTER = "agent/service/register"
+WEIGHTS = {"Passing": 3, "Warning": 3}
+INSTANCES = [
+    {"Name": "web", "ID": "web-1", "Address": "127.0.0.11", "Port": 81, "Tags": ["blue", "a=`b,c`"], "Meta": {"team": "é", "zone": "east"},
+     "Weights": WEIGHTS, "Check": {"TTL": "10m", "Status": "passing"}},
+    {"name": "web", "id": "web-2", "address": "127.0.0.12", "port": 82, "weights": WEIGHTS, "check": {"ttl": "10m"}},
+    {"Name": "db", "Address": "::1", "Port": 83, "Weights": WEIGHTS,
+     "Checks": [{"CheckID": "beat", "Name": "Beat", "Notes": "a note", "TTL": "10m", "Status": "passing"}]},
+    {"Name": "plain", "Port": 84},
+]
+KEYS = {"config/a": "1", "config/empty": "", "config/shop/a b": "é\n", "config/shop/deep/c": "3", "config/shop,dev/a": "4"}
+READS = """catalog/services catalog/services?stale&dc=dc1 catalog/services?dc=other catalog/datacenters status/leader agent/self
+    catalog/service/web catalog/service/web?tag=blue catalog/service/none catalog/service/ agent/services agent/checks
+    health/service/db health/service/plain health/service/none health/service/ health/service/WEB health/service/web?tag=BLUE
+    health/service/web?tag=blue&tag=none health/service/web?passing=false health/service/web?passing=maybe health/service/web?cached
+    health/service/web?index=1&wait=1s health/service/web?index=x health/service/web?index=1&wait=x health/service/web?consistent
+    health/service/web?filter=Service.Port==81 health/checks/none health/state/any health/state/passing health/state/none
+    kv/config/a kv/config/a?raw kv/config/empty kv/config/shop/a%20b kv/config/none kv/config/none?recurse kv/config/none?keys
+    kv/config/ kv/config/?recurse kv/config/shop?recurse kv/config/?keys kv/config/?keys&separator=/ kv/other
+    session/list none agent/service/register"""
+QUESTIONS = """web.service/A WEB.Service/A web.service/AAAA web.service/SRV web.service/SRV/+tcp web.service/A/+noedns web.service/MX
+    blue.web.service/A none.web.service/A _web._tcp.service/SRV _web._blue.service/SRV web.service.dc1/A db.service/AAAA db.service/A
+    db.service/SRV plain.service/A none.service/A none/A"""
+CHANGES = [
+    ("agent/check/pass/service:web-2?note=all+fine", None), ("agent/check/warn/service:web-2?note=slow", None),
+    ("agent/check/fail/service:web-2", None), ("agent/check/update/service:web-2", {"Status": "passing", "Output": "ok"}),
+    ("agent/service/maintenance/web-2?enable=true&reason=upgrade", None), ("agent/service/maintenance/web-2?enable=false", None),
+    (REGISTER, INSTANCES[1] | {"tags": ["green"]}), ("agent/check/deregister/service:web-2", None),
+    ("agent/check/register", {"Name": "late", "ServiceID": "web-2", "TTL": "10m"}), ("agent/check/pass/late", None),
+    ("agent/service/deregister/web-2", None), ("agent/check/fail/service:web-1", None), ("agent/service/deregister/web-1", None),
+]
+ERRORS = [
+    (REGISTER, b"{"), (REGISTER, b""), (REGISTER, {"Port": 1}), (REGISTER, {"Name": "x", "Port": "1"}), (REGISTER, {"Name": "x"}),
+    *((REGISTER, {"Name": "x", "Port": 1} | fields) for fields in (
+        {"Address": "0.0.0.0"}, {"Unknown": 1}, {"Weights": {"Passing": -1}}, {"Check": {"TTL": "soon"}},
+        {"Check": {"TTL": "1m", "Status": "fine"}}, {"Checks": [{"TTL": "1m"}, {"TTL": "2m"}]})),
+    ("agent/check/pass/none", None), ("agent/check/update/beat", {"Status": "fine"}), ("agent/check/deregister/none", None),
+    ("agent/check/register", {"Name": "x", "ServiceID": "none", "TTL": "1m"}), ("agent/service/deregister/none", None),
+    ("agent/service/maintenance/none?enable=true", None), ("agent/service/maintenance/db", None),
+    ("catalog/services", None), ("kv/config/a", b"2"),
+]
+
+
+def by_identity(value):
+    """Turns lists of instances and checks, which have no defined order, into objects."""
+    if isinstance(value, list) and all(isinstance(item, dict) and "Key" not in item for item in value):
+        keyed = {item.get("CheckID") or item.get("ServiceID") or item["Service"]["ID"]: item for item in value}
+        assert len(keyed) == len(value), f"duplicates in {value}"
+        return keyed
+    return dict(enumerate(value)) if isinstance(value, list) else value
+
+
+def differences(consul, gateway, field=""):
+    if type(consul) is type(gateway) and isinstance(consul, dict | list):
+        consul, gateway = by_identity(consul), by_identity(gateway)
+        for name in consul | gateway:
+            yield from differences(consul.get(name, ...), gateway.get(name, ...), f"{field}.{name}")
+    elif type(consul) is not type(gateway) or consul != gateway:
+        yield f"{field}: " + " != ".join("absent" if value is ... else json.dumps(value) for value in (consul, gateway))
+
+
+def http(agent, method, path, body=None):
+    response = agent.request(method, f"/v1/{path}", body)
+    fields = {name: response.headers[name] for name in HEADERS if name in response.headers}
+    content = json.loads(response.text) if "json" in fields.get("Content-Type", "") and response.text else response.text
+    if path.startswith("catalog/services") and response.status == 200:
+        content = {name: sorted(tags) for name, tags in content.items()}
+    return response.status, fields | {"body" if response.status == 200 else "error": content}
+
+
+def dns(agent, question):
+    name, *options = question.split("/")
+    output = subprocess.check_output(["dig", "@127.0.0.1", "-p", str(agent.dns_port), f"{name}.conclave", *options], text=True)
+    fields = {"flags": re.search(r";; flags: (.*?);", output)[1], "edns": "EDNS:" in output}
+    for section, lines in re.findall(r"(?s);; (ANSWER|AUTHORITY|ADDITIONAL) SECTION:\n(.*?)\n\n", output):
+        for owner, ttl, _, kind, *data in map(str.split, lines.splitlines()):
+            identity = data[2] if kind == "SRV" else data[0] if kind in ("A", "AAAA") else ""
+            fields[f"{section} {kind} {identity}"] = {"owner": owner, "ttl": ttl, "data": data}
+    return re.search(r"status: (\w+)", output)[1], fields
+
+
+class Comparison(ProgramTest):
+    def compare(self, send, *request):
+        def same():
+            (status, fields), (our_status, our_fields) = (send(agent, *request) for agent in self.agents)
+            found = differences(fields, our_fields) if status == our_status else [f"status: {status} != {our_status}"]
+            explained = {line: {words for words, pattern in DIFFERENCES.items() if re.search(pattern, line)}
+                         for line in (f"{' '.join(map(str, request))} | {difference}" for difference in found)}
+            assert all(explained.values()), "".join(f"\n{line}" for line in explained if not explained[line])
+            self.used.update(*explained.values())
+            return True
+
+        self.count += 1
+        with self.subTest(request):  # both agents apply a write to their catalogs asynchronously
+            eventually(same, 0 if request[0] == "PUT" else 5, "equal responses")
+
+    def test_responses(self):
+        consul = self.consul()
+        for key, value in KEYS.items():
+            consul.put(f"/v1/kv/{key.replace(' ', '%20')}", value.encode())
+            self.ctl("put", key, value)
+        self.agents = consul, self.enterContext(Gateway(self.ctl, "--kv-prefix=config/"))
+        self.used, self.count = set(), 0
+        for instance in INSTANCES:
+            self.compare(http, "PUT", REGISTER, instance)
+        for path in READS.split():
+            self.compare(http, "GET", path)
+        for question in QUESTIONS.split():
+            self.compare(dns, question)
+        for change in CHANGES:
+            self.compare(http, "PUT", *change)
+            with self.subTest(after=change):
+                for path in ("service/web", "service/web?passing", "checks/web", "state/critical"):
+                    self.compare(http, "GET", f"health/{path}")
+                self.compare(dns, "web.service/A")
+        for error in ERRORS:
+            self.compare(http, "PUT", *error)
+        print(f"compared {self.count} responses")
+        self.assertEqual(self.used, set(DIFFERENCES))
+
+    def test_the_manual_states_the_differences(self):
+        page = " ".join((ROOT / "docs/use/gateway.md").read_text().split())
+        self.assertEqual([words for words in DIFFERENCES if words not in page], [])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,157 @@
+"""Runs third-party programs with the snippets of docs/use/gateway.md."""
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import urllib.request
+from pathlib import Path
+
+from cluster import eventually
+from ctl_harness import TIMEOUT, ClusterTest
+from gateway_harness import Gateway
+from ports import reserve_port
+
+ROOT = Path(__file__).resolve().parents[3]
+SECTION = (ROOT / "docs/use/gateway.md").read_text().split("\n## Consumers\n")[1].split("\n## ")[0]
+CONDA_VERSIONS = {"consul": "1.7.3", "nginx": "1.31.1", "prometheus": "2.34.0", "traefik": "3.7.1"}
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def snippet(word: str, gateway: Gateway) -> str:
+    """The manual's only code block that contains the word, with the gateway's ports."""
+    [block] = [block for block in re.findall(r"(?ms)^```\w+\n(.*?)^```", SECTION) if word in block]
+    return re.sub(r"\b8[56]00\b", lambda port: str(gateway.port if port[0] == "8500" else gateway.dns_port), block)
+
+
+def installed(name: str) -> str:
+    program = shutil.which(name) or shutil.which(name, path="/usr/sbin")
+    assert program, f"this test needs {name}; install it and add it to PATH"
+    return program
+
+
+def conda(name: str) -> str:
+    """Installs conda-forge's build of a program into the build directory, once."""
+    work = Path(os.environ["TEST_WORK"]) / "conda"
+    prefix = work / f"{name}-{CONDA_VERSIONS[name]}"
+    if not (prefix / "complete").exists():
+        subprocess.run([installed("micromamba"), "create", "-qy", "-r", work, "-p", prefix, "--override-channels",
+                        "-c", "conda-forge", f"{name}={CONDA_VERSIONS[name]}"], check=True)
+        (prefix / "complete").touch()
+    return str(prefix / "bin" / name)
+
+
+def fetch(port: int, path: str = "/") -> str:
+    with OPENER.open(f"http://127.0.0.1:{port}{path}", timeout=TIMEOUT) as response:
+        return response.read().decode()
+
+
+class ProgramTest(ClusterTest):
+    """Programs write to the test's output, and are killed with their children when it ends."""
+
+    def setUp(self) -> None:
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name: str, text: str) -> Path:
+        (self.directory / name).write_text(text)
+        return self.directory / name
+
+    def start(self, *command: object, stdout: int | None = None, **variables: str) -> subprocess.Popen[bytes]:
+        env = {name: value for name, value in self.ctl.env.items() if not name.startswith(("CONSUL_", "SPRING_"))}
+        process = self.enterContext(subprocess.Popen(list(map(str, command)), cwd=self.directory, stdout=stdout,
+                                                     env=env | variables, start_new_session=True))
+
+        def kill() -> None:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+
+        self.addCleanup(kill)
+        return process
+
+    def grant(self, user: str, read: str, write: str) -> None:
+        """Adds a user with the password "secret". Spaces separate the prefixes."""
+        self.ctl("user", "add", f"{user}:secret")
+        self.ctl("role", "add", user)
+        self.ctl("user", "grant-role", user, user)
+        for permission, prefixes in (("read", read), ("readwrite", write)):
+            for prefix in prefixes.split():
+                self.ctl("role", "grant-permission", user, "--prefix", permission, prefix)
+
+    def enable_authentication(self) -> None:
+        """With the manual's role for the user "gateway"."""
+        self.grant("root", "", "")
+        self.grant("gateway", "/services/ /service-overrides/ config/", "/gateway/v1/")
+        self.ctl("auth", "enable")
+
+    def consul(self) -> Gateway:
+        """Starts a real Consul, and returns an object that sends it requests."""
+        ports = {name: reserve_port() for name in ("http", "dns", "server", "serf_lan")}
+        settings = {"ports": ports | {"grpc": -1, "serf_wan": -1}, "disable_update_check": True, "log_level": "err",
+                    "domain": "conclave", "node_name": "node", "connect": {"enabled": False}}
+        self.start(conda("consul"), "agent", "-dev", "-bind=127.0.0.1", "-config-file",
+                   self.write("consul.json", json.dumps(settings)), stdout=subprocess.DEVNULL)
+        consul = Gateway(self.ctl)
+        consul.port, consul.dns_port = ports["http"], ports["dns"]
+        eventually(lambda: consul.get("/v1/catalog/node/node").json and
+                   consul.get("/v1/catalog/node/node").json["Node"]["TaggedAddresses"], TIMEOUT, "a ready Consul")
+        return consul
+
+    def prometheus(self, program: str, settings: str, jobs: int) -> list[dict[str, str]]:
+        """Waits until each job has scraped one target, and returns the discovered labels in the order of job names."""
+        port = reserve_port()
+        self.start(program, f"--web.listen-address=127.0.0.1:{port}", "--storage.tsdb.path=data", "--log.level=warn",
+                   "--config.file", self.write("prometheus.yaml", "global: {scrape_interval: 1s}\n" + settings))
+
+        def scraped() -> list[dict[str, str]]:
+            targets = json.loads(fetch(port, "/api/v1/targets"))["data"]["activeTargets"]
+            assert [target["health"] for target in targets] == ["up"] * jobs, targets
+            return sorted((target["discoveredLabels"] for target in targets), key=lambda labels: labels["job"])
+
+        return eventually(scraped, TIMEOUT, "scraped targets")
+
+    def gateway_with_instance(self) -> Gateway:
+        """The instance of "web" is a member, because that has metrics."""
+        gateway = self.enterContext(Gateway(self.ctl))
+        self.start(*self.ctl.command, "service", "register", "web", f"127.0.0.1:{self.members[0].port}", "--zone=east")
+        eventually(lambda: gateway.get("/v1/health/service/web?passing").json, TIMEOUT, "an instance")
+        return gateway
+
+    def haproxy(self, gateway: Gateway) -> int:
+        port = reserve_port()
+        self.start(installed("haproxy"), "-f", self.write("haproxy.cfg", f"""
+            global
+              maxconn 100
+            defaults
+              mode http
+              retries 0
+              timeout connect 30s
+              timeout client 30s
+              timeout server 30s
+            frontend test
+              bind 127.0.0.1:{port}
+              default_backend web
+            {snippet("server-template", gateway)}"""))
+        return port
+
+    def nginx(self, program: str, location: str, upstream: str = "") -> int:
+        port = reserve_port()
+        paths = "".join(f"{kind}_temp_path {self.directory}/{kind};"
+                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        self.start(program, "-e", "stderr", "-c", self.write("nginx.conf", f"""
+            daemon off; pid {self.directory}/nginx.pid; error_log stderr; events {{}}
+            http {{
+              access_log off; proxy_next_upstream off; {paths}
+              {upstream}
+              server {{ listen 127.0.0.1:{port}; {location} }}
+            }}"""))
+        return port
+
+    def traefik(self, gateway: Gateway) -> int:
+        """Traefik retries only with a middleware."""
+        port = reserve_port()
+        self.start(conda("traefik"), "--configFile", self.write("traefik.yaml", snippet("consulCatalog", gateway) + (
+            "global: {checkNewVersion: false, sendAnonymousUsage: false}\n"
+            f"entryPoints: {{web: {{address: '127.0.0.1:{port}'}}}}\n")))
+        return port
