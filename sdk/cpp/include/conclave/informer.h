@@ -80,6 +80,7 @@ class [[nodiscard]] InformerHandle {
   Status wait_ready(const CallOptions& call) const;
   std::shared_ptr<const InformerState> snapshot() const;
   std::shared_ptr<const void> get(std::string_view key) const;
+  std::chrono::milliseconds staleness() const;
 
  private:
   class Impl;
@@ -184,6 +185,7 @@ class [[nodiscard]] Informer {
   std::shared_ptr<const Object> get(std::string_view key) const {  // as snapshot().find(key), without a snapshot
     return std::static_pointer_cast<const Object>(handle_.get(key));
   }
+  std::chrono::milliseconds staleness() const { return handle_.staleness(); }  // see Discovery::staleness()
 
  private:
   explicit Informer(internal::InformerHandle handle) : handle_(std::move(handle)) {}

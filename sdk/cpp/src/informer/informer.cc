@@ -39,6 +39,7 @@ InformerHandle::~InformerHandle() = default;
 Status InformerHandle::wait_ready(const CallOptions& call) const { return impl_->view().wait_ready(call); }
 std::shared_ptr<const InformerState> InformerHandle::snapshot() const { return impl_->view().snapshot(); }
 std::shared_ptr<const void> InformerHandle::get(std::string_view key) const { return impl_->view().get(key); }
+std::chrono::milliseconds InformerHandle::staleness() const { return impl_->view().staleness(); }
 
 Result<InformerHandle> InformerHandle::open(const Client& client, InformerHooks hooks) {
   if (auto checked = check(hooks); !checked) return fail(std::move(checked.error()));

@@ -249,6 +249,10 @@ std::shared_ptr<const InformerState> InformerCore::snapshot() {
   return snapshot_;
 }
 
+std::chrono::milliseconds InformerCore::staleness() const {
+  return core_->forked() || core_->closed() ? std::chrono::milliseconds::max() : list_watch_->staleness();
+}
+
 std::shared_ptr<const void> InformerCore::get(std::string_view key) const {
   if (core_->forked()) return nullptr;
   const std::scoped_lock lock(mutex_);

@@ -41,6 +41,7 @@ class InformerCore : public std::enable_shared_from_this<InformerCore> {
 
   Status wait_ready(const CallOptions& call);
   std::shared_ptr<const InformerState> snapshot();
+  std::chrono::milliseconds staleness() const;
   std::shared_ptr<const void> get(std::string_view key) const;
 
  private:
