@@ -1,4 +1,4 @@
-# conclavectl, the command-line client. It uses only the SDK's public headers and the console's backend.
+# conclavectl, the command-line client. It uses only the SDK's public headers, the console's backend and the gateway.
 find_package(CLI11 2.1 REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
@@ -8,7 +8,7 @@ if(NOT TARGET conclave_releases)
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc)
-conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console sdk releases
+conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console gateway sdk releases
   LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")

@@ -1,5 +1,10 @@
 # The discovery gateway that `conclavectl gateway` starts. It uses only the SDK's public headers.
 find_package(absl REQUIRED)
+find_package(nlohmann_json 3.10 REQUIRED)
 
 conclave_library(gateway_catalog SOURCES view/catalog.cc DEPS sdk LIBS absl::flat_hash_map absl::strings)
 add_subdirectory(dns)
+
+file(GLOB sources CONFIGURE_DEPENDS *.cc access/*.cc agent/*.cc http/*.cc support/*.cc)
+conclave_library(gateway SOURCES ${sources} view/key_table.cc view/views.cc DEPS gateway_catalog gateway_dns sdk serve
+  LIBS absl::random_random absl::synchronization nlohmann_json::nlohmann_json)

@@ -6,6 +6,15 @@
 #include <algorithm>
 
 namespace gateway {
+namespace {
+
+std::shared_ptr<const std::set<std::string>> all_tags(const conclave::InstanceList& list) {
+  auto tags = std::make_shared<std::set<std::string>>();
+  for (const conclave::Instance& instance : list.instances) tags->insert(instance.tags.begin(), instance.tags.end());
+  return tags;
+}
+
+}  // namespace
 
 // The steps between two revisions are for changes without a new record, such as the end of expiry protection.
 Index next_index(Index previous, conclave::Revision revision) {
@@ -14,7 +23,9 @@ Index next_index(Index previous, conclave::Revision revision) {
 }
 
 bool has_tag(const conclave::Instance& instance, std::string_view tag) {
-  return std::ranges::any_of(instance.tags, [&](const std::string& own) { return absl::EqualsIgnoreCase(own, {tag.data(), tag.size()}); });
+  return std::ranges::any_of(instance.tags, [&](const std::string& own) {
+    return absl::EqualsIgnoreCase(own, {tag.data(), tag.size()});
+  });
 }
 
 Catalog::Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previous)
@@ -29,7 +40,8 @@ Catalog::Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previ
     if (before != nullptr) ++kept;
     positions_[name] = services_.size();
     positions_.try_emplace(absl::AsciiStrToLower(name), services_.size());
-    services_.push_back({name, list, before != nullptr && before->list == list ? before->index : index_});
+    services_.push_back(before != nullptr && before->list == list ? *before
+                                                                  : Service{name, list, index_, all_tags(*list)});
     instances_ += list->instances.size();
   }
   if (previous != nullptr && kept == previous->services_.size()) removal_index_ = previous->removal_index_;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,7 +22,8 @@ Index next_index(Index previous, conclave::Revision revision);
 struct Service {
   std::string name;
   std::shared_ptr<const conclave::InstanceList> list;
-  Index index = 0;  // of its last change
+  Index index = 0;                                              // of its last change
+  std::shared_ptr<const std::set<std::string>> tags = nullptr;  // of all instances
 };
 
 bool has_tag(const conclave::Instance& instance, std::string_view tag);  // in any letter case

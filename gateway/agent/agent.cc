@@ -1,0 +1,159 @@
+#include "gateway/agent/agent.h"
+
+#include <absl/time/clock.h>
+#include "conclave/lease.h"
+#include "conclave/service_record.h"
+#include "gateway/support/text.h"
+
+namespace gateway {
+namespace {
+
+constexpr const char* kGatewayStart = "gateway";  // marks the records of gateways
+
+}  // namespace
+
+bool Agent::Record::is_foreign() const { return exists() && instance.start != kGatewayStart; }
+
+void Agent::register_service(Definition definition, bool replace_check) {
+  conclave::Instance& instance = definition.instance;
+  instance.start = kGatewayStart;
+  instance.started_ms = absl::ToUnixMillis(absl::Now());
+  conclave::encode_service_record(instance).or_throw();  // validates
+  Record live = read_own_record(definition);
+  const auto before = definitions_.find(instance.id);
+  if (before && before->instance.service != instance.service) live = read_record(*before);
+  if (live.exists() && (live.instance.address != instance.address || live.instance.service != instance.service)) {
+    refuse(Code::kAlreadyExists, "the ID " + excerpt(instance.id) + " belongs to an instance of " + excerpt(live.instance.service) + " at " +
+                                     excerpt(live.instance.address) + "; use IDs that are unique across hosts, or deregister it");
+  }
+  if (before && before->instance.service == instance.service) {
+    instance.draining = before->instance.draining;
+    definition.maintenance_reason = before->maintenance_reason;
+    if (!definition.check && !replace_check) definition.check = before->check;
+  }
+  if (live.exists()) instance.started_ms = live.instance.started_ms;
+  redefine(definition, before);
+}
+
+// The record goes first, so that a request that fails halfway can be repeated.
+void Agent::deregister_service(const std::string& id) {
+  const StoredDefinition stored = require_definition(id);
+  remove_record(stored);
+  definitions_.remove(stored);
+  remove_record(stored);  // a heartbeat may have restored it meanwhile
+}
+
+void Agent::set_maintenance(const std::string& id, bool enabled, const std::string& reason) {
+  const StoredDefinition before = require_definition(id);
+  const Record record = read_own_record(before);
+  Definition definition = before;
+  definition.instance.draining = enabled;
+  definition.maintenance_reason = enabled ? reason : "";
+  const StoredDefinition saved = definitions_.save(definition, before);
+  if (record.exists()) write_record(saved, record, record.instance.health, record.lease);
+}
+
+void Agent::register_check(const std::string& id, const TtlCheck& check) {
+  const StoredDefinition before = require_definition(id);
+  if (before.check && before.check->id != check.id)
+    refuse(Code::kInvalidArgument, "a second check is not supported; deregister the check of " + excerpt(id) + " first");
+  Definition definition = before;
+  definition.check = check;
+  redefine(definition, before);
+}
+
+void Agent::deregister_check(const std::string& check_id) {
+  const auto before = definitions_.find_by_check(check_id);
+  if (!before) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
+  // Without its check, an expired instance would come back as permanently healthy.
+  if (!read_record(*before).exists()) return definitions_.remove(*before);
+  Definition definition = *before;
+  definition.check.reset();
+  redefine(definition, before);
+}
+
+void Agent::heartbeat(const std::string& check_id, conclave::Health health) {
+  const auto stored = definitions_.find_by_check(check_id);
+  // Clients recognize Consul's text and status 500, and register again.
+  if (!stored) refuse(Code::kUnknown, "CheckID " + excerpt(check_id) + " does not have associated TTL");
+  const Record record = read_own_record(*stored);
+  definitions_.renew(*stored);
+  conclave::LeaseId lease = record.lease;
+  if (lease != conclave::LeaseId{}) {
+    const auto renewed = conclave::keep_lease_alive(client_, lease);
+    if (!renewed && renewed.error().code != Code::kNotFound) throw conclave::Exception(renewed.error());
+    if (!renewed) lease = {};
+  }
+  if (lease == conclave::LeaseId{}) lease = conclave::grant_lease(client_, stored->check.value().ttl).or_throw().id;
+  // A note with a time stamp would otherwise wake every watcher at each heartbeat.
+  if (record.exists() && health.level == conclave::HealthLevel::kPassing && record.instance.health.level == health.level)
+    health = record.instance.health;
+  write_record(*stored, record, health, lease);
+}
+
+StoredDefinition Agent::require_definition(const std::string& id) const {
+  auto stored = definitions_.find(id);
+  if (!stored) refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) + ": it is not registered through a gateway");
+  return std::move(*stored);
+}
+
+Agent::Record Agent::read_record(const Definition& definition) const {
+  const std::string key = conclave::service_record_key(definition.instance);
+  caller_.require(conclave::AuthAccess::kWrite, key, false);
+  caller_.require(conclave::AuthAccess::kRead, key, false);
+  const auto kv = client_.get(key).or_throw();
+  if (!kv) return {};
+  return {conclave::decode_service_record(key, kv->value).value_or(conclave::Instance{}), kv->mod_revision, kv->lease, kv->value};
+}
+
+Agent::Record Agent::read_own_record(const Definition& definition) const {
+  Record record = read_record(definition);
+  if (record.is_foreign()) {
+    refuse(Code::kAlreadyExists, "the ID " + excerpt(definition.instance.id) + " belongs to an instance that did not register through a gateway");
+  }
+  return record;
+}
+
+void Agent::redefine(const Definition& definition, const std::optional<StoredDefinition>& before) {
+  const Record record = read_own_record(definition);
+  const StoredDefinition saved = definitions_.save(definition, before);
+  if (!definition.check) return write_record(saved, record, conclave::Health::passing(), {});
+  const bool was_checked = record.lease != conclave::LeaseId{};
+  write_record(saved, record, was_checked ? record.instance.health : conclave::Health{definition.check->initial},
+               conclave::grant_lease(client_, definition.check->ttl).or_throw().id);
+}
+
+void Agent::write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health, conclave::LeaseId lease) {
+  conclave::Instance instance = definition.instance;
+  instance.health = health;
+  if (health.level == conclave::HealthLevel::kWarning) instance.weight = definition.warning_weight;
+  const auto overridden = own_.get(conclave::service_override_key(instance)).or_throw();
+  const std::string value = conclave::encode_service_record(instance, overridden ? overridden->value : "").or_throw();
+  if (value == before.value && lease == before.lease) return;
+  const std::string key = conclave::service_record_key(instance);
+  commit(key, before.revision, conclave::op::put(key, value, {.lease = lease}));
+  // Two users cannot share a transaction, so the definition is checked afterwards.
+  const auto now = definitions_.find(instance.id);
+  if (now && now->revision == definition.revision) return;
+  if (!now || now->instance.service != instance.service) remove_record(definition);
+  refuse(Code::kAborted, "another request changed " + excerpt(instance.id) + " at the same time");
+}
+
+// A record that disappears without draining first would count towards expiry protection.
+void Agent::remove_record(const Definition& definition) {
+  const std::string key = conclave::service_record_key(definition.instance);
+  Record record = read_record(definition);
+  if (!record.exists() || record.is_foreign()) return;
+  record.instance.draining = true;
+  const std::string value = conclave::encode_service_record(record.instance).or_throw();
+  commit(key, record.revision, conclave::op::put(key, value, {.lease = record.lease}));
+  commit(key, written_, conclave::op::del(key));
+}
+
+void Agent::commit(const std::string& key, conclave::Revision expected, conclave::Op change) {
+  const auto result = client_.commit(conclave::Txn().when(conclave::compare::mod_revision(key) == expected).then(std::move(change))).or_throw();
+  if (!result.succeeded) refuse(Code::kAborted, "another request changed " + excerpt(key) + " at the same time");
+  written_ = result.revision;
+}
+
+}  // namespace gateway

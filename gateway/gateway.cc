@@ -1,0 +1,91 @@
+#include "gateway/gateway.h"
+
+#include <sys/resource.h>
+#include <algorithm>
+#include "gateway/dns/dns_server.h"
+#include "gateway/http/dispatcher.h"
+#include "gateway/monitor.h"
+
+namespace gateway {
+namespace {
+
+// Raises the limit of open files, and leaves a part of it for DNS and the cluster.
+unsigned connection_limit(const Log& log) {
+  constexpr rlim_t kConnectionsMax = 10000;
+  constexpr rlim_t kReserved = 2048;
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  const rlimit raised{files.rlim_max, files.rlim_max};
+  if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) files = raised;
+  const rlim_t limit = std::min(kConnectionsMax, files.rlim_cur - std::min(kReserved, files.rlim_cur / 2));
+  if (limit < kConnectionsMax) log("the limit of open files allows only " + std::to_string(limit) + " HTTP connections");
+  return static_cast<unsigned>(limit);
+}
+
+}  // namespace
+
+// Each member uses only those before it.
+struct Gateway::Parts {
+  Parts(conclave::Client own, const GatewayOptions& options)
+      : client(std::move(own)),
+        connections_max(connection_limit(options.log)),
+        waiters(connections_max - connections_max / 5),  // leaves connections for heartbeats
+        services(client, options.registry_prefix, [this] { waiters.notify(); }),
+        callers(client, options.client, options.anonymous_http ? services.source().prefix() : ""),
+        keys(open_key_views(options)),
+        backend{client, services, keys, callers, options.datacenter, options.version},
+        monitor(start_monitor(backend, keys, options.anonymous_dns, options.log)),
+        dns(dns_options(options)),
+        dispatcher(backend, routes(), waiters, options.allowed_hosts, options.log),
+        http(options.listen, {.connections_max = connections_max,
+                              .header_bytes_max = std::size_t{12} << 10U,
+                              .body_bytes_max = kBodyBytesMax,
+                              .idle_max = std::chrono::minutes(2),
+                              .handle = [this](serve::Exchange exchange) { dispatcher.handle(std::move(exchange)); }}) {}
+  ~Parts() { dispatcher.stop(); }
+
+  std::deque<KeyView> open_key_views(const GatewayOptions& options) {
+    // Without the refresh, a user could still read a secret that was written just after their permission was revoked.
+    const KeyView::Hooks hooks{.before_change = [this] { (void)callers.refresh(); },
+                               .after_change = [this] { waiters.notify(); },
+                               .log = options.log};
+    std::deque<KeyView> views;
+    for (const std::string& prefix : options.key_prefixes) views.emplace_back(client, prefix, hooks);
+    return views;
+  }
+
+  DnsOptions dns_options(const GatewayOptions& options) const {
+    using Authentication = Callers::Authentication;
+    const auto refused = [this, open = options.anonymous_dns] { return !open && callers.authentication() == Authentication::kEnabled; };
+    const auto catalog = [this] { return callers.authentication() == Authentication::kUnknown ? nullptr : services.catalog(); };
+    return {.listen = options.dns_listen, .domain = options.domain, .ttl = options.dns_ttl, .catalog = catalog, .refused = refused};
+  }
+
+  std::vector<Route> routes() const {
+    const auto traffic = [this] { return Traffic{dispatcher.responses(), dns.queries(), waiters.size()}; };
+    std::vector<Route> all;
+    for (const auto& group : {service_routes(), key_routes(), agent_routes(), monitoring_routes(traffic)})
+      all.insert(all.end(), group.begin(), group.end());
+    return all;
+  }
+
+  const conclave::Client client;
+  const unsigned connections_max;
+  Waiters waiters;
+  ServiceView services;
+  Callers callers;
+  std::deque<KeyView> keys;
+  const Backend backend;
+  std::jthread monitor;
+  DnsServer dns;
+  Dispatcher dispatcher;
+  serve::HttpServer http;
+};
+
+Gateway::Gateway(const conclave::Client& client, const GatewayOptions& options) : parts_(std::make_unique<Parts>(client, options)) {}
+Gateway::~Gateway() = default;
+
+const serve::HttpServer& Gateway::http() const { return parts_->http; }
+const serve::Address& Gateway::dns_address() const { return parts_->dns.address(); }
+
+}  // namespace gateway

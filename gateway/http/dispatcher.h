@@ -1,0 +1,61 @@
+// Takes an HTTP request through its checks, login, wait and route, without blocking the thread of the HTTP server.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+#include "gateway/http/body_cache.h"
+#include "gateway/http/route.h"
+#include "gateway/http/waiters.h"
+#include "gateway/http/work_queue.h"
+
+namespace gateway {
+
+inline constexpr std::size_t kBodyBytesMax = std::size_t{64} << 10U;
+
+class Dispatcher {
+ public:
+  Dispatcher(Backend backend, std::vector<Route> routes, Waiters& waiters, std::vector<std::string> allowed_hosts, Log log);
+
+  void handle(serve::Exchange exchange);
+  void stop();  // all open requests get a response, and later ones do not wait
+  std::map<std::string, std::uint64_t> responses() const;  // by status
+
+ private:
+  struct Request;
+  using SharedRequest = std::shared_ptr<Request>;
+
+  // Each step responds, passes the request on, or throws.
+  void admit(const SharedRequest& request);
+  void identify(const SharedRequest& request);
+  void log_in(const SharedRequest& request);
+  void dispatch(const SharedRequest& request);
+  void read(const SharedRequest& request);
+  void run(const SharedRequest& request);
+  using Step = void (Dispatcher::*)(const SharedRequest&);
+
+  void attempt(Step step, const SharedRequest& request);
+  void defer(WorkQueue& queue, Step step, const SharedRequest& request);
+  void block(const SharedRequest& request, const Resource& resource);
+  void respond(const Request& request, serve::HttpResponse response);
+
+  const Backend backend_;
+  const std::vector<Route> routes_;
+  Waiters& waiters_;
+  const std::vector<std::string> allowed_hosts_;
+  const Log log_;
+  std::array<std::atomic<std::uint64_t>, 600> responses_ = {};
+  std::atomic<Clock::time_point> last_logged_{};
+  BodyCache bodies_;
+  // Separate, so that neither wrong passwords nor long lists delay heartbeats.
+  WorkQueue logins_{4};
+  WorkQueue writes_{16};
+  WorkQueue large_reads_{1};
+  WorkQueue listings_{2};
+};
+
+}  // namespace gateway

@@ -1,0 +1,121 @@
+// Consul's catalog and health routes, and the targets for Prometheus.
+#include <absl/strings/ascii.h>
+#include <algorithm>
+#include <span>
+#include "gateway/agent/request_bodies.h"
+#include "gateway/http/instance_json.h"
+#include "gateway/http/route.h"
+
+namespace gateway {
+namespace {
+
+constexpr std::size_t kLargeListSize = 1000;
+
+using AppendInstance = std::function<void(std::string& json, const conclave::Instance& instance, Index index)>;
+
+std::string instances_json(const Call& call, std::span<const Service> services, const AppendInstance& append) {
+  const std::vector<std::string> tags = call.query.texts("tag");
+  std::string json = "[";
+  for (const Service& service : services) {
+    if (!call.may_see(service.name)) continue;
+    for (const conclave::Instance& instance : service.list->instances) {
+      if (std::ranges::all_of(tags, [&](const std::string& tag) { return has_tag(instance, tag); }))
+        append(json, instance, service.index);
+    }
+  }
+  json += ']';
+  return json;
+}
+
+Resource list_one_service(const Call& call, const std::string& name, const AppendInstance& append) {
+  if (name.empty()) refuse(Code::kInvalidArgument, "Missing service name");
+  const ServiceView& view = call.backend.services;
+  const auto catalog = view.require_catalog();
+  const Service* service = catalog->find(name);
+  if (service != nullptr && !call.may_see(service->name)) service = nullptr;
+  if (service == nullptr) call.caller.require(conclave::AuthAccess::kRead, call.service_prefix(name), true);
+  return {.index = catalog->index_of(name),
+          .latest_index = [&view, name] { return view.catalog()->index_of(name); },
+          .staleness = view.source().staleness(),
+          .is_large = service != nullptr && service->list->instances.size() > kLargeListSize,
+          .is_filtered = service == nullptr,  // others may see a service whose name differs only in case
+          .render = [&call, catalog, service, append] { return instances_json(call, {service, service != nullptr ? 1U : 0U}, append); }};
+}
+
+Resource whole_catalog(const Call& call, const Catalog& catalog, std::size_t size, std::function<std::string()> render) {
+  const ServiceView& view = call.backend.services;
+  call.caller.require_any_read(view.source().prefix());
+  return {.index = catalog.index(),
+          .latest_index = [&view] { return view.catalog()->index(); },
+          .staleness = view.source().staleness(),
+          .is_large = size > kLargeListSize,
+          .is_filtered = !call.caller.may(conclave::AuthAccess::kRead, view.source().prefix(), true),
+          .render = std::move(render)};
+}
+
+Resource list_all_services(const Call& call, const AppendInstance& append) {
+  const auto catalog = call.backend.services.require_catalog();
+  return whole_catalog(call, *catalog, catalog->instances(), [&call, catalog, append] { return instances_json(call, catalog->services(), append); });
+}
+
+Resource catalog_services(const Call& call) {
+  const auto catalog = call.backend.services.require_catalog();
+  return whole_catalog(call, *catalog, catalog->services().size(), [&call, catalog] {
+    std::string json = "{";
+    for (const Service& service : catalog->services()) {
+      if (!service.list->instances.empty() && call.may_see(service.name))
+        append_item(json, json_string(service.name) + ":" + json_array(*service.tags));
+    }
+    return json + "}";
+  });
+}
+
+Resource catalog_service(const Call& call) {
+  return list_one_service(call, call.argument, [&call](std::string& json, const auto& instance, Index index) {
+    append_item(json, catalog_entry_json(instance, index, call.backend.datacenter));
+  });
+}
+
+Resource health_service(const Call& call) {
+  const bool passing = call.query.flag("passing");
+  return list_one_service(call, call.argument, [&call, passing](std::string& json, const auto& instance, Index index) {
+    if (!passing || (instance.usable() && instance.health.level == conclave::HealthLevel::kPassing))
+      append_item(json, health_entry_json(instance, index, call.backend.datacenter));
+  });
+}
+
+AppendInstance append_checks(const std::string& state) {
+  if (state != "any" && state != "passing" && state != "warning" && state != "critical")
+    refuse(Code::kInvalidArgument, "the state must be any, passing, warning or critical, not " + excerpt(state));
+  return [state](std::string& json, const conclave::Instance& instance, Index index) {
+    for (const Check& check : checks_of(instance)) {
+      if (state == "any" || state == status_name(check.health.level)) append_item(json, check_json(instance, check, index));
+    }
+  };
+}
+
+Resource health_checks(const Call& call) { return list_one_service(call, call.argument, append_checks("any")); }
+
+Resource health_state(const Call& call) { return list_all_services(call, append_checks(absl::AsciiStrToLower(call.argument))); }
+
+Resource prometheus_targets(const Call& call) {
+  const auto append = [](std::string& json, const conclave::Instance& instance, Index /*index*/) {
+    append_item(json, prometheus_target_json(instance));
+  };
+  const std::vector<std::string> names = call.query.texts("service");
+  if (names.size() > 1) refuse(Code::kInvalidArgument, "more than one parameter service is not supported");
+  return names.empty() ? list_all_services(call, append) : list_one_service(call, names[0], append);
+}
+
+}  // namespace
+
+std::vector<Route> service_routes() {
+  return {{.path = "/v1/health/service/", .parameters = {"tag", "passing"}, .read = health_service},
+          {.path = "/v1/health/checks/", .read = health_checks},
+          {.path = "/v1/health/state/", .read = health_state},
+          {.path = "/v1/catalog/services", .read = catalog_services},
+          {.path = "/v1/catalog/service/", .parameters = {"tag"}, .read = catalog_service},
+          {.path = "/prometheus/targets", .parameters = {"service", "tag"}, .read = prometheus_targets}};
+}
+
+}  // namespace gateway

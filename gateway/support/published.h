@@ -1,0 +1,26 @@
+// The current version of an immutable value that threads share.
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+#include <memory>
+
+namespace gateway {
+
+template <class T>
+class Published {
+ public:
+  std::shared_ptr<const T> get() const {
+    const absl::MutexLock lock(&mutex_);
+    return value_;
+  }
+  void set(std::shared_ptr<const T> value) {
+    const absl::MutexLock lock(&mutex_);
+    value_.swap(value);
+  }
+
+ private:
+  mutable absl::Mutex mutex_;
+  std::shared_ptr<const T> value_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace gateway
