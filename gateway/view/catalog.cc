@@ -14,7 +14,9 @@ Index next_index(Index previous, conclave::Revision revision) {
 }
 
 bool has_tag(const conclave::Instance& instance, std::string_view tag) {
-  return std::ranges::any_of(instance.tags, [&](const std::string& own) { return absl::EqualsIgnoreCase(own, {tag.data(), tag.size()}); });
+  return std::ranges::any_of(instance.tags, [&](const std::string& own) {
+    return absl::EqualsIgnoreCase(own, {tag.data(), tag.size()});
+  });
 }
 
 Catalog::Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previous)

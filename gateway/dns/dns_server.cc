@@ -1,0 +1,77 @@
+#include "gateway/dns/dns_server.h"
+
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+
+#include <cerrno>
+#include <stop_token>
+#include <system_error>
+#include <thread>
+
+#include "gateway/dns/handler.h"
+#include "gateway/dns/transport.h"
+
+namespace gateway {
+
+// Each transport has its own thread and handler, so large TCP responses do not delay UDP.
+class DnsServer::Impl {
+ public:
+  explicit Impl(DnsOptions options)
+      : address_(options.listen), udp_handler_(options), tcp_handler_(std::move(options)) {
+    if (stop_.get() < 0) throw std::system_error(errno, std::generic_category(), "cannot start the DNS server");
+    open_sockets();
+    dns::enable_packet_info(udp_.get());
+    udp_thread_ = start(dns::serve_udp, udp_.get(), udp_handler_);
+    tcp_thread_ = start(dns::serve_tcp, tcp_.get(), tcp_handler_);
+  }
+
+  const serve::Address& address() const { return address_; }
+
+  std::map<std::string, std::uint64_t> queries() const {
+    std::map<std::string, std::uint64_t> by_result;
+    udp_handler_.add_counts(by_result);
+    tcp_handler_.add_counts(by_result);
+    return by_result;
+  }
+
+ private:
+  // With port 0, the port that the kernel chooses for TCP may be in use for UDP.
+  void open_sockets() {
+    constexpr int kMaxAttempts = 32;
+    for (int attempt = 1;; ++attempt) {
+      const serve::Listener tcp = serve::open_listener(address_, SOCK_STREAM);
+      tcp_ = dns::Descriptor(tcp.descriptor);
+      try {
+        udp_ = dns::Descriptor(serve::open_listener(tcp.address, SOCK_DGRAM).descriptor);
+        address_ = tcp.address;
+        return;
+      } catch (const std::system_error& error) {
+        if (address_.port != 0 || error.code() != std::errc::address_in_use || attempt == kMaxAttempts) throw;
+      }
+    }
+  }
+
+  std::jthread start(void (*loop)(int, int, dns::Handler&), int socket, dns::Handler& handler) const {
+    return std::jthread([loop, socket, &handler, stop = stop_.get()](const std::stop_token& token) {
+      const std::stop_callback wake(token, [stop] { ::eventfd_write(stop, 1); });
+      loop(socket, stop, handler);
+    });
+  }
+
+  serve::Address address_;
+  dns::Handler udp_handler_;
+  dns::Handler tcp_handler_;
+  dns::Descriptor udp_;
+  dns::Descriptor tcp_;
+  dns::Descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
+  std::jthread udp_thread_;
+  std::jthread tcp_thread_;
+};
+
+DnsServer::DnsServer(DnsOptions options) : impl_(std::make_unique<Impl>(std::move(options))) {}
+DnsServer::~DnsServer() = default;
+
+const serve::Address& DnsServer::address() const { return impl_->address(); }
+std::map<std::string, std::uint64_t> DnsServer::queries() const { return impl_->queries(); }
+
+}  // namespace gateway

@@ -1,0 +1,47 @@
+// Turns a DNS query into its response, without sockets.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <random>
+#include <string>
+#include <string_view>
+
+#include "gateway/dns/dns_server.h"
+#include "gateway/dns/message.h"
+#include "gateway/dns/service_names.h"
+
+namespace gateway::dns {
+
+enum class Transport : std::uint8_t { kUdp, kTcp };
+
+// For one thread; only add_counts() may be called from others.
+class Handler {
+ public:
+  explicit Handler(DnsOptions options);  // throws std::invalid_argument for a bad domain or TTL
+
+  // The response is valid until the next call. It is empty if the packet is dropped.
+  std::string_view respond(std::string_view packet, Transport transport);
+  void add_counts(std::map<std::string, std::uint64_t>& by_result) const;
+
+ private:
+  Rcode resolve(const Query& query);
+  Rcode answer_service(const Catalog& catalog, std::string_view name, ldns_rr_type type);
+  Rcode answer_address(std::string_view hex, ldns_rr_type type);
+  void add_srv_records(const Pool& pool);
+  void add_soa(ResponseWriter::Section section, const Query& query, const Catalog& catalog);
+  std::size_t pick_first(const Pool& pool);
+
+  DnsOptions options_;
+  std::string domain_;  // in the form of Query::name
+  std::string encoded_domain_;
+  ServiceNames names_;
+  ResponseWriter writer_;
+  std::mt19937_64 random_;
+  std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(Rcode::kBadVers) + 1> responses_{};  // by Rcode
+  std::atomic<std::uint64_t> dropped_ = 0;
+};
+
+}  // namespace gateway::dns

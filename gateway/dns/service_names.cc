@@ -1,0 +1,136 @@
+#include "gateway/dns/service_names.h"
+
+#include <absl/strings/ascii.h>
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <array>
+#include <numeric>
+#include <tuple>
+
+#include "gateway/dns/message.h"
+
+namespace gateway::dns {
+namespace {
+
+constexpr std::size_t kMaxCachedItems = 1'000'000;  // endpoints and tags, of about 50 bytes each
+constexpr std::size_t kItemsPerContainer = 8;
+constexpr std::string_view kTcpSuffix = "._tcp";
+
+std::optional<Endpoint> endpoint_of(const std::string& address) {
+  std::array<char, LDNS_IP6ADDRLEN> ip{};
+  if (::inet_pton(AF_INET, address.c_str(), ip.data()) == 1)
+    return Endpoint{{ip.data(), LDNS_IP4ADDRLEN}, LDNS_RR_TYPE_A};
+  if (::inet_pton(AF_INET6, address.c_str(), ip.data()) == 1)
+    return Endpoint{{ip.data(), ip.size()}, LDNS_RR_TYPE_AAAA};
+  if (auto name = encode_host_name(address)) return Endpoint{std::move(*name), LDNS_RR_TYPE_CNAME};
+  return std::nullopt;
+}
+
+// HAProxy divides SRV weights by 256, so they are multiplied by that, or by as much as fits in 16 bits.
+void set_srv_weights(std::vector<Endpoint>& endpoints, const std::vector<std::uint64_t>& weights) {
+  if (weights.empty()) return;
+  const std::uint64_t largest = std::ranges::max(weights);
+  const std::uint64_t scaled = std::min<std::uint64_t>(largest * 256, UINT16_MAX);
+  for (std::size_t i = 0; i < weights.size(); ++i)
+    endpoints[i].srv_weight = std::max<std::uint64_t>(1, weights[i] * scaled / largest);
+}
+
+Pool build_pool(const Service& service, const std::string& tag, ldns_rr_type type) {
+  std::vector<Endpoint> endpoints;
+  std::vector<std::uint64_t> weights;
+  absl::flat_hash_map<std::tuple<std::string, ldns_rr_type, std::uint16_t>, std::size_t> positions;
+  bool has_ip_address = false;
+  for (const conclave::Instance& instance : service.list->instances) {
+    if (!instance.usable() || (!tag.empty() && !has_tag(instance, tag))) continue;
+    std::optional<Endpoint> endpoint = endpoint_of(instance.address);
+    if (!endpoint) continue;
+    has_ip_address |= endpoint->type != LDNS_RR_TYPE_CNAME;
+    if (type == LDNS_RR_TYPE_SRV)
+      endpoint->port = instance.port;
+    else if (endpoint->type != type)
+      continue;
+    const auto [position, added] =
+        positions.try_emplace({endpoint->host, endpoint->type, endpoint->port}, endpoints.size());
+    if (added) {
+      endpoints.push_back(std::move(*endpoint));
+      weights.push_back(0);
+    }
+    weights[position->second] += instance.weight;
+  }
+  // A name cannot have both addresses and a CNAME.
+  if (type == LDNS_RR_TYPE_CNAME && has_ip_address) return {};
+  if ((type == LDNS_RR_TYPE_A || type == LDNS_RR_TYPE_AAAA) && !has_ip_address)
+    return build_pool(service, tag, LDNS_RR_TYPE_CNAME);
+  set_srv_weights(endpoints, weights);
+  std::partial_sum(weights.begin(), weights.end(), weights.begin());
+  return {std::move(endpoints), std::move(weights)};
+}
+
+void insert_parents(absl::flat_hash_set<std::string>& names, const std::string& name) {
+  if (name.size() > LDNS_MAX_DOMAINLEN) return;
+  for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1))
+    names.insert(absl::AsciiStrToLower(name.substr(dot + 1)));
+}
+
+}  // namespace
+
+const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, ldns_rr_type type) {
+  if (cached_items_ > kMaxCachedItems) {
+    entries_.clear();
+    cached_items_ = 0;
+  }
+  if (const Service* service = catalog.find(name)) return &pool_of(*service, "", type);
+
+  const bool below_tcp = name.ends_with(kTcpSuffix);
+  const std::string stem = below_tcp ? name.substr(0, name.size() - kTcpSuffix.size()) : name;
+  if (const Service* service = below_tcp && stem.starts_with('_') ? catalog.find(stem.substr(1)) : nullptr)
+    return type == LDNS_RR_TYPE_SRV ? &pool_of(*service, "", type) : &empty_;
+
+  // Any dot can separate the tag from the service. The longest service name wins.
+  for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1)) {
+    const Service* service = catalog.find(name.substr(dot + 1));
+    const std::string tag = name.substr(0, dot);
+    if (service != nullptr && tags_of(*service).contains(tag)) return &pool_of(*service, tag, type);
+  }
+  return name == kTcpSuffix.substr(1) || parents_of_services(catalog).contains(stem) ? &empty_ : nullptr;
+}
+
+ServiceNames::Entry& ServiceNames::entry_of(const Service& service) {
+  Entry& entry = entries_[service.name];
+  if (entry.index != service.index) entry = {service.index, std::nullopt, {}};
+  return entry;
+}
+
+const Pool& ServiceNames::pool_of(const Service& service, const std::string& tag, ldns_rr_type type) {
+  if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_SRV && type != LDNS_RR_TYPE_CNAME)
+    return empty_;
+  const auto [found, added] = entry_of(service).pools.try_emplace({tag, type});
+  Pool& pool = found->second;
+  if (added) {
+    pool = build_pool(service, tag, type);
+    cached_items_ += kItemsPerContainer + pool.endpoints.size();
+  }
+  return pool;
+}
+
+const ServiceNames::NameSet& ServiceNames::tags_of(const Service& service) {
+  std::optional<NameSet>& cached = entry_of(service).tags;
+  if (cached) return *cached;
+  NameSet& tags = cached.emplace();
+  for (const conclave::Instance& instance : service.list->instances)
+    for (const std::string& tag : instance.tags)
+      if (tag.size() <= LDNS_MAX_DOMAINLEN && tags.insert(absl::AsciiStrToLower(tag)).second) insert_parents(tags, tag);
+  cached_items_ += kItemsPerContainer + tags.size();
+  return tags;
+}
+
+const ServiceNames::NameSet& ServiceNames::parents_of_services(const Catalog& catalog) {
+  if (std::exchange(parents_index_, catalog.index()) != catalog.index()) {
+    parents_.clear();
+    for (const Service& service : catalog.services()) insert_parents(parents_, service.name);
+  }
+  return parents_;
+}
+
+}  // namespace gateway::dns

@@ -1,0 +1,58 @@
+// Maps the names below service.DOMAIN to endpoints. A cache keeps the cost of a query independent of a service's size.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gateway/dns/ldns_library.h"
+#include "gateway/view/catalog.h"
+
+namespace gateway::dns {
+
+struct Endpoint {
+  std::string host = {};  // the data of a record of `type`
+  ldns_rr_type type{};    // A or AAAA, or CNAME for a host name
+  std::uint16_t port = 0;
+  std::uint16_t srv_weight = 0;
+};
+
+// Distinct endpoints. Instances that share one add up their weights.
+struct Pool {
+  std::vector<Endpoint> endpoints = {};
+  std::vector<std::uint64_t> cumulative_weights = {};
+};
+
+class ServiceNames {
+ public:
+  // `name` is NAME, TAG.NAME or _NAME._tcp, in lower case. Returns null if neither it nor a name below it exists.
+  // The result is valid until the next call.
+  const Pool* find(const Catalog& catalog, const std::string& name, ldns_rr_type type);
+
+ private:
+  using NameSet = absl::flat_hash_set<std::string>;
+  struct Entry {
+    Index index = 0;
+    std::optional<NameSet> tags;                                            // and their parent names
+    absl::flat_hash_map<std::pair<std::string, ldns_rr_type>, Pool> pools;  // by tag and query type
+  };
+
+  Entry& entry_of(const Service& service);
+  const Pool& pool_of(const Service& service, const std::string& tag, ldns_rr_type type);
+  const NameSet& tags_of(const Service& service);
+  const NameSet& parents_of_services(const Catalog& catalog);
+
+  absl::flat_hash_map<std::string, Entry> entries_;  // by service
+  std::size_t cached_items_ = 0;                     // added since entries_ was last cleared
+  NameSet parents_;
+  Index parents_index_ = 0;
+  const Pool empty_;
+};
+
+}  // namespace gateway::dns
