@@ -28,6 +28,7 @@
 #include "conclave/result.h"
 #include "conclave/semaphore.h"
 #include "conclave/service_admin.h"
+#include "conclave/service_catalog.h"
 #include "conclave/session.h"
 #include "conclave/shared_mutex.h"
 #include "conclave/shutdown.h"

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "conclave/call.h"
@@ -37,7 +38,8 @@ struct Instance {
   std::int64_t started_ms = 0;
   bool expiry_protected = false;  // it has expired, but stays listed for a while: see ExpiryProtection
   std::vector<std::string> tags = {};
-  std::string host_port() const;  // "10.0.0.7:8080", "[fd00::7]:8080"
+  std::string host_port() const;             // "10.0.0.7:8080", "[fd00::7]:8080"
+  bool has_tag(std::string_view tag) const;  // ignores ASCII letter case
   bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0; }
 };
 
@@ -45,6 +47,7 @@ struct Instance {
 struct InstanceFilter {
   std::string version = {};                          // exact, or a prefix followed by `*`, such as "2.*"
   std::map<std::string, std::string> metadata = {};  // entries that the instance must have
+  std::vector<std::string> tags = {};                // tags that the instance must have, in any letter case
   bool matches(const Instance& instance) const;
 };
 

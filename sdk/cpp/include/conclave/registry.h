@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "conclave/call.h"
 #include "conclave/client.h"
@@ -59,6 +60,7 @@ struct ServiceOptions {
   // Runs on a callback thread, in order. kRegistering and kDraining are repeated with each new reason for which the
   // cluster refuses the change.
   std::function<void(RegistrationState, const std::string& why)> on_state = nullptr;
+  std::vector<std::string> tags = {};  // any UTF-8 text; the order is kept
 };
 
 struct DrainOptions {

@@ -18,18 +18,27 @@
 namespace conclave {
 inline namespace v1 {
 
+struct UnreadableRecord {
+  std::string key = {};  // may be any bytes
+  std::string cause = {};
+};
+
 struct ServiceInstances {
   std::string name = {};
-  std::vector<Instance> instances = {};  // by ID, with overrides applied
-  std::size_t unreadable = 0;            // records that cannot be read
+  std::vector<Instance> instances = {};                   // by ID, with overrides applied
+  std::size_t unreadable = 0;                             // records that cannot be read
+  std::vector<UnreadableRecord> unreadable_records = {};  // by key
 };
 
 // Thread-safe and cheap to copy. A timeout applies to each request.
 class ServiceAdmin {
  public:
   explicit ServiceAdmin(const Client& client) : client_(client) {}
+  // For records at <prefix><service>/<id>; a missing final slash is added. Each registry has its own overrides.
+  static Result<ServiceAdmin> open(const Client& client, std::string_view prefix);
+  const std::string& prefix() const { return prefix_; }
 
-  // Both read one revision, and need read permission on the keys below /services/ and /service-overrides/.
+  // Both read one revision, and need read permission on the keys below the prefix and /service-overrides/.
   Result<std::vector<ServiceInstances>> services(const CallOptions& call = {}) const;  // by name
   Result<ServiceInstances> service(std::string_view name, const CallOptions& call = {}) const;
 
@@ -42,6 +51,7 @@ class ServiceAdmin {
 
  private:
   Client client_;
+  std::string prefix_ = "/services/";
 };
 
 }  // namespace v1

@@ -16,7 +16,8 @@
 namespace conclave {
 inline namespace v1 {
 
-// Immutable. Successive snapshots share the list of a service that did not change.
+// Immutable. Successive snapshots share the list of a service that did not change, so a list has the revision at
+// which it was built.
 struct CatalogSnapshot {
   // By name: the services that have an instance or an unreadable record.
   std::map<std::string, std::shared_ptr<const InstanceList>, std::less<>> services = {};

@@ -4,7 +4,7 @@
 
 #include "client/view_handle.h"
 #include "discovery/discovery_core.h"
-#include "discovery/record.h"
+#include "discovery/validation.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -50,14 +50,10 @@ Discovery& Discovery::operator=(Discovery&&) noexcept = default;
 Discovery::~Discovery() = default;
 
 Result<Discovery> Discovery::open(const Client& client, DiscoveryOptions options) {
-  if (!internal::valid_name(options.service))
-    return fail(Code::kInvalidArgument,
-                "service: '" + options.service + "' does not match [A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+  if (auto valid = internal::check_record_name("service", options.service); !valid)
+    return fail(std::move(valid.error()));
   if (options.balancer > Balancer::kConsistentHash) return fail(Code::kInvalidArgument, "balancer: unknown value");
-  if (!(options.protection.share > 0 && options.protection.share <= 1))
-    return fail(Code::kInvalidArgument, "protection.share: must be greater than 0 and at most 1");
-  if (options.protection.keep_for < std::chrono::milliseconds::zero())
-    return fail(Code::kInvalidArgument, "protection.keep_for: must not be negative");
+  if (auto valid = internal::check_protection(options.protection); !valid) return fail(std::move(valid.error()));
   if (options.settle < std::chrono::milliseconds::zero() || options.settle > internal::kSettleMax)
     return fail(Code::kInvalidArgument, "settle: must be 0 to " + std::to_string(internal::kSettleMax.count()) + " s");
   const auto& handle = internal::Access::handle(client);

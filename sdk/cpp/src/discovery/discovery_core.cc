@@ -12,8 +12,6 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-// A list that changes all the time is neither made nor written all the time. A single change is seen at once.
-constexpr std::chrono::milliseconds kPublishEvery{50};
 constexpr std::chrono::seconds kSaveEvery{1};
 
 constexpr const char* kInstancesFile = "conclave-instances";
@@ -60,14 +58,15 @@ DiscoveryCore::DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions option
       picker_(std::make_shared<Picker>(options_.balancer, options_.zone)),
       callbacks_(core_->callback_queue("discovery of " + options_.service)),
       disk_(core_->callback_queue("cache file of " + options_.service)),
+      feed_(std::make_shared<RegistryFeed>(core_, *this,
+                                           RegistryFeed::Options{.records = service_prefix(options_.service),
+                                                                 .overrides = override_prefix(options_.service),
+                                                                 .overrides_optional = true})),
       table_(options_.service, options_.protection),
       settle_(options_.settle) {}
 
 void DiscoveryCore::start() {
-  overrides_ = watch_overrides();
-  records_ = watch_records();
-  overrides_->start();
-  records_->start();
+  feed_->start();
   if (options_.cache_file.empty()) return;
   core_->loop().at(after(core_->call_timeout() / 2), [weak = weak_from_this()] {
     const auto self = weak.lock();
@@ -77,12 +76,10 @@ void DiscoveryCore::start() {
 }
 
 void DiscoveryCore::close(Error why) {
-  records_->end();
-  overrides_->end();
+  feed_->end();
   std::scoped_lock lock(mutex_);
   if (!closed_) closed_ = std::move(why);
-  for (Loop::TimerId* timer : {&publish_timer_, &tell_timer_})
-    if (*timer != 0) core_->loop().cancel(std::exchange(*timer, 0));
+  if (tell_timer_ != 0) core_->loop().cancel(std::exchange(tell_timer_, 0));
   wake_.notify_all();
 }
 
@@ -91,94 +88,40 @@ void DiscoveryCore::end_callbacks() {
   disk_->close();
 }
 
-std::shared_ptr<ListWatch> DiscoveryCore::watch_records() {
-  ListWatch::Hooks hooks;
-  hooks.on_list = weak_call(this, [](DiscoveryCore& self, const RangeResult& all, std::uint64_t resets) {
-    Lock lock(self.mutex_);
-    // A restore is an outage, however short it was.
-    if (std::exchange(self.resets_, resets) != resets) self.table_.note_outage({BootClock::now(), BootClock::now()});
-    self.table_.set_records(all.kvs, BootClock::now());
-    self.revision_ = all.revision;
-    self.records_known_ = true;
-    self.changed(lock);
-  });
-  hooks.on_batch = weak_call(this, [](DiscoveryCore& self, const WatchBatch& batch) {
-    Lock lock(self.mutex_);
-    self.table_.apply_records(batch.events, BootClock::now());
-    self.revision_ = batch.revision;
-    self.changed(lock);
-  });
-  hooks.on_trouble = weak_call(this, [](DiscoveryCore& self, const Error& error) {
-    Lock lock(self.mutex_);
-    self.trouble_ = error;
-  });
-  hooks.before_change = weak_call(this, [](DiscoveryCore& self, const Outage& outage) {
-    Lock lock(self.mutex_);
-    self.table_.note_outage(outage);
-  });
-  return std::make_shared<ListWatch>(core_, service_prefix(options_.service), std::move(hooks));
+void DiscoveryCore::on_outage(const Outage& outage) {
+  const Lock lock(mutex_);
+  table_.note_outage(outage);
 }
 
-std::shared_ptr<ListWatch> DiscoveryCore::watch_overrides() {
-  ListWatch::Hooks hooks;
-  hooks.on_list = weak_call(this, [](DiscoveryCore& self, const RangeResult& all, std::uint64_t) {
-    Lock lock(self.mutex_);
-    self.table_.set_overrides(all.kvs);
-    self.overrides_known_ = true;
-    self.changed(lock);
-  });
-  hooks.on_batch = weak_call(this, [](DiscoveryCore& self, const WatchBatch& batch) {
-    Lock lock(self.mutex_);
-    self.table_.apply_overrides(batch.events);
-    self.changed(lock);
-  });
-  hooks.on_trouble = weak_call(this, &DiscoveryCore::no_overrides);
-  return std::make_shared<ListWatch>(core_, override_prefix(options_.service), std::move(hooks));
+void DiscoveryCore::on_list(RegistryKeys keys, std::vector<KeyValue> all) {
+  const Lock lock(mutex_);
+  if (keys == RegistryKeys::kOverrides) return table_.set_overrides(all);
+  table_.set_records(all, BootClock::now());
+  records_known_ = true;
 }
 
-// A program that may read its service but not what the operator says of it goes on without.
-void DiscoveryCore::no_overrides(const Error& error) {
+void DiscoveryCore::on_events(RegistryKeys keys, const std::vector<Event>& events) {
+  const Lock lock(mutex_);
+  if (keys == RegistryKeys::kOverrides) return table_.apply_overrides(events);
+  table_.apply_records(events, BootClock::now());
+}
+
+TimePoint DiscoveryCore::on_publish(Revision revision, std::uint64_t resets) {
   Lock lock(mutex_);
-  if (error.code != Code::kPermissionDenied || overrides_known_) return;
-  core_->log(LogLevel::kWarning, override_prefix(options_.service) + ": ignoring overrides: " + to_string(error));
-  overrides_known_ = true;
-  changed(lock);
+  publish(lock, {.revision = revision, .source = ViewSource::kServer, .resets = resets});
+  return table_.next_change();
 }
 
-void DiscoveryCore::changed(Lock& lock) {
+void DiscoveryCore::publish(Lock& lock, InstanceList list) {
+  const ViewSource source = list.source;
+  unfiltered_ = table_.publish(std::move(list), BootClock::now());
   for (std::string& complaint : table_.take_complaints()) core_->log(LogLevel::kWarning, std::move(complaint));
-  if (records_known_ && overrides_known_) publish_at(lock, published_at_ + kPublishEvery);
-}
-
-void DiscoveryCore::publish_at(Lock& lock, TimePoint when) {
-  if (when <= BootClock::now()) return publish(lock, ViewSource::kServer);
-  if (when >= publish_next_ || closed_) return;
-  if (publish_timer_ != 0) core_->loop().cancel(publish_timer_);
-  publish_next_ = when;
-  publish_timer_ = core_->loop().at(when, weak_call(this, [](DiscoveryCore& self) {
-                                      Lock inner(self.mutex_);
-                                      self.publish_timer_ = 0;
-                                      self.publish_next_ = kNever;
-                                      self.publish(inner, ViewSource::kServer);
-                                    }));
-}
-
-void DiscoveryCore::publish(Lock& lock, ViewSource source) {
-  published_at_ = BootClock::now();
-  auto list = std::make_shared<InstanceList>();
-  list->instances = table_.visible(published_at_);
-  list->unreadable = table_.unreadable();
-  list->revision = revision_;
-  list->source = source;
-  list->resets = resets_;
-  unfiltered_ = std::move(list);
   list_ = apply_filter(unfiltered_, options_.filter);
   from_disk_ = source == ViewSource::kDisk ? core_->connection().serving_from_cache() : nullptr;
   picker_->update(list_);
   wake_.notify_all();
   if (options_.on_change) tell_soon(lock);
   if (source == ViewSource::kServer && !options_.cache_file.empty()) save_soon();
-  publish_at(lock, table_.next_change());
 }
 
 void DiscoveryCore::tell_soon(Lock&) {
@@ -232,8 +175,7 @@ void DiscoveryCore::load() {
     return;
   }
   table_.set_copy(std::move(copy->instances));
-  revision_ = copy->revision;
-  publish(lock, ViewSource::kDisk);
+  publish(lock, {.revision = copy->revision, .source = ViewSource::kDisk});
 }
 
 Status DiscoveryCore::wait_ready(const CallOptions& call) {
@@ -254,10 +196,12 @@ Status DiscoveryCore::wait_ready(const CallOptions& call) {
   if (list_->source != ViewSource::kNone) return {};
   if (closed_) return fail(*closed_);
   if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(
-      {.code = Code::kDeadlineExceeded,
-       .message = options_.service + ": the instance list is not loaded yet: " + trouble_.message + copy_trouble_,
-       .detail = trouble_.detail});
+  const std::string copy_trouble = copy_trouble_;
+  lock.unlock();  // the feed locks its own mutex first
+  const Error cause = feed_->why_not_loaded();
+  return fail({.code = Code::kDeadlineExceeded,
+               .message = options_.service + ": the instance list is not loaded yet: " + cause.message + copy_trouble,
+               .detail = cause.detail});
 }
 
 std::shared_ptr<const InstanceList> DiscoveryCore::snapshot() const {
@@ -268,7 +212,7 @@ std::shared_ptr<const InstanceList> DiscoveryCore::snapshot() const {
 
 std::chrono::milliseconds DiscoveryCore::staleness() const {
   if (core_->closed() || snapshot()->source != ViewSource::kServer) return std::chrono::milliseconds::max();
-  return records_->staleness();
+  return feed_->staleness();
 }
 
 Result<Picker::Choice> DiscoveryCore::pick(const PickOptions& options) {

@@ -11,10 +11,12 @@ namespace {
 constexpr std::size_t kToldMax = 1000;  // unreadable keys that are told of
 // The shortest TTL. A write and its expiry arrive closer together only when missed events are replayed.
 constexpr std::chrono::seconds kReplayedWithin{1};
+// protect() scans all expired records. With more than this, it runs once per list instead of once per event.
+constexpr std::size_t kGoneScannedMax = 256;
 }  // namespace
 
-InstanceTable::InstanceTable(std::string service, ExpiryProtection protection)
-    : service_(std::move(service)), protection_(protection) {}
+InstanceTable::InstanceTable(std::string service, ExpiryProtection protection, std::string_view registry)
+    : service_(std::move(service)), registry_(registry), protection_(protection) {}
 
 void InstanceTable::complain(const std::string& key, const Error& error) {
   if (told_.size() < kToldMax && told_.insert(key).second)
@@ -32,30 +34,31 @@ std::string InstanceTable::describe_unreadable() const {
 
 // What cannot be read is as if it had not been written: an instance that was known stays as it was.
 void InstanceTable::read(const KeyValue& kv, TimePoint now) {
-  auto instance = decode_record(kv.key, kv.value);
+  auto instance = decode_record(kv.key, kv.value, registry_);
   if (!instance) {
     unreadable_.insert_or_assign(kv.key, printable_excerpt(instance.error().message));
     return complain(kv.key, instance.error());
   }
   unreadable_.erase(kv.key);
   gone_.erase(kv.key);
-  records_.insert_or_assign(kv.key, Record{std::move(*instance), kv.lease != LeaseId{}, kv.mod_revision, now});
+  changed_ = true;
+  records_.insert_or_assign(
+      kv.key, Record{std::make_shared<const Instance>(std::move(*instance)), kv.lease != LeaseId{}, kv.mod_revision,
+                     now, std::hash<std::string>{}(kv.value)});
 }
 
 void InstanceTable::set_records(const std::vector<KeyValue>& all, TimePoint now) {
   std::map<std::string, Record> before = std::exchange(records_, {});
-  unreadable_.clear();
+  const std::size_t unreadable_before = std::exchange(unreadable_, {}).size();
   if (std::exchange(from_copy_, false) && (!all.empty() || now >= grace_end())) before.clear();
   for (const KeyValue& kv : all) {
-    read(kv, now);
     auto known = before.extract(kv.key);
-    if (!known) continue;
-    if (unreadable_.contains(kv.key)) {
-      records_.insert(std::move(known));
-    } else if (known.mapped().revision == kv.mod_revision) {
-      records_.at(kv.key).seen_at = known.mapped().seen_at;
-    }
+    const bool same = known && known.mapped().revision == kv.mod_revision &&
+                      known.mapped().value_hash == std::hash<std::string>{}(kv.value);
+    if (!same) read(kv, now);
+    if (same || unreadable_.contains(kv.key)) records_.insert(std::move(known));
   }
+  changed_ = changed_ || !before.empty() || unreadable_.size() != unreadable_before;
   for (const auto& [key, record] : before) left(key, record, now);
   protect(now);
 }
@@ -69,7 +72,9 @@ void InstanceTable::apply_records(const std::vector<Event>& events, TimePoint no
     unreadable_.erase(event.kv.key);
     if (const auto known = records_.extract(event.kv.key)) left(known.key(), known.mapped(), now);
   }
-  protect(now);
+  changed_ = true;
+  protect_deferred_ = now;
+  if (gone_.size() <= kGoneScannedMax) protect(now);
 }
 
 void InstanceTable::note_outage(const Outage& outage) {
@@ -82,15 +87,18 @@ TimePoint InstanceTable::grace_end() const {
 
 // A record that goes without `draining` first has expired.
 void InstanceTable::left(const std::string& key, const Record& record, TimePoint now) {
-  if (adjusted(record.instance).draining) return;
+  if (adjusted(*record.instance).draining) return;
   // The outage does not explain the expiry of an instance that has reached the cluster since.
   const bool recovered = record.seen_at >= outage_.begin && record.seen_at + kReplayedWithin <= now;
-  gone_.insert_or_assign(key, Gone{record.instance, now, record.leased && !recovered ? grace_end() : TimePoint::min()});
+  gone_.insert_or_assign(key,
+                         Gone{*record.instance, now, record.leased && !recovered ? grace_end() : TimePoint::min()});
 }
 
 // When more than a share of the list expires at once, the fault is more likely on the way to the servers than with all
 // the instances: they are kept for a while.
 void InstanceTable::protect(TimePoint now) {
+  protect_deferred_.reset();
+  changed_ = changed(now);  // forget_gone() may remove a listed instance
   forget_gone(now);
   const auto recent = [now](const auto& entry) { return entry.second.at + kExpiryWindow > now; };
   const auto expired = static_cast<std::size_t>(std::ranges::count_if(gone_, recent));
@@ -122,28 +130,37 @@ TimePoint InstanceTable::next_change() const {
   return next;
 }
 
+TimePoint InstanceTable::empty_at() const {
+  if (!records_.empty() || !unreadable_.empty() || !overrides_.empty()) return kNever;
+  TimePoint last = TimePoint::min();
+  for (const auto& [key, gone] : gone_) last = std::max({last, gone.kept_until, gone.at + kExpiryWindow});
+  return last;
+}
+
 void InstanceTable::read_override(const KeyValue& kv) {
-  std::string id = kv.key.substr(override_prefix(service_).size());
+  std::string id = kv.key.substr(override_prefix(service_, registry_).size());
   auto wanted = Override::decode(kv.value);
   if (!wanted) return complain(kv.key, wanted.error());  // the one before stays
   overrides_.insert_or_assign(std::move(id), std::move(*wanted));
 }
 
 void InstanceTable::set_overrides(const std::vector<KeyValue>& all) {
-  auto before = std::exchange(overrides_, {});
+  const auto before = std::exchange(overrides_, {});
   for (const KeyValue& kv : all) {
-    if (auto known = before.extract(kv.key.substr(override_prefix(service_).size())))
-      overrides_.insert(std::move(known));
+    const auto known = before.find(kv.key.substr(override_prefix(service_, registry_).size()));
+    if (known != before.end()) overrides_.insert(*known);
     read_override(kv);
   }
+  changed_ = changed_ || overrides_ != before;
 }
 
 void InstanceTable::apply_overrides(const std::vector<Event>& events) {
+  changed_ = true;
   for (const Event& event : events) {
     if (event.type == EventType::kPut) {
       read_override(event.kv);
     } else {
-      overrides_.erase(event.kv.key.substr(override_prefix(service_).size()));
+      overrides_.erase(event.kv.key.substr(override_prefix(service_, registry_).size()));
     }
   }
 }
@@ -151,8 +168,8 @@ void InstanceTable::apply_overrides(const std::vector<Event>& events) {
 void InstanceTable::set_copy(std::vector<Instance> instances) {
   records_.clear();
   for (Instance& instance : instances) {
-    std::string key = record_key(instance);
-    records_.insert_or_assign(std::move(key), Record{std::move(instance)});
+    std::string key = record_key(instance, registry_);
+    records_.insert_or_assign(std::move(key), Record{std::make_shared<const Instance>(std::move(instance))});
   }
   from_copy_ = true;
 }
@@ -164,11 +181,13 @@ Instance InstanceTable::adjusted(const Instance& instance) const {
 }
 
 std::vector<Instance> InstanceTable::visible(TimePoint now) {
+  if (protect_deferred_) protect(*protect_deferred_);
   forget_gone(now);
   shown_at_ = now;
+  changed_ = false;
   std::vector<Instance> all;
   all.reserve(records_.size() + gone_.size());
-  for (const auto& [key, record] : records_) all.push_back(adjusted(record.instance));
+  for (const auto& [key, record] : records_) all.push_back(adjusted(*record.instance));
   const auto living = static_cast<std::ptrdiff_t>(all.size());
   for (const auto& [key, gone] : gone_) {
     if (gone.kept_until <= now) continue;
@@ -177,6 +196,21 @@ std::vector<Instance> InstanceTable::visible(TimePoint now) {
   }
   std::ranges::inplace_merge(all, all.begin() + living, std::less<>{}, &Instance::id);
   return all;
+}
+
+std::shared_ptr<const InstanceList> InstanceTable::publish(InstanceList list, TimePoint now) {
+  list.instances = visible(now);
+  list.unreadable = unreadable();
+  auto shared = std::make_shared<const InstanceList>(std::move(list));
+  auto record = records_.begin();
+  for (const Instance& listed : shared->instances) {
+    if (listed.expiry_protected) continue;
+    auto& own = (record++)->second.instance;
+    // An overridden record gets a copy, so that it does not keep an earlier list alive.
+    own = overrides_.contains(listed.id) ? std::make_shared<const Instance>(*own)
+                                         : std::shared_ptr<const Instance>(shared, &listed);
+  }
+  return shared;
 }
 
 }  // namespace conclave::inline v1::internal

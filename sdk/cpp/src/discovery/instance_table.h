@@ -4,6 +4,8 @@
 
 #include <cstddef>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -26,7 +28,7 @@ constexpr std::chrono::seconds kOutageGrace{20};
 
 class InstanceTable {
  public:
-  InstanceTable(std::string service, ExpiryProtection protection);
+  InstanceTable(std::string service, ExpiryProtection protection, std::string_view registry = kServicesPrefix);
 
   // All keys below service_prefix() at one revision; then what changed there. The same for override_prefix().
   void set_records(const std::vector<KeyValue>& all, TimePoint now);
@@ -40,17 +42,24 @@ class InstanceTable {
 
   // By id, with overrides, and with what expired and is kept.
   std::vector<Instance> visible(TimePoint now);
+  // Fills in `instances` and `unreadable`. The table then refers to the list instead of keeping a second copy.
+  std::shared_ptr<const InstanceList> publish(InstanceList list, TimePoint now);
+  bool changed(TimePoint now) const { return changed_ || next_change() <= now; }  // since the last visible()
+  // When the table will hold nothing, unless keys are written; kNever while it has keys.
+  TimePoint empty_at() const;
   TimePoint next_change() const;  // when visible() gives less without any news; kNever
   std::size_t unreadable() const { return unreadable_.size(); }
+  const std::map<std::string, std::string>& unreadable_causes() const { return unreadable_; }  // by key
   std::string describe_unreadable() const;     // their number and the first cause; empty if there are none
   std::vector<std::string> take_complaints();  // for the log; each unreadable key once
 
  private:
   struct Record {
-    Instance instance;
+    std::shared_ptr<const Instance> instance;  // may point into the last published list
     bool leased = true;
     Revision revision{};
     TimePoint seen_at = TimePoint::min();  // when this revision arrived
+    std::size_t value_hash = 0;            // a restored cluster may have another value at the same revision
   };
   struct Gone {
     Instance instance;
@@ -69,6 +78,7 @@ class InstanceTable {
   Instance adjusted(const Instance& instance) const;
 
   const std::string service_;
+  const std::string registry_;
   const ExpiryProtection protection_;
   std::map<std::string, Record> records_;                   // by key
   std::map<std::string, Override, std::less<>> overrides_;  // by id
@@ -77,7 +87,9 @@ class InstanceTable {
   std::set<std::string> told_;                              // keys
   std::vector<std::string> complaints_;
   Outage outage_;
-  TimePoint shown_at_{};  // of the last visible()
+  TimePoint shown_at_{};                       // of the last visible()
+  std::optional<TimePoint> protect_deferred_;  // the time of the last change that protect() has not seen
+  bool changed_ = false;
   bool from_copy_ = false;
 };
 

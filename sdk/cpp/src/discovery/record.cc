@@ -16,11 +16,18 @@ std::string Instance::host_port() const {
   return (ipv6 ? "[" + address + "]" : address) + ":" + std::to_string(port);
 }
 
+bool Instance::has_tag(std::string_view tag) const {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  return std::ranges::any_of(tags,
+                             [&](const std::string& own) { return std::ranges::equal(own, tag, {}, lower, lower); });
+}
+
 bool InstanceFilter::matches(const Instance& instance) const {
   const bool version_matches =
       version.ends_with('*') ? instance.version.starts_with(std::string_view(version).substr(0, version.size() - 1))
                              : version.empty() || version == instance.version;
-  return version_matches && std::ranges::includes(instance.metadata, metadata);
+  return version_matches && std::ranges::includes(instance.metadata, metadata) &&
+         std::ranges::all_of(tags, [&](const std::string& tag) { return instance.has_tag(tag); });
 }
 
 namespace internal {
@@ -100,6 +107,9 @@ Status read_optional(const Json& record, Instance& instance) {
     if (auto read = read_text(record, name, *into); !read) return read;
   if (record.has("started_ms") && !record["started_ms"].is_integer()) return bad("started_ms: not an integer");
   instance.started_ms = record["started_ms"].integer();
+  // Earlier releases ignore this field, so another type must not make the record unreadable.
+  for (const Json& tag : record["tags"].items())
+    if (tag.is_string()) instance.tags.push_back(tag.text());
   return read_adjustable(record, instance);
 }
 
@@ -130,6 +140,13 @@ Result<Json> parse_any_record(std::string_view text) {
   return convert_foreign_record(*value);
 }
 
+bool usable_under(const Instance& instance, std::string_view override_value) {
+  if (override_value.empty()) return instance.usable();
+  Instance adjusted = instance;
+  if (const auto wanted = Override::decode(override_value)) wanted->lay_over(adjusted);
+  return adjusted.usable();
+}
+
 }  // namespace
 
 bool valid_name(std::string_view name) {
@@ -153,24 +170,47 @@ std::string service_prefix(std::string_view service) {
   return std::string(kServicesPrefix) + std::string(service) + "/";
 }
 
-std::optional<RecordName> parse_record_key(std::string_view key) {
-  if (!key.starts_with(kServicesPrefix)) return std::nullopt;
-  key.remove_prefix(kServicesPrefix.size());
+Result<std::string> normalize_registry_prefix(std::string_view prefix) {
+  std::string registry(strip_padding(prefix));
+  if (registry.empty()) return bad("the registry prefix is empty; the default is /services/");
+  if (!is_utf8(registry)) return bad("the registry prefix is not UTF-8");
+  if (!registry.ends_with('/')) registry += '/';
+  if (registry.starts_with(kOverridesPrefix)) return bad("the registry prefix must not be below /service-overrides/");
+  return registry;
+}
+
+// The registry becomes one path segment that is not a valid service name, so readers of other registries skip it.
+std::string overrides_root(std::string_view registry) {
+  std::string root(kOverridesPrefix);
+  if (registry == kServicesPrefix) return root;
+  root += '@';
+  for (const char c : registry.substr(0, registry.size() - 1))
+    root += c == '/' ? "%2F" : c == '%' ? "%25" : std::string(1, c);
+  return root + '/';
+}
+
+std::optional<RecordName> parse_record_key(std::string_view key, std::string_view registry) {
+  if (!key.starts_with(registry)) return std::nullopt;
+  key.remove_prefix(registry.size());
   const std::size_t slash = key.find('/');
   if (slash == std::string_view::npos || slash + 1 == key.size() || !valid_name(key.substr(0, slash)))
     return std::nullopt;
   return RecordName{key.substr(0, slash), key.substr(slash + 1)};
 }
 
-std::string override_prefix(std::string_view service) { return "/service-overrides/" + std::string(service) + "/"; }
+std::string override_prefix(std::string_view service, std::string_view registry) {
+  return overrides_root(registry) + std::string(service) + "/";
+}
 
-std::string record_key(const Instance& instance) { return service_prefix(instance.service) + instance.id; }
+std::string record_key(const Instance& instance, std::string_view registry) {
+  return std::string(registry) + instance.service + "/" + instance.id;
+}
 
-std::string encode_record(const Instance& instance) {
+std::string encode_record(const Instance& instance, std::string_view override_value) {
   Json metadata = Json::object();
   for (const auto& [name, value] : instance.metadata) metadata.set(name, value);
-  return Json::object()
-      .set("v", kVersion)
+  Json record = Json::object();
+  record.set("v", kVersion)
       .set("id", instance.id)
       .set("service", instance.service)
       .set("address", instance.address)
@@ -183,8 +223,11 @@ std::string encode_record(const Instance& instance) {
            Json::object().set("level", to_string(instance.health.level)).set("reason", instance.health.reason))
       .set("draining", instance.draining)
       .set("start", instance.start)
-      .set("started_ms", instance.started_ms)
-      .dump();
+      .set("started_ms", instance.started_ms);
+  if (!instance.tags.empty()) record.set("tags", Json::Array(instance.tags.begin(), instance.tags.end()));
+  if (usable_under(instance, override_value)) record.set("Addr", instance.host_port());
+  // Go matches field names in any letter case, and the last one wins. grpc-go panics if it compares a map here.
+  return record.set("Metadata", Json()).dump();
 }
 
 Result<Instance> decode_record(std::string_view text) {
@@ -195,21 +238,22 @@ Result<Instance> decode_record(std::string_view text) {
   return instance;
 }
 
-Result<Instance> decode_record(std::string_view key, std::string_view text) {
-  const auto name = parse_record_key(key);
-  if (!name || !is_utf8(key)) return bad("the key is not /services/<service>/<id> in UTF-8");
+Result<Instance> decode_record(std::string_view key, std::string_view text, std::string_view registry) {
+  const auto name = parse_record_key(key, registry);
+  if (!name || !is_utf8(key)) return bad("the key is not " + std::string(registry) + "<service>/<id> in UTF-8");
   auto record = parse_any_record(text);
   if (!record) return fail(std::move(record.error()));
   if (!record->has("service")) record->set("service", name->service);
   if (!record->has("id")) {
     // A key such as /services/orders/config/db may hold an address, but not that of an instance.
-    if (name->id.find('/') != std::string_view::npos) return bad("the key is nested below /services/<service>/<id>");
+    if (name->id.find('/') != std::string_view::npos)
+      return bad("the key is nested below " + std::string(registry) + "<service>/<id>");
     record->set("id", name->id);
   }
   auto instance = read_record(*record);
   if (!instance) return instance;
-  if (record_key(*instance) != key)
-    return bad("the record describes " + record_key(*instance) + ", which does not match its key");
+  if (record_key(*instance, registry) != key)
+    return bad("the record describes " + record_key(*instance, registry) + ", which does not match its key");
   if (!repair_address(*instance))
     return bad("address: '" + instance->address + "' is not a host name or an IP address");
   return instance;

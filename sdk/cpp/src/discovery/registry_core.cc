@@ -5,7 +5,6 @@
 
 #include "conclave/text.h"
 #include "discovery/record.h"
-#include "runtime/random.h"
 #include "runtime/thread.h"
 #include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
@@ -96,20 +95,8 @@ Status RegistryCore::close(const CallOptions& call) {
   return revoked;
 }
 
-Result<RegistrationPtr> RegistryCore::add(ServiceOptions options) {
+Result<RegistrationPtr> RegistryCore::add(ServiceOptions options, Instance instance) {
   if (core_->closed()) return fail(core_->why_closed());
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  Instance instance;  // assigned to: GCC 12 takes the defaults of an initialiser list for uninitialised
-  instance.id = options.id;
-  instance.service = options.service;
-  instance.address = options.address;
-  instance.port = options.port;
-  instance.version = options.version;
-  instance.zone = options.zone;
-  instance.weight = options.weight;
-  instance.metadata = options.metadata;
-  instance.start = random_hex(16);
-  instance.started_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
   auto queue = core_->callback_queue("registration " + instance.service + "/" + instance.id);
   auto registration = std::make_shared<RegistrationCore>(std::move(options), std::move(instance), std::move(queue));
   Lock lock(mutex_);

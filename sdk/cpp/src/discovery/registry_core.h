@@ -75,7 +75,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   void end(const std::string& why);
   Status close(const CallOptions& call);  // the same, and waits
 
-  Result<RegistrationPtr> add(ServiceOptions options);
+  Result<RegistrationPtr> add(ServiceOptions options, Instance instance);
   // Takes it out in the background; none of its callbacks and checks runs afterwards.
   void forget(const RegistrationPtr& registration);
 

@@ -1,12 +1,13 @@
 #include "conclave/service_admin.h"
 
-#include <map>
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "codec/json.h"
 #include "conclave/range_pager.h"
-#include "discovery/instance_table.h"
 #include "discovery/record.h"
+#include "discovery/service_tables.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -14,43 +15,38 @@ inline namespace v1 {
 namespace {
 
 constexpr std::int64_t kServiceKeysPerPage = 5000;
-constexpr std::string_view kOverridesRoot = "/service-overrides/";
 
-using KeysByService = std::map<std::string, std::vector<KeyValue>>;
-
-// Reads the keys below `root + scope` at `revision`, which the first response sets if it is zero.
-Result<KeysByService> read_by_service(const Client& client, std::string_view root, const std::string& scope,
-                                      Revision& revision, const CallOptions& call) {
-  const std::string prefix = std::string(root) + scope;
+// Reads the keys below `prefix` at `revision`, which the first response sets if it is zero.
+Result<std::vector<KeyValue>> read_service_keys(const Client& client, const std::string& prefix, Revision& revision,
+                                                const CallOptions& call) {
   RangePager pager(client,
                    {.key = prefix, .prefix = true, .limit = kServiceKeysPerPage, .revision = revision, .call = call});
-  KeysByService keys;
+  std::vector<KeyValue> keys;
   while (!pager.done()) {
     auto found = pager.next();
     if (!found) return fail(std::move(found.error()));
     revision = found->revision;
-    for (KeyValue& kv : found->kvs) {
-      const std::size_t slash = kv.key.find('/', root.size());
-      const std::string service = kv.key.substr(root.size(), slash - root.size());
-      if (slash != std::string::npos && internal::valid_name(service)) keys[service].push_back(std::move(kv));
-    }
+    std::ranges::move(found->kvs, std::back_inserter(keys));
   }
   return keys;
 }
 
-Result<std::vector<ServiceInstances>> read_service_scope(const Client& client, const std::string& scope,
-                                                         const CallOptions& call) {
+Result<std::vector<ServiceInstances>> read_service_scope(const Client& client, const std::string& registry,
+                                                         const std::string& scope, const CallOptions& call) {
   Revision revision{};
-  auto records = read_by_service(client, internal::kServicesPrefix, scope, revision, call);
+  auto records = read_service_keys(client, registry + scope, revision, call);
   if (!records) return fail(std::move(records.error()));
-  auto overrides = read_by_service(client, kOverridesRoot, scope, revision, call);
+  auto overrides = read_service_keys(client, internal::overrides_root(registry) + scope, revision, call);
   if (!overrides) return fail(std::move(overrides.error()));
+  internal::ServiceTables tables(registry, {.share = 1});
+  tables.set(internal::RegistryKeys::kOverrides, std::move(*overrides), {});
+  tables.set(internal::RegistryKeys::kRecords, std::move(*records), {});
+  const CatalogSnapshot snapshot = tables.publish({}, revision, 0, {});
   std::vector<ServiceInstances> services;
-  for (const auto& [name, keys] : *records) {
-    internal::InstanceTable table(name, {.share = 1});
-    table.set_records(keys, {});
-    table.set_overrides((*overrides)[name]);
-    services.push_back({.name = name, .instances = table.visible({}), .unreadable = table.unreadable()});
+  for (const auto& [name, list] : snapshot.services) {
+    services.push_back({.name = name, .instances = list->instances, .unreadable = list->unreadable});
+    for (const auto& [key, cause] : tables.table(name).unreadable_causes())
+      services.back().unreadable_records.push_back({key, cause});
   }
   return services;
 }
@@ -63,11 +59,12 @@ Status check_service_name(std::string_view name) {
 }
 
 // Sets one field of an instance's override, or removes the field if `value` is null.
-Status set_override_field(const Client& client, std::string_view service, std::string_view id, const std::string& field,
-                          const internal::Json& value, const CallOptions& call) {
+Status set_override_field(const Client& client, const std::string& registry, std::string_view service,
+                          std::string_view id, const std::string& field, const internal::Json& value,
+                          const CallOptions& call) {
   if (auto valid = check_service_name(service); !valid) return valid;
-  const std::string key = internal::override_prefix(service) + std::string(id);
-  const auto record = client.get(internal::service_prefix(service) + std::string(id), {.call = call});
+  const std::string key = internal::override_prefix(service, registry) + std::string(id);
+  const auto record = client.get(registry + std::string(service) + "/" + std::string(id), {.call = call});
   if (!record) return fail(record.error());
   const auto read = client.get(key, {.call = call});
   if (!read) return fail(read.error());
@@ -92,27 +89,37 @@ Status set_override_field(const Client& client, std::string_view service, std::s
 
 }  // namespace
 
+Result<ServiceAdmin> ServiceAdmin::open(const Client& client, std::string_view prefix) {
+  auto registry = internal::normalize_registry_prefix(prefix);
+  if (!registry) return fail(std::move(registry.error()));
+  ServiceAdmin admin(client);
+  admin.prefix_ = std::move(*registry);
+  return admin;
+}
+
 Result<std::vector<ServiceInstances>> ServiceAdmin::services(const CallOptions& call) const {
-  return read_service_scope(client_, "", call);
+  return read_service_scope(client_, prefix_, "", call);
 }
 
 Result<ServiceInstances> ServiceAdmin::service(std::string_view name, const CallOptions& call) const {
   if (auto valid = check_service_name(name); !valid) return fail(std::move(valid.error()));
-  auto found = read_service_scope(client_, std::string(name) + "/", call);
+  auto found = read_service_scope(client_, prefix_, std::string(name) + "/", call);
   if (!found) return fail(std::move(found.error()));
   return found->empty() ? ServiceInstances{.name = std::string(name)} : std::move(found->front());
 }
 
 Status ServiceAdmin::set_draining(std::string_view service, std::string_view id, bool draining,
                                   const CallOptions& call) const {
-  return set_override_field(client_, service, id, "draining", draining ? internal::Json(true) : internal::Json(), call);
+  return set_override_field(client_, prefix_, service, id, "draining",
+                            draining ? internal::Json(true) : internal::Json(), call);
 }
 
 Status ServiceAdmin::set_weight(std::string_view service, std::string_view id, std::optional<int> weight,
                                 const CallOptions& call) const {
   if (weight && (*weight < 0 || *weight > internal::kWeightMax))
     return fail(Code::kInvalidArgument, "the weight must be from 0 to " + std::to_string(internal::kWeightMax));
-  return set_override_field(client_, service, id, "weight", weight ? internal::Json(*weight) : internal::Json(), call);
+  return set_override_field(client_, prefix_, service, id, "weight",
+                            weight ? internal::Json(*weight) : internal::Json(), call);
 }
 
 }  // namespace v1

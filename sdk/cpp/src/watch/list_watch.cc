@@ -1,9 +1,12 @@
 #include "watch/list_watch.h"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
 #include "codec/codec.h"
+#include "conclave/text.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -12,8 +15,8 @@ namespace {
 constexpr std::chrono::seconds kWatchAgain{2};  // after the server refused the watch
 }
 
-ListWatch::ListWatch(std::shared_ptr<Core> core, std::string prefix, Hooks hooks)
-    : core_(std::move(core)), prefix_(std::move(prefix)), hooks_(std::move(hooks)) {
+ListWatch::ListWatch(std::shared_ptr<Core> core, std::string prefix, Hooks hooks, std::int64_t page_keys)
+    : core_(std::move(core)), prefix_(std::move(prefix)), hooks_(std::move(hooks)), page_keys_(page_keys) {
   lists_.begin(BootClock::now());
 }
 
@@ -24,6 +27,7 @@ void ListWatch::end() {
   std::shared_ptr<Call> call;
   {
     std::scoped_lock lock(mutex_);
+    const MutexGuard status(status_mutex_);
     ended_ = true;
     watch = std::move(watch_);
     call = std::move(call_);
@@ -41,19 +45,35 @@ Interruptions ListWatch::interruptions() const {
 }
 
 std::chrono::milliseconds ListWatch::staleness() {
-  std::scoped_lock lock(mutex_);
+  const MutexGuard status(status_mutex_);
   return first_epoch_ ? interruptions().staleness(BootClock::now()) : std::chrono::milliseconds::max();
 }
 
 void ListWatch::announce_change() {
-  if (hooks_.before_change) hooks_.before_change(interruptions().last_outage(BootClock::now()));
+  if (!hooks_.before_change) return;
+  Outage outage;
+  {
+    const MutexGuard status(status_mutex_);
+    outage = interruptions().last_outage(BootClock::now());
+  }
+  hooks_.before_change(outage);
 }
 
 void ListWatch::list() { core_->lists().enter(weak_call(this, &ListWatch::ask)); }
 
 void ListWatch::ask(Throttle::Pass pass) {
-  auto body = encode_range({.key = prefix_, .prefix = true}, core_->keys());
+  RangeOptions range{.key = prefix_, .prefix = true, .limit = page_keys_};
   const std::uint64_t epoch = core_->history().epoch();
+  {
+    std::scoped_lock lock(mutex_);
+    if (std::exchange(pages_epoch_, epoch) != epoch) pages_ = {};
+    if (!pages_.kvs.empty())
+      range = {.key = pages_.kvs.back().key + '\0',
+               .range_end = prefix_end(prefix_),
+               .limit = page_keys_,
+               .revision = pages_.revision};
+  }
+  auto body = encode_range(range, core_->keys());
   if (!body) return listed(fail(std::move(body.error())), epoch);
   Request request = core_->persistent_request(path::kRange, body->dump(), Effect::kNone);
   auto call =
@@ -75,6 +95,7 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
     call_ = nullptr;
     if (ended_ || core_->closed()) return;
     if (!reply) {
+      pages_ = {};  // their revision may have been compacted
       report(reply.error());
       list_refused_ = list_refused_ || reply.error().outcome == Outcome::kNeverWorks;
       return list_later((reply.error().code == Code::kPermissionDenied ? denied_backoff_ : backoff_).next());
@@ -85,15 +106,27 @@ void ListWatch::listed(Result<Reply> reply, std::uint64_t epoch) {
       denied_backoff_.reset();
     }
     if (core_->history().epoch() != epoch) return list_later({});  // it may be of the history that is over
+    RangeResult page = decode_range(reply->json, core_->keys());
+    const bool more = page.more && !page.kvs.empty();
+    if (pages_.kvs.empty()) {
+      pages_ = std::move(page);
+    } else {
+      std::ranges::move(page.kvs, std::back_inserter(pages_.kvs));
+    }
+    if (more) return list_later({});
     backoff_.reset();
-    const RangeResult found = decode_range(reply->json, core_->keys());
-    at_ = number(found.revision);
+    pages_.more = false;
+    at_ = number(pages_.revision);
     listing_ = false;
-    if (!first_epoch_) first_epoch_ = epoch;
-    lists_.end(BootClock::now());
+    {
+      const MutexGuard status(status_mutex_);
+      if (!first_epoch_) first_epoch_ = epoch;
+      lists_.end(BootClock::now());
+    }
     announce_change();
-    hooks_.on_list(found, epoch - *first_epoch_);
+    hooks_.on_list(std::exchange(pages_, {}), epoch - *first_epoch_);
     if (!watch_) {
+      const MutexGuard status(status_mutex_);
       watch_ = std::make_shared<WatchCore>(
           core_, WatchOptions{.key = prefix_, .prefix = true, .from = Revision{at_ + 1}}, epoch);
       fresh = watch_;
@@ -119,6 +152,7 @@ void ListWatch::follow() {
       if (!batch) {
         if (const auto why = watch_->ended()) {
           report(*why);
+          const MutexGuard status(status_mutex_);
           lists_ = interruptions();
           lists_.begin(BootClock::now());
           watch_ = nullptr;
@@ -130,6 +164,7 @@ void ListWatch::follow() {
       if (batch->gap) {
         core_->log(LogLevel::kWarning, prefix_ + ": " + batch->gap->reason + "; reading it again");
         listing_ = true;
+        const MutexGuard status(status_mutex_);
         lists_.begin(BootClock::now());
         again = true;
       } else if (number(batch->revision) > at_) {

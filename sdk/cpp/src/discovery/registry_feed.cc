@@ -1,0 +1,111 @@
+#include "discovery/registry_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/weak_call.h"
+
+namespace conclave::inline v1::internal {
+
+RegistryFeed::RegistryFeed(std::shared_ptr<Core> core, RegistrySink& sink, Options options)
+    : core_(std::move(core)),
+      sink_(sink),
+      options_(std::move(options)),
+      records_missing_(Error{.message = "no member has responded"}),
+      overrides_missing_(records_missing_) {}
+
+void RegistryFeed::start() {
+  overrides_ = make_watch(RegistryKeys::kOverrides, options_.overrides);
+  records_ = make_watch(RegistryKeys::kRecords, options_.records);
+  overrides_->start();
+  records_->start();
+}
+
+void RegistryFeed::end() {
+  records_->end();
+  overrides_->end();
+  const MutexGuard lock(mutex_);
+  ended_ = true;
+  set_timer(kNever);
+}
+
+std::chrono::milliseconds RegistryFeed::staleness() const {
+  const auto records = records_->staleness();
+  return options_.overrides_optional ? records : std::max(records, overrides_->staleness());
+}
+
+Error RegistryFeed::why_not_loaded() {
+  const MutexGuard lock(mutex_);
+  return records_missing_.value_or(overrides_missing_.value_or(Error{.message = "the keys were still being read"}));
+}
+
+std::shared_ptr<ListWatch> RegistryFeed::make_watch(RegistryKeys keys, const std::string& prefix) {
+  ListWatch::Hooks hooks{weak_call(this, &RegistryFeed::on_list, keys), weak_call(this, &RegistryFeed::on_batch, keys),
+                         weak_call(this, &RegistryFeed::on_error, keys)};
+  if (keys == RegistryKeys::kRecords) hooks.before_change = weak_call(this, &RegistryFeed::on_outage);
+  return std::make_shared<ListWatch>(core_, prefix, std::move(hooks), options_.page_keys);
+}
+
+void RegistryFeed::on_outage(const Outage& outage) {
+  const MutexGuard lock(mutex_);
+  sink_.on_outage(outage);
+}
+
+void RegistryFeed::on_list(RegistryKeys keys, RangeResult all, std::uint64_t resets) {
+  const MutexGuard lock(mutex_);
+  if (keys == RegistryKeys::kRecords) {
+    // A restore is an outage, however short it was.
+    if (std::exchange(resets_, resets) != resets) sink_.on_outage({BootClock::now(), BootClock::now()});
+    revision_ = all.revision;
+    records_missing_.reset();
+  } else {
+    overrides_missing_.reset();
+  }
+  sink_.on_list(keys, std::move(all.kvs));
+  publish_soon();
+}
+
+void RegistryFeed::on_batch(RegistryKeys keys, const WatchBatch& batch) {
+  const MutexGuard lock(mutex_);
+  if (keys == RegistryKeys::kRecords) revision_ = batch.revision;
+  sink_.on_events(keys, batch.events);
+  publish_soon();
+}
+
+void RegistryFeed::on_error(RegistryKeys keys, const Error& error) {
+  const MutexGuard lock(mutex_);
+  if (keys == RegistryKeys::kRecords) {
+    if (records_missing_) records_missing_ = error;
+    return;
+  }
+  if (!overrides_missing_) return;
+  if (options_.overrides_optional && error.code == Code::kPermissionDenied) {
+    core_->log(LogLevel::kWarning, options_.overrides + ": ignoring overrides: " + to_string(error));
+    overrides_missing_.reset();
+    return publish_soon();
+  }
+  overrides_missing_.emplace(error).message = options_.overrides + ": " + error.message;
+}
+
+void RegistryFeed::on_timer() {
+  const MutexGuard lock(mutex_);
+  set_timer(kNever);
+  publish_soon();
+}
+
+// A single change is published at once. The pause that follows leaves time to apply a stream of changes.
+void RegistryFeed::publish_soon() {
+  constexpr std::chrono::milliseconds kPause{50};
+  if (ended_ || records_missing_ || overrides_missing_) return;
+  if (BootClock::now() < paused_until_) return set_timer(paused_until_);
+  set_timer(sink_.on_publish(revision_, resets_));
+  paused_until_ = after(kPause);
+}
+
+void RegistryFeed::set_timer(TimePoint when) {
+  if (std::exchange(timer_at_, when) == when) return;
+  if (timer_ != 0) core_->loop().cancel(timer_);
+  timer_ = when == kNever ? 0 : core_->loop().at(when, weak_call(this, &RegistryFeed::on_timer));
+}
+
+}  // namespace conclave::inline v1::internal
