@@ -13,6 +13,10 @@ from programs import SECTION, ProgramTest, fetch
 DRAIN_LIMIT = 3
 
 
+def instance_id(address: str) -> str:
+    return address.replace(":", "-")
+
+
 class Traffic(threading.Thread):
     """Sends requests to a consumer, without retries. A response is the address of an instance."""
 
@@ -52,7 +56,7 @@ class DeploymentTest(ProgramTest):
     def instance(self, address: str) -> subprocess.Popen[bytes]:
         options = [f"--{name}={value}" for name, value in re.findall(r"--(tag) '?([^ ']+)", SECTION) +
                    re.findall(r"--(drain-time) (\w+)", SECTION)]
-        return self.start(*self.ctl.command, "service", "register", "web", address, "--id", address, *options,
+        return self.start(*self.ctl.command, "service", "register", "web", address, "--id", instance_id(address), *options,
                           f"--check=http://{address}/", "--check-interval=200ms", "--", os.environ["TEST_GO"], "backend", address)
 
     def deploy(self, consumers: dict[str, int], old: list[str], new: list[str]) -> None:
@@ -73,11 +77,11 @@ class DeploymentTest(ProgramTest):
 
         # The drained instance keeps responding, so only discovery can move the requests.
         drained = fetch(consumers["pick_first"]) if "pick_first" in consumers else old[0]
-        self.ctl("service", "drain", "web", drained)
+        self.ctl("service", "drain", "web", instance_id(drained))
         start = time.monotonic()
         all_reach([address for address in old if address != drained], DRAIN_LIMIT)
         delays = [max(sent for sent, address in consumer.calls if address == drained) - start for consumer in traffic]
-        self.ctl("service", "undrain", "web", drained)
+        self.ctl("service", "undrain", "web", instance_id(drained))
         all_reach(old)
 
         for leaving, joining in zip(old, new, strict=True):

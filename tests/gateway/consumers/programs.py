@@ -1,12 +1,12 @@
 """Runs third-party programs with the snippets of docs/use/gateway.md."""
+import contextlib
+import http.client
 import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import tempfile
-import urllib.request
 from pathlib import Path
 
 from cluster import eventually
@@ -17,7 +17,6 @@ from ports import reserve_port
 ROOT = Path(__file__).resolve().parents[3]
 SECTION = (ROOT / "docs/use/gateway.md").read_text().split("\n## Consumers\n")[1].split("\n## ")[0]
 CONDA_VERSIONS = {"consul": "1.7.3", "nginx": "1.31.1", "prometheus": "2.34.0", "traefik": "3.7.1"}
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def snippet(word: str, gateway: Gateway) -> str:
@@ -44,12 +43,17 @@ def conda(name: str) -> str:
 
 
 def fetch(port: int, path: str = "/") -> str:
-    with OPENER.open(f"http://127.0.0.1:{port}{path}", timeout=TIMEOUT) as response:
-        return response.read().decode()
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)) as connection:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        text = response.read().decode()
+    if response.status != 200:
+        raise http.client.HTTPException(f"{response.status} {text}")
+    return text
 
 
 class ProgramTest(ClusterTest):
-    """Programs write to the test's output, and are killed with their children when it ends."""
+    """Programs write to the test's output, and are killed when it ends."""
 
     def setUp(self) -> None:
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -61,13 +65,8 @@ class ProgramTest(ClusterTest):
     def start(self, *command: object, stdout: int | None = None, **variables: str) -> subprocess.Popen[bytes]:
         env = {name: value for name, value in self.ctl.env.items() if not name.startswith(("CONSUL_", "SPRING_"))}
         process = self.enterContext(subprocess.Popen(list(map(str, command)), cwd=self.directory, stdout=stdout,
-                                                     env=env | variables, start_new_session=True))
-
-        def kill() -> None:
-            if process.poll() is None:
-                os.killpg(process.pid, signal.SIGKILL)
-
-        self.addCleanup(kill)
+                                                     env=env | variables))
+        self.addCleanup(process.kill)
         return process
 
     def grant(self, user: str, read: str, write: str) -> None:
@@ -137,10 +136,11 @@ class ProgramTest(ClusterTest):
 
     def nginx(self, program: str, location: str, upstream: str = "") -> int:
         port = reserve_port()
+        user = "user root;" if os.getuid() == 0 else ""  # the default group may not exist
         paths = "".join(f"{kind}_temp_path {self.directory}/{kind};"
                         for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         self.start(program, "-e", "stderr", "-c", self.write("nginx.conf", f"""
-            daemon off; pid {self.directory}/nginx.pid; error_log stderr; events {{}}
+            daemon off; master_process off; {user} pid {self.directory}/nginx.pid; error_log stderr; events {{}}
             http {{
               access_log off; proxy_next_upstream off; {paths}
               {upstream}

@@ -83,8 +83,8 @@ class Spring2025(ProgramTest):
         self.grant("shop", "/services/orders/ config/shop/ config/shop, config/application", "/services/shop/")
         self.enable_authentication()
         self.addCleanup(self.ctl, "--user=root:secret", "auth", "disable")
-        self.on_gateway(["--user=gateway:secret"], {"CONCLAVE_USER": "root", "CONCLAVE_PASSWORD": "secret"},
-                        CONSUL_TOKEN="shop:secret")
+        root = {"CONCLAVE_USER": "root", "CONCLAVE_PASSWORD_FILE": str(self.write("password", "secret"))}
+        self.on_gateway(["--user=gateway:secret"], root, CONSUL_TOKEN="shop:secret")
 
 
 class Spring2026(Spring2025):
