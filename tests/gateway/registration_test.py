@@ -1,0 +1,164 @@
+"""Registration and TTL checks, through two gateways."""
+import json
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from gateway_case import GatewayTest, ids, put_record, until
+from gateway_harness import Gateway
+
+GOLDEN = Path(__file__).parents[1] / "golden/gateway-1/keys.json"
+REGISTER = "/v1/agent/service/register"
+
+
+class Registration(GatewayTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.other = cls.enterClassContext(Gateway(cls.ctl))
+
+    def register(self, name, query="", **fields):
+        body = {"Name": name, "Address": "10.0.0.1", "Port": 80, "Check": {"TTL": "5m"}} | fields
+        self.assertEqual(self.gateway.put(REGISTER + query, body)[::2], (200, ""))
+
+    def agent(self, path, body=None):
+        self.assertEqual(self.other.put(f"/v1/agent/{path}", body)[::2], (200, ""))
+
+    def value(self, key):
+        return self.ctl("get", key, "--print-value-only").strip()
+
+    def record(self, name):
+        return json.loads(self.value(f"/services/{name}/{name}") or "null")
+
+    def test_any_gateway_takes_the_next_heartbeat(self):
+        self.register("beat", Weights={"Passing": 10, "Warning": 2})
+        self.assertEqual(self.record("beat")["health"]["level"], "critical")
+        for path, body, expected in [("pass/service:beat?note=first", None, ("passing", "first", 10, True)),
+                                     ("pass/service:beat?note=second", None, ("passing", "first", 10, True)),
+                                     ("warn/service:beat?note=a+%FF", None, ("warning", "a \\xff", 2, True)),
+                                     ("fail/service:beat", None, ("critical", "", 10, False)),
+                                     ("update/service:beat", {"status": "Passing", "Output": "x" * 900}, ("passing", "x" * 512, 10, True))]:
+            self.agent(f"check/{path}", body)
+            record = self.record("beat")
+            self.assertEqual((record["health"]["level"], record["health"]["reason"], record["weight"], "Addr" in record), expected)
+        self.register("beat", Tags=["again"])
+        until(lambda: ids(self.other.get("/v1/health/service/beat?passing&tag=again")) == ["beat"])
+        self.ctl("service", "drain", "beat", "beat")
+        self.agent("check/pass/service:beat")
+        self.assertNotIn("Addr", self.record("beat"))
+        self.agent("service/deregister/beat")
+        self.assertIsNone(self.record("beat"))
+        self.assertNotIn("beat", self.ctl("get", "--prefix", "/gateway/", "--keys-only"))
+        self.refused(self.other.put("/v1/agent/check/pass/service:beat"), 500, "does not have associated TTL")
+
+    def test_a_heartbeat_renews_both_leases_without_a_write(self):
+        self.register("renewed", Check={"TTL": "5m", "Status": "passing"})
+        read = [self.ctl.json("get", key)["kvs"][0] for key in ("/services/renewed/renewed", "/gateway/v1/instances/renewed")]
+
+        def remaining():
+            return [self.ctl.json("lease", "timetolive", f"{kv['lease']:x}")["ttl"] for kv in read]
+
+        def renews():
+            before = remaining()
+            self.agent("check/pass/service:renewed")
+            return all(now > then for now, then in zip(remaining(), before, strict=True))
+
+        until(lambda: remaining()[0] < 296)
+        self.assertTrue(renews())
+        self.assertEqual(self.ctl.json("get", "/services/renewed/renewed")["kvs"][0], read[0])
+
+    def test_a_late_heartbeat_restores_an_expired_instance(self):
+        self.register("late", Tags=["kept"], Check={"CheckID": "own/id", "TTL": "3500ms", "Status": "passing"})
+        until(lambda: self.other.get("/v1/agent/checks").json["own/id"]["Output"] == "TTL expired" and not self.record("late"))
+        self.agent("service/maintenance/late?enable=true&reason=disk")
+        self.assertIsNone(self.record("late"))
+        self.agent("check/pass/own/id")
+        self.assertLessEqual({"tags": ["kept"], "draining": True}.items(), self.record("late").items())
+        self.assertEqual(self.other.get("/v1/agent/checks").json["_service_maintenance:late"]["Notes"], "disk")
+        until(lambda: not self.record("late"))
+        self.agent("check/deregister/own/id")
+        self.assertIsNone(self.record("late"))
+
+    def test_a_separate_check(self):
+        def leased():
+            return "lease" in self.ctl.json("get", "/services/plain/plain")["kvs"][0]
+
+        self.register("plain", Check=None, Address="")
+        self.assertEqual((self.record("plain")["Addr"], leased()), ("127.0.0.1:80", False))
+        for remove in (lambda: self.agent("check/deregister/alive"),
+                       lambda: self.register("plain", "?replace-existing-checks=true", Check=None, Address="")):
+            self.agent("check/register", {"Name": "alive", "ServiceID": "plain", "TTL": "5m"})
+            self.register("plain", Check=None, Address="")
+            self.assertEqual((self.record("plain")["health"]["level"], leased()), ("critical", True))
+            self.refused(self.other.put("/v1/agent/check/register", {"Name": "b", "ServiceID": "plain", "TTL": "5m"}), 400, "second check")
+            remove()
+            self.assertEqual((self.record("plain")["health"]["level"], leased()), ("passing", False))
+            self.assertEqual(self.value("/gateway/v1/checks/alive"), "")
+
+    def test_deregistration_is_not_taken_for_mass_expiry(self):
+        names = [f"10.0.0.{number}:80" for number in range(5)]
+        for name in names:
+            self.register("many", ID=name)
+        for name in names:
+            self.agent(f"service/deregister/{name}")
+        self.register("many", ID="last")
+        until(lambda: "last" in ids(self.gateway.get("/v1/health/service/many")))
+        self.assertEqual(ids(self.gateway.get("/v1/health/service/many")), ["last"])
+
+    def test_a_concurrent_heartbeat_does_not_outlive_deregistration(self):
+        for _ in range(15):
+            self.register("raced")
+            with ThreadPoolExecutor(1) as pool:
+                beats = pool.submit(lambda: [self.gateway.put("/v1/agent/check/pass/service:raced").status for _ in range(3)])
+                self.agent("service/deregister/raced")
+                self.assertLessEqual(set(beats.result()), {200, 500})
+            self.assertIsNone(self.record("raced"))
+
+    def test_the_ids_of_others_are_left_alone(self):
+        put_record(self.member, "native", "native")
+        self.register("taken")
+        before = self.record("native"), self.record("taken")
+        for fields, text in [({"Name": "native"}, "did not register through a gateway"), ({"Name": "taken", "Address": "10.0.0.2"}, "unique"),
+                             ({"Name": "else", "ID": "taken"}, "unique"),
+                             ({"Name": "else", "Check": {"TTL": "5m", "CheckID": "service:taken"}}, "CheckID")]:
+            self.refused(self.other.put(REGISTER, {"Address": "10.0.0.1", "Port": 81} | fields), 409, text)
+        for name in ("native", ""):
+            self.refused(self.other.put(f"/v1/agent/service/deregister/{name}"), 404, "Unknown service")
+        self.assertEqual((self.record("native"), self.record("taken"), self.record("else")), (*before, None))
+
+    def test_ordinary_variations(self):
+        body = (b'\xef\xbb\xbf{"name": " varied ", "PORT": 80,\r\n"address": "[fd00::1]", "Kind": "", "Proxy": {"Expose": {}}, "check": {},'
+                b'"checks": [{"ttl": 300000000000, "HTTP": null, "timeout": "1s", "deregister_critical_service_after": "1h"}]}\r\n')
+        self.agent("service/register", body)
+        self.assertEqual(self.record("varied")["address"], "fd00::1")
+        self.assertLessEqual({"ttl_s": 300, "retention_s": 3600}.items(), json.loads(self.value("/gateway/v1/instances/varied"))["check"].items())
+
+    def test_bad_registrations_store_nothing(self):
+        cases = [({"Check": {kind: "x", "Interval": "1s"}}, kind) for kind in ("HTTP", "TCP", "GRPC", "Args", "AliasService")]
+        cases += [({name: value}, name) for name, value in [
+            ("Port", 0), ("Port", 65536), ("Port", "80"), ("Tags", "a"), ("Meta", {"a": 1}), ("Kind", "connect-proxy"),
+            ("Connect", {"Native": True}), ("Connect", {"SidecarService": {}}), ("Checks", [{"TTL": "1s"}] * 2)]]
+        cases += [({"Check": {"TTL": ttl}}, "TTL") for ttl in ("30", "-1s", "25h", True)]
+        cases += [({"ID": "bad/x"}, "id"), ({"Name": "bad name"}, "service"), ({"Address": "0.0.0.0"}, "address")]
+        for fields, text in cases:
+            with self.subTest(fields):
+                self.refused(self.gateway.put(REGISTER, {"Name": "bad", "Port": 80} | fields), 400, text)
+        for body in (b"", b"[]", b'{"Name": "\xff"}', b"[" * 30000):
+            self.refused(self.gateway.put(REGISTER, body), 400, "JSON")
+        self.assertNotIn("bad", self.ctl("get", "--prefix", "/", "--keys-only"))
+
+    def test_the_golden_definition(self):
+        golden, key = json.loads(GOLDEN.read_text()), "/gateway/v1/instances/golden"
+        for name, value in golden.items():
+            self.member.put(name, value if isinstance(value, str) else json.dumps(value))
+        self.agent("check/warn/golden-check")
+        self.assertEqual(self.record("golden"), golden[key]["record"] | {"weight": 3, "health": {"level": "warning", "reason": ""}})
+        self.agent("service/maintenance/golden?enable=true&reason=upgrade")
+        self.assertEqual(json.loads(self.value(key)), golden[key])
+        self.addCleanup(self.ctl, "del", key)
+        self.member.put(key, json.dumps(golden[key] | {"version": 2}))
+        self.refused(self.gateway.put(REGISTER, {"Name": "golden", "Port": 80}), 500, "version is not 1")
+
+
+if __name__ == "__main__":
+    unittest.main()
