@@ -30,7 +30,8 @@ TEST(Record, IsWrittenAsDocumented) {
   EXPECT_EQ(encode_record(orders()),
             R"({"v":1,"id":"orders-7f3a","service":"orders","address":"10.0.0.7","port":8080,"version":"2.3.1",)"
             R"("zone":"eu-1a","weight":100,"metadata":{"protocol":"http"},"health":{"level":"passing","reason":""},)"
-            R"("draining":false,"start":"9f0c6a1be27d4410","started_ms":1790000000000})");
+            R"("draining":false,"start":"9f0c6a1be27d4410","started_ms":1790000000000,)"
+            R"("Addr":"10.0.0.7:8080","Metadata":null})");
   EXPECT_EQ(internal::record_key(orders()), "/services/orders/orders-7f3a");
 }
 

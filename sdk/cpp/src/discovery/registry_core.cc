@@ -26,9 +26,12 @@ RegistrationCore::RegistrationCore(ServiceOptions options, Instance instance, st
       callbacks(std::move(queue)),
       record(std::move(instance)),
       health_known(check.check == nullptr),
+      own_override(override_prefix(record.service) + id),
       filter(check.fall, check.rise) {
   if (!health_known) why = "waiting for the result of the first health check";
 }
+
+std::string RegistrationCore::encoded() const { return encode_record(record, own_override.value()); }
 
 void RegistrationCore::notify() const {
   if (on_state) callbacks->post([tell = on_state, now = state, reason = why] { tell(now, reason); });

@@ -19,6 +19,7 @@
 #include "conclave/discovery.h"
 #include "conclave/registry.h"
 #include "discovery/health_filter.h"
+#include "discovery/own_override.h"
 #include "session/session_opener.h"
 #include "watch/watch_core.h"
 
@@ -53,13 +54,15 @@ struct RegistrationCore {
   bool uncertain = false;         // a put was never answered: it may still arrive
   std::int64_t mod_revision = 0;  // of the key as last seen; 0: missing
   std::shared_ptr<WatchCore> watch;
-  bool watch_news = false;
+  bool watch_news = false;   // of either watch
+  OwnOverride own_override;  // only the worker uses it, also without the mutex
   Backoff backoff;
   TimePoint retry_at{};
 
   HealthFilter filter;
   TimePoint check_at{};
 
+  std::string encoded() const;
   void notify() const;  // queues on_state
   bool final() const { return state == RegistrationState::kDisplaced || state == RegistrationState::kGone; }
 };
@@ -98,10 +101,12 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   RegistrationPtr next(TimePoint& wake_at) const;
   void settle(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
   bool look(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
+  bool read_override(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
   void write(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
   void remove(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
   void displaced(RegistrationCore& registration, const Instance& by);
   void read_watch(RegistrationCore& registration);
+  std::function<void()> watch_listener(const RegistrationPtr& registration);
   void start_watch(const RegistrationPtr& registration);
   void failed(RegistrationCore& registration, const Error& error);
   void report(RegistrationCore& registration, const Error& error);
@@ -115,6 +120,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
 
   const std::shared_ptr<Core> core_;
   const std::shared_ptr<SessionOpener> opener_;
+  ReadPermissions permissions_;  // only the worker uses it
 
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;  // with changed()

@@ -61,7 +61,13 @@ RegistrationPtr RegistryCore::next(TimePoint& wake_at) const {
     const RegistrationPtr& registration = registrations_[i];
     const bool work =
         registration->removal || (registration->health_known && (registration->look || registration->write));
-    if (!work || registration->final()) continue;
+    const bool follows = registration->health_known && !registration->record.draining;
+    const TimePoint work_at = work ? now : follows ? registration->own_override.read_at() : kNever;
+    if (registration->final()) continue;
+    if (work_at > now) {
+      wake_at = std::min(wake_at, work_at);
+      continue;
+    }
     const auto same = [&](const RegistrationPtr& other) { return other->key == registration->key && !other->final(); };
     if (std::find_if(registrations_.begin(), registrations_.end(), same) !=
         registrations_.begin() + static_cast<std::ptrdiff_t>(i))
@@ -111,6 +117,7 @@ void RegistryCore::give_up_lease(Lock& lock) {
     registration->in_cluster = false;
     registration->draining_stored = false;
     registration->uncertain = false;
+    registration->own_override.unwatch();  // the watch may lag after the same fault
     registration->look = true;
     registration->write = true;
     registration->retry_at = {};
@@ -139,8 +146,22 @@ void RegistryCore::settle(Lock& lock, const RegistrationPtr& registration, const
     registration->write = false;
     return;
   }
+  if (!read_override(lock, registration, stop)) return;
   if (registration->look && !look(lock, registration, stop)) return;
   if (registration->write && !registration->final() && session_) write(lock, registration, stop);
+}
+
+// Precedes the first write, so that a drained instance never publishes its Addr.
+bool RegistryCore::read_override(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
+  RegistrationCore& own = *registration;
+  if (own.record.draining || own.own_override.read_at() > BootClock::now()) return true;
+  const std::string before = own.encoded();
+  lock.unlock();
+  const Status read = own.own_override.read(core_, permissions_, watch_listener(registration), stop);
+  lock.lock();
+  if (!read) failed(own, read.error());
+  own.write = own.write || own.encoded() != before;
+  return read.has_value();
 }
 
 Result<TxnResult> RegistryCore::commit(Lock& lock, const Txn& txn, const std::stop_token& stop) {
@@ -212,7 +233,7 @@ bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const s
     own.ever = true;
     own.in_cluster = true;
     own.draining_stored = there->draining;
-    own.write = kv.value != encode_record(own.record);
+    own.write = kv.value != own.encoded();
     if (!own.write) {
       own.updates_stored = own.updates;
       changed();
@@ -226,7 +247,7 @@ bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const s
 
 void RegistryCore::write(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
   RegistrationCore& own = *registration;
-  const std::string text = encode_record(own.record);
+  const std::string text = own.encoded();
   const bool draining = own.record.draining;
   const std::uint64_t updates = own.updates;
   own.in_cluster = true;
@@ -247,7 +268,7 @@ void RegistryCore::write(Lock& lock, const RegistrationPtr& registration, const 
   own.uncertain = false;
   own.ever = true;
   own.draining_stored = draining;
-  own.write = encode_record(own.record) != text;
+  own.write = own.encoded() != text;
   own.updates_stored = own.write ? updates : own.updates;
   own.backoff.reset();
   own.reported.clear();
@@ -285,22 +306,27 @@ void RegistryCore::remove(Lock& lock, const RegistrationPtr& registration, const
   set_state(own, RegistrationState::kGone, "removed");
 }
 
-void RegistryCore::start_watch(const RegistrationPtr& registration) {
-  if (registration->watch) return;
-  registration->watch = std::make_shared<WatchCore>(
-      core_, WatchOptions{.key = registration->key, .from = Revision{registration->mod_revision + 1}});
-  registration->watch->set_listener([weak = weak_from_this(), weak_own = std::weak_ptr(registration)] {
+std::function<void()> RegistryCore::watch_listener(const RegistrationPtr& registration) {
+  return [weak = weak_from_this(), weak_own = std::weak_ptr(registration)] {
     const auto self = weak.lock();
     const auto own = weak_own.lock();
     if (!self || !own) return;
     Lock lock(self->mutex_);
     own->watch_news = true;
     self->changed();
-  });
+  };
+}
+
+void RegistryCore::start_watch(const RegistrationPtr& registration) {
+  if (registration->watch) return;
+  registration->watch = std::make_shared<WatchCore>(
+      core_, WatchOptions{.key = registration->key, .from = Revision{registration->mod_revision + 1}});
+  registration->watch->set_listener(watch_listener(registration));
   registration->watch->start();
 }
 
 void end_watch(RegistrationCore& registration) {
+  registration.own_override.unwatch();
   if (!registration.watch) return;
   registration.watch->set_listener(nullptr);  // its last word would come back to the one who holds the mutex
   registration.watch->end({.code = Code::kFailedPrecondition, .message = "the registration has ended"});
@@ -309,8 +335,11 @@ void end_watch(RegistrationCore& registration) {
 
 // Anything after our own last write is somebody else's, or the end of our lease.
 void RegistryCore::read_watch(RegistrationCore& registration) {
-  if (!registration.watch_news || !registration.watch) return;
-  registration.watch_news = false;
+  if (!std::exchange(registration.watch_news, false)) return;
+  const std::string before = registration.encoded();
+  registration.own_override.poll();
+  registration.write = registration.write || registration.encoded() != before;
+  if (!registration.watch) return;
   while (const auto batch = registration.watch->try_next())
     if (batch->gap || number(batch->revision) > registration.mod_revision) registration.look = true;
   if (const auto why = registration.watch->ended()) {

@@ -1,0 +1,82 @@
+#include "client/own_permissions.h"
+
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+// As servers do, this takes the last common name of the subject.
+std::string certificate_user(const std::string& pem) {
+  if (pem.empty()) return {};
+  const std::unique_ptr<BIO, decltype(&BIO_free)> input(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())),
+                                                        BIO_free);
+  const std::unique_ptr<X509, decltype(&X509_free)> certificate(
+      PEM_read_bio_X509(input.get(), nullptr, nullptr, nullptr), X509_free);
+  if (!certificate) return {};
+  auto* const subject = X509_get_subject_name(certificate.get());
+  std::string user;
+  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
+    unsigned char* text = nullptr;
+    const int size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    if (size >= 0) user.assign(text, text + size);
+    OPENSSL_free(text);
+  }
+  return user;
+}
+
+bool range_includes(const AuthRange& range, const std::string& key) {
+  return key == range.key || (key > range.key && (key < range.range_end || range == AuthRange::from(range.key)));
+}
+
+}  // namespace
+
+std::string user_of(const Core& core) {
+  if (core.login() != nullptr) return core.login()->user();
+  return core.secrets() != nullptr ? certificate_user(core.secrets()->tls()->certificate) : "";
+}
+
+Result<std::vector<AuthRange>> readable_ranges(Core& core, const CallOptions& call) {
+  const auto user = core.call("/v3/auth/user/get", Json::object().set("name", user_of(core)), Effect::kNone, call);
+  if (!user) return fail(user.error());
+  std::vector<AuthRange> ranges;
+  for (const Json& name : user->json["roles"].items()) {
+    if (name.text() == "root") return std::vector{AuthRange::prefix("")};
+    const auto role = core.call("/v3/auth/role/get", Json::object().set("role", name), Effect::kNone, call);
+    if (!role) return fail(role.error());
+    for (const Json& permission : role->json["perm"].items()) {
+      auto key = base64_decode(permission["key"].text());
+      auto end = base64_decode(permission["range_end"].text());
+      if (!key || !end) return fail(Code::kInternal, "the server's response has a malformed permission");
+      if (permission["permType"].text() != "WRITE") ranges.push_back({std::move(*key), std::move(*end)});
+    }
+  }
+  return ranges;
+}
+
+bool ReadPermissions::forbid(Core& core, const std::string& key, const std::stop_token& stop) {
+  if (BootClock::now() >= expires_) {
+    ranges_.reset();
+    enforced_.reset();
+    if (user_of(core).empty()) return false;
+    if (auto ranges = readable_ranges(core, {.stop = stop})) ranges_ = std::move(*ranges);
+    expires_ = after(std::chrono::seconds(1));
+  }
+  const auto includes_key = [stored = core.keys().key(key)](const AuthRange& range) {
+    return range_includes(range, stored);
+  };
+  if (!ranges_ || std::ranges::any_of(*ranges_, includes_key)) return false;
+  if (!enforced_) {
+    // Not every version of etcd reports this status.
+    const auto status = core.call("/v3/auth/status", Json::object(), Effect::kNone, {.stop = stop});
+    enforced_ = !status || status->json["enabled"].boolean();
+  }
+  return *enforced_;
+}
+
+}  // namespace conclave::inline v1::internal

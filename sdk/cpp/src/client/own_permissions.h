@@ -1,0 +1,31 @@
+// The permissions of the client's own user. Reading them first keeps denials out of the audit log.
+#pragma once
+
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "conclave/auth.h"
+
+namespace conclave::inline v1::internal {
+
+std::string user_of(const Core& core);  // from the login or the client certificate; empty without either
+
+// From the user's roles, which every user may read. The ranges include the client's key prefix.
+Result<std::vector<AuthRange>> readable_ranges(Core& core, const CallOptions& call);
+
+// Caches the roles briefly, for a series of keys. Not thread-safe.
+class ReadPermissions {
+ public:
+  // May block. False if authentication is off or the roles are unknown.
+  bool forbid(Core& core, const std::string& key, const std::stop_token& stop);
+
+ private:
+  std::optional<std::vector<AuthRange>> ranges_;
+  std::optional<bool> enforced_;
+  TimePoint expires_{};
+};
+
+}  // namespace conclave::inline v1::internal
