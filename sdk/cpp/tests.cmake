@@ -40,6 +40,7 @@ conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_proces
          Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
          Session.EndsQuicklyWithoutAServer)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process})
+target_compile_definitions(sdk_recipe_tests PRIVATE CONCLAVE_GOLDEN_SERVICES="${PROJECT_SOURCE_DIR}/tests/golden/services-1/")
 
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")

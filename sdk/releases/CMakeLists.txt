@@ -3,8 +3,7 @@ if(NOT TARGET conclave_schema)
   message(STATUS "conclave::releases is left out: it needs conclave::schema")
   return()
 endif()
-find_package(OpenSSL REQUIRED)
-conclave_sdk_component(releases LIBS conclave_schema OpenSSL::Crypto
+conclave_sdk_component(releases LIBS conclave_schema
   SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/jsonc.cc src/nesting.cc
           src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
           src/validation.cc src/wait.cc)

@@ -79,6 +79,14 @@ Result<std::map<std::string, std::string>> map_of(const conclave_pair* pairs, st
   return entries;
 }
 
+Result<std::vector<std::string>> texts_of(const conclave_str* texts, std::size_t count, const std::string& name) {
+  if (count != 0 && texts == nullptr)
+    return fail(Code::kInvalidArgument, name + ": must not be NULL when " + name + "_count is not 0");
+  std::vector<std::string> copies;
+  for (std::size_t i = 0; i < count; ++i) copies.push_back(text(texts[i]));
+  return copies;
+}
+
 CallOptions call_of(std::int64_t timeout_ms, const conclave_stop* stop) {
   CallOptions call;
   if (timeout_ms != kDefault) call.timeout = std::chrono::milliseconds(timeout_ms);

@@ -64,6 +64,7 @@ inline conclave_str borrow(std::string_view from) noexcept { return {from.data()
 // `name` is that of the pointer; the count is called <name>_count.
 Result<std::map<std::string, std::string>> map_of(const conclave_pair* pairs, std::size_t count,
                                                   const std::string& name);
+Result<std::vector<std::string>> texts_of(const conclave_str* texts, std::size_t count, const std::string& name);
 
 CallOptions call_of(std::int64_t timeout_ms, const conclave_stop* stop = nullptr);
 

@@ -35,12 +35,16 @@ struct InstanceView {
     view.expiry_protected = of.expiry_protected;
     view.reason = borrow(std::string_view(of.health.reason));
     view.started_ms = of.started_ms;
+    for (const std::string& tag : of.tags) tags.push_back(borrow(std::string_view(tag)));
+    view.tags = tags.data();
+    view.tags_count = tags.size();
   }
   InstanceView(const InstanceView&) = delete;
   InstanceView& operator=(const InstanceView&) = delete;
 
   const std::string host_port;
   std::vector<conclave_pair> metadata;
+  std::vector<conclave_str> tags;
   conclave_instance view{};
 };
 
@@ -48,7 +52,10 @@ template <class Options>
 conclave::Result<conclave::InstanceFilter> filter_of(const Options& options) {
   auto metadata = map_of(options.filter_metadata, options.filter_metadata_count, "filter_metadata");
   if (!metadata) return fail(std::move(metadata.error()));
-  return conclave::InstanceFilter{.version = text(options.filter_version), .metadata = std::move(*metadata)};
+  auto tags = texts_of(options.filter_tags, options.filter_tags_count, "filter_tags");
+  if (!tags) return fail(std::move(tags.error()));
+  return conclave::InstanceFilter{
+      .version = text(options.filter_version), .metadata = std::move(*metadata), .tags = std::move(*tags)};
 }
 
 }  // namespace
@@ -146,14 +153,14 @@ conclave_code conclave_pick(const conclave_discovery* discovery, const conclave_
     if (auto given = need({{"discovery", discovery}, {"pick", pick}}); !given) return given;
     auto read = options_of<conclave_pick_options>(options, CONCLAVE_PICK_OPTIONS_INIT, "conclave_pick_options");
     if (!read) return fail(std::move(read.error()));
-    if (read->exclude_count != 0 && read->exclude == nullptr)
-      return fail(conclave::Code::kInvalidArgument, "exclude: must not be NULL when exclude_count is not 0");
+    auto exclude = texts_of(read->exclude, read->exclude_count, "exclude");
+    if (!exclude) return fail(std::move(exclude.error()));
     auto filter = filter_of(*read);
     if (!filter) return fail(std::move(filter.error()));
     conclave::PickOptions wanted;
     wanted.filter = std::move(*filter);
     wanted.hash_key = text(read->hash_key);
-    for (std::size_t i = 0; i < read->exclude_count; ++i) wanted.exclude.push_back(text(read->exclude[i]));
+    wanted.exclude = std::move(*exclude);
     auto picked = discovery->discovery.pick(std::move(wanted));
     if (!picked) return fail(std::move(picked.error()));
     *pick = new conclave_pick_result(std::move(*picked));

@@ -53,6 +53,9 @@ conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_o
                                               .fall = given.fall,
                                               .rise = given.rise}};
   service.metadata = std::move(*metadata);
+  auto tags = texts_of(given.tags, given.tags_count, "tags");
+  if (!tags) return fail(std::move(tags.error()));
+  service.tags = std::move(*tags);
   if (given.on_state != nullptr) {
     service.on_state = [call = given.on_state, user = given.user](conclave::RegistrationState state,
                                                                   const std::string& why) {

@@ -16,9 +16,9 @@ SIZE_IS(conclave_put_options, 48);
 SIZE_IS(conclave_delete_options, 48);
 SIZE_IS(conclave_watch_options, 72);
 SIZE_IS(conclave_session_options, 56);
-SIZE_IS(conclave_service_options, 176);
-SIZE_IS(conclave_discovery_options, 112);
-SIZE_IS(conclave_pick_options, 72);
+SIZE_IS(conclave_service_options, 192);
+SIZE_IS(conclave_discovery_options, 128);
+SIZE_IS(conclave_pick_options, 88);
 SIZE_IS(conclave_config_options, 144);
 SIZE_IS(conclave_leader_view_options, 40);
 
@@ -43,6 +43,10 @@ LIES_AT(conclave_client_options, ca_file, 72);
 LIES_AT(conclave_config_options, adoption, 88);
 LIES_AT(conclave_discovery_options, filter_version, 80);
 LIES_AT(conclave_pick_options, filter_version, 40);
+LIES_AT(conclave_service_options, tags, 176);
+LIES_AT(conclave_instance, tags, 160);
+LIES_AT(conclave_discovery_options, filter_tags, 112);
+LIES_AT(conclave_pick_options, filter_tags, 72);
 LIES_AT(conclave_session_options, reopen, 48);
 // The same for release 0.3.
 LIES_AT(conclave_client_options, on_state, 192);

@@ -22,6 +22,10 @@ void filter_update_and_list(const char* endpoint) {
   service.address = CONCLAVE_STR("10.0.0.7");
   service.port = 8080;
   service.version = CONCLAVE_STR("2.1");
+  const conclave_str tags[] = {{"Blue", 4}, {"a,b", 3}, {"BLUE", 4}, {"green", 5}};
+  service.tags_count = 2;
+  CHECK(conclave_register(client, &service, &self, &error) == CONCLAVE_INVALID_ARGUMENT);
+  service.tags = tags;
   OK(conclave_register(client, &service, &self, &error));
 
   const conclave_pair canary = {{"canary", 6}, {"yes", 3}};
@@ -48,7 +52,12 @@ void filter_update_and_list(const char* endpoint) {
   wanted.filter_version = CONCLAVE_STR("3.*");
   CHECK(conclave_pick(discovery, &wanted, &pick, &error) == CONCLAVE_UNAVAILABLE);
   wanted.filter_version = CONCLAVE_STR("2.*");
+  wanted.filter_tags = &tags[2];
+  wanted.filter_tags_count = 2;
+  CHECK(conclave_pick(discovery, &wanted, &pick, &error) == CONCLAVE_UNAVAILABLE);
+  wanted.filter_tags_count = 1;
   OK(conclave_pick(discovery, &wanted, &pick, &error));
+  CHECK(conclave_pick_instance(pick)->tags_count == 2 && same(conclave_pick_instance(pick)->tags[1], "a,b"));
   CHECK(same(conclave_pick_instance(pick)->host_port, "10.0.0.7:8080"));
   conclave_pick_free(pick);
 

@@ -27,6 +27,8 @@ typedef struct conclave_instance {
   int32_t expiry_protected;  // it has expired, in an outage or with many others, and stays in the list for a while
   conclave_str reason;       // of its health
   int64_t started_ms;        // since 1970
+  const conclave_str* tags;
+  size_t tags_count;
 } conclave_instance;
 
 typedef int32_t conclave_view_source;
@@ -68,9 +70,11 @@ typedef struct conclave_discovery_options {
   conclave_str filter_version;           // exact, or a prefix followed by `*`; empty: any
   const conclave_pair* filter_metadata;  // entries that an instance must have
   size_t filter_metadata_count;
+  const conclave_str* filter_tags;  // tags that an instance must have, in any letter case
+  size_t filter_tags_count;
 } conclave_discovery_options;
 #define CONCLAVE_DISCOVERY_OPTIONS_INIT \
-  { sizeof(conclave_discovery_options), {NULL, 0}, {NULL, 0}, 0, NULL, NULL, {NULL, 0}, {NULL, 0}, NULL, 0 }
+  { sizeof(conclave_discovery_options), {NULL, 0}, {NULL, 0}, 0, NULL, NULL, {NULL, 0}, {NULL, 0}, NULL, 0, NULL, 0 }
 
 CONCLAVE_API conclave_code conclave_discovery_open(conclave_client* client, const conclave_discovery_options* options,
                                                    conclave_discovery** discovery, conclave_error* error);
@@ -93,9 +97,11 @@ typedef struct conclave_pick_options {
   conclave_str filter_version;           // exact, or a prefix followed by `*`; empty: any
   const conclave_pair* filter_metadata;  // entries that an instance must have
   size_t filter_metadata_count;
+  const conclave_str* filter_tags;  // tags that an instance must have, in any letter case
+  size_t filter_tags_count;
 } conclave_pick_options;
 #define CONCLAVE_PICK_OPTIONS_INIT \
-  { sizeof(conclave_pick_options), NULL, 0, {NULL, 0}, {NULL, 0}, NULL, 0 }
+  { sizeof(conclave_pick_options), NULL, 0, {NULL, 0}, {NULL, 0}, NULL, 0, NULL, 0 }
 
 // An instance in use; counts as pending until freed. In memory, never blocks. CONCLAVE_UNAVAILABLE: nobody to call.
 typedef struct conclave_pick_result conclave_pick_result;

@@ -45,11 +45,13 @@ typedef struct conclave_service_options {
   void (*on_state)(conclave_registration_state_code state, conclave_str why, void* user);  // on a callback thread
   int (*idle)(void* user);  // asked every 50 ms by the thread that drains; not 0: it need not wait longer
   void* user;
+  const conclave_str* tags;  // `tags_count` of them, copied
+  size_t tags_count;
 } conclave_service_options;
 #define CONCLAVE_SERVICE_OPTIONS_INIT                                                                             \
   {                                                                                                               \
     sizeof(conclave_service_options), {NULL, 0}, {NULL, 0}, {NULL, 0}, 0, {NULL, 0}, {NULL, 0}, 100, NULL, 0, 10, \
-        NULL, 2000, 3, 2, NULL, NULL, NULL                                                                        \
+        NULL, 2000, 3, 2, NULL, NULL, NULL, NULL, 0                                                               \
   }
 
 // Fails only for bad arguments (CONCLAVE_INVALID_ARGUMENT); the cluster may still be down.

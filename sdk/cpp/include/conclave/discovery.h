@@ -126,7 +126,8 @@ struct DiscoveryOptions {
   ExpiryProtection protection = {};
   // on_change waits for so much quiet, at most ten times as long. snapshot() and pick() do not wait for it.
   std::chrono::milliseconds settle{100};
-  InstanceFilter filter = {};  // other instances are left out of snapshot(), on_change and pick()
+  InstanceFilter filter = {};         // other instances are left out of snapshot(), on_change and pick()
+  std::string prefix = "/services/";  // records are at <prefix><service>/<id>; a missing final slash is added
 };
 
 class [[nodiscard]] Discovery {

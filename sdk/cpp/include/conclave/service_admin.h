@@ -4,6 +4,7 @@
 //   admin.set_draining("orders", "orders-1", true);
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -30,6 +31,11 @@ struct ServiceInstances {
   std::vector<UnreadableRecord> unreadable_records = {};  // by key
 };
 
+struct RegistryListing {
+  std::vector<ServiceInstances> services = {};    // by name
+  std::vector<UnreadableRecord> stray_keys = {};  // below the prefix, but without a valid service name
+};
+
 // Thread-safe and cheap to copy. A timeout applies to each request.
 class ServiceAdmin {
  public:
@@ -38,8 +44,9 @@ class ServiceAdmin {
   static Result<ServiceAdmin> open(const Client& client, std::string_view prefix);
   const std::string& prefix() const { return prefix_; }
 
-  // Both read one revision, and need read permission on the keys below the prefix and /service-overrides/.
+  // These read one revision, and need read permission on the keys below the prefix and /service-overrides/.
   Result<std::vector<ServiceInstances>> services(const CallOptions& call = {}) const;  // by name
+  Result<RegistryListing> listing(const CallOptions& call = {}) const;
   Result<ServiceInstances> service(std::string_view name, const CallOptions& call = {}) const;
 
   // An override stays until it is removed, even if the instance registers again. kNotFound: the instance is not
@@ -48,6 +55,11 @@ class ServiceAdmin {
   // `weight` is 0 to 65535. Without it, the weight that the instance registered applies again.
   Status set_weight(std::string_view service, std::string_view id, std::optional<int> weight,
                     const CallOptions& call = {}) const;
+  // Call this after a drain or weight 0. Returns a warning if callers that read the record directly, such as etcd's
+  // gRPC resolver, may still use the instance; otherwise nothing. Gives a Registry `grace` to update its record.
+  std::optional<std::string> drain_warning(std::string_view service, std::string_view id,
+                                           std::chrono::milliseconds grace = std::chrono::seconds(2),
+                                           const CallOptions& call = {}) const;
 
  private:
   Client client_;

@@ -4,6 +4,7 @@
 
 #include "client/view_handle.h"
 #include "discovery/discovery_core.h"
+#include "discovery/record.h"
 #include "discovery/validation.h"
 
 namespace conclave {
@@ -56,6 +57,9 @@ Result<Discovery> Discovery::open(const Client& client, DiscoveryOptions options
   if (auto valid = internal::check_protection(options.protection); !valid) return fail(std::move(valid.error()));
   if (options.settle < std::chrono::milliseconds::zero() || options.settle > internal::kSettleMax)
     return fail(Code::kInvalidArgument, "settle: must be 0 to " + std::to_string(internal::kSettleMax.count()) + " s");
+  auto prefix = internal::normalize_registry_prefix(options.prefix);
+  if (!prefix) return fail(std::move(prefix.error()));
+  options.prefix = std::move(*prefix);
   const auto& handle = internal::Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());
   return Discovery(internal::make_homebound<Impl>(handle, std::move(options)));

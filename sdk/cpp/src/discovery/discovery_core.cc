@@ -16,6 +16,11 @@ constexpr std::chrono::seconds kSaveEvery{1};
 
 constexpr const char* kInstancesFile = "conclave-instances";
 
+// A view must not start from the cache file of a service with the same name in another registry.
+std::string name_in_cache(const DiscoveryOptions& options) {
+  return options.prefix == kServicesPrefix ? options.service : options.prefix + options.service;
+}
+
 Json encode_copy(const std::string& service, const InstanceList& list) {
   Json records = Json::array();
   for (const Instance& instance : list.instances) records.push(encode_record(instance));
@@ -58,11 +63,12 @@ DiscoveryCore::DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions option
       picker_(std::make_shared<Picker>(options_.balancer, options_.zone)),
       callbacks_(core_->callback_queue("discovery of " + options_.service)),
       disk_(core_->callback_queue("cache file of " + options_.service)),
-      feed_(std::make_shared<RegistryFeed>(core_, *this,
-                                           RegistryFeed::Options{.records = service_prefix(options_.service),
-                                                                 .overrides = override_prefix(options_.service),
-                                                                 .overrides_optional = true})),
-      table_(options_.service, options_.protection),
+      feed_(std::make_shared<RegistryFeed>(
+          core_, *this,
+          RegistryFeed::Options{.records = service_prefix(options_.service, options_.prefix),
+                                .overrides = override_prefix(options_.service, options_.prefix),
+                                .overrides_optional = true})),
+      table_(options_.service, options_.protection, options_.prefix),
       settle_(options_.settle) {}
 
 void DiscoveryCore::start() {
@@ -161,13 +167,14 @@ void DiscoveryCore::save() {
     saved_at_ = BootClock::now();
     now = unfiltered_;
   }
-  if (auto saved = write_cache_file(options_.cache_file, kInstancesFile, encode_copy(options_.service, *now)); !saved)
+  if (auto saved = write_cache_file(options_.cache_file, kInstancesFile, encode_copy(name_in_cache(options_), *now));
+      !saved)
     core_->log(LogLevel::kWarning, "cannot write the discovery cache file: " + saved.error().message);
 }
 
 // In the caller's or a callback thread; does nothing once there is a list.
 void DiscoveryCore::load() {
-  auto copy = read_copy(options_.cache_file, options_.service);
+  auto copy = read_copy(options_.cache_file, name_in_cache(options_));
   Lock lock(mutex_);
   if (list_->source != ViewSource::kNone || records_known_) return;
   if (!copy) {

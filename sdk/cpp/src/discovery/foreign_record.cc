@@ -4,12 +4,14 @@
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "client/address.h"
 #include "client/proxy_reply.h"
+#include "discovery/record.h"
 
 namespace conclave::inline v1::internal {
 
@@ -93,9 +95,56 @@ Json convert_foreign_health(const Json& health) {
       .set("reason", field_ignoring_case(health, "reason"));
 }
 
-}  // namespace
+// go-micro stores one node per key. Its `endpoints` describe methods, not addresses.
+Result<Json> flatten_go_micro(const Json& value, const Json::Array& nodes) {
+  if (nodes.size() != 1 || !nodes.front().is_object())
+    return fail(Code::kInvalidArgument, "nodes: not a list of exactly one object");
+  const Json& node = nodes.front();
+  Json::Object metadata = field_ignoring_case(value, "metadata").members();
+  std::ranges::copy(field_ignoring_case(node, "metadata").members(), std::back_inserter(metadata));  // the last wins
+  return Json::object()
+      .set("address", address_field(node))
+      .set("port", field_ignoring_case(node, "port"))
+      .set("version", field_ignoring_case(value, "version"))
+      .set("metadata", std::move(metadata));
+}
 
-Result<Json> convert_foreign_record(const Json& value) {
+// Removes the query, in which older versions of Kratos mark TLS.
+std::string kratos_url(const std::string& endpoint) {
+  std::string url = endpoint.substr(0, endpoint.find('?'));
+  const bool plain = url.starts_with("http://") || url.starts_with("grpc://");
+  if (plain && endpoint.find("isSecure=true", url.size()) != std::string::npos) url.insert(url.find(':'), "s");
+  return url;
+}
+
+// Kratos lists one URL per protocol. The address is that of HTTP, which proxies and Prometheus need, or else the first.
+Result<Json> flatten_kratos(const Json& value, const Json::Array& endpoints) {
+  if (endpoints.empty() || !std::ranges::all_of(endpoints, &Json::is_string))
+    return fail(Code::kInvalidArgument, "endpoints: not a list of at least one URL");
+  std::string chosen = kratos_url(endpoints.front().text());  // if none is valid, the error is about this one
+  std::map<std::string, std::string> urls;
+  for (const Json& endpoint : endpoints) {
+    const std::string url = kratos_url(endpoint.text());
+    const auto address = read_foreign_address(url);
+    if (!address) continue;
+    if (urls.empty()) chosen = url;
+    urls.try_emplace("endpoint_" + address->scheme, url);
+  }
+  for (const char* preferred : {"endpoint_https", "endpoint_http"})
+    if (urls.contains(preferred)) chosen = urls[preferred];
+  const Json& own = field_ignoring_case(value, "metadata");
+  Json::Object metadata(urls.begin(), urls.end());
+  std::ranges::copy(own.members(), std::back_inserter(metadata));
+  Json flat = Json::object()
+                  .set("address", chosen)
+                  .set("version", field_ignoring_case(value, "version"))
+                  .set("metadata", std::move(metadata));
+  if (const Json weight = coerce_to_integer(own["weight"]); weight.is_integer())
+    flat.set("weight", std::clamp<std::int64_t>(weight.integer(), 0, kWeightMax));
+  return flat;
+}
+
+Result<Json> convert_flat_record(const Json& value) {
   const auto address = read_foreign_address(value);
   if (!address) return fail(address.error());
   Json record = Json::object();
@@ -105,9 +154,20 @@ Result<Json> convert_foreign_record(const Json& value) {
   record.set("weight", coerce_to_integer(field_ignoring_case(value, "weight")));
   record.set("metadata", convert_foreign_metadata(field_ignoring_case(value, "metadata"), address->scheme));
   record.set("health", convert_foreign_health(field_ignoring_case(value, "health")));
+  record.set("tags", field_ignoring_case(value, "tags"));
   const bool deleted = field_ignoring_case(value, "op").integer() == kNamingDelete;
   record.set("draining", deleted ? Json(true) : field_ignoring_case(value, "draining"));
   return record;
+}
+
+}  // namespace
+
+Result<Json> convert_foreign_record(const Json& value) {
+  const Json& nodes = field_ignoring_case(value, "nodes");
+  const Json& endpoints = field_ignoring_case(value, "endpoints");
+  if (!address_field(value).is_null() || (nodes.is_null() && endpoints.is_null())) return convert_flat_record(value);
+  const auto flat = nodes.is_null() ? flatten_kratos(value, endpoints.items()) : flatten_go_micro(value, nodes.items());
+  return flat ? convert_flat_record(*flat) : flat;
 }
 
 }  // namespace conclave::inline v1::internal

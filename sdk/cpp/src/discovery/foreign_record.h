@@ -6,8 +6,9 @@
 
 namespace conclave::inline v1::internal {
 
-// `value` is a string such as "10.0.0.7:8080", or an object without the field `v`; this includes the format of etcd's
-// naming package. The result is a version 1 record without service and id. Only its address has been validated.
+// `value` is a string such as "10.0.0.7:8080", or an object without the field `v`; this includes the formats of etcd's
+// naming package, Kratos and go-micro. The result is a version 1 record without service and id. Only its address has
+// been validated.
 Result<Json> convert_foreign_record(const Json& value);
 
 }  // namespace conclave::inline v1::internal

@@ -166,8 +166,15 @@ std::string_view to_string(HealthLevel level) {
   return "critical";
 }
 
-std::string service_prefix(std::string_view service) {
-  return std::string(kServicesPrefix) + std::string(service) + "/";
+std::string_view service_in_key(std::string_view key, std::string_view root) {
+  const std::size_t slash = key.find('/', root.size());
+  if (slash == std::string_view::npos) return {};
+  const std::string_view service = key.substr(root.size(), slash - root.size());
+  return valid_name(service) ? service : std::string_view();
+}
+
+std::string service_prefix(std::string_view service, std::string_view registry) {
+  return std::string(registry) + std::string(service) + "/";
 }
 
 Result<std::string> normalize_registry_prefix(std::string_view prefix) {
@@ -191,11 +198,10 @@ std::string overrides_root(std::string_view registry) {
 
 std::optional<RecordName> parse_record_key(std::string_view key, std::string_view registry) {
   if (!key.starts_with(registry)) return std::nullopt;
-  key.remove_prefix(registry.size());
-  const std::size_t slash = key.find('/');
-  if (slash == std::string_view::npos || slash + 1 == key.size() || !valid_name(key.substr(0, slash)))
-    return std::nullopt;
-  return RecordName{key.substr(0, slash), key.substr(slash + 1)};
+  const std::string_view service = service_in_key(key, registry);
+  const std::size_t id = registry.size() + service.size() + 1;
+  if (service.empty() || id == key.size()) return std::nullopt;
+  return RecordName{service, key.substr(id)};
 }
 
 std::string override_prefix(std::string_view service, std::string_view registry) {
@@ -203,7 +209,7 @@ std::string override_prefix(std::string_view service, std::string_view registry)
 }
 
 std::string record_key(const Instance& instance, std::string_view registry) {
-  return std::string(registry) + instance.service + "/" + instance.id;
+  return service_prefix(instance.service, registry) + instance.id;
 }
 
 std::string encode_record(const Instance& instance, std::string_view override_value) {

@@ -36,7 +36,10 @@ struct RecordName {
 // The result points into `key`.
 std::optional<RecordName> parse_record_key(std::string_view key, std::string_view registry = kServicesPrefix);
 
-std::string service_prefix(std::string_view service);  // with the slash: `pay` never sees `pay-eu`
+// With the slash: `pay` never sees `pay-eu`.
+std::string service_prefix(std::string_view service, std::string_view registry = kServicesPrefix);
+// The service of a key below `root`, which is a registry or its overrides_root(); empty if the key names none.
+std::string_view service_in_key(std::string_view key, std::string_view root);
 std::string override_prefix(std::string_view service, std::string_view registry = kServicesPrefix);
 std::string record_key(const Instance& instance, std::string_view registry = kServicesPrefix);
 

@@ -4,10 +4,12 @@
 #include <iterator>
 #include <utility>
 
+#include "client/address.h"
 #include "codec/json.h"
 #include "conclave/range_pager.h"
 #include "discovery/record.h"
 #include "discovery/service_tables.h"
+#include "runtime/retry.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -31,24 +33,29 @@ Result<std::vector<KeyValue>> read_service_keys(const Client& client, const std:
   return keys;
 }
 
-Result<std::vector<ServiceInstances>> read_service_scope(const Client& client, const std::string& registry,
-                                                         const std::string& scope, const CallOptions& call) {
+Result<RegistryListing> read_service_scope(const Client& client, const std::string& registry, const std::string& scope,
+                                           const CallOptions& call) {
   Revision revision{};
   auto records = read_service_keys(client, registry + scope, revision, call);
   if (!records) return fail(std::move(records.error()));
   auto overrides = read_service_keys(client, internal::overrides_root(registry) + scope, revision, call);
   if (!overrides) return fail(std::move(overrides.error()));
+  RegistryListing listing;
+  for (const KeyValue& kv : *records) {
+    if (internal::service_in_key(kv.key, registry).empty())
+      listing.stray_keys.push_back({kv.key, "the key is not " + registry + "<service>/<id> with a valid service name"});
+  }
   internal::ServiceTables tables(registry, {.share = 1});
   tables.set(internal::RegistryKeys::kOverrides, std::move(*overrides), {});
   tables.set(internal::RegistryKeys::kRecords, std::move(*records), {});
   const CatalogSnapshot snapshot = tables.publish({}, revision, 0, {});
-  std::vector<ServiceInstances> services;
+  std::vector<ServiceInstances>& services = listing.services;
   for (const auto& [name, list] : snapshot.services) {
     services.push_back({.name = name, .instances = list->instances, .unreadable = list->unreadable});
     for (const auto& [key, cause] : tables.table(name).unreadable_causes())
       services.back().unreadable_records.push_back({key, cause});
   }
-  return services;
+  return listing;
 }
 
 Status check_service_name(std::string_view name) {
@@ -64,7 +71,7 @@ Status set_override_field(const Client& client, const std::string& registry, std
                           const CallOptions& call) {
   if (auto valid = check_service_name(service); !valid) return valid;
   const std::string key = internal::override_prefix(service, registry) + std::string(id);
-  const auto record = client.get(registry + std::string(service) + "/" + std::string(id), {.call = call});
+  const auto record = client.get(internal::service_prefix(service, registry) + std::string(id), {.call = call});
   if (!record) return fail(record.error());
   const auto read = client.get(key, {.call = call});
   if (!read) return fail(read.error());
@@ -72,7 +79,7 @@ Status set_override_field(const Client& client, const std::string& registry, std
   if (!*record && !(*read && value.is_null()))
     return fail(Code::kNotFound, "instance " + std::string(service) + "/" + std::string(id) + " is not registered");
   const KeyValue stored = read->value_or(KeyValue{.value = "{}"});
-  const auto before = internal::Json::parse(stored.value);
+  const auto before = internal::Json::parse(internal::strip_padding(stored.value));
   if (!before || !before->is_object())
     return fail(Code::kFailedPrecondition, key + " is not a JSON object; correct or delete it");
   internal::Json::Object fields = before->members();
@@ -98,6 +105,12 @@ Result<ServiceAdmin> ServiceAdmin::open(const Client& client, std::string_view p
 }
 
 Result<std::vector<ServiceInstances>> ServiceAdmin::services(const CallOptions& call) const {
+  auto found = listing(call);
+  if (!found) return fail(std::move(found.error()));
+  return std::move(found->services);
+}
+
+Result<RegistryListing> ServiceAdmin::listing(const CallOptions& call) const {
   return read_service_scope(client_, prefix_, "", call);
 }
 
@@ -105,7 +118,7 @@ Result<ServiceInstances> ServiceAdmin::service(std::string_view name, const Call
   if (auto valid = check_service_name(name); !valid) return fail(std::move(valid.error()));
   auto found = read_service_scope(client_, prefix_, std::string(name) + "/", call);
   if (!found) return fail(std::move(found.error()));
-  return found->empty() ? ServiceInstances{.name = std::string(name)} : std::move(found->front());
+  return found->services.empty() ? ServiceInstances{.name = std::string(name)} : std::move(found->services.front());
 }
 
 Status ServiceAdmin::set_draining(std::string_view service, std::string_view id, bool draining,
@@ -120,6 +133,32 @@ Status ServiceAdmin::set_weight(std::string_view service, std::string_view id, s
     return fail(Code::kInvalidArgument, "the weight must be from 0 to " + std::to_string(internal::kWeightMax));
   return set_override_field(client_, prefix_, service, id, "weight",
                             weight ? internal::Json(*weight) : internal::Json(), call);
+}
+
+std::optional<std::string> ServiceAdmin::drain_warning(std::string_view service, std::string_view id,
+                                                       std::chrono::milliseconds grace, const CallOptions& call) const {
+  constexpr std::chrono::milliseconds kPoll{25};
+  const std::string key = internal::service_prefix(service, prefix_) + std::string(id);
+  const std::string warning =
+      "callers that read " + key + " directly, such as etcd's gRPC resolver, may still use the instance: ";
+  const auto deadline = internal::after(grace);
+  while (true) {
+    const auto stored = client_.get(key, {.call = call});
+    if (!stored) return warning + "cannot read the record: " + stored.error().message;
+    const std::optional<KeyValue>& kv = *stored;
+    if (!kv) return std::nullopt;
+    const auto record = internal::Json::parse(kv->value).value_or(internal::Json());
+    const std::string& start = record["start"].text();
+    if (!record.has("v") || start.empty())
+      return warning + "another program owns the record; stop or deregister the instance there";
+    if (!record.has("Addr")) return std::nullopt;
+    if (start.starts_with("gateway"))
+      return warning + "a gateway updates the record only at the instance's next heartbeat or registration";
+    if (internal::BootClock::now() >= deadline)
+      return warning + "it has not removed Addr from its record; check that it is running and may read " +
+             internal::override_prefix(service, prefix_) + std::string(id);
+    internal::pause_until(internal::after(kPoll), call.stop);
+  }
 }
 
 }  // namespace v1

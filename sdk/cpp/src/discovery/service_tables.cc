@@ -12,11 +12,7 @@ void ServiceTables::note_outage(const Outage& outage) {
 }
 
 std::string_view ServiceTables::service_of(RegistryKeys keys, std::string_view key) const {
-  const std::string& root = keys == RegistryKeys::kRecords ? registry_ : overrides_root_;
-  const std::size_t slash = key.find('/', root.size());
-  if (slash == std::string_view::npos) return {};
-  const std::string_view service = key.substr(root.size(), slash - root.size());
-  return valid_name(service) ? service : std::string_view();
+  return service_in_key(key, keys == RegistryKeys::kRecords ? registry_ : overrides_root_);
 }
 
 ServiceTables::Entry& ServiceTables::edit(std::string_view service) {

@@ -32,5 +32,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_record(R"({"Addr":"h:1","Metadata":)" + text + "}");
   check_record(R"({"address":"h","port":)" + text + "}");
   check_record(R"({"v":1,"port":1,"address":")" + text + R"("})");
+  check_record(R"({"endpoints":[")" + text + R"("]})");
+  check_record(R"({"nodes":[{"address":"h:1","metadata":)" + text + "}]}");
   return 0;
 }

@@ -1,0 +1,49 @@
+// tests/golden/services-1 is what this version writes. tests/ctl/released_discovery.py gives it to earlier releases.
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+
+#include "conclave/conclave.h"
+#include "conclave/service_record.h"
+#include "runtime/random.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
+
+namespace conclave::golden_records_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::string content_of(const std::string& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
+  testing::TestServer server;
+  const Client client = server.client();
+  std::ifstream records(CONCLAVE_GOLDEN_SERVICES "records.txt");
+  for (std::string key, value; std::getline(records, key, ' ') && std::getline(records, value);) {
+    EXPECT_EQ(encode_service_record(decode_service_record(key, value).or_throw()).or_throw(), value);
+    (void)client.put(key, value).or_throw();
+  }
+  const std::string cache = ::testing::TempDir() + "conclave-" + internal::random_hex(16);
+  DiscoveryOptions options{.service = "pay", .cache_file = cache, .filter = {.tags = {"bLUE"}}};
+  const auto writer = Discovery::open(client, options).or_throw();
+  ASSERT_TRUE(testing::eventually([&] { return std::filesystem::exists(cache); }));
+  ASSERT_EQ(content_of(cache), content_of(CONCLAVE_GOLDEN_SERVICES "cache.json"));
+
+  server.kill();
+  const auto reader = Discovery::open(client, options).or_throw();
+  reader.wait_ready({.timeout = 10ms}).or_throw();
+  EXPECT_EQ(reader.snapshot()->instances.size(), 1U);
+  options.prefix = "/other/";  // must not use the file
+  EXPECT_FALSE(Discovery::open(client, options).or_throw().wait_ready({.timeout = 10ms}));
+  std::filesystem::remove(cache);
+}
+
+}  // namespace
+}  // namespace conclave::golden_records_test
