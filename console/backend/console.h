@@ -18,6 +18,7 @@ struct ConsoleOptions {
   conclave::ClientOptions client = {};  // without a user
   std::vector<std::string> allowed_hosts = {};
   std::vector<std::string> lock_prefixes = {};
+  std::string registry_prefix = "/services/";  // with its final slash
   bool read_only = false;
   std::string version = {};
   OverviewFactory open_overview = nullptr;

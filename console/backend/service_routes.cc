@@ -50,25 +50,38 @@ Json instance_details(const conclave::Instance& instance) {
           {"version", instance.version},
           {"zone", instance.zone},
           {"started_ms", instance.started_ms},
-          {"metadata", instance.metadata}};
+          {"metadata", instance.metadata},
+          {"tags", instance.tags}};
 }
 
 std::string searchable_text(const conclave::Instance& instance) {
-  return absl::AsciiStrToLower(
-      absl::StrCat(instance.id, "\n", instance.host_port(), "\n", health_text(instance.health.level),
-                   instance.draining ? "\ndraining\n" : "\n", instance.version, "\n", instance.zone, "\n",
-                   absl::StrJoin(instance.metadata, "\n", absl::PairFormatter("="))));
+  return absl::AsciiStrToLower(absl::StrCat(
+      instance.id, "\n", instance.host_port(), "\n", health_text(instance.health.level),
+      instance.draining ? "\ndraining\n" : "\n", instance.version, "\n", instance.zone, "\n",
+      absl::StrJoin(instance.metadata, "\n", absl::PairFormatter("=")), "\n", absl::StrJoin(instance.tags, "\n")));
 }
 
-Json get_services(const Call& call) {
+Json unreadable_json(const std::vector<conclave::UnreadableRecord>& records) {
+  Json first = Json::array();
+  for (std::size_t i = 0; i < std::min(records.size(), kInstancesPerPage); ++i)
+    first.push_back({{"key", encode_key(records[i].key)}, {"cause", records[i].cause}});
+  return {{"count", records.size()}, {"first", first}};
+}
+
+Json drain_result(const Parameters& given, const conclave::ServiceAdmin& admin) {
+  const auto warning = admin.drain_warning(given.text("service"), given.text("id"));
+  return warning ? Json{{"warning", *warning}} : Json::object();
+}
+
+Json get_services(const Call& /*call*/, const conclave::ServiceAdmin& admin) {
   Json services = Json::array();
-  for (const auto& service : conclave::ServiceAdmin(call.client).services().or_throw())
-    services.push_back(service_summary(service));
-  return {{"services", services}};
+  const auto listing = admin.listing().or_throw();
+  for (const auto& service : listing.services) services.push_back(service_summary(service));
+  return {{"services", services}, {"prefix", admin.prefix()}, {"stray_keys", unreadable_json(listing.stray_keys)}};
 }
 
-Json get_service(const Call& call) {
-  const auto service = conclave::ServiceAdmin(call.client).service(call.parameters.text("name")).or_throw();
+Json get_service(const Call& call, const conclave::ServiceAdmin& admin) {
+  const auto service = admin.service(call.parameters.text("name")).or_throw();
   std::string filter = call.parameters.has("filter") ? absl::AsciiStrToLower(call.parameters.text("filter")) : "";
   absl::StripAsciiWhitespace(&filter);
   const std::int64_t offset = call.parameters.integer("offset", 0);
@@ -78,33 +91,40 @@ Json get_service(const Call& call) {
     if (!filter.empty() && searchable_text(instance).find(filter) == std::string::npos) continue;
     if (matching++ >= offset && instances.size() < kInstancesPerPage) instances.push_back(instance_details(instance));
   }
-  return {{"summary", service_summary(service)}, {"matching", matching}, {"instances", instances}};
+  return {{"summary", service_summary(service)},
+          {"matching", matching},
+          {"instances", instances},
+          {"prefix", admin.prefix()},
+          {"unreadable", unreadable_json(service.unreadable_records)}};
 }
 
-Json drain_instance(const Call& call) {
+Json drain_instance(const Call& call, const conclave::ServiceAdmin& admin) {
   const Parameters& given = call.parameters;
-  conclave::ServiceAdmin(call.client)
-      .set_draining(given.text("service"), given.text("id"), given.json("draining").get<bool>())
-      .or_throw();
-  return Json::object();
+  admin.set_draining(given.text("service"), given.text("id"), given.json("draining").get<bool>()).or_throw();
+  return given.flag("draining") ? drain_result(given, admin) : Json::object();
 }
 
-Json weigh_instance(const Call& call) {
+Json weigh_instance(const Call& call, const conclave::ServiceAdmin& admin) {
   const Parameters& given = call.parameters;
   std::optional<int> weight;
   if (given.has("weight"))
     weight = static_cast<int>(std::min<std::int64_t>(given.integer("weight"), std::numeric_limits<int>::max()));
-  conclave::ServiceAdmin(call.client).set_weight(given.text("service"), given.text("id"), weight).or_throw();
-  return Json::object();
+  admin.set_weight(given.text("service"), given.text("id"), weight).or_throw();
+  return weight == 0 ? drain_result(given, admin) : Json::object();
 }
 
 }  // namespace
 
-std::vector<Route> service_routes() {
-  return {{"/api/services", RouteKind::kRead, get_services},
-          {"/api/service", RouteKind::kRead, get_service},
-          {"/api/instance/drain", RouteKind::kWrite, drain_instance},
-          {"/api/instance/weight", RouteKind::kWrite, weigh_instance}};
+std::vector<Route> service_routes(const std::string& registry_prefix) {
+  const auto with_admin = [&](auto run) {
+    return [run, registry_prefix](const Call& call) {
+      return run(call, conclave::ServiceAdmin::open(call.client, registry_prefix).or_throw());
+    };
+  };
+  return {{"/api/services", RouteKind::kRead, with_admin(get_services)},
+          {"/api/service", RouteKind::kRead, with_admin(get_service)},
+          {"/api/instance/drain", RouteKind::kWrite, with_admin(drain_instance)},
+          {"/api/instance/weight", RouteKind::kWrite, with_admin(weigh_instance)}};
 }
 
 }  // namespace console

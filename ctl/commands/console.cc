@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "ctl/cli/context.h"
+#include "ctl/commands/service_options.h"
 #include "ctl/commands/serving.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -24,7 +25,7 @@ void run_console(Context& context, const Arguments& arguments) {
   }
   const serve::ListenOptions listen = read_listen_options(arguments);
   const std::stop_token stop = context.stop();
-  context.client();  // validates the options
+  const conclave::ServiceAdmin services = open_service_admin(context, arguments);  // also validates the client options
   Roster roster(context.options().endpoints);
   TrafficSampler traffic(context.options(), roster);
   const auto open_overview = [&roster, &traffic](const conclave::ClientOptions& options) {
@@ -34,6 +35,7 @@ void run_console(Context& context, const Arguments& arguments) {
                                   .client = context.options(),
                                   .allowed_hosts = read_allowed_hosts(arguments),
                                   .lock_prefixes = arguments.list("lock-prefix"),
+                                  .registry_prefix = services.prefix(),
                                   .read_only = arguments.flag("read-only"),
                                   .version = CONCLAVE_PROJECT_VERSION,
                                   .open_overview = open_overview,
@@ -67,7 +69,8 @@ std::vector<Command> console_commands() {
                        {.name = "lock-prefix",
                         .value = "PREFIXES",
                         .help = "Where the Locks page looks by default",
-                        .fallback = "locks/,elections/,/locks/,/elections/"}},
+                        .fallback = "locks/,elections/,/locks/,/elections/"},
+                       registry_prefix_option()},
            .output = Output::kFixed,
            .run = run_console}};
 }

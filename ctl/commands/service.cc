@@ -1,9 +1,11 @@
 // service list, show, watch, drain, undrain and weight.
 #include <algorithm>
+#include <set>
 
 #include "conclave/discovery.h"
 #include "conclave/service_admin.h"
 #include "ctl/cli/context.h"
+#include "ctl/commands/service_options.h"
 #include "ctl/commands/service_register.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/json.h"
@@ -17,14 +19,37 @@ void warn_of_unreadable(const std::string& service, std::size_t count) {
   if (count != 0) warn("service \"" + service + "\" has unreadable records: " + std::to_string(count));
 }
 
-// Expiry protection is off, so the view shows what the cluster stores.
-conclave::Discovery open_service(Context& context, const std::string& name, Wakeup& changed) {
-  conclave::DiscoveryOptions options{.service = name, .protection = {.share = 1}};
+void name_unreadable(const std::vector<conclave::UnreadableRecord>& records) {
+  constexpr std::size_t kNamedMax = 20;
+  for (std::size_t i = 0; i < std::min(records.size(), kNamedMax); ++i) warn(records[i].key + ": " + records[i].cause);
+  if (records.size() > kNamedMax) warn(std::to_string(records.size() - kNamedMax) + " more records are unreadable");
+}
+
+// Reports the unreadable records, and removes the instances that do not match.
+void select_instances(conclave::ServiceInstances& service, const conclave::InstanceFilter& filter) {
+  warn_of_unreadable(service.name, service.unreadable);
+  name_unreadable(service.unreadable_records);
+  std::erase_if(service.instances, [&](const conclave::Instance& instance) { return !filter.matches(instance); });
+}
+
+// Only rows with tags have a cell for them. Without any, the columns stay as scripts expect them.
+void show_with_tags(Context& context, Table table) {
+  if (std::ranges::any_of(table.rows, [&](const auto& row) { return row.size() > table.header.size(); }))
+    table.header.emplace_back("tags");
+  for (auto& row : table.rows) row.resize(table.header.size());
+  context.show_with_header(table);
+}
+
+// Expiry protection is off, so the view shows what the cluster stores. It logs each unreadable record.
+conclave::Discovery open_service(Context& context, const Arguments& arguments, Wakeup& changed) {
+  const std::string& name = arguments.positional[0];
+  const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
+  conclave::DiscoveryOptions options{
+      .service = name, .protection = {.share = 1}, .filter = {.tags = read_tags(arguments)}, .prefix = admin.prefix()};
   options.on_change = [&changed](const auto&) { changed.notify(); };
   auto discovery = conclave::Discovery::open(context.client(), std::move(options)).or_throw();
   // A plain read reports a missing permission or a wrong password, which the view would only retry.
-  for (const char* root : {"/services/", "/service-overrides/"})
-    context.client().range({.key = root + name + "/", .prefix = true, .count_only = true}).or_throw();
+  admin.service(name).or_throw();
   discovery.wait_ready({.timeout = context.options().call_timeout}).or_throw();
   warn_of_unreadable(name, discovery.snapshot()->unreadable);
   return discovery;
@@ -45,39 +70,54 @@ Json instance_json(const conclave::Instance& instance) {
           {"usable", instance.usable()},
           {"version", instance.version},
           {"zone", instance.zone},
-          {"metadata", instance.metadata}};
+          {"metadata", instance.metadata},
+          {"tags", instance.tags}};
 }
 
 std::vector<std::string> instance_row(const conclave::Instance& instance) {
   std::vector<std::string> metadata;
   for (const auto& [key, value] : instance.metadata) metadata.emplace_back(key).append("=").append(value);
-  return {instance.id,
-          instance.host_port(),
-          health_name(instance) + (instance.health.reason.empty() ? "" : ": " + instance.health.reason),
-          instance.draining ? "draining" : "active",
-          std::to_string(instance.weight),
-          instance.version,
-          instance.zone,
-          join(metadata, " ")};
+  std::vector<std::string> row = {
+      instance.id,
+      instance.host_port(),
+      health_name(instance) + (instance.health.reason.empty() ? "" : ": " + instance.health.reason),
+      instance.draining ? "draining" : "active",
+      std::to_string(instance.weight),
+      instance.version,
+      instance.zone,
+      join(metadata, " ")};
+  if (!instance.tags.empty()) row.push_back(join(instance.tags, " "));
+  return row;
 }
 
-void run_service_list(Context& context, const Arguments& /*arguments*/) {
+void run_service_list(Context& context, const Arguments& arguments) {
   Table table{.header = {"service", "instances", "usable"}, .align_left = true};
   Json list = Json::array();
-  for (const auto& service : conclave::ServiceAdmin(context.client()).services().or_throw()) {
-    warn_of_unreadable(service.name, service.unreadable);
+  const conclave::InstanceFilter filter{.tags = read_tags(arguments)};
+  auto listing = open_service_admin(context, arguments).listing().or_throw();
+  name_unreadable(listing.stray_keys);
+  for (auto& service : listing.services) {
+    select_instances(service, filter);
+    if (service.instances.empty() && !filter.tags.empty()) continue;
     const auto usable = std::ranges::count_if(service.instances, &conclave::Instance::usable);
     table.rows.push_back({service.name, std::to_string(service.instances.size()), std::to_string(usable)});
     list.push_back({{"service", service.name}, {"instances", service.instances.size()}, {"usable", usable}});
+    std::set<std::string> tags;
+    for (const conclave::Instance& instance : service.instances)
+      tags.insert(instance.tags.begin(), instance.tags.end());
+    if (tags.empty()) continue;
+    table.rows.back().push_back(join(std::vector(tags.begin(), tags.end()), " "));
+    list.back()["tags"] = tags;
   }
-  context.json() ? print_json(list) : context.show_with_header(table);
+  context.json() ? print_json(list) : show_with_tags(context, std::move(table));
 }
 
 void run_service_show(Context& context, const Arguments& arguments) {
-  const auto service = conclave::ServiceAdmin(context.client()).service(arguments.positional[0]).or_throw();
-  warn_of_unreadable(service.name, service.unreadable);
+  auto service = open_service_admin(context, arguments).service(arguments.positional[0]).or_throw();
+  select_instances(service, {.tags = read_tags(arguments)});
   if (service.instances.empty())
-    throw Failure(Exit::kError, "service \"" + arguments.positional[0] + "\" has no instances");
+    throw Failure(Exit::kError, "service \"" + arguments.positional[0] + "\" has no instances" +
+                                    (arguments.given("tag") ? " with these tags" : ""));
   Table table{.header = {"id", "address", "health", "state", "weight", "version", "zone", "metadata"},
               .align_left = true};
   Json list = Json::array();
@@ -85,7 +125,7 @@ void run_service_show(Context& context, const Arguments& arguments) {
     table.rows.push_back(instance_row(instance));
     list.push_back(instance_json(instance));
   }
-  context.json() ? print_json(list) : context.show_with_header(table);
+  context.json() ? print_json(list) : show_with_tags(context, std::move(table));
 }
 
 void print_instance_event(const Context& context, const std::string& event, const conclave::Instance& instance) {
@@ -96,7 +136,7 @@ void print_instance_event(const Context& context, const std::string& event, cons
 void run_service_watch(Context& context, const Arguments& arguments) {
   context.report_warnings();
   Wakeup changed(context.stop());
-  const conclave::Discovery discovery = open_service(context, arguments.positional[0], changed);
+  const conclave::Discovery discovery = open_service(context, arguments, changed);
   std::map<std::string, conclave::Instance> known;
   do {
     auto previous = std::exchange(known, {});
@@ -112,11 +152,15 @@ void run_service_watch(Context& context, const Arguments& arguments) {
   } while (changed.wait());
 }
 
+void warn_of_direct_callers(const conclave::ServiceAdmin& admin, const Arguments& arguments) {
+  if (const auto warning = admin.drain_warning(arguments.positional[0], arguments.positional[1])) warn(*warning);
+}
+
 void set_draining(Context& context, const Arguments& arguments, bool draining) {
-  conclave::ServiceAdmin(context.client())
-      .set_draining(arguments.positional[0], arguments.positional[1], draining)
-      .or_throw();
+  const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
+  admin.set_draining(arguments.positional[0], arguments.positional[1], draining).or_throw();
   print_line("OK");
+  if (draining) warn_of_direct_callers(admin, arguments);
 }
 
 void run_service_drain(Context& context, const Arguments& arguments) { set_draining(context, arguments, true); }
@@ -130,13 +174,15 @@ void run_service_weight(Context& context, const Arguments& arguments) {
     if (given > 65535) throw Failure(Exit::kBadArguments, "WEIGHT must be from 0 to 65535");
     weight = static_cast<int>(given);
   }
-  conclave::ServiceAdmin(context.client())
-      .set_weight(arguments.positional[0], arguments.positional[1], weight)
-      .or_throw();
+  const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
+  admin.set_weight(arguments.positional[0], arguments.positional[1], weight).or_throw();
   print_line("OK");
+  if (weight == 0) warn_of_direct_callers(admin, arguments);
 }
 
 std::vector<Command> service_commands() {
+  const Option prefix = registry_prefix_option();
+  const Option tag{.name = "tag", .value = "TEXT", .help = "Only instances with this tag; may be repeated"};
   return {
       {.name = "service",
        .summary = "Register services, and inspect and steer their instances",
@@ -144,6 +190,7 @@ std::vector<Command> service_commands() {
        .subcommands = {{.name = "list",
                         .summary = "List the services with their numbers of instances",
                         .example = "conclavectl service list -w table",
+                        .options = {prefix, tag},
                         .output = Output::kJsonAndTable,
                         .run = run_service_list},
                        {.name = "show",
@@ -152,6 +199,7 @@ std::vector<Command> service_commands() {
                         .max_arguments = 1,
                         .summary = "Show the instances of a service",
                         .example = "conclavectl service show orders -w table",
+                        .options = {prefix, tag},
                         .output = Output::kJsonAndTable,
                         .run = run_service_show},
                        {.name = "watch",
@@ -160,6 +208,7 @@ std::vector<Command> service_commands() {
                         .max_arguments = 1,
                         .summary = "Print the instances of a service as they are added, changed and removed",
                         .example = "conclavectl service watch orders -w json",
+                        .options = {prefix, tag},
                         .run = run_service_watch},
                        {.name = "drain",
                         .usage = "NAME ID",
@@ -168,6 +217,7 @@ std::vector<Command> service_commands() {
                         .summary = "Take an instance out of rotation",
                         .details = "This lasts until undrain, even if the instance registers again with that ID.",
                         .example = "conclavectl service drain orders orders-1",
+                        .options = {prefix},
                         .output = Output::kFixed,
                         .run = run_service_drain},
                        {.name = "undrain",
@@ -176,6 +226,7 @@ std::vector<Command> service_commands() {
                         .max_arguments = 2,
                         .summary = "Put a drained instance back into rotation",
                         .example = "conclavectl service undrain orders orders-1",
+                        .options = {prefix},
                         .output = Output::kFixed,
                         .run = run_service_undrain},
                        {.name = "weight",
@@ -185,6 +236,7 @@ std::vector<Command> service_commands() {
                         .summary = "Override the weight of an instance",
                         .details = "WEIGHT is 0 to 65535, or \"reset\" for the weight that the instance registered.",
                         .example = "conclavectl service weight orders orders-1 10",
+                        .options = {prefix},
                         .output = Output::kFixed,
                         .run = run_service_weight},
                        service_register_command()}}};

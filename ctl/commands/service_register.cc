@@ -8,6 +8,7 @@
 
 #include "conclave/registry.h"
 #include "ctl/cli/context.h"
+#include "ctl/commands/service_options.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/process/child_process.h"
@@ -55,7 +56,8 @@ conclave::ServiceOptions read_service(const Arguments& arguments) {
       .version = arguments.text("version"),
       .zone = arguments.text("zone"),
       .weight = static_cast<int>(std::min<std::int64_t>(arguments.integer("weight"), 65536)),
-      .health = read_health_check(arguments)};
+      .health = read_health_check(arguments),
+      .tags = read_tags(arguments)};
   read_service_address(arguments.positional[1], service);
   for (const std::string& entry : arguments.setting("meta").values) {
     if (!arguments.given("meta")) break;
@@ -154,6 +156,7 @@ Command service_register_command() {
                    .help = "Time between SIGTERM and SIGKILL for processes that outlive a terminated COMMAND",
                    .fallback = "2s"},
                   {.name = "meta", .value = "KEY=VALUE", .help = "Metadata entry; may be repeated"},
+                  {.name = "tag", .value = "TEXT", .help = "Tag of the instance; may be repeated"},
                   {.name = "ttl",
                    .value = "SECONDS",
                    .help = "Time after which a crashed or disconnected instance is removed",

@@ -4,7 +4,7 @@ if(NOT CONCLAVE_TESTS)
   return()
 endif()
 set(backend_suites backend guards)
-set(browser_suites browser editing releases deployment)
+set(browser_suites browser editing releases records deployment)
 
 function(skip_console_suites reason)
   foreach(suite ${ARGN})

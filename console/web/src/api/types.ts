@@ -83,6 +83,16 @@ export interface Instance {
   zone: string;
   started_ms: number; // 0: unknown
   metadata: Record<string, string>;
+  tags: string[];
+}
+
+export interface Unreadable {
+  count: number;
+  first: { key: EncodedKey; cause: string }[]; // at most 100
+}
+
+export interface Overridden {
+  warning?: string; // a drain or weight 0 does not reach all callers
 }
 
 export interface Contender {
@@ -212,11 +222,12 @@ export interface GetRoutes {
   "/api/overview": [Done, { cluster_id: string; members: Member[]; findings: Finding[]; traffic: Traffic }];
   // Needs no login. Null while a member has a leader. A member whose name is unknown appears as its endpoint.
   "/api/outage": [Done, { outage: { down: string[]; leaderless: string[]; unchecked: number } | null }];
-  "/api/services": [Done, { services: Service[] }];
-  // `filter` is a case-insensitive substring of the ID, address, health, version, zone or metadata. Pages have 100 rows.
+  "/api/services": [Done, { services: Service[]; prefix: string; stray_keys: Unreadable }];
+  // `filter` is a case-insensitive substring of the ID, address, health, version, zone, tags or metadata.
+  // Pages have 100 rows.
   "/api/service": [
     { name: string; filter?: string; offset?: number },
-    { summary: Service; matching: number; instances: Instance[] },
+    { summary: Service; matching: number; instances: Instance[]; prefix: string; unreadable: Unreadable },
   ];
   // Without `prefix`, searches the console's --lock-prefix values. An empty prefix searches all keys. At most 200 locks.
   "/api/locks": [
@@ -251,8 +262,8 @@ export interface GetRoutes {
 export interface PostRoutes {
   "/api/login": [{ user: string; password: string }, Session];
   "/api/logout": [Done, Done];
-  "/api/instance/drain": [{ service: string; id: string; draining: boolean }, Done];
-  "/api/instance/weight": [{ service: string; id: string; weight: number | null }, Done]; // null: as registered
+  "/api/instance/drain": [{ service: string; id: string; draining: boolean }, Overridden];
+  "/api/instance/weight": [{ service: string; id: string; weight: number | null }, Overridden]; // null: as registered
   "/api/lock/release": [{ key: EncodedKey; token: number }, Done];
   // `mod_revision` is that of the version that was edited, or 0 to create the key. An edit keeps the key's lease.
   "/api/key/put": [{ key: EncodedKey; value: Base64; mod_revision: number }, { revision: number }];

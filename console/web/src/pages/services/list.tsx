@@ -8,17 +8,12 @@ import { Loaded } from "../../ui/loaded";
 import { Pager, Table } from "../../ui/table";
 import { Tags, Text } from "../../ui/text";
 import { HealthCounts } from "./health";
+import { UnreadableRecords } from "./unreadable";
+import { Unregistered } from "./unregistered";
 
 const PAGE_SIZE = 100;
 
 function Services({ services, filter, offset }: { services: Service[]; filter: string; offset: number }) {
-  if (services.length === 0) {
-    return (
-      <Empty icon="services" title="No services are registered" command="service register web 10.0.0.7:8000">
-        Instances appear here as soon as they register, through the SDK or the command line.
-      </Empty>
-    );
-  }
   const matching = services.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()));
   if (matching.length === 0) return <Empty icon="services" title="No service matches this name" />;
   return (
@@ -71,7 +66,16 @@ export function ServiceList() {
   return (
     <Page title="Services" description="Registered instances and their health" actions={search}>
       <Loaded from={polled} ifDenied="To open a service that you may read, enter its name above.">
-        {({ services }) => <Services services={services} filter={filter} offset={query.number("offset")} />}
+        {({ services, prefix, stray_keys }) => (
+          <>
+            {services.length === 0 ? (
+              <Unregistered title="No services are registered" service="web" prefix={prefix} />
+            ) : (
+              <Services services={services} filter={filter} offset={query.number("offset")} />
+            )}
+            <UnreadableRecords records={stray_keys} />
+          </>
+        )}
       </Loaded>
     </Page>
   );

@@ -5,16 +5,18 @@ import { useAction } from "../../api/use_action";
 import { usePoll } from "../../api/use_poll";
 import { links, navigate, rooted, useQuery } from "../../state/location";
 import { useWritable } from "../../state/session";
-import { plural } from "../../text/format";
-import { shellWord, visible } from "../../text/visible";
+import { plural, sentence } from "../../text/format";
+import { visible } from "../../text/visible";
 import { Button, SearchInput } from "../../ui/controls";
 import { Card, Empty, Page } from "../../ui/layout";
 import { Loaded } from "../../ui/loaded";
-import { Failure } from "../../ui/status";
+import { Failure, Notice } from "../../ui/status";
 import { type Column, Pager, Table } from "../../ui/table";
 import { Ago, Optional, pairs, Tags, Text } from "../../ui/text";
 import { toast } from "../../ui/toast";
 import { HealthCounts, InstanceHealth } from "./health";
+import { UnreadableRecords } from "./unreadable";
+import { Unregistered } from "./unregistered";
 import { WeightDialog } from "./weight_dialog";
 
 const PAGE_SIZE = 100;
@@ -37,6 +39,7 @@ const COLUMNS: Column<Instance>[] = [
   { title: "Version", cell: ({ version }) => <Optional value={version} /> },
   { title: "Zone", cell: ({ zone }) => <Optional value={zone} /> },
   { title: "Weight", kind: "number", cell: ({ weight }) => weight },
+  { title: "Tags", cell: ({ tags }) => <Tags values={[...new Set(tags)]} /> },
   { title: "Metadata", cell: ({ metadata }) => <Tags values={pairs(metadata)} /> },
   { title: "Started", cell: (instance) => <Ago ms={instance.started_ms} /> },
 ];
@@ -48,10 +51,12 @@ export function ServicePage() {
   const writable = useWritable();
   const action = useAction();
   const [weighing, setWeighing] = useState<Instance>();
+  const [warning, setWarning] = useState<string>();
 
   const setDraining = (id: string, draining: boolean) =>
     action.run(async () => {
-      await write("/api/instance/drain", { service: name, id, draining });
+      const result = await write("/api/instance/drain", { service: name, id, draining });
+      setWarning(result.warning);
       toast(`${draining ? "Drained" : "Undrained"} ${id}`);
     });
   const buttons = (instance: Instance) => {
@@ -94,8 +99,15 @@ export function ServicePage() {
       }
     >
       <Failure error={action.error} />
+      {warning && (
+        <Notice tone="warning" title="The change does not reach every caller">
+          <p>
+            <Text value={sentence(warning)} />
+          </p>
+        </Notice>
+      )}
       <Loaded from={polled}>
-        {({ instances, matching }) => (
+        {({ instances, matching, prefix, unreadable }) => (
           <>
             {instances.length > 0 ? (
               <Card>
@@ -108,22 +120,19 @@ export function ServicePage() {
               </Card>
             ) : summary?.instances ? (
               <Empty icon="services" title="No matching instances">
-                The filter searches IDs, addresses, health, versions, zones and metadata.
+                The filter searches IDs, addresses, health, versions, zones, tags and metadata.
               </Empty>
             ) : (
-              <Empty
-                icon="services"
-                title="This service has no instances"
-                command={`service register ${shellWord(name)} 10.0.0.7:8000`}
-              >
-                Instances appear here as soon as they register.
-              </Empty>
+              <Unregistered title="This service has no instances" service={name} prefix={prefix} />
             )}
             <Pager offset={offset} size={PAGE_SIZE} total={matching} href={(to) => links.service(name, filter, to)} />
+            <UnreadableRecords records={unreadable} />
           </>
         )}
       </Loaded>
-      {weighing && <WeightDialog service={name} instance={weighing} onClose={() => setWeighing(undefined)} />}
+      {weighing && (
+        <WeightDialog service={name} instance={weighing} onSaved={setWarning} onClose={() => setWeighing(undefined)} />
+      )}
     </Page>
   );
 }

@@ -9,16 +9,23 @@ import { toast } from "../../ui/toast";
 export function WeightDialog({
   service,
   instance,
+  onSaved,
   onClose,
 }: {
   service: string;
   instance: Instance;
+  onSaved: (warning: string | undefined) => void;
   onClose: () => void;
 }) {
   const [weight, setWeight] = useState(String(instance.weight));
   const [reset, setReset] = useState(false);
   const save = async () => {
-    await write("/api/instance/weight", { service, id: instance.id, weight: reset ? null : Number(weight) });
+    const result = await write("/api/instance/weight", {
+      service,
+      id: instance.id,
+      weight: reset ? null : Number(weight),
+    });
+    onSaved(result.warning);
     toast(`${reset ? "Reset" : "Set"} the weight of ${instance.id}`);
   };
   return (

@@ -1,0 +1,84 @@
+"""Tags, other registries, unreadable records and the warnings of service drain."""
+import json
+import signal
+import unittest
+
+from cluster import eventually
+from ctl_harness import TIMEOUT, ClusterTest, read_until
+
+KRATOS = json.dumps({"id": "a", "name": "shop", "version": "v1", "metadata": None, "endpoints": ["grpc://10.0.0.7:9000"]})
+
+
+class Records(ClusterTest):
+    def register(self, name, *options):
+        process = self.ctl.start(self, "service", "register", name, "10.0.0.7:80", "--ttl=600", *options)
+        read_until(process.stderr.fileno(), b": registered")
+        return process
+
+    def test_tags_are_kept_verbatim_and_match_in_any_letter_case(self):
+        rule = "traefik.http.routers.web.rule=Host(`a`, `b`)"
+        self.register("web", "--id=a")
+        self.assertNotIn("tags", self.ctl("service", "show", "web", "-w", "table").lower())
+        self.register("web", "--id=b", "--tag", rule, "--tag= Blue\r")
+        self.assertEqual([found["tags"] for found in self.ctl.json("service", "show", "web")], [[], [rule, "Blue"]])
+        self.assertIn(rule, self.ctl("service", "show", "web", "-w", "table"))
+        self.assertEqual(self.ctl.json("service", "list", "--tag=BLUE", "--tag", rule),
+                         [{"service": "web", "instances": 1, "usable": 1, "tags": ["Blue", rule]}])
+        self.assertIn("with these tags", self.ctl.fails(1, "service", "show", "web", "--tag=blue", "--tag=green"))
+        watch = self.ctl.start(self, "service", "watch", "web", "--tag=blue")
+        self.assertRegex(read_until(watch.stdout.fileno(), b"\n"), b"^added b, .* Blue\n")
+        for tag in ("", "\udcff", "x" * 70000):
+            self.assertIn("tag", self.ctl.fails(128, "service", "register", "web", "h:80", "--tag", tag))
+
+    def test_each_registry_has_its_own_overrides(self):
+        prefixes = ["/services", "/micro/registry", "/micro%2Fregistry/", "micro/registry"]
+        for prefix in prefixes:
+            self.ctl("put", prefix.removesuffix("/") + "/shop/a", KRATOS)
+        for drained in prefixes:
+            watch = self.ctl.start(self, "service", "watch", "shop", "--registry-prefix", drained)
+            read_until(watch.stdout.fileno(), b"added a, 10.0.0.7:9000, passing, active")
+            self.ctl("service", "drain", "shop", "a", "--registry-prefix", drained)
+            read_until(watch.stdout.fileno(), b"draining")
+            for prefix in prefixes:
+                self.assertIn({"service": "shop", "instances": 1, "usable": int(prefix != drained)},
+                              self.ctl.json("service", "list", "--registry-prefix", prefix))
+            self.ctl("service", "undrain", "shop", "a", "--registry-prefix", drained)
+        self.ctl("service", "weight", "shop", "a", 5, "--registry-prefix=/micro/registry/")
+        self.assertIn('{"weight":5}', self.ctl("get", "/service-overrides/@%2Fmicro%2Fregistry/shop/a"))
+        for prefix in ("", " ", "/service-overrides"):
+            self.assertIn("--registry-prefix", self.ctl.fails(128, "service", "list", "--registry-prefix", prefix))
+
+    def test_unreadable_records_are_named(self):
+        self.ctl("put", "/services/bad/a", '{"port":80}')
+        self.ctl("put", "/services//\x1b[2J", KRATOS)
+        self.assertIn("/services/bad/a: address: missing", self.ctl.fails(1, "service", "show", "bad"))
+        warnings = self.ctl.run("service", "list").stderr
+        self.assertIn("/services/bad/a: address: missing", warnings)
+        self.assertIn("/services//\\x1b[2J: the key is not /services/<service>/<id>", warnings)
+        watch = self.ctl.start(self, "service", "watch", "bad")
+        self.assertIn(b"/services/bad/a", read_until(watch.stderr.fileno(), b"address: missing"))
+
+    def test_drain_warns_of_records_that_others_own(self):
+        own = {"v": 1, "address": "h", "port": 80, "Addr": "h:80"}
+        self.ctl("put", "/service-overrides/other/a", "\ufeff{}\r\n")
+        for value, cause in (("h:80", "another program"), (KRATOS, "another program"), (json.dumps(own), "another program"),
+                             (json.dumps(own | {"start": "gateway-1"}), "next heartbeat")):
+            self.ctl("put", "/services/other/a", value)
+            for command in (["drain", "other", "a"], ["weight", "other", "a", 0]):
+                done = self.ctl.run("service", *command)
+                self.assertEqual(done.stdout, "OK\n")
+                self.assertIn(cause, done.stderr)
+        for command in (["undrain", "other", "a"], ["weight", "other", "a", 1], ["weight", "other", "a", "reset"]):
+            self.assertEqual(self.ctl.run("service", *command).stderr, "")
+
+    def test_drain_warns_until_the_registrant_has_removed_addr(self):
+        process = self.register("stalled", "--id=a")
+        process.send_signal(signal.SIGSTOP)
+        self.assertIn("may read /service-overrides/stalled/a", self.ctl.run("service", "drain", "stalled", "a").stderr)
+        process.send_signal(signal.SIGCONT)
+        eventually(lambda: '"Addr"' not in self.ctl("get", "/services/stalled/a"), TIMEOUT, "Addr is removed")
+        self.assertEqual(self.ctl.run("service", "drain", "stalled", "a").stderr, "")
+
+
+if __name__ == "__main__":
+    unittest.main()
