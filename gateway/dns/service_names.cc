@@ -87,13 +87,17 @@ const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, 
   if (const Service* service = below_tcp && stem.starts_with('_') ? catalog.find(stem.substr(1)) : nullptr)
     return type == LDNS_RR_TYPE_SRV ? &pool_of(*service, "", type) : &empty_;
 
-  // Any dot can separate the tag from the service. The longest service name wins.
+  // Any dot can separate the tag from the service. The longest service name that has the tag wins.
+  bool exists = name == kTcpSuffix.substr(1);
   for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1)) {
     const Service* service = catalog.find(name.substr(dot + 1));
     const std::string tag = name.substr(0, dot);
-    if (service != nullptr && tags_of(*service).contains(tag)) return &pool_of(*service, tag, type);
+    if (service == nullptr) continue;
+    const Tags& tags = tags_of(*service);
+    if (tags.exact.contains(tag)) return &pool_of(*service, tag, type);
+    exists |= tags.parents.contains(tag);
   }
-  return name == kTcpSuffix.substr(1) || parents_of_services(catalog).contains(stem) ? &empty_ : nullptr;
+  return exists || parents_of_services(catalog).contains(stem) ? &empty_ : nullptr;
 }
 
 ServiceNames::Entry& ServiceNames::entry_of(const Service& service) {
@@ -114,14 +118,15 @@ const Pool& ServiceNames::pool_of(const Service& service, const std::string& tag
   return pool;
 }
 
-const ServiceNames::NameSet& ServiceNames::tags_of(const Service& service) {
-  std::optional<NameSet>& cached = entry_of(service).tags;
+const ServiceNames::Tags& ServiceNames::tags_of(const Service& service) {
+  std::optional<Tags>& cached = entry_of(service).tags;
   if (cached) return *cached;
-  NameSet& tags = cached.emplace();
+  Tags& tags = cached.emplace();
   for (const conclave::Instance& instance : service.list->instances)
     for (const std::string& tag : instance.tags)
-      if (tag.size() <= LDNS_MAX_DOMAINLEN && tags.insert(absl::AsciiStrToLower(tag)).second) insert_parents(tags, tag);
-  cached_items_ += kItemsPerContainer + tags.size();
+      if (tag.size() <= LDNS_MAX_DOMAINLEN && tags.exact.insert(absl::AsciiStrToLower(tag)).second)
+        insert_parents(tags.parents, tag);
+  cached_items_ += kItemsPerContainer + tags.exact.size() + tags.parents.size();
   return tags;
 }
 

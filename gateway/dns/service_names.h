@@ -37,15 +37,19 @@ class ServiceNames {
 
  private:
   using NameSet = absl::flat_hash_set<std::string>;
+  struct Tags {
+    NameSet exact;
+    NameSet parents;  // "b" for the tag "a.b"
+  };
   struct Entry {
     Index index = 0;
-    std::optional<NameSet> tags;                                            // and their parent names
+    std::optional<Tags> tags;
     absl::flat_hash_map<std::pair<std::string, ldns_rr_type>, Pool> pools;  // by tag and query type
   };
 
   Entry& entry_of(const Service& service);
   const Pool& pool_of(const Service& service, const std::string& tag, ldns_rr_type type);
-  const NameSet& tags_of(const Service& service);
+  const Tags& tags_of(const Service& service);
   const NameSet& parents_of_services(const Catalog& catalog);
 
   absl::flat_hash_map<std::string, Entry> entries_;  // by service

@@ -15,6 +15,12 @@ def post(path: bytes, headers: bytes, body: bytes) -> bytes:
     return b"POST %s HTTP/1.1\r\nHost: h\r\n%s\r\n\r\n%s" % (path, headers, body)
 
 
+def dns_query(name: bytes, kind: int, edns: bool) -> bytes:
+    question = b"".join(bytes([len(label)]) + label for label in name.split(b".")) + pack(">x2H", kind, 1)
+    opt = pack(">x2HI3H8s", 41, 1232, 0, 12, 10, 8, b"a cookie") if edns else b""
+    return pack(">6H", 7, 0x100, 1, 0, 0, edns) + question + opt
+
+
 def raft_message(kind: int, *entries: bytes) -> bytes:
     header = pack("<4B9QI", 1, kind, 0, 0, 1, 2, 3, 10, 2, 9, 0, 0, 0, len(entries))
     return header + b"".join(pack("<QBI", 3, 0, len(entry)) + entry for entry in entries)
@@ -33,6 +39,11 @@ SEEDS: dict[str, list[bytes]] = {
     # A key record and a lease record, as the first record of each bucket in turn.
     "etcd_snapshot_fuzz": [bytes([bucket]) + record for bucket in range(8)
                            for record in (b"\x0a\x01k\x10\x02\x18\x02\x20\x01\x2a\x01v", b"\x08\x07\x10\x3c")],
+    "gateway_dns_fuzz": [
+        dns_query(name + b"conclave", kind, edns)
+        for name in (b"", b"web.service.", b"V1.2.web.service.", b"a.b.service.", b"_a.b._tcp.service.", b"0a000001.addr.")
+        for kind in (1, 6, 28, 33) for edns in (False, True)  # A, SOA, AAAA, SRV
+    ],
     "http1_fuzz": [
         b"\0GET /health?serializable=true HTTP/1.1\r\nHost: h\r\n\r\nHEAD /health HTTP/1.0\r\n\r\n",
         b"\x10" + post(b"/v3/kv/put", b"Expect: 100-continue\r\nContent-Length: %d" % len(PUT), PUT),
