@@ -2,6 +2,7 @@
 #   docker-compose -f docker-compose.secure.yml up -d --build
 #   docker-compose -f docker-compose.secure.yml run --rm -T setup credentials root | tar -x -C DIRECTORY
 # The web console is at https://localhost:8080. Log in as root, with root.password from that directory.
+# The discovery gateway is at https://localhost:8500. It refuses DNS queries unless CONCLAVE_ANONYMOUS_DNS=true.
 # The first start generates the CAs, the certificates and root's password in the volume `secrets`.
 # `down` keeps the data and the secrets; `down --volumes` deletes both. Ports and variables are those of docker-compose.yml.
 x-member: &member
@@ -101,6 +102,37 @@ services:
       test: openssl s_client -brief -connect 127.0.0.1:8080 -CAfile /etc/conclave/console/ca.crt -verify_return_error </dev/null
     volumes: ["secrets:/etc/conclave:ro"]
     ports: ["127.0.0.1:${CONCLAVE_CONSOLE_PORT:-8080}:8080"]
+
+  gateway:
+    <<: *member
+    user: "2381:2381"
+    depends_on:
+      enable-auth: {condition: service_completed_successfully}  # which also creates its Conclave user
+    entrypoint:
+      - conclavectl
+      - gateway
+      - --listen=0.0.0.0:8500
+      - --dns-listen=0.0.0.0:8600
+      - --allow-host=gateway
+      - --kv-prefix=config/
+      - --anonymous-dns=${CONCLAVE_ANONYMOUS_DNS:-false}
+      - --tls-cert=/etc/conclave/gateway/server.crt
+      - --tls-key=/etc/conclave/gateway/server.key
+      - --cacert=/etc/conclave/gateway/ca.crt
+      - --cert=/etc/conclave/gateway/client.crt
+      - --key=/etc/conclave/gateway/client.key
+    environment:
+      CONCLAVE_ENDPOINTS: https://conclave1:2379,https://conclave2:2379,https://conclave3:2379
+    healthcheck:
+      test: >-
+        printf 'GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n' |
+        openssl s_client -quiet -connect 127.0.0.1:8500 -CAfile /etc/conclave/gateway/ca.crt -verify_return_error |
+        grep '^HTTP/1.. 200 '
+    volumes: ["secrets:/etc/conclave:ro"]
+    ports:
+      - 127.0.0.1:${CONCLAVE_GATEWAY_PORT:-8500}:8500
+      - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/tcp
+      - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/udp
 
 volumes:
   secrets:

@@ -2,6 +2,7 @@
 #   docker-compose up -d --build       # or: docker compose up -d --build
 #   docker-compose exec conclave1 conclavectl doctor
 # The web console is at http://localhost:8080 (override with CONCLAVE_CONSOLE_PORT).
+# The discovery gateway is at http://localhost:8500, with DNS on port 8600 (CONCLAVE_GATEWAY_PORT, CONCLAVE_DNS_PORT).
 # Members may start in any order, and the cluster tolerates the failure of one.
 # Client ports are published on 127.0.0.1 only: 2379, 2381 and 2383 (override with CONCLAVE_PORT_1 to _3).
 # Containers on this network use the advertised URLs, such as http://conclave1:2379. Peer traffic uses port 2380.
@@ -62,6 +63,25 @@ services:
     healthcheck:
       test: [CMD, conclave-healthcheck, "8080", /assets/icon.svg]
     ports: ["127.0.0.1:${CONCLAVE_CONSOLE_PORT:-8080}:8080"]
+
+  gateway:
+    <<: *member
+    depends_on: [conclave1]
+    entrypoint:
+      - conclavectl
+      - gateway
+      - --listen=0.0.0.0:8500
+      - --dns-listen=0.0.0.0:8600
+      - --allow-host=gateway
+      - --kv-prefix=config/
+    environment:
+      CONCLAVE_ENDPOINTS: http://conclave1:2379,http://conclave2:2379,http://conclave3:2379
+    healthcheck:
+      test: [CMD, conclave-healthcheck, "8500", /readyz]
+    ports:
+      - 127.0.0.1:${CONCLAVE_GATEWAY_PORT:-8500}:8500
+      - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/tcp
+      - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/udp
 
 volumes:
   data1:

@@ -170,3 +170,11 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} could not write some audit records.'
           action: Check the free space, permissions and latency of the disk of --audit-log.
+
+      - alert: ConclaveGatewayStale
+        expr: conclave_gateway_staleness_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The gateway {{ $labels.instance }} cannot follow the cluster, and serves stale data or errors.'
+          action: Run conclavectl doctor, and check the gateway's log for connection and permission errors.

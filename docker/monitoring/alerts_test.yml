@@ -234,3 +234,13 @@ tests:
       - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveAuditRecordsLost", alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveGatewayStale
+    interval: 1m
+    input_series:
+      - {series: 'conclave_gateway_staleness_seconds{job="gateway", instance="bad"}', values: 0+60x30}
+      - {series: 'conclave_gateway_staleness_seconds{job="gateway", instance="good"}', values: 0 30 90 0x27}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveGatewayStale", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

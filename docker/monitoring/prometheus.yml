@@ -1,4 +1,4 @@
-# Scrapes the three members of docker-compose.yml. See docs/operate/monitoring.md.
+# Scrapes the three members and the gateway of docker-compose.yml. See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -10,3 +10,7 @@ scrape_configs:
   - job_name: conclave
     static_configs:
       - targets: ["conclave1:2379", "conclave2:2379", "conclave3:2379"]
+
+  - job_name: gateway
+    static_configs:
+      - targets: ["gateway:8500"]

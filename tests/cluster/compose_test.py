@@ -25,12 +25,12 @@ def run(*command, check=True, timeout=600, env=None):
     return done.stdout.strip()
 
 
-def call(port, path, body=None, timeout=8, tls=None, headers=None):
+def call(port, path, body=None, timeout=8, tls=None, headers=None, method="POST"):
     """(status, answer), or (0, why) when nobody answers. GET without a body."""
     connection = (http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls) if tls
                   else http.client.HTTPConnection("127.0.0.1", port, timeout=timeout))
     try:
-        connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body),
+        connection.request("GET" if body is None else method, path, None if body is None else json.dumps(body),
                            headers or {})
         response = connection.getresponse()
         return response.status, json.loads(response.read() or b"{}")
@@ -125,8 +125,9 @@ class Compose:
         self.project = "conclavetest" + uuid.uuid4().hex[:8]
         self.command += ["--file", file, "--project-name", self.project]
         self.ports = {name: reserve_port() for name in NAMES}
-        self.console_port = reserve_port()
-        self.environment = dict(os.environ, CONCLAVE_IMAGE=image, CONCLAVE_CONSOLE_PORT=str(self.console_port))
+        self.console_port, self.gateway_port, self.dns_port = reserve_port(), reserve_port(), reserve_port()
+        self.environment = dict(os.environ, CONCLAVE_IMAGE=image, CONCLAVE_CONSOLE_PORT=str(self.console_port),
+                                CONCLAVE_GATEWAY_PORT=str(self.gateway_port), CONCLAVE_DNS_PORT=str(self.dns_port))
         for number, name in enumerate(NAMES, 1):
             self.environment[f"CONCLAVE_PORT_{number}"] = str(self.ports[name])
 
@@ -265,6 +266,22 @@ def first_start_in_another_order(cluster):
     assert get(cluster.ports[NAMES[0]], "after") is None, "`down --volumes` keeps the data"
 
 
+def dig(cluster, *options):
+    return run("dig", "-r", "@127.0.0.1", "-p", str(cluster.dns_port), "web.service.conclave", *options)
+
+
+def check_gateway(cluster, tls=None, token=""):
+    """Registers an instance and finds it, under the host name that other containers use."""
+    container, port = cluster.container("gateway"), cluster.gateway_port
+    until(lambda: inspect(container, ".State.Health.Status") == "healthy")
+    assert run("docker", "port", container).count("-> 127.0.0.1:") == 3
+    options = {"tls": tls, "headers": {"Host": "gateway:8500", "X-Consul-Token": token}}
+    instance = {"Name": "web", "Address": "192.0.2.1", "Port": 80}
+    assert call(port, "/v1/agent/service/register", instance, method="PUT", **options)[0] == 200
+    until(lambda: call(port, "/v1/catalog/services", **options) == (200, {"web": []}))
+    assert call(port, "/v1/kv/config/missing", **options)[0] == 404
+
+
 def three_members(image):
     expected = {}
     with Compose(image) as cluster:
@@ -276,6 +293,8 @@ def three_members(image):
         members = call(cluster.console_port, "/api/overview")[1]["members"]
         assert sorted(member["role"] for member in members) == ["follower", "follower", "leader"], members
         assert cluster("port", "console", "8080") == f"127.0.0.1:{cluster.console_port}"
+        check_gateway(cluster)
+        assert dig(cluster, "+short") == dig(cluster, "+short", "+tcp") == "192.0.2.1"
         write(cluster, expected, "before", NAMES)
         check_keys(cluster, expected)
         kill_leader(cluster, expected)
@@ -300,7 +319,7 @@ def credentials(cluster, user, directory):
 def secure_up(cluster):
     cluster("up", "--detach", "--no-build")
     assert run("docker", "wait", cluster.container("enable-auth")) == "0"
-    containers = [cluster.container(name) for name in (*NAMES, "console")]
+    containers = [cluster.container(name) for name in (*NAMES, "console", "gateway")]
     until(lambda: all(inspect(container, ".State.Health.Status") == "healthy" for container in containers))
 
 
@@ -309,6 +328,24 @@ def secure_console(port, tls, password):
     assert call(port, "/api/overview", tls=tls)[0] == 401
     for attempt, status in (("wrong", 401), (password, 200)):
         assert call(port, "/api/login", {"user": "root", "password": attempt}, tls=tls, headers=headers)[0] == status
+
+
+def secure_gateway(cluster, tls, password):
+    check_gateway(cluster, tls, f"root:{password}")
+    assert call(cluster.gateway_port, "/v1/health/service/web", tls=tls)[0] != 200
+    assert "status: REFUSED" in dig(cluster)
+    as_gateway = ["docker", "exec", "--workdir", "/etc/conclave/gateway", cluster.container("gateway"), "conclavectl",
+                  "--cacert=ca.crt", "--cert=client.crt", "--key=client.key"]
+    for command in ("get a", "put /services/web/x 1", "put config/x 1"):
+        refusal = subprocess.run([*as_gateway, *command.split()], capture_output=True, text=True, timeout=60).stderr
+        assert "permission denied" in refusal, refusal
+
+
+def remove_gateway_setup(cluster, root):
+    """Leaves the volumes as a release without the gateway created them."""
+    for kind, field in (("user", "name"), ("role", "role")):
+        assert call(cluster.ports[NAMES[0]], f"/v3/auth/{kind}/delete", {field: "Conclave gateway"}, tls=root)[0] == 200
+    cluster("run", "--rm", "-T", "--entrypoint", "rm", "setup", "-r", "/etc/conclave/gateway")
 
 
 def secure_cluster(image):
@@ -331,14 +368,22 @@ def secure_cluster(image):
         members = call(port, "/v3/cluster/member/list", {}, tls=root)[1]["members"]
         assert sorted(member["peerURLs"] for member in members) == [[f"https://{name}:2380"] for name in NAMES]
         for name, keys in ((NAMES[0], ["member/peer.key", "member/server.key"]),
+                           ("gateway", ["gateway/client.key", "gateway/server.key"]),
                            ("console", ["console/client.key", "console/server.key"])):
             readable = run("docker", "exec", cluster.container(name), "find", "/etc/conclave", "-name", "*.key",
                            "-readable", "-printf", "%P ", check=False)
             assert sorted(readable.split()) == keys, readable
         secure_console(cluster.console_port, no_certificate, login["password"])
-
-        cluster("down")
+        secure_gateway(cluster, no_certificate, login["password"])
+        auth_revision = call(port, "/v3/auth/status", {}, tls=root)[1]["authRevision"]
         secure_up(cluster)
+        assert call(port, "/v3/auth/status", {}, tls=root)[1]["authRevision"] == auth_revision, "`up` changed the users"
+
+        remove_gateway_setup(cluster, root)
+        cluster("down")
+        cluster.environment["CONCLAVE_ANONYMOUS_DNS"] = "true"
+        secure_up(cluster)
+        assert dig(cluster, "+short") == "192.0.2.1"
         assert call(port, "/v3/kv/range", key, tls=root)[1]["kvs"][0]["version"] == "3"
         assert call(port, "/v3/auth/authenticate", login, tls=app)[0] == 200
         assert call(port, "/v3/kv/put", key, tls=app)[0] == 403

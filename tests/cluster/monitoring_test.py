@@ -51,6 +51,7 @@ class Scraped(unittest.TestCase):
                              "--audit-log", f"{member.folder}/audit.log"]
             assert target in config, f"prometheus.yml does not scrape {target}"
             config = config.replace(target, address)
+        config = config.replace("gateway:8500", f"127.0.0.1:{reserve_port()}")
         cls.enterClassContext(cls.cluster)
 
         folder = Path(cls.cluster.folder)
@@ -105,6 +106,8 @@ class Scraped(unittest.TestCase):
             selectors = re.findall(r"\b(?:up\b|(?:etcd|conclave|os|process|grpc)_\w+)(?:\{[^}]*\})?", rule["query"])
             self.assertTrue(selectors, rule["name"])
             for selector in selectors:
+                if selector.startswith("conclave_gateway_"):
+                    continue  # not a member's metric; tests/gateway/deployment_test.py checks it
                 eventually(lambda s=selector: len(self.query(f"count by (instance) ({s})")) == 3, 30, selector)
 
     def test_every_rule_evaluates_and_says_what_to_do(self):
