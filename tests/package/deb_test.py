@@ -30,7 +30,8 @@ def check_contents(packages, work):
                             "usr/share/doc/conclave-server/CHANGELOG.md"],
         "conclavectl": ["usr/bin/conclavectl", "usr/share/man/man1/conclavectl.1.gz",
                         "usr/share/bash-completion/completions/conclavectl", "usr/share/zsh/*/_conclavectl",
-                        "usr/share/fish/*/conclavectl.fish"],
+                        "usr/share/fish/*/conclavectl.fish", "**/systemd/system/conclave-gateway.service",
+                        "etc/default/conclave-gateway"],
         "runtime": ["usr/lib/libconclave.so.0.*", "usr/lib/libconclave_c.so.0"],
         "libconclave-dev": ["usr/include/conclave/conclave.h", "usr/include/conclave_c/conclave.h",
                             "usr/lib/libconclave_sdk.a", "usr/lib/cmake/conclave/conclave-config.cmake",
@@ -57,6 +58,9 @@ def check_metadata(packages, work):
     assert (control / "conffiles").read_text().split() == ["/etc/conclave/conclave.yml"]
     assert "deb-systemd-invoke" not in (control / "postinst").read_text(), "an upgrade would restart the member"
     assert "deb-systemd-invoke stop" in (control / "prerm").read_text()
+    assert "libldns" in depends("conclavectl")
+    gateway_setup = (work / "conclavectl/DEBIAN/postinst").read_text()
+    assert "debian-installed 'conclave-gateway.service'" in gateway_setup, "a first installation would enable the gateway"
 
 
 def check_default_settings(work):
