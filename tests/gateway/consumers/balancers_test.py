@@ -3,10 +3,10 @@ import os
 import unittest
 
 from ctl_harness import url
-from deployment import DeploymentTest
 from gateway_harness import Gateway
 from ports import reserve_port
 from programs import installed, snippet
+from rolling_deployment import DeploymentTest
 
 
 class Balancers(DeploymentTest):

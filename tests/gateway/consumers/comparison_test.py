@@ -10,6 +10,32 @@ from programs import ROOT, ProgramTest
 
 # Words of the manual -> the pattern of the differences that they explain: "REQUEST | FIELD: CONSUL'S != GATEWAY'S".
 DIFFERENCES = {
+    "Only TTL checks": r"'2m'.* status: 200 != 400",
+    "`Port` is required": r"register {'Name': 'x'} \| status: 200 != 400",
+    "`Address` defaults": r'plain(\.Service)?\.Address: "" != "127.0.0.1"',
+    "the weight to 100": r"plain(\.Service)?\.Weights\.\w+: 1 != 100$",
+    "There are no nodes": r'\.serfHealth: .* != absent|\.consul(-network-segment)?: .* != absent|\.ID: "[-\w]{36}" != ""|'
+                          r'ADDITIONAL TXT .* != absent|status/leader \| .body: "[\d.]+:\d+" != "[\d.]+:\d+"',
+    "named after its address": r'(\.Node: "node"|(\.Node|^GET catalog.*)\.Address: "127.0.0.1") != "(127.0.0.1[12]?|::1)"',
+    "`agent/self` is minimal": r"agent/self \| \.body\.(?!Config(:|\.Datacenter))",
+    "no tagged addresses or mesh fields": r"(TaggedAddresses|Proxy)(\.\w+)?: .* != absent|\.(Proxy|Connect): absent != {}",
+    "a check named `service:ID`": r"GET health/.*\.((beat|late): .* != absent|service:(db|plain): absent)|"
+                                  r"^after agent/check/(deregister|register|pass/late).*\.service:web-2: absent",
+    "without the caller's `reason`": r'\.Notes: "upgrade" != "draining"',
+    "Error texts differ": r'\| \.error: ".+" != ".+"',
+    "A bad parameter gives 400": r"(dc=other|state/none) \| status: \d+ != 400",
+    "an unknown ID 404": r"(deregister/none|'ServiceID': 'none').* status: \d+ != 404",
+    "an unsupported route 501": r"GET (session/list|none) \| status: \d+ != 501",
+    "outside the prefixes gives 403": r"kv/other \| status: 404 != 403",
+    "is refused by name": r"\?(consistent|filter).* status: 200 != 400|PUT kv/.* status: 200 != 405",
+    "Indexes differ": r'Index: (\d+ != \d+|"\d+" != "[1-9]\d*")$|SOA \.data\.2:',
+    "`--dns-ttl` (1 s)": r'(\.ttl|SOA \.data\.6): "0" != "1"',
+    "SRV weights are multiplied": r'SRV \d+\.data\.1: "3" != "768"',
+    "no datacenter names": r'"(\w+\.addr)\.dc1\.conclave\." != "\1\.conclave\."|dc1/A \| status: NOERROR != NXDOMAIN',
+    "no `_NAME._TAG` form": r"_blue.* status: NOERROR != NXDOMAIN",
+    "an empty success": r"^after agent/check/fail/service:web-1.* status: NXDOMAIN != NOERROR",
+    # Too small for the manual.
+    "": r'\.X-Consul-\w+: absent|Index: absent != 0|Meta: null != {}|raw \| .Content-Type: .* != "text/plain"',
 }
 HEADERS = ("Content-Type", "X-Consul-Index", "X-Consul-KnownLeader", "X-Consul-LastContact")
 REGISTER = "agent/service/register"
@@ -94,18 +120,18 @@ def dns(agent, question):
 
 
 class Comparison(ProgramTest):
-    def compare(self, send, *request):
+    def compare(self, send, *request, context=""):
         def same():
             (status, fields), (our_status, our_fields) = (send(agent, *request) for agent in self.agents)
             found = differences(fields, our_fields) if status == our_status else [f"status: {status} != {our_status}"]
             explained = {line: {words for words, pattern in DIFFERENCES.items() if re.search(pattern, line)}
-                         for line in (f"{' '.join(map(str, request))} | {difference}" for difference in found)}
+                         for line in (f"{context}{' '.join(map(str, request))} | {difference}" for difference in found)}
             assert all(explained.values()), "".join(f"\n{line}" for line in explained if not explained[line])
             self.used.update(*explained.values())
             return True
 
         self.count += 1
-        with self.subTest(request):  # both agents apply a write to their catalogs asynchronously
+        with self.subTest(context + str(request)):  # both agents apply a write to their catalogs asynchronously
             eventually(same, 0 if request[0] == "PUT" else 5, "equal responses")
 
     def test_responses(self):
@@ -123,10 +149,10 @@ class Comparison(ProgramTest):
             self.compare(dns, question)
         for change in CHANGES:
             self.compare(http, "PUT", *change)
-            with self.subTest(after=change):
-                for path in ("service/web", "service/web?passing", "checks/web", "state/critical"):
-                    self.compare(http, "GET", f"health/{path}")
-                self.compare(dns, "web.service/A")
+            context = f"after {change[0]}: "
+            for path in ("service/web", "service/web?passing", "checks/web", "state/critical"):
+                self.compare(http, "GET", f"health/{path}", context=context)
+            self.compare(dns, "web.service/A", context=context)
         for error in ERRORS:
             self.compare(http, "PUT", *error)
         print(f"compared {self.count} responses")

@@ -1,10 +1,10 @@
 """The consumers that Debian lacks: Traefik, an nginx that reads SRV records, and Prometheus with Consul discovery."""
 import unittest
 
-from deployment import DeploymentTest
 from gateway_harness import Gateway
 from ports import reserve_port
 from programs import ProgramTest, conda, snippet
+from rolling_deployment import DeploymentTest
 
 
 class Balancers(DeploymentTest):

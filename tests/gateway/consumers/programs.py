@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from certificates import Authority
 from cluster import eventually
 from ctl_harness import TIMEOUT, ClusterTest
 from gateway_harness import Gateway
@@ -149,9 +150,12 @@ class ProgramTest(ClusterTest):
         return port
 
     def traefik(self, gateway: Gateway) -> int:
-        """Traefik retries only with a middleware."""
+        """Traefik retries only with a middleware. It gets the default certificate that the manual recommends."""
         port = reserve_port()
+        cert, key = Authority(str(self.directory)).anonymous
+        tls = {"tls": {"stores": {"default": {"defaultCertificate": {"certFile": cert, "keyFile": key}}}}}
         self.start(conda("traefik"), "--configFile", self.write("traefik.yaml", snippet("consulCatalog", gateway) + (
+            f"  file: {{filename: {self.write('tls.yaml', json.dumps(tls))}}}\n"
             "global: {checkNewVersion: false, sendAnonymousUsage: false}\n"
             f"entryPoints: {{web: {{address: '127.0.0.1:{port}'}}}}\n")))
         return port

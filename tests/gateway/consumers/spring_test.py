@@ -37,9 +37,11 @@ class Spring2025(ProgramTest):
         self.write("application.yaml", snippet("spring.", agent))
         shop = self.start(installed("java"), "-jar", build(*self.versions), "--spring.application.name=shop",
                           "--server.address=127.0.0.1", f"--server.port={self.port}", "--logging.level.root=warn",
-                          "--spring.cloud.consul.discovery.hostname=127.0.0.1",
+                          "--spring.cloud.consul.discovery.hostname=127.0.0.1", "--management.endpoint.health.probes.enabled=true",
                           f"--spring.cloud.consul.discovery.heartbeat.ttl={TTL}s", **variables)
-        self.assertEqual(eventually(lambda: fetch(self.port, "/greeting"), 3 * TIMEOUT, "a started application"), "hello")
+        # Spring serves requests before it is ready, but discards refresh events until then.
+        eventually(lambda: fetch(self.port, "/actuator/health/readiness"), 3 * TIMEOUT, "a ready application")
+        self.assertEqual(fetch(self.port, "/greeting"), "hello")
         self.finds(["http://127.0.0.1:8081"])
         publish("greeting: welcome")
         eventually(lambda: fetch(self.port, "/greeting") == "welcome", TIMEOUT, "a reload")

@@ -86,9 +86,9 @@ class DeploymentTest(ProgramTest):
 
         for leaving, joining in zip(old, new, strict=True):
             running[joining] = self.instance(joining)
-            if leaving == old[0]:
-                self.cluster.leader().kill()
             all_reach(list(running))
+            if leaving == old[0]:
+                self.cluster.leader().kill()  # the election delays the drain
             running[leaving].terminate()
             self.assertEqual(running.pop(leaving).wait(TIMEOUT), 0)
         all_reach(new)
