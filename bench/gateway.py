@@ -27,15 +27,16 @@ from typing import Any, NamedTuple
 sys.path[:0] = [str(Path(__file__).resolve().parents[1] / "tests" / name) for name in ("cluster", "ctl", "gateway")]
 os.environ.setdefault("TEST_SERVER", "build/bin/conclave")
 os.environ.setdefault("TEST_CTL", "build/bin/conclavectl")
+from sizes.report import Report, compare, say
+from workloads.generators import expect_at_least, run
+from workloads.measurements import expect
+from workloads.servers import Member, running_cluster
+
 from cluster import eventually
 from ctl_harness import SERVER, TIMEOUT, Ctl
 from gateway_harness import Gateway
 from ports import reserve_port
 from server import b64
-from sizes.report import Report, compare, say
-from workloads.generators import expect_at_least, run
-from workloads.measurements import expect
-from workloads.servers import Member, running_cluster
 
 Registry = dict[str, list[str]]  # addresses by service
 MIN_RATIO, MAX_DELAY_SECONDS, MAX_MEMORY_MB = 3, 1, 400

@@ -42,7 +42,7 @@ Pool build_pool(const Service& service, const std::string& tag, ldns_rr_type typ
   absl::flat_hash_map<std::tuple<std::string, ldns_rr_type, std::uint16_t>, std::size_t> positions;
   bool has_ip_address = false;
   for (const conclave::Instance& instance : service.list->instances) {
-    if (!instance.usable() || (!tag.empty() && !has_tag(instance, tag))) continue;
+    if (!instance.usable() || (!tag.empty() && !instance.has_tag(tag))) continue;
     std::optional<Endpoint> endpoint = endpoint_of(instance.address);
     if (!endpoint) continue;
     has_ip_address |= endpoint->type != LDNS_RR_TYPE_CNAME;
@@ -122,10 +122,9 @@ const ServiceNames::Tags& ServiceNames::tags_of(const Service& service) {
   std::optional<Tags>& cached = entry_of(service).tags;
   if (cached) return *cached;
   Tags& tags = cached.emplace();
-  for (const conclave::Instance& instance : service.list->instances)
-    for (const std::string& tag : instance.tags)
-      if (tag.size() <= LDNS_MAX_DOMAINLEN && tags.exact.insert(absl::AsciiStrToLower(tag)).second)
-        insert_parents(tags.parents, tag);
+  for (const std::string& tag : *service.tags)
+    if (tag.size() <= LDNS_MAX_DOMAINLEN && tags.exact.insert(absl::AsciiStrToLower(tag)).second)
+      insert_parents(tags.parents, tag);
   cached_items_ += kItemsPerContainer + tags.exact.size() + tags.parents.size();
   return tags;
 }

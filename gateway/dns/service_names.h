@@ -56,7 +56,7 @@ class ServiceNames {
   std::size_t cached_items_ = 0;                     // added since entries_ was last cleared
   NameSet parents_;
   Index parents_index_ = 0;
-  const Pool empty_;
+  const Pool empty_{};
 };
 
 }  // namespace gateway::dns
