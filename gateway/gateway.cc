@@ -1,7 +1,9 @@
 #include "gateway/gateway.h"
 
 #include <sys/resource.h>
+
 #include <algorithm>
+
 #include "gateway/dns/dns_server.h"
 #include "gateway/http/dispatcher.h"
 #include "gateway/monitor.h"
@@ -18,7 +20,8 @@ unsigned connection_limit(const Log& log) {
   const rlimit raised{files.rlim_max, files.rlim_max};
   if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) files = raised;
   const rlim_t limit = std::min(kConnectionsMax, files.rlim_cur - std::min(kReserved, files.rlim_cur / 2));
-  if (limit < kConnectionsMax) log("the limit of open files allows only " + std::to_string(limit) + " HTTP connections");
+  if (limit < kConnectionsMax)
+    log("the limit of open files allows only " + std::to_string(limit) + " HTTP connections");
   return static_cast<unsigned>(limit);
 }
 
@@ -41,7 +44,8 @@ struct Gateway::Parts {
                               .header_bytes_max = std::size_t{12} << 10U,
                               .body_bytes_max = kBodyBytesMax,
                               .idle_max = std::chrono::minutes(2),
-                              .handle = [this](serve::Exchange exchange) { dispatcher.handle(std::move(exchange)); }}) {}
+                              .handle = [this](serve::Exchange exchange) { dispatcher.handle(std::move(exchange)); }}) {
+  }
   ~Parts() { dispatcher.stop(); }
 
   std::deque<KeyView> open_key_views(const GatewayOptions& options) {
@@ -56,9 +60,17 @@ struct Gateway::Parts {
 
   DnsOptions dns_options(const GatewayOptions& options) const {
     using Authentication = Callers::Authentication;
-    const auto refused = [this, open = options.anonymous_dns] { return !open && callers.authentication() == Authentication::kEnabled; };
-    const auto catalog = [this] { return callers.authentication() == Authentication::kUnknown ? nullptr : services.catalog(); };
-    return {.listen = options.dns_listen, .domain = options.domain, .ttl = options.dns_ttl, .catalog = catalog, .refused = refused};
+    const auto refused = [this, open = options.anonymous_dns] {
+      return !open && callers.authentication() == Authentication::kEnabled;
+    };
+    const auto catalog = [this] {
+      return callers.authentication() == Authentication::kUnknown ? nullptr : services.catalog();
+    };
+    return {.listen = options.dns_listen,
+            .domain = options.domain,
+            .ttl = options.dns_ttl,
+            .catalog = catalog,
+            .refused = refused};
   }
 
   std::vector<Route> routes() const {
@@ -82,7 +94,8 @@ struct Gateway::Parts {
   serve::HttpServer http;
 };
 
-Gateway::Gateway(const conclave::Client& client, const GatewayOptions& options) : parts_(std::make_unique<Parts>(client, options)) {}
+Gateway::Gateway(const conclave::Client& client, const GatewayOptions& options)
+    : parts_(std::make_unique<Parts>(client, options)) {}
 Gateway::~Gateway() = default;
 
 const serve::HttpServer& Gateway::http() const { return parts_->http; }

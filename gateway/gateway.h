@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <vector>
+
 #include "conclave/client.h"
 #include "ctl/serve/http_server.h"
 

@@ -2,6 +2,7 @@
 
 #include <absl/strings/substitute.h>
 #include <absl/synchronization/notification.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -14,7 +15,9 @@ std::string why_not_ready(const Backend& backend) {
   for (const KeyView& view : backend.keys) {
     if (!view.table()) return "the keys below " + excerpt(view.prefix()) + " are not loaded yet";
   }
-  return backend.callers.authentication() == Callers::Authentication::kUnknown ? "it is not known yet whether authentication is enabled" : "";
+  return backend.callers.authentication() == Callers::Authentication::kUnknown
+             ? "it is not known yet whether authentication is enabled"
+             : "";
 }
 
 std::chrono::duration<double> staleness_of(const Backend& backend) {
@@ -37,7 +40,8 @@ Resource probe_result(const std::string& problem) {
 std::string metrics_text(const Backend& backend, const Traffic& traffic) {
   std::string text;
   const auto describe = [&](const char* name, const char* type, const char* help) {
-    absl::SubstituteAndAppend(&text, "# HELP conclave_gateway_$0 $1\n# TYPE conclave_gateway_$0 $2\n", name, help, type);
+    absl::SubstituteAndAppend(&text, "# HELP conclave_gateway_$0 $1\n# TYPE conclave_gateway_$0 $2\n", name, help,
+                              type);
   };
   const auto gauge = [&](const char* name, const char* help, const auto& value) {
     describe(name, "gauge", help);
@@ -45,7 +49,8 @@ std::string metrics_text(const Backend& backend, const Traffic& traffic) {
   };
   const auto counters = [&](const char* name, const char* help, const auto& counts) {
     describe(name, "counter", help);
-    for (const auto& [code, count] : counts) absl::SubstituteAndAppend(&text, "conclave_gateway_$0{code=\"$1\"} $2\n", name, code, count);
+    for (const auto& [code, count] : counts)
+      absl::SubstituteAndAppend(&text, "conclave_gateway_$0{code=\"$1\"} $2\n", name, code, count);
   };
   gauge("staleness_seconds", "Time for which the gateway could not follow the cluster; +Inf before the first load.",
         why_not_ready(backend).empty() ? std::to_string(staleness_of(backend).count()) : "+Inf");
@@ -69,7 +74,8 @@ std::vector<Route> monitoring_routes(std::function<Traffic()> traffic) {
   const auto ready = [](const Call& call) { return probe_result(why_not_ready(call.backend)); };
   const auto healthy = [](const Call& call) { return probe_result(why_not_healthy(call.backend)); };
   const auto metrics = [traffic = std::move(traffic)](const Call& call) {
-    return Resource{.content_type = "text/plain; version=0.0.4", .render = [&] { return metrics_text(call.backend, traffic()); }};
+    return Resource{.content_type = "text/plain; version=0.0.4",
+                    .render = [&] { return metrics_text(call.backend, traffic()); }};
   };
   return {{.path = "/livez", .is_public = true, .read = live},
           {.path = "/readyz", .is_public = true, .read = ready},
@@ -83,7 +89,8 @@ std::jthread start_monitor(const Backend& backend, std::deque<KeyView>& keys, bo
     const std::stop_callback on_stop(stop, [&] { stopped.Notify(); });
     std::string logged;
     // The first rounds are short, so that the gateway is soon ready.
-    for (absl::Duration pause = absl::Milliseconds(20); !stopped.WaitForNotificationWithTimeout(pause); pause = std::min(pause * 2, absl::Seconds(1))) {
+    for (absl::Duration pause = absl::Milliseconds(20); !stopped.WaitForNotificationWithTimeout(pause);
+         pause = std::min(pause * 2, absl::Seconds(1))) {
       const conclave::Status reached = backend.callers.refresh({.timeout = std::chrono::seconds(3), .stop = stop});
       for (KeyView& view : keys) view.refresh();
       std::string state = why_not_healthy(backend);

@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 #include <vector>
+
 #include "gateway/http/route.h"
 
 namespace gateway {

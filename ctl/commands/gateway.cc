@@ -4,6 +4,7 @@
 #include <stdexcept>
 
 #include "ctl/cli/context.h"
+#include "ctl/commands/service_options.h"
 #include "ctl/commands/serving.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -34,6 +35,7 @@ std::chrono::seconds read_dns_ttl(const Arguments& arguments) {
 
 void run_gateway(Context& context, const Arguments& arguments) try {
   context.report_warnings();
+  const std::stop_token stop = context.stop();
   const gateway::GatewayOptions options{.client = context.options(),
                                         .listen = read_listen_options(arguments),
                                         .allowed_hosts = read_allowed_hosts(arguments),
@@ -41,14 +43,13 @@ void run_gateway(Context& context, const Arguments& arguments) try {
                                         .domain = std::string(trim(arguments.text("domain"))),
                                         .dns_ttl = read_dns_ttl(arguments),
                                         .datacenter = std::string(trim(arguments.text("datacenter"))),
-                                        .registry_prefix = std::string(trim(arguments.text("registry-prefix"))),
+                                        .registry_prefix = open_service_admin(context, arguments).prefix(),
                                         .key_prefixes = read_kv_prefixes(arguments),
                                         .anonymous_dns = arguments.flag("anonymous-dns"),
                                         .anonymous_http = arguments.flag("anonymous-http"),
                                         .version = CONCLAVE_PROJECT_VERSION,
                                         .log = log_with_time};
   if (options.datacenter.empty()) throw Failure(Exit::kBadArguments, "--datacenter must not be empty");
-  const std::stop_token stop = context.stop();
   const gateway::Gateway running(context.client(), options);
   warn_if_exposed(running.http(), "gateway");
   print_line("The gateway is at " + running.http().url() + "/, with DNS at " + running.dns_address().text());
@@ -59,25 +60,37 @@ void run_gateway(Context& context, const Arguments& arguments) try {
 }
 
 std::vector<Command> gateway_commands() {
-  return {{.name = "gateway",
-           .summary = "Serve the registry through DNS, Prometheus and Consul's API",
-           .details = "Lets programs without the SDK find and register services, and runs until it is interrupted. If the cluster has authentication enabled, --user is the gateway's own user, and each HTTP caller sends USER:PASSWORD as its Consul token.",
-           .example = "conclavectl gateway --kv-prefix config/\n"
-                      "dig @127.0.0.1 -p 8600 orders.service.conclave SRV",
-           .options = {{.name = "listen", .value = "HOST:PORT", .help = "Address for HTTP; port 0 chooses a free port", .fallback = "127.0.0.1:8500"},
-                       {.name = "dns-listen", .value = "HOST:PORT", .help = "Address for DNS over UDP and TCP", .fallback = "127.0.0.1:8600"},
-                       {.name = "domain", .value = "NAME", .help = "DNS domain", .fallback = "conclave"},
-                       {.name = "dns-ttl", .value = "DURATION", .help = "How long DNS responses may be cached", .fallback = "1s"},
-                       {.name = "datacenter", .value = "NAME", .help = "Name that Consul's clients see", .fallback = "dc1"},
-                       {.name = "registry-prefix", .value = "PREFIX", .help = "Where the service records are", .fallback = "/services/"},
-                       {.name = "kv-prefix", .value = "PREFIX", .help = "Serve these keys at /v1/kv/; can be repeated"},
-                       {.name = "anonymous-dns", .help = "Serve DNS although authentication is enabled"},
-                       {.name = "anonymous-http", .help = "Let HTTP callers without credentials read service records"},
-                       {.name = "tls-cert", .value = "FILE", .help = "Serve HTTPS with this certificate chain"},
-                       {.name = "tls-key", .value = "FILE", .help = "Key of --tls-cert"},
-                       {.name = "allow-host", .value = "NAMES", .help = "Host names that clients may use, besides localhost and IP addresses"}},
-           .output = Output::kFixed,
-           .run = run_gateway}};
+  return {
+      {.name = "gateway",
+       .summary = "Serve the registry through DNS, Prometheus and Consul's API",
+       .details = "Lets programs without the SDK find and register services, and runs until it is interrupted. If the "
+                  "cluster has authentication enabled, --user is the gateway's own user, and each HTTP caller sends "
+                  "USER:PASSWORD as its Consul token.",
+       .example = "conclavectl gateway --kv-prefix config/\n"
+                  "dig @127.0.0.1 -p 8600 orders.service.conclave SRV",
+       .options =
+           {{.name = "listen",
+             .value = "HOST:PORT",
+             .help = "Address for HTTP; port 0 chooses a free port",
+             .fallback = "127.0.0.1:8500"},
+            {.name = "dns-listen",
+             .value = "HOST:PORT",
+             .help = "Address for DNS over UDP and TCP",
+             .fallback = "127.0.0.1:8600"},
+            {.name = "domain", .value = "NAME", .help = "DNS domain", .fallback = "conclave"},
+            {.name = "dns-ttl", .value = "DURATION", .help = "How long DNS responses may be cached", .fallback = "1s"},
+            {.name = "datacenter", .value = "NAME", .help = "Name that Consul's clients see", .fallback = "dc1"},
+            registry_prefix_option(),
+            {.name = "kv-prefix", .value = "PREFIX", .help = "Serve these keys at /v1/kv/; can be repeated"},
+            {.name = "anonymous-dns", .help = "Serve DNS although authentication is enabled"},
+            {.name = "anonymous-http", .help = "Let HTTP callers without credentials read service records"},
+            {.name = "tls-cert", .value = "FILE", .help = "Serve HTTPS with this certificate chain"},
+            {.name = "tls-key", .value = "FILE", .help = "Key of --tls-cert"},
+            {.name = "allow-host",
+             .value = "NAMES",
+             .help = "Host names that clients may use, besides localhost and IP addresses"}},
+       .output = Output::kFixed,
+       .run = run_gateway}};
 }
 
 const Registrar gateway_registrar(gateway_commands);

@@ -1,6 +1,7 @@
 #include "gateway/access/caller.h"
 
 #include <algorithm>
+
 #include "conclave/text.h"
 #include "gateway/support/text.h"
 

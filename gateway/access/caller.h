@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <vector>
+
 #include "conclave/auth.h"
 
 namespace gateway {

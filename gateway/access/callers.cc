@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+
 #include "gateway/support/text.h"
 
 namespace gateway {
@@ -86,7 +87,8 @@ conclave::Client Callers::connect(const Credentials& credentials) const {
 
 std::shared_ptr<const Caller> Callers::log_in(const Credentials& credentials) {
   if (auto known = find(credentials)) return known;
-  auto caller = std::make_shared<Caller>(Caller{.credentials = credentials, .generation = generation_, .key_prefix = options_.key_prefix});
+  auto caller = std::make_shared<Caller>(
+      Caller{.credentials = credentials, .generation = generation_, .key_prefix = options_.key_prefix});
   caller->permissions = read_permissions(connect(credentials), credentials.user);
   const absl::MutexLock lock(&mutex_);
   if (known_.size() >= kKnownCallersMax) known_.erase(known_.begin());

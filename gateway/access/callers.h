@@ -2,12 +2,14 @@
 #pragma once
 
 #include <absl/synchronization/mutex.h>
+
 #include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+
 #include "conclave/client.h"
 #include "gateway/access/caller.h"
 

@@ -1,6 +1,7 @@
 #include "gateway/agent/agent.h"
 
 #include <absl/time/clock.h>
+
 #include "conclave/lease.h"
 #include "conclave/service_record.h"
 #include "gateway/support/text.h"
@@ -23,8 +24,9 @@ void Agent::register_service(Definition definition, bool replace_check) {
   const auto before = definitions_.find(instance.id);
   if (before && before->instance.service != instance.service) live = read_record(*before);
   if (live.exists() && (live.instance.address != instance.address || live.instance.service != instance.service)) {
-    refuse(Code::kAlreadyExists, "the ID " + excerpt(instance.id) + " belongs to an instance of " + excerpt(live.instance.service) + " at " +
-                                     excerpt(live.instance.address) + "; use IDs that are unique across hosts, or deregister it");
+    refuse(Code::kAlreadyExists, "the ID " + excerpt(instance.id) + " belongs to an instance of " +
+                                     excerpt(live.instance.service) + " at " + excerpt(live.instance.address) +
+                                     "; use IDs that are unique across hosts, or deregister it");
   }
   if (before && before->instance.service == instance.service) {
     instance.draining = before->instance.draining;
@@ -56,7 +58,8 @@ void Agent::set_maintenance(const std::string& id, bool enabled, const std::stri
 void Agent::register_check(const std::string& id, const TtlCheck& check) {
   const StoredDefinition before = require_definition(id);
   if (before.check && before.check->id != check.id)
-    refuse(Code::kInvalidArgument, "a second check is not supported; deregister the check of " + excerpt(id) + " first");
+    refuse(Code::kInvalidArgument,
+           "a second check is not supported; deregister the check of " + excerpt(id) + " first");
   Definition definition = before;
   definition.check = check;
   redefine(definition, before);
@@ -86,14 +89,16 @@ void Agent::heartbeat(const std::string& check_id, conclave::Health health) {
   }
   if (lease == conclave::LeaseId{}) lease = conclave::grant_lease(client_, stored->check.value().ttl).or_throw().id;
   // A note with a time stamp would otherwise wake every watcher at each heartbeat.
-  if (record.exists() && health.level == conclave::HealthLevel::kPassing && record.instance.health.level == health.level)
+  if (record.exists() && health.level == conclave::HealthLevel::kPassing &&
+      record.instance.health.level == health.level)
     health = record.instance.health;
   write_record(*stored, record, health, lease);
 }
 
 StoredDefinition Agent::require_definition(const std::string& id) const {
   auto stored = definitions_.find(id);
-  if (!stored) refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) + ": it is not registered through a gateway");
+  if (!stored)
+    refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) + ": it is not registered through a gateway");
   return std::move(*stored);
 }
 
@@ -103,13 +108,15 @@ Agent::Record Agent::read_record(const Definition& definition) const {
   caller_.require(conclave::AuthAccess::kRead, key, false);
   const auto kv = client_.get(key).or_throw();
   if (!kv) return {};
-  return {conclave::decode_service_record(key, kv->value).value_or(conclave::Instance{}), kv->mod_revision, kv->lease, kv->value};
+  return {conclave::decode_service_record(key, kv->value).value_or(conclave::Instance{}), kv->mod_revision, kv->lease,
+          kv->value};
 }
 
 Agent::Record Agent::read_own_record(const Definition& definition) const {
   Record record = read_record(definition);
   if (record.is_foreign()) {
-    refuse(Code::kAlreadyExists, "the ID " + excerpt(definition.instance.id) + " belongs to an instance that did not register through a gateway");
+    refuse(Code::kAlreadyExists, "the ID " + excerpt(definition.instance.id) +
+                                     " belongs to an instance that did not register through a gateway");
   }
   return record;
 }
@@ -123,7 +130,8 @@ void Agent::redefine(const Definition& definition, const std::optional<StoredDef
                conclave::grant_lease(client_, definition.check->ttl).or_throw().id);
 }
 
-void Agent::write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health, conclave::LeaseId lease) {
+void Agent::write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health,
+                         conclave::LeaseId lease) {
   conclave::Instance instance = definition.instance;
   instance.health = health;
   if (health.level == conclave::HealthLevel::kWarning) instance.weight = definition.warning_weight;
@@ -151,7 +159,9 @@ void Agent::remove_record(const Definition& definition) {
 }
 
 void Agent::commit(const std::string& key, conclave::Revision expected, conclave::Op change) {
-  const auto result = client_.commit(conclave::Txn().when(conclave::compare::mod_revision(key) == expected).then(std::move(change))).or_throw();
+  const auto result =
+      client_.commit(conclave::Txn().when(conclave::compare::mod_revision(key) == expected).then(std::move(change)))
+          .or_throw();
   if (!result.succeeded) refuse(Code::kAborted, "another request changed " + excerpt(key) + " at the same time");
   written_ = result.revision;
 }

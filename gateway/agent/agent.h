@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+
 #include "gateway/access/caller.h"
 #include "gateway/agent/definition_store.h"
 
@@ -41,7 +42,8 @@ class Agent {
   Record read_record(const Definition& definition) const;      // also checks the caller's permissions
   Record read_own_record(const Definition& definition) const;  // refuses that of another program
   void redefine(const Definition& definition, const std::optional<StoredDefinition>& before);
-  void write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health, conclave::LeaseId lease);
+  void write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health,
+                    conclave::LeaseId lease);
   void remove_record(const Definition& definition);
   void commit(const std::string& key, conclave::Revision expected, conclave::Op change);
 

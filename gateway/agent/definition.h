@@ -4,6 +4,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+
 #include "conclave/discovery.h"
 
 namespace gateway {

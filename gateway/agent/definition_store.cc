@@ -1,6 +1,7 @@
 #include "gateway/agent/definition_store.h"
 
 #include <nlohmann/json.hpp>
+
 #include "conclave/lease.h"
 #include "conclave/range_pager.h"
 #include "conclave/service_record.h"
@@ -25,12 +26,17 @@ T as_gateway(conclave::Result<T> result) {
 }
 
 std::string encode_definition(const Definition& definition) {
-  nlohmann::json value = {{"version", 1},
-                          {"record", nlohmann::json::parse(conclave::encode_service_record(definition.instance).or_throw())},
-                          {"warning_weight", definition.warning_weight},
-                          {"maintenance_reason", definition.maintenance_reason}};
+  nlohmann::json value = {
+      {"version", 1},
+      {"record", nlohmann::json::parse(conclave::encode_service_record(definition.instance).or_throw())},
+      {"warning_weight", definition.warning_weight},
+      {"maintenance_reason", definition.maintenance_reason}};
   if (const auto& check = definition.check) {
-    value["check"] = {{"id", check->id}, {"name", check->name}, {"notes", check->notes}, {"ttl_s", check->ttl.count()}, {"retention_s", check->retention.count()}};
+    value["check"] = {{"id", check->id},
+                      {"name", check->name},
+                      {"notes", check->notes},
+                      {"ttl_s", check->ttl.count()},
+                      {"retention_s", check->retention.count()}};
   }
   return value.dump();
 }
@@ -39,7 +45,8 @@ StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
   const nlohmann::json value = parse_json(kv.value);
   if (value.at("version") != 1) throw std::runtime_error("its version is not 1");
   const nlohmann::json& record = value.at("record");
-  const std::string key = conclave::service_record_key({.id = kv.key.substr(definition_key("").size()), .service = record.at("service")});
+  const std::string key =
+      conclave::service_record_key({.id = kv.key.substr(definition_key("").size()), .service = record.at("service")});
   Definition definition{.instance = conclave::decode_service_record(key, record.dump()).or_throw(),
                         .warning_weight = value.at("warning_weight"),
                         .maintenance_reason = value.at("maintenance_reason")};
@@ -75,19 +82,22 @@ void DefinitionStore::for_each(const std::function<void(const Definition&)>& vis
   }
 }
 
-StoredDefinition DefinitionStore::save(const Definition& definition, const std::optional<StoredDefinition>& before) const {
+StoredDefinition DefinitionStore::save(const Definition& definition,
+                                       const std::optional<StoredDefinition>& before) const {
   const std::string& id = definition.instance.id;
   const std::string value = encode_definition(definition);
   const auto& check = definition.check;
   conclave::LeaseId lease{};
   conclave::Txn change;
-  change.when(conclave::compare::mod_revision(definition_key(id)) == (before ? before->revision : conclave::Revision{}));
+  change.when(conclave::compare::mod_revision(definition_key(id)) ==
+              (before ? before->revision : conclave::Revision{}));
   if (check) {
     const auto owner = as_gateway(client_.get(check_key(check->id)));
     if (owner && owner->value != id)
       refuse(Code::kAlreadyExists, "another instance has the CheckID " + excerpt(check->id) + "; use a unique one");
     lease = as_gateway(conclave::grant_lease(client_, check->ttl + check->retention)).id;
-    change.when(conclave::compare::mod_revision(check_key(check->id)) == (owner ? owner->mod_revision : conclave::Revision{}));
+    change.when(conclave::compare::mod_revision(check_key(check->id)) ==
+                (owner ? owner->mod_revision : conclave::Revision{}));
     change.then(conclave::op::put(check_key(check->id), id, {.lease = lease}));
   }
   if (before && before->check && (!check || check->id != before->check->id))

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+
 #include "conclave/client.h"
 #include "gateway/agent/definition.h"
 

@@ -5,8 +5,10 @@
 #include <absl/strings/match.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
+
 #include "conclave/text.h"
 #include "gateway/support/text.h"
 
@@ -22,7 +24,8 @@ constexpr std::size_t kNoteBytesMax = 512;
 
 // Clients send the zero values of fields that the program did not set.
 bool is_unset(const Json& value) {
-  if (value.is_object() && (value.value("SidecarService", Json()).is_object() || value.contains("sidecar_service"))) return false;  // requests a proxy even if it is empty
+  if (value.is_object() && (value.value("SidecarService", Json()).is_object() || value.contains("sidecar_service")))
+    return false;  // requests a proxy even if it is empty
   if (value.is_structured()) return std::all_of(value.begin(), value.end(), is_unset);
   return value.is_null() || value == false || value == 0 || value == "" || value == "0s";
 }
@@ -69,9 +72,11 @@ class BodyFields {
   std::chrono::seconds duration(const std::string& name, std::chrono::hours most) {
     const Json value = take(name);
     if (is_unset(value)) return {};
-    const auto parsed = conclave::duration_from_text(value.is_string() ? value.get<std::string>() : value.dump() + "ns");
+    const auto parsed =
+        conclave::duration_from_text(value.is_string() ? value.get<std::string>() : value.dump() + "ns");
     if (!parsed || parsed->count() < 0 || *parsed > most)
-      refuse(Code::kInvalidArgument, name + " must be a duration such as \"30s\", of at most " + std::to_string(most.count()) + "h");
+      refuse(Code::kInvalidArgument,
+             name + " must be a duration such as \"30s\", of at most " + std::to_string(most.count()) + "h");
     return std::chrono::ceil<std::chrono::seconds>(*parsed);
   }
 
@@ -88,7 +93,8 @@ class BodyFields {
 };
 
 conclave::HealthLevel parse_status(const std::string& text) {
-  for (const auto level : {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
+  for (const auto level :
+       {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
     if (absl::EqualsIgnoreCase(text, status_name(level))) return level;
   }
   refuse(Code::kInvalidArgument, "Status must be passing, warning or critical, not " + excerpt(text));
@@ -102,7 +108,8 @@ TtlCheck read_check(BodyFields fields, const std::string& default_id, const std:
                  .retention = fields.duration("DeregisterCriticalServiceAfter", kRetentionMax),
                  .initial = parse_status(fields.text("Status", "critical"))};
   fields.take("Timeout");  // it has no effect on a TTL check in Consul either
-  fields.refuse_others("; only TTL checks are supported (with Spring, set spring.cloud.consul.discovery.heartbeat.enabled=true)");
+  fields.refuse_others(
+      "; only TTL checks are supported (with Spring, set spring.cloud.consul.discovery.heartbeat.enabled=true)");
   if (check.ttl.count() == 0) refuse(Code::kInvalidArgument, "the check needs a TTL");
   if (check.id.empty() || check.id.size() > kNoteBytesMax || check.name.size() > kNoteBytesMax)
     refuse(Code::kInvalidArgument, "the check needs an ID or a Name, of at most 512 bytes each");
@@ -143,7 +150,8 @@ Definition parse_service_registration(const std::string& body, const std::string
   checks.push_back(fields.take("Check"));
   std::erase_if(checks, is_unset);
   for (const Json& check : checks)
-    definition.check = read_check({check, "a check"}, "service:" + instance.id, "Service '" + instance.service + "' check");
+    definition.check =
+        read_check({check, "a check"}, "service:" + instance.id, "Service '" + instance.service + "' check");
   if (checks.size() > 1) refuse(Code::kInvalidArgument, "Checks: more than one check is not supported");
   fields.refuse_others();
   return definition;

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <utility>
+
 #include "gateway/agent/definition.h"
 
 namespace gateway {

@@ -1,6 +1,8 @@
 // Consul's agent and status routes.
 #include <absl/strings/substitute.h>
+
 #include <algorithm>
+
 #include "conclave/service_catalog.h"
 #include "gateway/agent/agent.h"
 #include "gateway/agent/request_bodies.h"
@@ -16,12 +18,16 @@ Resource plain_resource(const Call& call, const std::string& json) {
 }
 
 Resource agent_self(const Call& call) {
-  return plain_resource(call, absl::Substitute(R"({"Config":{"Datacenter":$0,"NodeName":$1,"Server":false,"Version":$2},)"
-      R"("Member":{"Name":$1,"Addr":$1},"Meta":{}})",
-      json_string(call.backend.datacenter), json_string(call.request.host_name()), json_string(call.backend.version)));
+  return plain_resource(call,
+                        absl::Substitute(R"({"Config":{"Datacenter":$0,"NodeName":$1,"Server":false,"Version":$2},)"
+                                         R"("Member":{"Name":$1,"Addr":$1},"Meta":{}})",
+                                         json_string(call.backend.datacenter), json_string(call.request.host_name()),
+                                         json_string(call.backend.version)));
 }
 
-Resource datacenters(const Call& call) { return plain_resource(call, "[" + json_string(call.backend.datacenter) + "]"); }
+Resource datacenters(const Call& call) {
+  return plain_resource(call, "[" + json_string(call.backend.datacenter) + "]");
+}
 
 // Clients use it as a health check. The gateway stands for the cluster while it follows that.
 Resource status_leader(const Call& call) {
@@ -36,7 +42,8 @@ void require_own_registry(const Call& call) {
 }
 
 // Passes each definition that the caller may see, with the instance's current state.
-Completion list_definitions(const Call& call, void (*append)(std::string&, const Definition&, const conclave::Instance&)) {
+Completion list_definitions(const Call& call,
+                            void (*append)(std::string&, const Definition&, const conclave::Instance&)) {
   require_own_registry(call);
   const auto catalog = call.backend.services.require_catalog();
   std::string json = "{";
@@ -44,7 +51,8 @@ Completion list_definitions(const Call& call, void (*append)(std::string&, const
     conclave::Instance instance = definition.instance;
     if (!call.may_see(instance.service)) return;
     instance.health = conclave::Health::critical("TTL expired");
-    if (const Service* service = catalog->find(instance.service); service != nullptr && service->name == instance.service) {
+    if (const Service* service = catalog->find(instance.service);
+        service != nullptr && service->name == instance.service) {
       const auto found = std::ranges::lower_bound(service->list->instances, instance.id, {}, &conclave::Instance::id);
       if (found != service->list->instances.end() && found->id == instance.id) instance = *found;
     }
@@ -54,22 +62,26 @@ Completion list_definitions(const Call& call, void (*append)(std::string&, const
 }
 
 Completion agent_services(const Call& call) {
-  return list_definitions(call, [](std::string& json, const Definition& /*definition*/, const conclave::Instance& instance) {
-    append_item(json, json_string(instance.id) + ":" + service_json(instance, 0));
-  });
+  return list_definitions(call,
+                          [](std::string& json, const Definition& /*definition*/, const conclave::Instance& instance) {
+                            append_item(json, json_string(instance.id) + ":" + service_json(instance, 0));
+                          });
 }
 
 Completion agent_checks(const Call& call) {
-  return list_definitions(call, [](std::string& json, const Definition& definition, const conclave::Instance& instance) {
-    std::vector<Check> checks = checks_of(instance);
-    if (checks.size() > 1 && !definition.maintenance_reason.empty()) checks[1].notes = definition.maintenance_reason;
-    if (const auto& own = definition.check) {
-      checks[0] = {own->id, own->name, checks[0].type, instance.health, own->notes};
-    } else {
-      checks.erase(checks.begin());
-    }
-    for (const Check& check : checks) append_item(json, json_string(check.id) + ":" + check_json(instance, check, 0));
-  });
+  return list_definitions(call,
+                          [](std::string& json, const Definition& definition, const conclave::Instance& instance) {
+                            std::vector<Check> checks = checks_of(instance);
+                            if (checks.size() > 1 && !definition.maintenance_reason.empty())
+                              checks[1].notes = definition.maintenance_reason;
+                            if (const auto& own = definition.check) {
+                              checks[0] = {own->id, own->name, checks[0].type, instance.health, own->notes};
+                            } else {
+                              checks.erase(checks.begin());
+                            }
+                            for (const Check& check : checks)
+                              append_item(json, json_string(check.id) + ":" + check_json(instance, check, 0));
+                          });
 }
 
 // The operations are idempotent, so they are also repeated if a failover leaves their outcome unknown.
@@ -84,8 +96,10 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
       return {.written = agent.written()};
     } catch (const conclave::Exception& failure) {
       const conclave::Error& error = failure.error();
-      if (attempt > 1 && removes && error.code == Code::kNotFound && error.endpoint.empty()) return {.written = agent.written()};
-      const bool transient = error.code == Code::kAborted || error.detail.cause == conclave::ErrorCause::kLeaseNotFound ||
+      if (attempt > 1 && removes && error.code == Code::kNotFound && error.endpoint.empty())
+        return {.written = agent.written()};
+      const bool transient = error.code == Code::kAborted ||
+                             error.detail.cause == conclave::ErrorCause::kLeaseNotFound ||
                              error.outcome == conclave::Outcome::kMayHaveHappened;
       if (!transient || attempt == kAttemptsMax) throw;
     }
@@ -94,17 +108,20 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
 
 Completion register_service(const Call& call) {
   const Definition definition = parse_service_registration(call.request.body, call.request.peer);
-  return with_agent(call, [&](Agent& agent) { agent.register_service(definition, call.query.flag("replace-existing-checks")); });
+  return with_agent(
+      call, [&](Agent& agent) { agent.register_service(definition, call.query.flag("replace-existing-checks")); });
 }
 
 Completion deregister_service(const Call& call) {
-  return with_agent(call, [&](Agent& agent) { agent.deregister_service(call.argument); }, /*removes=*/true);
+  return with_agent(
+      call, [&](Agent& agent) { agent.deregister_service(call.argument); }, /*removes=*/true);
 }
 
 Completion set_maintenance(const Call& call) {
   if (call.query.text("enable").empty()) refuse(Code::kInvalidArgument, "Missing value for enable");
   const std::string reason = storable_note(call.query.text("reason"));
-  return with_agent(call, [&](Agent& agent) { agent.set_maintenance(call.argument, call.query.flag("enable"), reason); });
+  return with_agent(call,
+                    [&](Agent& agent) { agent.set_maintenance(call.argument, call.query.flag("enable"), reason); });
 }
 
 Completion register_check(const Call& call) {
@@ -113,7 +130,8 @@ Completion register_check(const Call& call) {
 }
 
 Completion deregister_check(const Call& call) {
-  return with_agent(call, [&](Agent& agent) { agent.deregister_check(call.argument); }, /*removes=*/true);
+  return with_agent(
+      call, [&](Agent& agent) { agent.deregister_check(call.argument); }, /*removes=*/true);
 }
 
 Completion update_check(const Call& call) {
@@ -123,7 +141,9 @@ Completion update_check(const Call& call) {
 
 template <conclave::HealthLevel Level>
 Completion report_level(const Call& call) {
-  return with_agent(call, [&](Agent& agent) { agent.heartbeat(call.argument, {Level, storable_note(call.query.text("note"))}); });
+  return with_agent(call, [&](Agent& agent) {
+    agent.heartbeat(call.argument, {Level, storable_note(call.query.text("note"))});
+  });
 }
 
 Route agent_put(const std::string& path, Completion (*run)(const Call&), std::vector<std::string> parameters = {}) {

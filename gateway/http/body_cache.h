@@ -3,10 +3,12 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/synchronization/mutex.h>
+
 #include <atomic>
 #include <memory>
 #include <string>
 #include <utility>
+
 #include "gateway/view/catalog.h"
 
 namespace gateway {

@@ -1,6 +1,7 @@
 #include "gateway/http/dispatcher.h"
 
 #include <absl/strings/str_cat.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -35,9 +36,10 @@ serve::HttpResponse error_response(const conclave::Error& error) {
     return text_response(403, "Permission denied: " + error.message);
   if (error.outcome == conclave::Outcome::kMayHaveHappened)
     return text_response(503, error.message + "; the change may have been made, and is safe to repeat");
-  static const std::map<Code, unsigned> statuses = {
-      {Code::kInvalidArgument, 400}, {Code::kNotFound, 404}, {Code::kAlreadyExists, 409}, {Code::kAborted, 409},
-      {Code::kResourceExhausted, 429}, {Code::kUnimplemented, 501}, {Code::kUnavailable, 503}, {Code::kDeadlineExceeded, 503}};
+  static const std::map<Code, unsigned> statuses = {{Code::kInvalidArgument, 400},   {Code::kNotFound, 404},
+                                                    {Code::kAlreadyExists, 409},     {Code::kAborted, 409},
+                                                    {Code::kResourceExhausted, 429}, {Code::kUnimplemented, 501},
+                                                    {Code::kUnavailable, 503},       {Code::kDeadlineExceeded, 503}};
   return text_response(statuses.contains(error.code) ? statuses.at(error.code) : 500, error.message);
 }
 
@@ -55,8 +57,13 @@ std::string cache_key(const Route& route, const Call& call, const Resource& reso
 
 }  // namespace
 
-Dispatcher::Dispatcher(Backend backend, std::vector<Route> routes, Waiters& waiters, std::vector<std::string> allowed_hosts, Log log)
-    : backend_(std::move(backend)), routes_(std::move(routes)), waiters_(waiters), allowed_hosts_(std::move(allowed_hosts)), log_(std::move(log)) {}
+Dispatcher::Dispatcher(Backend backend, std::vector<Route> routes, Waiters& waiters,
+                       std::vector<std::string> allowed_hosts, Log log)
+    : backend_(std::move(backend)),
+      routes_(std::move(routes)),
+      waiters_(waiters),
+      allowed_hosts_(std::move(allowed_hosts)),
+      log_(std::move(log)) {}
 
 void Dispatcher::handle(serve::Exchange exchange) {
   attempt(&Dispatcher::admit, std::make_shared<Request>(Request{std::move(exchange)}));
@@ -71,7 +78,8 @@ void Dispatcher::admit(const SharedRequest& request) {
   const serve::HttpRequest& http = request->exchange.request();
   // Browsers always send a Host header. The health checks of some proxies do not.
   if (http.headers.contains("host") && !http.has_allowed_host(allowed_hosts_))
-    refuse(Code::kPermissionDenied, "the host name " + excerpt(http.host_name()) + " is not allowed; if it is yours, start the gateway with --allow-host");
+    refuse(Code::kPermissionDenied, "the host name " + excerpt(http.host_name()) +
+                                        " is not allowed; if it is yours, start the gateway with --allow-host");
   if (http.headers.contains("origin") || http.header("sec-fetch-site").ends_with("-site"))
     refuse(Code::kPermissionDenied, "the gateway refuses requests from web pages");
   const auto route = std::ranges::find_if(routes_, [&](const Route& candidate) {
@@ -79,14 +87,16 @@ void Dispatcher::admit(const SharedRequest& request) {
   });
   // Clients would take 404 for an empty result.
   if (route == routes_.end())
-    refuse(http.path.starts_with("/v1/") ? Code::kUnimplemented : Code::kNotFound, "the gateway does not support " + excerpt(http.path.substr(0, http.path.find_first_of("=:"))));
+    refuse(http.path.starts_with("/v1/") ? Code::kUnimplemented : Code::kNotFound,
+           "the gateway does not support " + excerpt(http.path.substr(0, http.path.find_first_of("=:"))));
   request->route = &*route;
   if (route->method != (http.method == "HEAD" ? "GET" : http.method)) {
     auto response = text_response(405, "the gateway does not support " + excerpt(http.method) + " on " + route->path);
     response.headers.emplace_back("Allow", route->method);
     return respond(*request, std::move(response));
   }
-  if (http.body_too_large) return respond(*request, text_response(413, absl::StrCat("the body exceeds ", kBodyBytesMax >> 10U, " KiB")));
+  if (http.body_too_large)
+    return respond(*request, text_response(413, absl::StrCat("the body exceeds ", kBodyBytesMax >> 10U, " KiB")));
   const Query query(http.query);
   query.refuse_others(route->parameters, backend_.datacenter);
   if (query.has("wait")) query.wait();  // validates
@@ -147,10 +157,12 @@ void Dispatcher::block(const SharedRequest& request, const Resource& resource) {
 void Dispatcher::run(const SharedRequest& request) {
   Completion done = request->route->run(request->call(backend_));
   if (!done.json.empty())
-    return respond(*request, {.headers = {{"Content-Type", "application/json"}}, .shared_body = bodies_.track(std::move(done.json))});
+    return respond(*request, {.headers = {{"Content-Type", "application/json"}},
+                              .shared_body = bodies_.track(std::move(done.json))});
   const auto visible = [this, written = done.written] { return backend_.services.catalog()->revision() >= written; };
   const auto acknowledge = [this, request] { respond(*request, {}); };
-  if (visible() || !waiters_.add({Clock::now() + kOwnWriteWait, visible, [] { return false; }, acknowledge})) acknowledge();
+  if (visible() || !waiters_.add({Clock::now() + kOwnWriteWait, visible, [] { return false; }, acknowledge}))
+    acknowledge();
 }
 
 void Dispatcher::attempt(Step step, const SharedRequest& request) try {
@@ -172,7 +184,8 @@ void Dispatcher::defer(WorkQueue& queue, Step step, const SharedRequest& request
 void Dispatcher::respond(const Request& request, serve::HttpResponse response) {
   ++responses_.at(response.status);
   const bool is_probe = request.route != nullptr && request.route->is_public;
-  if (response.status != 200 && !response.body.empty() && !is_probe && Clock::now() > last_logged_.load() + std::chrono::seconds(1)) {
+  if (response.status != 200 && !response.body.empty() && !is_probe &&
+      Clock::now() > last_logged_.load() + std::chrono::seconds(1)) {
     last_logged_ = Clock::now();
     log_(absl::StrCat("status ", response.status, " for ", request.exchange.request().peer,
                       request.route != nullptr ? " on " + request.route->path : "", ": ", response.body));

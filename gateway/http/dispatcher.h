@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <vector>
+
 #include "gateway/http/body_cache.h"
 #include "gateway/http/route.h"
 #include "gateway/http/waiters.h"
@@ -19,7 +20,8 @@ inline constexpr std::size_t kBodyBytesMax = std::size_t{64} << 10U;
 
 class Dispatcher {
  public:
-  Dispatcher(Backend backend, std::vector<Route> routes, Waiters& waiters, std::vector<std::string> allowed_hosts, Log log);
+  Dispatcher(Backend backend, std::vector<Route> routes, Waiters& waiters, std::vector<std::string> allowed_hosts,
+             Log log);
 
   void handle(serve::Exchange exchange);
   void stop();  // all open requests get a response, and later ones do not wait

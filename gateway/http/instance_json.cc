@@ -3,7 +3,9 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/substitute.h>
+
 #include <algorithm>
+
 #include "gateway/agent/request_bodies.h"
 #include "gateway/support/text.h"
 
@@ -18,8 +20,9 @@ std::string meta_json(const conclave::Instance& instance) {
 }
 
 std::string node_fields(const conclave::Instance& instance, Index index, const std::string& datacenter) {
-  return absl::Substitute(R"("ID":"","Node":$0,"Address":$0,"Datacenter":$1,"TaggedAddresses":{},"CreateIndex":$2,"ModifyIndex":$2)",
-                          json_string(instance.address), json_string(datacenter), index);
+  return absl::Substitute(
+      R"("ID":"","Node":$0,"Address":$0,"Datacenter":$1,"TaggedAddresses":{},"CreateIndex":$2,"ModifyIndex":$2)",
+      json_string(instance.address), json_string(datacenter), index);
 }
 
 }  // namespace
@@ -42,37 +45,47 @@ std::vector<Check> checks_of(const conclave::Instance& instance) {
 }
 
 std::string check_json(const conclave::Instance& instance, const Check& check, Index index) {
-  std::string json = absl::Substitute(R"({"Node":$0,"CheckID":$1,"Name":$2,"Status":"$3","Notes":$4,"Output":$5,)",
-      json_string(instance.address), json_string(check.id), json_string(check.name), status_name(check.health.level), json_string(check.notes), json_string(check.health.reason));
-  absl::SubstituteAndAppend(&json, R"("ServiceID":$0,"ServiceName":$1,"ServiceTags":$2,"Type":"$3","Definition":{},)"
-      R"("CreateIndex":$4,"ModifyIndex":$4})",
-      json_string(instance.id), json_string(instance.service), json_array(instance.tags), check.type, index);
+  std::string json =
+      absl::Substitute(R"({"Node":$0,"CheckID":$1,"Name":$2,"Status":"$3","Notes":$4,"Output":$5,)",
+                       json_string(instance.address), json_string(check.id), json_string(check.name),
+                       status_name(check.health.level), json_string(check.notes), json_string(check.health.reason));
+  absl::SubstituteAndAppend(&json,
+                            R"("ServiceID":$0,"ServiceName":$1,"ServiceTags":$2,"Type":"$3","Definition":{},)"
+                            R"("CreateIndex":$4,"ModifyIndex":$4})",
+                            json_string(instance.id), json_string(instance.service), json_array(instance.tags),
+                            check.type, index);
   return json;
 }
 
 std::string service_json(const conclave::Instance& instance, Index index) {
-  return absl::Substitute(R"({"ID":$0,"Service":$1,"Tags":$2,"Address":$3,"Meta":$4,"Port":$5,"Weights":{"Passing":$6,"Warning":$6},)"
+  return absl::Substitute(
+      R"({"ID":$0,"Service":$1,"Tags":$2,"Address":$3,"Meta":$4,"Port":$5,"Weights":{"Passing":$6,"Warning":$6},)"
       R"("EnableTagOverride":false,"Proxy":{},"Connect":{},"CreateIndex":$7,"ModifyIndex":$7})",
-      json_string(instance.id), json_string(instance.service), json_array(instance.tags), json_string(instance.address), meta_json(instance), instance.port, instance.weight, index);
+      json_string(instance.id), json_string(instance.service), json_array(instance.tags), json_string(instance.address),
+      meta_json(instance), instance.port, instance.weight, index);
 }
 
 std::string health_entry_json(const conclave::Instance& instance, Index index, const std::string& datacenter) {
   std::string checks = "[";
   for (const Check& check : checks_of(instance)) append_item(checks, check_json(instance, check, index));
-  return absl::Substitute(R"({"Node":{$0,"Meta":{}},"Service":$1,"Checks":$2]})", node_fields(instance, index, datacenter), service_json(instance, index), checks);
+  return absl::Substitute(R"({"Node":{$0,"Meta":{}},"Service":$1,"Checks":$2]})",
+                          node_fields(instance, index, datacenter), service_json(instance, index), checks);
 }
 
 std::string catalog_entry_json(const conclave::Instance& instance, Index index, const std::string& datacenter) {
-  return absl::Substitute(R"({$0,"NodeMeta":{},"ServiceKind":"","ServiceID":$1,"ServiceName":$2,"ServiceTags":$3,"ServiceAddress":$4,)"
+  return absl::Substitute(
+      R"({$0,"NodeMeta":{},"ServiceKind":"","ServiceID":$1,"ServiceName":$2,"ServiceTags":$3,"ServiceAddress":$4,)"
       R"("ServiceMeta":$5,"ServicePort":$6,"ServiceWeights":{"Passing":$7,"Warning":$7},)"
       R"("ServiceEnableTagOverride":false,"ServiceProxy":{},"ServiceConnect":{}})",
-      node_fields(instance, index, datacenter), json_string(instance.id), json_string(instance.service), json_array(instance.tags), json_string(instance.address), meta_json(instance), instance.port, instance.weight);
+      node_fields(instance, index, datacenter), json_string(instance.id), json_string(instance.service),
+      json_array(instance.tags), json_string(instance.address), meta_json(instance), instance.port, instance.weight);
 }
 
 std::string prometheus_target_json(const conclave::Instance& instance) {
   std::map<std::string, std::string> labels;
   const auto add = [&](std::string name, const std::string& value) {
-    std::ranges::replace_if(name, [](unsigned char c) { return !absl::ascii_isalnum(c); }, '_');
+    std::ranges::replace_if(
+        name, [](unsigned char c) { return !absl::ascii_isalnum(c); }, '_');
     if (!value.empty()) labels.try_emplace("__meta_conclave_" + name, value);  // to Prometheus, empty means absent
   };
   add("service", instance.service);

@@ -4,6 +4,7 @@
 
 #include <string>
 #include <vector>
+
 #include "gateway/view/catalog.h"
 
 namespace gateway {

@@ -1,8 +1,10 @@
 // Consul's key-value route, read-only.
 #include <absl/strings/strip.h>
 #include <absl/strings/substitute.h>
+
 #include <algorithm>
 #include <set>
+
 #include "conclave/text.h"
 #include "gateway/http/route.h"
 
@@ -22,7 +24,9 @@ std::pair<const KeyView*, std::string> locate_key(const Call& call, bool recursi
   for (const KeyView& view : call.backend.keys) {
     std::string key = (view.prefix().starts_with('/') ? "/" : "") + consul_key(call.argument);
     // Clients often name a directory without its slash, which also selects siblings that the caller may not read.
-    if (recursive && !key.ends_with('/') && (key + "/" == view.prefix() || !call.caller.may(conclave::AuthAccess::kRead, key, true))) key += '/';
+    if (recursive && !key.ends_with('/') &&
+        (key + "/" == view.prefix() || !call.caller.may(conclave::AuthAccess::kRead, key, true)))
+      key += '/';
     if (!key.starts_with(view.prefix())) continue;
     call.caller.require(conclave::AuthAccess::kRead, key, recursive);
     return {&view, key};
@@ -45,8 +49,10 @@ std::string key_values_json(Entries entries) {
   for (const auto& [key, stored, index] : entries) {
     if (!stored) continue;
     const std::string value = stored->value.empty() ? "null" : json_string(conclave::base64_encode(stored->value));
-    append_item(json, absl::Substitute(R"({"LockIndex":0,"Key":$0,"Flags":0,"Value":$1,"CreateIndex":$2,"ModifyIndex":$3})",
-                                       json_string(consul_key(key)), value, std::min(index, next_index(0, stored->create_revision)), index));
+    append_item(json,
+                absl::Substitute(R"({"LockIndex":0,"Key":$0,"Flags":0,"Value":$1,"CreateIndex":$2,"ModifyIndex":$3})",
+                                 json_string(consul_key(key)), value,
+                                 std::min(index, next_index(0, stored->create_revision)), index));
   }
   return json + "]";
 }
@@ -57,15 +63,19 @@ Resource read_keys(const Call& call) {
   const bool raw = !recursive && call.query.has("raw");
   const auto [view, key] = locate_key(call, recursive);
   const auto table = view->table();
-  if (!table) refuse(Code::kUnavailable, "the gateway has not loaded " + excerpt(view->prefix()) + " yet; its log names the cause");
+  if (!table)
+    refuse(Code::kUnavailable,
+           "the gateway has not loaded " + excerpt(view->prefix()) + " yet; its log names the cause");
   const Entries entries = table->find(key, recursive);
   std::size_t bytes = 0;
-  for (const KeyTable::Entry& entry : entries) bytes += entry.stored ? entry.key.size() + entry.stored->value.size() : 0;
-  Resource resource{.index = table->index_of(key, recursive),
-                    .latest_index = [view = view, key = key, recursive] { return view->table()->index_of(key, recursive); },
-                    .staleness = view->staleness(),
-                    .is_large = bytes > kLargeValueBytes,
-                    .is_filtered = consul_key(key) != consul_key(call.argument)};
+  for (const KeyTable::Entry& entry : entries)
+    bytes += entry.stored ? entry.key.size() + entry.stored->value.size() : 0;
+  Resource resource{
+      .index = table->index_of(key, recursive),
+      .latest_index = [view = view, key = key, recursive] { return view->table()->index_of(key, recursive); },
+      .staleness = view->staleness(),
+      .is_large = bytes > kLargeValueBytes,
+      .is_filtered = consul_key(key) != consul_key(call.argument)};
   if (bytes == 0) return resource;
   if (raw) resource.content_type = "text/plain";
   resource.render = [&call, table, entries, names_only, raw] {

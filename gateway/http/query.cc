@@ -1,12 +1,14 @@
 #include "gateway/http/query.h"
 
+#include <absl/random/random.h>
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 #include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
-#include <absl/random/random.h>
+
 #include <algorithm>
 #include <set>
+
 #include "conclave/text.h"
 #include "gateway/support/text.h"
 
@@ -54,9 +56,12 @@ void Query::refuse_others(const std::vector<std::string>& supported, const std::
   static const std::set<std::string> unset_if_empty = {"filter", "near", "node-meta", "ns", "partition", "peer", "tag"};
   for (const auto& [name, value] : fields_) {
     if (name == "dc" && !value.empty() && !absl::EqualsIgnoreCase(value, datacenter))
-      refuse(Code::kInvalidArgument, "dc: unknown datacenter " + excerpt(value) + "; the gateway's --datacenter is " + datacenter);
-    if (!common.contains(name) && std::ranges::count(supported, name) == 0 && !(value.empty() && unset_if_empty.contains(name)))
-      refuse(Code::kInvalidArgument, "the parameter " + excerpt(name.substr(0, name.find_first_of("=:"))) + " is not supported on this route");
+      refuse(Code::kInvalidArgument,
+             "dc: unknown datacenter " + excerpt(value) + "; the gateway's --datacenter is " + datacenter);
+    if (!common.contains(name) && std::ranges::count(supported, name) == 0 &&
+        !(value.empty() && unset_if_empty.contains(name)))
+      refuse(Code::kInvalidArgument,
+             "the parameter " + excerpt(name.substr(0, name.find_first_of("=:"))) + " is not supported on this route");
   }
 }
 

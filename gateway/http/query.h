@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <vector>
+
 #include "ctl/serve/http_server.h"
 #include "gateway/access/caller.h"
 #include "gateway/view/catalog.h"

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <vector>
+
 #include "gateway/access/callers.h"
 #include "gateway/http/query.h"
 #include "gateway/view/views.h"
@@ -29,7 +30,9 @@ struct Call {
   std::string argument;  // the rest of the path
 
   std::string service_prefix(const std::string& name) const { return backend.services.source().prefix() + name + "/"; }
-  bool may_see(const std::string& service) const { return caller.may(conclave::AuthAccess::kRead, service_prefix(service), true); }
+  bool may_see(const std::string& service) const {
+    return caller.may(conclave::AuthAccess::kRead, service_prefix(service), true);
+  }
 };
 
 // What a read found in memory. The body is rendered only if no request for the same index has rendered it.
@@ -54,8 +57,8 @@ struct Route {
   std::vector<std::string> parameters = {};
   bool is_public = false;  // it ignores credentials
   // One of these is set.
-  std::function<Resource(const Call&)> read = nullptr;   // does not block
-  Completion (*run)(const Call&) = nullptr;  // sends requests to the cluster; not for anonymous callers
+  std::function<Resource(const Call&)> read = nullptr;  // does not block
+  Completion (*run)(const Call&) = nullptr;             // sends requests to the cluster; not for anonymous callers
 };
 
 std::vector<Route> service_routes();

@@ -1,7 +1,9 @@
 // Consul's catalog and health routes, and the targets for Prometheus.
 #include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <span>
+
 #include "gateway/agent/request_bodies.h"
 #include "gateway/http/instance_json.h"
 #include "gateway/http/route.h"
@@ -19,7 +21,7 @@ std::string instances_json(const Call& call, std::span<const Service> services, 
   for (const Service& service : services) {
     if (!call.may_see(service.name)) continue;
     for (const conclave::Instance& instance : service.list->instances) {
-      if (std::ranges::all_of(tags, [&](const std::string& tag) { return has_tag(instance, tag); }))
+      if (std::ranges::all_of(tags, [&](const std::string& tag) { return instance.has_tag(tag); }))
         append(json, instance, service.index);
     }
   }
@@ -39,10 +41,14 @@ Resource list_one_service(const Call& call, const std::string& name, const Appen
           .staleness = view.source().staleness(),
           .is_large = service != nullptr && service->list->instances.size() > kLargeListSize,
           .is_filtered = service == nullptr,  // others may see a service whose name differs only in case
-          .render = [&call, catalog, service, append] { return instances_json(call, {service, service != nullptr ? 1U : 0U}, append); }};
+          .render =
+              [&call, catalog, service, append] {
+                return instances_json(call, {service, service != nullptr ? 1U : 0U}, append);
+              }};
 }
 
-Resource whole_catalog(const Call& call, const Catalog& catalog, std::size_t size, std::function<std::string()> render) {
+Resource whole_catalog(const Call& call, const Catalog& catalog, std::size_t size,
+                       std::function<std::string()> render) {
   const ServiceView& view = call.backend.services;
   call.caller.require_any_read(view.source().prefix());
   return {.index = catalog.index(),
@@ -55,7 +61,8 @@ Resource whole_catalog(const Call& call, const Catalog& catalog, std::size_t siz
 
 Resource list_all_services(const Call& call, const AppendInstance& append) {
   const auto catalog = call.backend.services.require_catalog();
-  return whole_catalog(call, *catalog, catalog->instances(), [&call, catalog, append] { return instances_json(call, catalog->services(), append); });
+  return whole_catalog(call, *catalog, catalog->instances(),
+                       [&call, catalog, append] { return instances_json(call, catalog->services(), append); });
 }
 
 Resource catalog_services(const Call& call) {
@@ -89,14 +96,17 @@ AppendInstance append_checks(const std::string& state) {
     refuse(Code::kInvalidArgument, "the state must be any, passing, warning or critical, not " + excerpt(state));
   return [state](std::string& json, const conclave::Instance& instance, Index index) {
     for (const Check& check : checks_of(instance)) {
-      if (state == "any" || state == status_name(check.health.level)) append_item(json, check_json(instance, check, index));
+      if (state == "any" || state == status_name(check.health.level))
+        append_item(json, check_json(instance, check, index));
     }
   };
 }
 
 Resource health_checks(const Call& call) { return list_one_service(call, call.argument, append_checks("any")); }
 
-Resource health_state(const Call& call) { return list_all_services(call, append_checks(absl::AsciiStrToLower(call.argument))); }
+Resource health_state(const Call& call) {
+  return list_all_services(call, append_checks(absl::AsciiStrToLower(call.argument)));
+}
 
 Resource prometheus_targets(const Call& call) {
   const auto append = [](std::string& json, const conclave::Instance& instance, Index /*index*/) {

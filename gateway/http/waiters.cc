@@ -48,7 +48,9 @@ bool Waiters::take_due(std::vector<Waiter>& due) {
     next_sweep_ = now + std::chrono::seconds(1);
     std::erase_if(waiting_, [](const Waiter& waiter) { return waiter.abandoned(); });
   }
-  const auto first_due = std::partition(waiting_.begin(), waiting_.end(), [&](const Waiter& waiter) { return now < waiter.deadline && !(changed && waiter.ready()); });
+  const auto first_due = std::partition(waiting_.begin(), waiting_.end(), [&](const Waiter& waiter) {
+    return now < waiter.deadline && !(changed && waiter.ready());
+  });
   std::move(first_due, waiting_.end(), std::back_inserter(due));
   waiting_.erase(first_due, waiting_.end());
   return !stopped_;

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+
 #include "conclave/result.h"
 
 namespace gateway {
@@ -21,8 +22,8 @@ using Log = std::function<void(const std::string& line)>;  // called from any th
 bool is_login_failure(const conclave::Error& error);
 
 nlohmann::json parse_json(const std::string& text);  // refuses malformed or deeply nested text
-std::string json_string(std::string_view text);  // with quotes; invalid UTF-8 is replaced
-std::string excerpt(std::string_view text);      // likewise, but shortened, for messages
+std::string json_string(std::string_view text);      // with quotes; invalid UTF-8 is replaced
+std::string excerpt(std::string_view text);          // likewise, but shortened, for messages
 
 // Appends an item to an open JSON array or object.
 inline void append_item(std::string& json, const std::string& item) {

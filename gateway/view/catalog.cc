@@ -1,7 +1,6 @@
 #include "gateway/view/catalog.h"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
 
 #include <algorithm>
 
@@ -20,12 +19,6 @@ std::shared_ptr<const std::set<std::string>> all_tags(const conclave::InstanceLi
 Index next_index(Index previous, conclave::Revision revision) {
   constexpr Index kStepsPerRevision = 100;
   return std::max(previous + 1, static_cast<Index>(number(revision)) * kStepsPerRevision);
-}
-
-bool has_tag(const conclave::Instance& instance, std::string_view tag) {
-  return std::ranges::any_of(instance.tags, [&](const std::string& own) {
-    return absl::EqualsIgnoreCase(own, {tag.data(), tag.size()});
-  });
 }
 
 Catalog::Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previous)

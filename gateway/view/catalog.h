@@ -8,7 +8,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "conclave/service_catalog.h"
@@ -25,8 +24,6 @@ struct Service {
   Index index = 0;                                              // of its last change
   std::shared_ptr<const std::set<std::string>> tags = nullptr;  // of all instances
 };
-
-bool has_tag(const conclave::Instance& instance, std::string_view tag);  // in any letter case
 
 class Catalog {
  public:

@@ -23,7 +23,8 @@ KeyTable::KeyTable(const Snapshot& snapshot, const KeyTable* previous)
     return;
   }
   deletions_known_from_ = previous->deletions_known_from_;
-  std::ranges::inplace_merge(entries_, entries_.begin() + static_cast<std::ptrdiff_t>(snapshot.size()), {}, &Entry::key);
+  std::ranges::inplace_merge(entries_, entries_.begin() + static_cast<std::ptrdiff_t>(snapshot.size()), {},
+                             &Entry::key);
 }
 
 std::span<const KeyTable::Entry> KeyTable::find(const std::string& key, bool recursive) const {

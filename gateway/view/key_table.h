@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <vector>
+
 #include "conclave/informer.h"
 #include "gateway/view/catalog.h"
 

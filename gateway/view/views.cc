@@ -1,9 +1,9 @@
 #include "gateway/view/views.h"
 
-
 namespace gateway {
 
-ServiceView::ServiceView(const conclave::Client& client, const std::string& prefix, const std::function<void()>& on_change)
+ServiceView::ServiceView(const conclave::Client& client, const std::string& prefix,
+                         const std::function<void()>& on_change)
     : source_([&] {
         const auto publish = [this, on_change](const std::shared_ptr<const conclave::CatalogSnapshot>& now) {
           catalog_.set(std::make_shared<const Catalog>(*now, catalog_.get().get()));
@@ -25,7 +25,9 @@ KeyView::KeyView(const conclave::Client& client, std::string prefix, Hooks hooks
           refresh();
           return conclave::Requeue::done();
         };
-        return conclave::Informer<std::string>::open(client, {.prefix = prefix_, .decode = decode, .reconcile = reconcile}).or_throw();
+        return conclave::Informer<std::string>::open(client,
+                                                     {.prefix = prefix_, .decode = decode, .reconcile = reconcile})
+            .or_throw();
       }()) {
   const absl::MutexLock lock(&mutex_);
   active_ = true;

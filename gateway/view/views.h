@@ -2,11 +2,13 @@
 #pragma once
 
 #include <absl/synchronization/mutex.h>
+
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
+
 #include "gateway/support/published.h"
 #include "gateway/support/text.h"
 #include "gateway/view/catalog.h"
@@ -50,7 +52,7 @@ class KeyView {
   absl::Mutex mutex_;
   std::pair<std::uint64_t, conclave::Revision> seen_ ABSL_GUARDED_BY(mutex_);  // resets and revision
   bool active_ ABSL_GUARDED_BY(mutex_) = false;  // source_ is not being constructed or destroyed
-  conclave::Informer<std::string> source_;  // last, because its callback uses the other members
+  conclave::Informer<std::string> source_;       // last, because its callback uses the other members
 };
 
 }  // namespace gateway
