@@ -18,7 +18,8 @@ void RegistryFeed::start() {
   overrides_ = make_watch(RegistryKeys::kOverrides, options_.overrides);
   records_ = make_watch(RegistryKeys::kRecords, options_.records);
   overrides_->start();
-  records_->start();
+  // Otherwise the records follow the overrides: a sink frees expired records when it publishes, which needs both.
+  if (options_.overrides_optional) records_->start();
 }
 
 void RegistryFeed::end() {
@@ -36,6 +37,7 @@ std::chrono::milliseconds RegistryFeed::staleness() const {
 
 Error RegistryFeed::why_not_loaded() {
   const MutexGuard lock(mutex_);
+  if (overrides_missing_ && !options_.overrides_optional) return *overrides_missing_;
   return records_missing_.value_or(overrides_missing_.value_or(Error{.message = "the keys were still being read"}));
 }
 
@@ -58,8 +60,8 @@ void RegistryFeed::on_list(RegistryKeys keys, RangeResult all, std::uint64_t res
     if (std::exchange(resets_, resets) != resets) sink_.on_outage({BootClock::now(), BootClock::now()});
     revision_ = all.revision;
     records_missing_.reset();
-  } else {
-    overrides_missing_.reset();
+  } else if (std::exchange(overrides_missing_, std::nullopt) && !options_.overrides_optional) {
+    core_->loop().at(BootClock::now(), weak_call(records_.get(), &ListWatch::start));
   }
   sink_.on_list(keys, std::move(all.kvs));
   publish_soon();
