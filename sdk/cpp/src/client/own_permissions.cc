@@ -59,24 +59,25 @@ Result<std::vector<AuthRange>> readable_ranges(Core& core, const CallOptions& ca
   return ranges;
 }
 
+// The server audits reads of users and roles, but not of the status. Not every version of etcd reports the status.
+void ReadPermissions::refresh(Core& core, const CallOptions& call) {
+  const auto status = core.call("/v3/auth/status", Json::object(), Effect::kNone, call);
+  const std::uint64_t revision = status ? status->json["authRevision"].unsigned_integer() : 0;
+  if (status && !status->json["enabled"].boolean()) return ranges_.reset();
+  if (status && ranges_ && revision == auth_revision_) return;
+  auth_revision_ = revision;
+  ranges_.reset();
+  if (auto ranges = readable_ranges(core, call)) ranges_ = std::move(*ranges);
+}
+
 bool ReadPermissions::forbid(Core& core, const std::string& key, const std::stop_token& stop) {
-  if (BootClock::now() >= expires_) {
-    ranges_.reset();
-    enforced_.reset();
-    if (user_of(core).empty()) return false;
-    if (auto ranges = readable_ranges(core, {.stop = stop})) ranges_ = std::move(*ranges);
+  if (BootClock::now() >= expires_ && !user_of(core).empty()) {
+    refresh(core, {.stop = stop});
     expires_ = after(std::chrono::seconds(1));
   }
-  const auto includes_key = [stored = core.keys().key(key)](const AuthRange& range) {
-    return range_includes(range, stored);
-  };
-  if (!ranges_ || std::ranges::any_of(*ranges_, includes_key)) return false;
-  if (!enforced_) {
-    // Not every version of etcd reports this status.
-    const auto status = core.call("/v3/auth/status", Json::object(), Effect::kNone, {.stop = stop});
-    enforced_ = !status || status->json["enabled"].boolean();
-  }
-  return *enforced_;
+  const std::string stored = core.keys().key(key);
+  return ranges_ &&
+         std::ranges::none_of(*ranges_, [&](const AuthRange& range) { return range_includes(range, stored); });
 }
 
 }  // namespace conclave::inline v1::internal

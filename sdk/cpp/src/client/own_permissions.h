@@ -1,6 +1,7 @@
 // The permissions of the client's own user. Reading them first keeps denials out of the audit log.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -16,15 +17,17 @@ std::string user_of(const Core& core);  // from the login or the client certific
 // From the user's roles, which every user may read. The ranges include the client's key prefix.
 Result<std::vector<AuthRange>> readable_ranges(Core& core, const CallOptions& call);
 
-// Caches the roles briefly, for a series of keys. Not thread-safe.
+// Caches the roles until the auth revision changes. Not thread-safe.
 class ReadPermissions {
  public:
   // May block. False if authentication is off or the roles are unknown.
   bool forbid(Core& core, const std::string& key, const std::stop_token& stop);
 
  private:
+  void refresh(Core& core, const CallOptions& call);
+
   std::optional<std::vector<AuthRange>> ranges_;
-  std::optional<bool> enforced_;
+  std::uint64_t auth_revision_ = 0;
   TimePoint expires_{};
 };
 

@@ -85,6 +85,8 @@ TEST(OwnOverride, FollowsThePermissionWithoutADeniedRequest) {
   testing::add_user(auth.root, "app",
                     {{AuthAccess::kReadWrite, AuthRange::prefix("team/services/pay/")}, {AuthAccess::kWrite, range}});
   std::atomic<int> denials = 0;
+  std::atomic<int> status_reads = 0;
+  std::atomic<int> role_reads = 0;  // the server audits these
   const testing::LogCounter logged("may not read this override");
   ClientOptions options = auth.options("root");
   options.key_prefix = "team";
@@ -92,10 +94,19 @@ TEST(OwnOverride, FollowsThePermissionWithoutADeniedRequest) {
   options.log = logged.sink();
   options.on_call = [&](const CallReport& report) {
     if (report.error && report.error->code == Code::kPermissionDenied) ++denials;
+    if (report.method == "auth/status") ++status_reads;
+    if (report.method == "auth/role/get") ++role_reads;
   };
   (void)root.put(kOverride, kDrain).or_throw();
-  const Registered instance(Client::open(testing::as_user(options, "app")).or_throw());
+  Registered instance(Client::open(testing::as_user(options, "app")).or_throw());
   ASSERT_TRUE(addr_becomes(root, true));
+  for (const int reads : {2, 3}) {
+    instance.self.set_weight(reads).or_throw();  // waits until the worker has finished the previous check
+    testing::Clock::advance(61s);
+    ASSERT_TRUE(eventually([&] { return status_reads == reads; }, 30s));
+  }
+  instance.self.set_weight(1).or_throw();
+  EXPECT_EQ(role_reads, 1);
 
   auth.admin.grant_permission("app", {AuthAccess::kRead, range}).or_throw();
   testing::Clock::advance(61s);
