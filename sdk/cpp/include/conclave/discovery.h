@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -12,6 +13,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "conclave/call.h"
@@ -41,6 +43,13 @@ struct Instance {
   std::string host_port() const;             // "10.0.0.7:8080", "[fd00::7]:8080"
   bool has_tag(std::string_view tag) const;  // ignores ASCII letter case
   bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0; }
+
+  // Structured bindings cover the fields before `tags`.
+  template <std::size_t Index>
+  friend auto& get(std::convertible_to<Instance> auto&& of) noexcept {
+    return std::get<Index>(std::tie(of.id, of.service, of.address, of.port, of.version, of.zone, of.weight, of.metadata,
+                                    of.health, of.draining, of.start, of.started_ms, of.expiry_protected));
+  }
 };
 
 // Selects instances. All conditions must hold; an empty filter matches every instance.
@@ -158,3 +167,9 @@ Result<std::vector<std::string>> list_services(const Client& client, CallOptions
 
 }  // namespace v1
 }  // namespace conclave
+
+template <>
+struct std::tuple_size<conclave::Instance> : std::integral_constant<std::size_t, 13> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, conclave::Instance>
+    : std::remove_reference<decltype(get<Index>(std::declval<conclave::Instance&>()))> {};

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "conclave/call.h"
@@ -29,6 +31,12 @@ struct ServiceInstances {
   std::vector<Instance> instances = {};                   // by ID, with overrides applied
   std::size_t unreadable = 0;                             // records that cannot be read
   std::vector<UnreadableRecord> unreadable_records = {};  // by key
+
+  // Structured bindings cover the first three fields.
+  template <std::size_t Index>
+  friend auto& get(std::convertible_to<ServiceInstances> auto&& service) noexcept {
+    return std::get<Index>(std::tie(service.name, service.instances, service.unreadable));
+  }
 };
 
 struct RegistryListing {
@@ -68,3 +76,9 @@ class ServiceAdmin {
 
 }  // namespace v1
 }  // namespace conclave
+
+template <>
+struct std::tuple_size<conclave::ServiceInstances> : std::integral_constant<std::size_t, 3> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, conclave::ServiceInstances>
+    : std::remove_reference<decltype(get<Index>(std::declval<conclave::ServiceInstances&>()))> {};

@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "conclave/service_admin.h"
 #include "conclave/text.h"
 #include "discovery/health_filter.h"
 
@@ -238,6 +239,13 @@ TEST(HealthFilter, OfARowTheLevelNearestToThePresentOneWins) {
   (void)filter.observe(Health::warning("b"));
   EXPECT_EQ(filter.observe(Health::critical("c")), Health::warning("b"));
   EXPECT_EQ(filter.observe(Health::passing()), Health::passing());
+}
+
+TEST(Record, StructuredBindingsKeepTheirReleasedFields) {
+  auto [name, instances, unreadable] = ServiceInstances{"orders", {{.port = 80, .expiry_protected = true}}, 2};
+  const auto& [id, service, address, port, version, zone, weight, metadata, health, draining, start, ms, kept] =
+      instances.at(0);
+  EXPECT_EQ(std::tuple(name, unreadable, port, kept), std::tuple("orders", 2U, 80, true));
 }
 
 }  // namespace
