@@ -17,8 +17,8 @@
 
 namespace console {
 
-using serve::HttpRequest;
-using serve::HttpResponse;
+using HttpRequest = serve::HttpRequest;
+using HttpResponse = serve::HttpResponse;
 
 using Json = nlohmann::ordered_json;
 
