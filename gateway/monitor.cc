@@ -32,6 +32,15 @@ std::string why_not_healthy(const Backend& backend) {
   return problem;
 }
 
+// A count of zero reveals a wrong prefix.
+std::string describe_load(const Backend& backend) {
+  std::string text = absl::Substitute("loaded $0 instances from $1", backend.services.catalog()->instances(),
+                                      excerpt(backend.services.source().prefix()));
+  for (const KeyView& view : backend.keys)
+    absl::SubstituteAndAppend(&text, ", $0 keys from $1", view.table()->find("", true).size(), excerpt(view.prefix()));
+  return text;
+}
+
 Resource probe_result(const std::string& problem) {
   if (!problem.empty()) refuse(Code::kUnavailable, problem);
   return {.content_type = "text/plain", .render = [] { return "ok\n"; }};
@@ -88,11 +97,13 @@ std::jthread start_monitor(const Backend& backend, std::deque<KeyView>& keys, bo
     absl::Notification stopped;
     const std::stop_callback on_stop(stop, [&] { stopped.Notify(); });
     std::string logged;
+    bool loaded = false;
     // The first rounds are short, so that the gateway is soon ready.
     for (absl::Duration pause = absl::Milliseconds(20); !stopped.WaitForNotificationWithTimeout(pause);
          pause = std::min(pause * 2, absl::Seconds(1))) {
       const conclave::Status reached = backend.callers.refresh({.timeout = std::chrono::seconds(3), .stop = stop});
       for (KeyView& view : keys) view.refresh();
+      if (why_not_ready(backend).empty() && !std::exchange(loaded, true)) log(describe_load(backend));
       std::string state = why_not_healthy(backend);
       if (!reached) {
         state += (state.empty() ? "cannot follow users and roles: " : ": ") + reached.error().message;

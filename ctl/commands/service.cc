@@ -160,7 +160,12 @@ void set_draining(Context& context, const Arguments& arguments, bool draining) {
   const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
   admin.set_draining(arguments.positional[0], arguments.positional[1], draining).or_throw();
   print_line("OK");
-  if (draining) warn_of_direct_callers(admin, arguments);
+  if (draining) return warn_of_direct_callers(admin, arguments);
+  // The user may lack the permission to list the service.
+  const auto service = admin.service(arguments.positional[0]).value_or(conclave::ServiceInstances{});
+  const auto found = std::ranges::find(service.instances, arguments.positional[1], &conclave::Instance::id);
+  if (found != service.instances.end() && found->draining)
+    warn("the instance still marks itself as draining: it is stopping, or in a Consul client's maintenance mode");
 }
 
 void run_service_drain(Context& context, const Arguments& arguments) { set_draining(context, arguments, true); }

@@ -1,9 +1,9 @@
 // The identity and the permissions of an HTTP caller.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "conclave/auth.h"
@@ -13,7 +13,9 @@ namespace gateway {
 struct Credentials {
   std::string user = {};
   std::string password = {};
-  friend std::strong_ordering operator<=>(const Credentials&, const Credentials&) = default;
+  bool operator<(const Credentials& other) const {
+    return std::tie(user, password) < std::tie(other.user, other.password);
+  }
 };
 
 struct Caller {

@@ -2,6 +2,8 @@
 
 #include <absl/time/clock.h>
 
+#include <algorithm>
+
 #include "conclave/lease.h"
 #include "conclave/service_record.h"
 #include "gateway/support/text.h"
@@ -10,6 +12,19 @@ namespace gateway {
 namespace {
 
 constexpr const char* kGatewayStart = "gateway";  // marks the records of gateways
+
+bool add_rival(Definition& definition, const std::string& address) {
+  constexpr std::size_t kRivalsMax = 16;
+  if (address == definition.instance.address || std::ranges::count(definition.rivals, address) != 0) return false;
+  if (definition.rivals.size() >= kRivalsMax) definition.rivals.erase(definition.rivals.begin());
+  definition.rivals.push_back(address);
+  return true;
+}
+
+[[noreturn]] void refuse_taken_id(const std::string& id, const std::string& holder) {
+  refuse(Code::kAlreadyExists, "the ID " + excerpt(id) + " belongs to an instance " + holder +
+                                   "; use IDs that are unique across hosts and services");
+}
 
 }  // namespace
 
@@ -20,13 +35,14 @@ void Agent::register_service(Definition definition, bool replace_check) {
   instance.start = kGatewayStart;
   instance.started_ms = absl::ToUnixMillis(absl::Now());
   conclave::encode_service_record(instance).or_throw();  // validates
-  Record live = read_own_record(definition);
+  definition.registered_from = peer_;
+  const Record live = read_own_record(definition);
   const auto before = definitions_.find(instance.id);
-  if (before && before->instance.service != instance.service) live = read_record(*before);
-  if (live.exists() && (live.instance.address != instance.address || live.instance.service != instance.service)) {
-    refuse(Code::kAlreadyExists, "the ID " + excerpt(instance.id) + " belongs to an instance of " +
-                                     excerpt(live.instance.service) + " at " + excerpt(live.instance.address) +
-                                     "; use IDs that are unique across hosts, or deregister it");
+  if (before) {
+    claim_id(instance, *before);
+    definition.rivals = before->rivals;
+    add_rival(definition, before->instance.address);
+    std::erase(definition.rivals, instance.address);
   }
   if (before && before->instance.service == instance.service) {
     instance.draining = before->instance.draining;
@@ -35,6 +51,25 @@ void Agent::register_service(Definition definition, bool replace_check) {
   }
   if (live.exists()) instance.started_ms = live.instance.started_ms;
   redefine(definition, before);
+}
+
+// Another instance may take an ID only after its holder has expired.
+void Agent::claim_id(const conclave::Instance& instance, const StoredDefinition& holder) const {
+  if (holder.instance.service != instance.service) {
+    if (!caller_.may(conclave::AuthAccess::kWrite, conclave::service_record_key(holder.instance), false) ||
+        read_record(holder).exists())
+      refuse_taken_id(instance.id, "of another service");
+  } else if (holder.instance.address != instance.address && read_record(holder).exists()) {
+    if (Definition marked = holder; add_rival(marked, instance.address)) definitions_.save(marked, holder);
+    refuse_taken_id(instance.id, "at " + excerpt(holder.instance.address) + " until it expires or is deregistered");
+  }
+}
+
+// A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one. Other hosts
+// stay allowed, because proxies and operators act for instances.
+void Agent::refuse_rival(const Definition& definition) const {
+  if (peer_ != definition.registered_from && std::ranges::count(definition.rivals, peer_) != 0)
+    refuse_taken_id(definition.instance.id, "on another host");
 }
 
 // The record goes first, so that a request that fails halfway can be repeated.
@@ -68,6 +103,7 @@ void Agent::register_check(const std::string& id, const TtlCheck& check) {
 void Agent::deregister_check(const std::string& check_id) {
   const auto before = definitions_.find_by_check(check_id);
   if (!before) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
+  refuse_rival(*before);
   // Without its check, an expired instance would come back as permanently healthy.
   if (!read_record(*before).exists()) return definitions_.remove(*before);
   Definition definition = *before;
@@ -78,7 +114,10 @@ void Agent::deregister_check(const std::string& check_id) {
 void Agent::heartbeat(const std::string& check_id, conclave::Health health) {
   const auto stored = definitions_.find_by_check(check_id);
   // Clients recognize Consul's text and status 500, and register again.
-  if (!stored) refuse(Code::kUnknown, "CheckID " + excerpt(check_id) + " does not have associated TTL");
+  if (!stored)
+    refuse(Code::kUnknown,
+           "unknown check; register the service again: CheckID " + excerpt(check_id) + " does not have associated TTL");
+  refuse_rival(*stored);
   const Record record = read_own_record(*stored);
   definitions_.renew(*stored);
   conclave::LeaseId lease = record.lease;
@@ -99,6 +138,7 @@ StoredDefinition Agent::require_definition(const std::string& id) const {
   auto stored = definitions_.find(id);
   if (!stored)
     refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) + ": it is not registered through a gateway");
+  refuse_rival(*stored);
   return std::move(*stored);
 }
 
@@ -114,10 +154,7 @@ Agent::Record Agent::read_record(const Definition& definition) const {
 
 Agent::Record Agent::read_own_record(const Definition& definition) const {
   Record record = read_record(definition);
-  if (record.is_foreign()) {
-    refuse(Code::kAlreadyExists, "the ID " + excerpt(definition.instance.id) +
-                                     " belongs to an instance that did not register through a gateway");
-  }
+  if (record.is_foreign()) refuse_taken_id(definition.instance.id, "that did not register through a gateway");
   return record;
 }
 
@@ -135,7 +172,9 @@ void Agent::write_record(const StoredDefinition& definition, const Record& befor
   conclave::Instance instance = definition.instance;
   instance.health = health;
   if (health.level == conclave::HealthLevel::kWarning) instance.weight = definition.warning_weight;
-  const auto overridden = own_.get(conclave::service_override_key(instance)).or_throw();
+  // Without heartbeats, nothing would restore Addr after the override is removed.
+  const auto overridden =
+      definition.check ? own_.get(conclave::service_override_key(instance)).or_throw() : std::nullopt;
   const std::string value = conclave::encode_service_record(instance, overridden ? overridden->value : "").or_throw();
   if (value == before.value && lease == before.lease) return;
   const std::string key = conclave::service_record_key(instance);

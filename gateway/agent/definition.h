@@ -4,6 +4,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/discovery.h"
 
@@ -23,6 +24,9 @@ struct Definition {
   int warning_weight = 0;
   std::string maintenance_reason = {};
   std::optional<TtlCheck> check = std::nullopt;
+  std::string registered_from = {};  // the caller's IP address
+  // The addresses of instances that were refused this ID, or lost it. Their hosts must not act on this instance.
+  std::vector<std::string> rivals = {};
 };
 
 }  // namespace gateway

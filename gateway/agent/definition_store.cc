@@ -30,7 +30,9 @@ std::string encode_definition(const Definition& definition) {
       {"version", 1},
       {"record", nlohmann::json::parse(conclave::encode_service_record(definition.instance).or_throw())},
       {"warning_weight", definition.warning_weight},
-      {"maintenance_reason", definition.maintenance_reason}};
+      {"maintenance_reason", definition.maintenance_reason},
+      {"registered_from", definition.registered_from},
+      {"rivals", definition.rivals}};
   if (const auto& check = definition.check) {
     value["check"] = {{"id", check->id},
                       {"name", check->name},
@@ -49,7 +51,9 @@ StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
       conclave::service_record_key({.id = kv.key.substr(definition_key("").size()), .service = record.at("service")});
   Definition definition{.instance = conclave::decode_service_record(key, record.dump()).or_throw(),
                         .warning_weight = value.at("warning_weight"),
-                        .maintenance_reason = value.at("maintenance_reason")};
+                        .maintenance_reason = value.at("maintenance_reason"),
+                        .registered_from = value.at("registered_from"),
+                        .rivals = value.at("rivals")};
   if (const auto check = value.find("check"); check != value.end()) {
     definition.check = TtlCheck{.id = check->at("id"),
                                 .name = check->at("name"),

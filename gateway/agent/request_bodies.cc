@@ -64,17 +64,18 @@ class BodyFields {
     Json value = take(name);
     if (value.is_null()) value = fallback;
     if (!value.is_number_unsigned() || value < least || value > UINT16_MAX)
-      refuse(Code::kInvalidArgument, name + " must be an integer from " + std::to_string(least) + " to 65535");
+      refuse(Code::kInvalidArgument, name + " must be an integer from " + std::to_string(least) + " to 65535" +
+                                         (value.is_string() ? ", not a string" : ""));
     return value;
   }
 
-  // Rounded up; zero if it is absent. A number counts nanoseconds.
+  // Rounded up; zero if it is absent. A number counts nanoseconds, so a small one is a mistake.
   std::chrono::seconds duration(const std::string& name, std::chrono::hours most) {
     const Json value = take(name);
     if (is_unset(value)) return {};
     const auto parsed =
         conclave::duration_from_text(value.is_string() ? value.get<std::string>() : value.dump() + "ns");
-    if (!parsed || parsed->count() < 0 || *parsed > most)
+    if (!parsed || *parsed < std::chrono::seconds(value.is_string() ? 0 : 1) || *parsed > most)
       refuse(Code::kInvalidArgument,
              name + " must be a duration such as \"30s\", of at most " + std::to_string(most.count()) + "h");
     return std::chrono::ceil<std::chrono::seconds>(*parsed);

@@ -33,7 +33,7 @@ class Gateway:
         self.ctl, self.options, self.wait, self.tls = ctl, options, wait, tls
 
     def __enter__(self) -> Self:
-        self.stderr = tempfile.TemporaryFile("a+")  # noqa: SIM115
+        self.stderr = tempfile.TemporaryFile("a+")
         command = [*self.ctl.command, "gateway", "--listen=127.0.0.1:0", "--dns-listen=127.0.0.1:0", *self.options]
         self.process = subprocess.Popen(command, env=self.ctl.env, stdout=subprocess.PIPE, stderr=self.stderr)
         try:
@@ -58,10 +58,10 @@ class Gateway:
         self.stderr.seek(0)
         return self.stderr.read()
 
-    def request(self, method: str, path: str, body: object = None, **headers: str) -> Response:
+    def request(self, method: str, path: str, body: object = None, source: str = "127.0.0.1", **headers: str) -> Response:
         """Sends a body that is not bytes as JSON. An underscore in the name of a header stands for a dash."""
         connection = (http.client.HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT, context=self.tls) if self.tls
-                      else http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT))
+                      else http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT, source_address=(source, 0)))
         try:
             connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body),
                                {name.replace("_", "-"): value for name, value in headers.items()})

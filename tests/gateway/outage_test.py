@@ -29,6 +29,7 @@ class Outage(unittest.TestCase):
             self.member.start()
             until(lambda: gateway.get("/health").status == 200)
             self.assertEqual(ids(gateway.get(ORDERS)), ["one"])
+            until(lambda: 'loaded 1 instances from "/services/", 1 keys from "config/"' in gateway.log())
 
     def test_known_callers_get_stale_data_during_an_outage(self):
         add_user(self.member, "unseen", read=prefix("/services/"))

@@ -126,6 +126,33 @@ class Registration(GatewayTest):
             self.refused(self.other.put(f"/v1/agent/service/deregister/{name}"), 404, "Unknown service")
         self.assertEqual((self.record("native"), self.record("taken"), self.record("else")), (*before, None))
 
+    def test_a_host_that_lacks_an_id_cannot_act_on_its_holder(self):
+        def send(host, path):
+            body = {"Name": "twin", "Port": 80, "Check": {"TTL": "5m"}} if path == "service/register" else None
+            return self.gateway.request("PUT", f"/v1/agent/{path}", body, source=f"127.0.0.{host}").status
+
+        paths = ("check/pass/service:twin", "service/maintenance/twin?enable=true", "check/deregister/service:twin", "service/deregister/twin")
+        self.assertEqual([send(host, "service/register") for host in (2, 3)], [200, 409])
+        self.assertEqual({send(3, path) for path in paths}, {409})
+        self.assertEqual([send(host, paths[0]) for host in (2, 4)], [200, 200])
+        self.ctl("del", "/services/twin/twin")  # as its expiry would
+        self.assertEqual(send(3, "service/register"), 200)
+        self.assertEqual({send(2, path) for path in paths}, {409})
+        self.assertEqual({send(3, path) for path in paths}, {200})
+
+    def test_undrain_without_heartbeats_and_in_maintenance(self):
+        self.ctl("put", "/service-overrides/static/static", '{"draining": true}')
+        self.register("static", Check=None)
+        self.assertEqual(self.ctl.run("service", "undrain", "static", "static").stderr, "")
+        self.assertIn("Addr", self.record("static"))
+        self.agent("service/maintenance/static?enable=true")
+        self.assertIn("maintenance mode", self.ctl.run("service", "undrain", "static", "static").stderr)
+
+    def test_a_name_in_another_letter_case_does_not_split_a_service(self):
+        self.register("cased")
+        until(lambda: ids(self.gateway.get("/v1/health/service/cased")))
+        self.refused(self.gateway.put(REGISTER, {"Name": "Cased", "Port": 80}), 409, "letter case")
+
     def test_ordinary_variations(self):
         body = (b'\xef\xbb\xbf{"name": " varied ", "PORT": 80,\r\n"address": "[fd00::1]", "Kind": "", "Proxy": {"Expose": {}}, "check": {},'
                 b'"checks": [{"ttl": 300000000000, "HTTP": null, "timeout": "1s", "deregister_critical_service_after": "1h"}]}\r\n')
@@ -138,7 +165,7 @@ class Registration(GatewayTest):
         cases += [({name: value}, name) for name, value in [
             ("Port", 0), ("Port", 65536), ("Port", "80"), ("Tags", "a"), ("Meta", {"a": 1}), ("Kind", "connect-proxy"),
             ("Connect", {"Native": True}), ("Connect", {"SidecarService": {}}), ("Checks", [{"TTL": "1s"}] * 2)]]
-        cases += [({"Check": {"TTL": ttl}}, "TTL") for ttl in ("30", "-1s", "25h", True)]
+        cases += [({"Check": {"TTL": ttl}}, "TTL") for ttl in ("30", 30, "-1s", "25h", True)]
         cases += [({"ID": "bad/x"}, "id"), ({"Name": "bad name"}, "service"), ({"Address": "0.0.0.0"}, "address")]
         for fields, text in cases:
             with self.subTest(fields):

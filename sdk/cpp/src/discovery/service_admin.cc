@@ -153,7 +153,7 @@ std::optional<std::string> ServiceAdmin::drain_warning(std::string_view service,
       return warning + "another program owns the record; stop or deregister the instance there";
     if (!record.has("Addr")) return std::nullopt;
     if (start.starts_with("gateway"))
-      return warning + "a gateway updates the record only at the instance's next heartbeat or registration";
+      return warning + "a gateway updates the record only at the instance's next heartbeat, if it has a TTL check";
     if (internal::BootClock::now() >= deadline)
       return warning + "it has not removed Addr from its record; check that it is running and may read " +
              internal::override_prefix(service, prefix_) + std::string(id);
