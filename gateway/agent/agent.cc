@@ -75,9 +75,9 @@ void Agent::refuse_rival(const Definition& definition) const {
 // The record goes first, so that a request that fails halfway can be repeated.
 void Agent::deregister_service(const std::string& id) {
   const StoredDefinition stored = require_definition(id);
-  remove_record(stored);
+  withdraw(stored, read_record(stored));
   definitions_.remove(stored);
-  remove_record(stored);  // a heartbeat may have restored it meanwhile
+  if (const Record restored = read_record(stored); restored.exists()) withdraw(stored, restored);  // by a heartbeat
 }
 
 void Agent::set_maintenance(const std::string& id, bool enabled, const std::string& reason) {
@@ -87,7 +87,8 @@ void Agent::set_maintenance(const std::string& id, bool enabled, const std::stri
   definition.instance.draining = enabled;
   definition.maintenance_reason = enabled ? reason : "";
   const StoredDefinition saved = definitions_.save(definition, before);
-  if (record.exists()) write_record(saved, record, record.instance.health, record.lease);
+  if (record.exists()) return write_record(saved, record, record.instance.health, record.lease);
+  if (enabled) withdraw(saved, record);
 }
 
 void Agent::register_check(const std::string& id, const TtlCheck& check) {
@@ -105,7 +106,10 @@ void Agent::deregister_check(const std::string& check_id) {
   if (!before) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
   refuse_rival(*before);
   // Without its check, an expired instance would come back as permanently healthy.
-  if (!read_record(*before).exists()) return definitions_.remove(*before);
+  if (const Record record = read_record(*before); !record.exists()) {
+    definitions_.remove(*before);
+    return withdraw(*before, record);
+  }
   Definition definition = *before;
   definition.check.reset();
   redefine(definition, before);
@@ -182,15 +186,20 @@ void Agent::write_record(const StoredDefinition& definition, const Record& befor
   // Two users cannot share a transaction, so the definition is checked afterwards.
   const auto now = definitions_.find(instance.id);
   if (now && now->revision == definition.revision) return;
-  if (!now || now->instance.service != instance.service) remove_record(definition);
+  if (!now || now->instance.service != instance.service) withdraw(definition, read_record(definition));
   refuse(Code::kAborted, "another request changed " + excerpt(instance.id) + " at the same time");
 }
 
-// A record that disappears without draining first would count towards expiry protection.
-void Agent::remove_record(const Definition& definition) {
+// Expiry protection may keep an instance listed unless its record drains before it disappears. That includes a record
+// that has already expired, which is therefore written once more.
+void Agent::withdraw(const Definition& definition, Record record) {
+  if (record.is_foreign()) return;
+  if (!record.exists()) {
+    record.instance = definition.instance;
+    record.instance.health = conclave::Health::critical("TTL expired");
+    if (definition.check) record.lease = conclave::grant_lease(client_, definition.check->ttl).or_throw().id;
+  }
   const std::string key = conclave::service_record_key(definition.instance);
-  Record record = read_record(definition);
-  if (!record.exists() || record.is_foreign()) return;
   record.instance.draining = true;
   const std::string value = conclave::encode_service_record(record.instance).or_throw();
   commit(key, record.revision, conclave::op::put(key, value, {.lease = record.lease}));

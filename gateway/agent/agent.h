@@ -50,7 +50,7 @@ class Agent {
   void redefine(const Definition& definition, const std::optional<StoredDefinition>& before);
   void write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health,
                     conclave::LeaseId lease);
-  void remove_record(const Definition& definition);
+  void withdraw(const Definition& definition, Record record);
   void commit(const std::string& key, conclave::Revision expected, conclave::Op change);
 
   const conclave::Client own_;

@@ -105,6 +105,23 @@ class Registration(GatewayTest):
         until(lambda: "last" in ids(self.gateway.get("/v1/health/service/many")))
         self.assertEqual(ids(self.gateway.get("/v1/health/service/many")), ["last"])
 
+    def test_expiry_protection_does_not_keep_an_instance_that_has_left(self):
+        def listed():
+            return ids(self.gateway.get("/v1/health/service/kept?passing"))
+
+        names = ["deregistered", "maintained", "silent", "unchecked"]
+        for name in names:
+            self.register("kept", ID=name, Check={"TTL": "5m", "Status": "passing"})
+        self.ctl("del", "--prefix", "/services/kept/")  # as their expiry would
+        until(lambda: "kept: 4 of 4 instances expired" in self.gateway.log())
+        self.assertEqual(listed(), names)
+        for path in ("service/deregister/deregistered", "service/maintenance/maintained?enable=true", "check/deregister/service:unchecked"):
+            self.agent(path)
+        self.register("kept", ID="new", Check={"TTL": "5m", "Status": "passing"})
+        until(lambda: "new" in listed())
+        self.assertEqual(listed(), ["new", "silent"])
+        self.assertEqual(self.ctl("get", "--prefix", "/services/kept/", "--keys-only").split(), ["/services/kept/new"])
+
     def test_a_concurrent_heartbeat_does_not_outlive_deregistration(self):
         for _ in range(15):
             self.register("raced")
