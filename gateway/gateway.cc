@@ -31,12 +31,13 @@ unsigned connection_limit(const Log& log) {
 struct Gateway::Parts {
   Parts(conclave::Client own, const GatewayOptions& options)
       : client(std::move(own)),
+        hosts(options.advertised_address, options.log),
         connections_max(connection_limit(options.log)),
         waiters(connections_max - connections_max / 5),  // leaves connections for heartbeats
         services(client, options.registry_prefix, [this] { waiters.notify(); }),
         callers(client, options.client, options.anonymous_http ? services.source().prefix() : ""),
         keys(open_key_views(options)),
-        backend{client, services, keys, callers, options.datacenter, options.version},
+        backend{client, services, keys, callers, hosts, options.datacenter, options.version},
         monitor(start_monitor(backend, keys, options.anonymous_dns, options.log)),
         dns(dns_options(options)),
         dispatcher(backend, routes(), waiters, options.allowed_hosts, options.log),
@@ -82,6 +83,7 @@ struct Gateway::Parts {
   }
 
   const conclave::Client client;
+  const CallerHosts hosts;
   const unsigned connections_max;
   Waiters waiters;
   ServiceView services;

@@ -20,6 +20,7 @@ struct GatewayOptions {
   std::string domain = {};
   std::chrono::seconds dns_ttl{};
   std::string datacenter = {};
+  std::string advertised_address = {};  // of this host; may be empty
   std::string registry_prefix = {};
   std::vector<std::string> key_prefixes = {};
   bool anonymous_dns = false;

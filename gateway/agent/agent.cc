@@ -13,12 +13,18 @@ namespace {
 
 constexpr const char* kGatewayStart = "gateway";  // marks the records of gateways
 
-bool add_rival(Definition& definition, const std::string& address) {
-  constexpr std::size_t kRivalsMax = 16;
-  if (address == definition.instance.address || std::ranges::count(definition.rivals, address) != 0) return false;
-  if (definition.rivals.size() >= kRivalsMax) definition.rivals.erase(definition.rivals.begin());
-  definition.rivals.push_back(address);
-  return true;
+bool is_own_host(const Definition& definition, const std::string& host) {
+  return host == definition.instance.address || host == definition.registered_from;
+}
+
+// The address of an instance may be a host name, or differ from the source of its requests, so both count.
+void add_rival(Definition& holder, const Definition& rival) {
+  constexpr std::size_t kRivalsMax = 32;
+  for (const std::string& host : {rival.instance.address, rival.registered_from}) {
+    if (is_own_host(holder, host) || std::ranges::count(holder.rivals, host) != 0) continue;
+    if (holder.rivals.size() >= kRivalsMax) holder.rivals.erase(holder.rivals.begin());
+    holder.rivals.push_back(host);
+  }
 }
 
 [[noreturn]] void refuse_taken_id(const std::string& id, const std::string& holder) {
@@ -35,14 +41,14 @@ void Agent::register_service(Definition definition, bool replace_check) {
   instance.start = kGatewayStart;
   instance.started_ms = absl::ToUnixMillis(absl::Now());
   conclave::encode_service_record(instance).or_throw();  // validates
-  definition.registered_from = peer_;
+  definition.registered_from = host_;
   const Record live = read_own_record(definition);
   const auto before = definitions_.find(instance.id);
   if (before) {
-    claim_id(instance, *before);
+    claim_id(definition, *before);
     definition.rivals = before->rivals;
-    add_rival(definition, before->instance.address);
-    std::erase(definition.rivals, instance.address);
+    std::erase_if(definition.rivals, [&](const std::string& host) { return is_own_host(definition, host); });
+    if (before->instance.address != instance.address) add_rival(definition, *before);
   }
   if (before && before->instance.service == instance.service) {
     instance.draining = before->instance.draining;
@@ -54,22 +60,23 @@ void Agent::register_service(Definition definition, bool replace_check) {
 }
 
 // Another instance may take an ID only after its holder has expired.
-void Agent::claim_id(const conclave::Instance& instance, const StoredDefinition& holder) const {
-  if (holder.instance.service != instance.service) {
-    if (!caller_.may(conclave::AuthAccess::kWrite, conclave::service_record_key(holder.instance), false) ||
-        read_record(holder).exists())
-      refuse_taken_id(instance.id, "of another service");
-  } else if (holder.instance.address != instance.address && read_record(holder).exists()) {
-    if (Definition marked = holder; add_rival(marked, instance.address)) definitions_.save(marked, holder);
-    refuse_taken_id(instance.id, "at " + excerpt(holder.instance.address) + " until it expires or is deregistered");
-  }
+void Agent::claim_id(const Definition& claimant, const StoredDefinition& holder) const {
+  const conclave::Instance& instance = claimant.instance;
+  const bool same_service = holder.instance.service == instance.service;
+  const std::string key = conclave::service_record_key(holder.instance);
+  if (!caller_.may(conclave::AuthAccess::kWrite, key, false)) refuse_taken_id(instance.id, "of another service");
+  if ((same_service && holder.instance.address == instance.address) || !read_record(holder).exists()) return;
+  Definition marked = holder;
+  add_rival(marked, claimant);
+  if (marked.rivals != holder.rivals) definitions_.save(marked, holder);
+  refuse_taken_id(instance.id, (same_service ? "at " + excerpt(holder.instance.address) : "of another service") +
+                                   " until it expires or is deregistered, or its key " + excerpt(key) + " is deleted");
 }
 
 // A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one. Other hosts
 // stay allowed, because proxies and operators act for instances.
 void Agent::refuse_rival(const Definition& definition) const {
-  if (peer_ != definition.registered_from && std::ranges::count(definition.rivals, peer_) != 0)
-    refuse_taken_id(definition.instance.id, "on another host");
+  if (std::ranges::count(definition.rivals, host_) != 0) refuse_taken_id(definition.instance.id, "on another host");
 }
 
 // The record goes first, so that a request that fails halfway can be repeated.

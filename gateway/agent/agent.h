@@ -14,12 +14,12 @@ namespace gateway {
 // All calls block, and throw conclave::Exception. After kAborted, a call can be repeated.
 class Agent {
  public:
-  Agent(conclave::Client own, const Caller& caller, conclave::Client callers_client, std::string peer)
+  Agent(conclave::Client own, const Caller& caller, conclave::Client callers_client, std::string host)
       : own_(std::move(own)),
         definitions_(own_),
         caller_(caller),
         client_(std::move(callers_client)),
-        peer_(std::move(peer)) {}
+        host_(std::move(host)) {}
 
   // An instance that registers again keeps its health and maintenance mode. Unless `replace_check` is set or the
   // definition has a check, it also keeps its check.
@@ -42,7 +42,7 @@ class Agent {
     bool is_foreign() const;
   };
 
-  void claim_id(const conclave::Instance& instance, const StoredDefinition& holder) const;
+  void claim_id(const Definition& claimant, const StoredDefinition& holder) const;
   void refuse_rival(const Definition& definition) const;
   StoredDefinition require_definition(const std::string& id) const;
   Record read_record(const Definition& definition) const;      // also checks the caller's permissions
@@ -57,7 +57,7 @@ class Agent {
   const DefinitionStore definitions_;
   const Caller& caller_;
   const conclave::Client client_;
-  const std::string peer_;  // the caller's IP address
+  const std::string host_;  // the caller's; see CallerHosts::name_of()
   conclave::Revision written_{};
 };
 

@@ -24,8 +24,8 @@ struct Definition {
   int warning_weight = 0;
   std::string maintenance_reason = {};
   std::optional<TtlCheck> check = std::nullopt;
-  std::string registered_from = {};  // the caller's IP address
-  // The addresses of instances that were refused this ID, or lost it. Their hosts must not act on this instance.
+  std::string registered_from = {};  // the caller's host
+  // The hosts of instances that were refused this ID, or lost it. They must not act on this instance.
   std::vector<std::string> rivals = {};
 };
 

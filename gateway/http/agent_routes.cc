@@ -89,7 +89,8 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
   constexpr int kAttemptsMax = 5;
   require_own_registry(call);
   call.backend.services.require_catalog();
-  Agent agent(call.backend.client, call.caller, call.backend.callers.client_of(call.caller), call.request.peer);
+  Agent agent(call.backend.client, call.caller, call.backend.callers.client_of(call.caller),
+              call.backend.hosts.name_of(call.request.peer));
   for (int attempt = 1;; ++attempt) {
     try {
       operation(agent);
@@ -107,14 +108,17 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
 }
 
 Completion register_service(const Call& call) {
-  const Definition definition = parse_service_registration(call.request.body, call.request.peer);
+  const Definition definition =
+      parse_service_registration(call.request.body, call.backend.hosts.address_of(call.request.peer));
   const auto catalog = call.backend.services.require_catalog();
   const Service* listed = catalog->find(definition.instance.service);
   if (listed != nullptr && listed->name != definition.instance.service && call.may_see(definition.instance.service))
     refuse(Code::kAlreadyExists,
            "Name differs only in letter case from " + excerpt(listed->name) + "; use that spelling");
-  return with_agent(
-      call, [&](Agent& agent) { agent.register_service(definition, call.query.flag("replace-existing-checks")); });
+  return with_agent(call, [&](Agent& agent) {
+    agent.register_service(definition, call.query.flag("replace-existing-checks"));
+    call.backend.hosts.warn_if_unreachable(definition.instance);
+  });
 }
 
 Completion deregister_service(const Call& call) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "gateway/access/callers.h"
+#include "gateway/agent/caller_hosts.h"
 #include "gateway/http/query.h"
 #include "gateway/view/views.h"
 
@@ -18,6 +19,7 @@ struct Backend {
   const ServiceView& services;
   const std::deque<KeyView>& keys;
   Callers& callers;
+  const CallerHosts& hosts;
   std::string datacenter;
   std::string version;
 };

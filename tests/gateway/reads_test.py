@@ -139,6 +139,7 @@ class Reads(GatewayTest):
     def test_bad_options(self):
         for option, text in [("--kv-prefix=", "--kv-prefix"), ("--kv-prefix=a/,b/", "repeated"), ("--dns-ttl=500ms", "whole seconds"),
                              ("--dns-listen=8600", "HOST:PORT"), ("--domain=a..b", "domain"), ("--registry-prefix=", "prefix"),
+                             ("--advertise-address=0.0.0.0", "--advertise-address"), ("--advertise-address=a:80", "without a port"),
                              (f"--listen=127.0.0.1:{self.gateway.port}", "in use")]:
             done = self.ctl.run("gateway", "--listen=127.0.0.1:0", "--dns-listen=127.0.0.1:0", option, code=None)
             self.assertEqual((done.returncode > 0, text in done.stderr), (True, True), done.stderr)

@@ -1,5 +1,6 @@
 """Registration and TTL checks, through two gateways."""
 import json
+import socket
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -143,19 +144,37 @@ class Registration(GatewayTest):
             self.refused(self.other.put(f"/v1/agent/service/deregister/{name}"), 404, "Unknown service")
         self.assertEqual((self.record("native"), self.record("taken"), self.record("else")), (*before, None))
 
-    def test_a_host_that_lacks_an_id_cannot_act_on_its_holder(self):
-        def send(host, path):
-            body = {"Name": "twin", "Port": 80, "Check": {"TTL": "5m"}} if path == "service/register" else None
-            return self.gateway.request("PUT", f"/v1/agent/{path}", body, source=f"127.0.0.{host}").status
+    def check_duplicate_id(self, name, first, second):
+        """Each instance is a gateway, a source address and fields of its registration."""
+        def send(instance, path):
+            gateway, source, fields = instance
+            body = {"Name": name, "ID": name, "Port": 80, "Check": {"TTL": "5m"}} | fields if path == "service/register" else None
+            return gateway.request("PUT", f"/v1/agent/{path}", body, source=source).status
 
-        paths = ("check/pass/service:twin", "service/maintenance/twin?enable=true", "check/deregister/service:twin", "service/deregister/twin")
-        self.assertEqual([send(host, "service/register") for host in (2, 3)], [200, 409])
-        self.assertEqual({send(3, path) for path in paths}, {409})
-        self.assertEqual([send(host, paths[0]) for host in (2, 4)], [200, 200])
-        self.ctl("del", "/services/twin/twin")  # as its expiry would
-        self.assertEqual(send(3, "service/register"), 200)
-        self.assertEqual({send(2, path) for path in paths}, {409})
-        self.assertEqual({send(3, path) for path in paths}, {200})
+        paths = (f"check/pass/service:{name}", f"service/maintenance/{name}?enable=true", f"check/deregister/service:{name}",
+                 f"service/deregister/{name}")
+        self.assertEqual([send(instance, "service/register") for instance in (first, second)], [200, 409])
+        self.assertEqual({send(second, path) for path in paths}, {409})
+        self.assertEqual([send(instance, paths[0]) for instance in (first, (self.other, "127.0.0.4", {}))], [200, 200])
+        self.ctl("del", f"/services/{name}/{name}")  # as its expiry would
+        self.assertEqual(send(second, "service/register"), 200)
+        self.assertEqual({send(first, path) for path in paths}, {409})
+        self.assertEqual({send(second, path) for path in paths}, {200})
+
+    def test_a_host_that_lacks_an_id_cannot_act_on_its_holder(self):
+        for name, first, second in [("twin", {}, {}), ("named", {"Address": "a.example"}, {"Address": "b.example"}),
+                                    ("translated", {"Address": "10.0.0.1"}, {"Address": "10.0.0.2"}), ("renamed", {}, {"Name": "another"})]:
+            with self.subTest(name):
+                self.check_duplicate_id(name, (self.gateway, "127.0.0.2", first), (self.gateway, "127.0.0.3", second))
+
+    def test_a_gateway_on_each_host(self):
+        first, second = (self.enterContext(Gateway(self.ctl, f"--advertise-address=10.0.0.{host}")) for host in (1, 2))
+        self.check_duplicate_id("local", (first, "127.0.0.1", {}), (second, "127.0.0.1", {}))
+        for gateway, address, host in [(first, "10.0.0.1", "10.0.0.1"), (self.other, "127.0.0.1", f"127.0.0.1@{socket.gethostname()}")]:
+            self.assertEqual(gateway.put(REGISTER, {"Name": address, "Port": 80}).status, 200)
+            self.assertEqual(self.record(address)["address"], address)
+            self.assertEqual(json.loads(self.value(f"/gateway/v1/instances/{address}"))["registered_from"], host)
+            self.assertEqual(gateway.log().count("--advertise-address"), int(gateway is self.other))
 
     def test_undrain_without_heartbeats_and_in_maintenance(self):
         self.ctl("put", "/service-overrides/static/static", '{"draining": true}')
