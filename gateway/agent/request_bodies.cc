@@ -11,6 +11,7 @@
 
 #include "conclave/text.h"
 #include "gateway/support/text.h"
+#include "gateway/view/catalog.h"
 
 namespace gateway {
 namespace {
@@ -60,12 +61,12 @@ class BodyFields {
     return value.empty() ? fallback : value;
   }
 
-  std::uint16_t number(const std::string& name, int least, const Json& fallback = nullptr) {
+  std::uint16_t number(const std::string& name, int least, int most, const Json& fallback = nullptr) {
     Json value = take(name);
     if (value.is_null()) value = fallback;
-    if (!value.is_number_unsigned() || value < least || value > UINT16_MAX)
-      refuse(Code::kInvalidArgument, name + " must be an integer from " + std::to_string(least) + " to 65535" +
-                                         (value.is_string() ? ", not a string" : ""));
+    if (!value.is_number_unsigned() || value < least || value > most)
+      refuse(Code::kInvalidArgument, name + " must be an integer from " + std::to_string(least) + " to " +
+                                         std::to_string(most) + (value.is_string() ? ", not a string" : ""));
     return value;
   }
 
@@ -132,7 +133,7 @@ Definition parse_service_registration(const std::string& body, const std::string
   instance.address = fields.text("Address", default_address);
   if (instance.address.starts_with('[') && instance.address.ends_with(']'))
     instance.address = instance.address.substr(1, instance.address.size() - 2);
-  instance.port = fields.number("Port", 1);
+  instance.port = fields.number("Port", 1, UINT16_MAX);
   instance.tags = fields.take_as<std::vector<std::string>>("Tags", "an array of strings");
   std::erase(instance.tags, "");
   instance.metadata = fields.take_as<std::map<std::string, std::string>>("Meta", "an object of strings");
@@ -142,8 +143,9 @@ Definition parse_service_registration(const std::string& body, const std::string
   definition.warning_weight = instance.weight;
   if (const Json value = fields.take("Weights"); !is_unset(value)) {
     BodyFields weights(value, "Weights");
-    instance.weight = weights.number("Passing", 1);
-    definition.warning_weight = weights.number("Warning", 0, 0U);
+    constexpr int kMost = UINT16_MAX / kConsulWeightUnit;
+    instance.weight = kConsulWeightUnit * weights.number("Passing", 1, kMost);
+    definition.warning_weight = kConsulWeightUnit * weights.number("Warning", 0, kMost, 0U);
     weights.refuse_others();
   }
 

@@ -64,7 +64,8 @@ Completion list_definitions(const Call& call,
 Completion agent_services(const Call& call) {
   return list_definitions(call,
                           [](std::string& json, const Definition& /*definition*/, const conclave::Instance& instance) {
-                            append_item(json, json_string(instance.id) + ":" + service_json(instance, 0));
+                            const Service alone{.weight_unit = weight_unit_of({&instance, 1})};
+                            append_item(json, json_string(instance.id) + ":" + service_json(instance, alone));
                           });
 }
 

@@ -57,28 +57,31 @@ std::string check_json(const conclave::Instance& instance, const Check& check, I
   return json;
 }
 
-std::string service_json(const conclave::Instance& instance, Index index) {
+std::string service_json(const conclave::Instance& instance, const Service& service) {
   return absl::Substitute(
       R"({"ID":$0,"Service":$1,"Tags":$2,"Address":$3,"Meta":$4,"Port":$5,"Weights":{"Passing":$6,"Warning":$6},)"
       R"("EnableTagOverride":false,"Proxy":{},"Connect":{},"CreateIndex":$7,"ModifyIndex":$7})",
       json_string(instance.id), json_string(instance.service), json_array(instance.tags), json_string(instance.address),
-      meta_json(instance), instance.port, instance.weight, index);
+      meta_json(instance), instance.port, instance.weight / service.weight_unit, service.index);
 }
 
-std::string health_entry_json(const conclave::Instance& instance, Index index, const std::string& datacenter) {
+std::string health_entry_json(const conclave::Instance& instance, const Service& service,
+                              const std::string& datacenter) {
   std::string checks = "[";
-  for (const Check& check : checks_of(instance)) append_item(checks, check_json(instance, check, index));
+  for (const Check& check : checks_of(instance)) append_item(checks, check_json(instance, check, service.index));
   return absl::Substitute(R"({"Node":{$0,"Meta":{}},"Service":$1,"Checks":$2]})",
-                          node_fields(instance, index, datacenter), service_json(instance, index), checks);
+                          node_fields(instance, service.index, datacenter), service_json(instance, service), checks);
 }
 
-std::string catalog_entry_json(const conclave::Instance& instance, Index index, const std::string& datacenter) {
+std::string catalog_entry_json(const conclave::Instance& instance, const Service& service,
+                               const std::string& datacenter) {
   return absl::Substitute(
       R"({$0,"NodeMeta":{},"ServiceKind":"","ServiceID":$1,"ServiceName":$2,"ServiceTags":$3,"ServiceAddress":$4,)"
       R"("ServiceMeta":$5,"ServicePort":$6,"ServiceWeights":{"Passing":$7,"Warning":$7},)"
       R"("ServiceEnableTagOverride":false,"ServiceProxy":{},"ServiceConnect":{}})",
-      node_fields(instance, index, datacenter), json_string(instance.id), json_string(instance.service),
-      json_array(instance.tags), json_string(instance.address), meta_json(instance), instance.port, instance.weight);
+      node_fields(instance, service.index, datacenter), json_string(instance.id), json_string(instance.service),
+      json_array(instance.tags), json_string(instance.address), meta_json(instance), instance.port,
+      instance.weight / service.weight_unit);
 }
 
 std::string prometheus_target_json(const conclave::Instance& instance) {

@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::size_t kLargeListSize = 1000;
 
-using AppendInstance = std::function<void(std::string& json, const conclave::Instance& instance, Index index)>;
+using AppendInstance =
+    std::function<void(std::string& json, const conclave::Instance& instance, const Service& service)>;
 
 std::string instances_json(const Call& call, std::span<const Service> services, const AppendInstance& append) {
   const std::vector<std::string> tags = call.query.texts("tag");
@@ -22,7 +23,7 @@ std::string instances_json(const Call& call, std::span<const Service> services, 
     if (!call.may_see(service.name)) continue;
     for (const conclave::Instance& instance : service.list->instances) {
       if (std::ranges::all_of(tags, [&](const std::string& tag) { return instance.has_tag(tag); }))
-        append(json, instance, service.index);
+        append(json, instance, service);
     }
   }
   json += ']';
@@ -78,26 +79,28 @@ Resource catalog_services(const Call& call) {
 }
 
 Resource catalog_service(const Call& call) {
-  return list_one_service(call, call.argument, [&call](std::string& json, const auto& instance, Index index) {
-    append_item(json, catalog_entry_json(instance, index, call.backend.datacenter));
-  });
+  return list_one_service(call, call.argument,
+                          [&call](std::string& json, const auto& instance, const Service& service) {
+                            append_item(json, catalog_entry_json(instance, service, call.backend.datacenter));
+                          });
 }
 
 Resource health_service(const Call& call) {
   const bool passing = call.query.flag("passing");
-  return list_one_service(call, call.argument, [&call, passing](std::string& json, const auto& instance, Index index) {
-    if (!passing || (instance.usable() && instance.health.level == conclave::HealthLevel::kPassing))
-      append_item(json, health_entry_json(instance, index, call.backend.datacenter));
-  });
+  return list_one_service(
+      call, call.argument, [&call, passing](std::string& json, const auto& instance, const Service& service) {
+        if (!passing || (instance.usable() && instance.health.level == conclave::HealthLevel::kPassing))
+          append_item(json, health_entry_json(instance, service, call.backend.datacenter));
+      });
 }
 
 AppendInstance append_checks(const std::string& state) {
   if (state != "any" && state != "passing" && state != "warning" && state != "critical")
     refuse(Code::kInvalidArgument, "the state must be any, passing, warning or critical, not " + excerpt(state));
-  return [state](std::string& json, const conclave::Instance& instance, Index index) {
+  return [state](std::string& json, const conclave::Instance& instance, const Service& service) {
     for (const Check& check : checks_of(instance)) {
       if (state == "any" || state == status_name(check.health.level))
-        append_item(json, check_json(instance, check, index));
+        append_item(json, check_json(instance, check, service.index));
     }
   };
 }
@@ -109,7 +112,7 @@ Resource health_state(const Call& call) {
 }
 
 Resource prometheus_targets(const Call& call) {
-  const auto append = [](std::string& json, const conclave::Instance& instance, Index /*index*/) {
+  const auto append = [](std::string& json, const conclave::Instance& instance, const Service& /*service*/) {
     append_item(json, prometheus_target_json(instance));
   };
   const std::vector<std::string> names = call.query.texts("service");

@@ -15,6 +15,11 @@ std::shared_ptr<const std::set<std::string>> all_tags(const conclave::InstanceLi
 
 }  // namespace
 
+int weight_unit_of(std::span<const conclave::Instance> instances) {
+  const auto divisible = [](const conclave::Instance& instance) { return instance.weight % kConsulWeightUnit == 0; };
+  return std::ranges::all_of(instances, divisible) ? kConsulWeightUnit : 1;
+}
+
 // The steps between two revisions are for changes without a new record, such as the end of expiry protection.
 Index next_index(Index previous, conclave::Revision revision) {
   constexpr Index kStepsPerRevision = 100;
@@ -33,8 +38,9 @@ Catalog::Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previ
     if (before != nullptr) ++kept;
     positions_[name] = services_.size();
     positions_.try_emplace(absl::AsciiStrToLower(name), services_.size());
-    services_.push_back(before != nullptr && before->list == list ? *before
-                                                                  : Service{name, list, index_, all_tags(*list)});
+    const bool unchanged = before != nullptr && before->list == list;
+    services_.push_back(unchanged ? *before
+                                  : Service{name, list, index_, all_tags(*list), weight_unit_of(list->instances)});
     instances_ += list->instances.size();
   }
   if (previous != nullptr && kept == previous->services_.size()) removal_index_ = previous->removal_index_;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -18,11 +19,17 @@ namespace gateway {
 using Index = std::uint64_t;
 Index next_index(Index previous, conclave::Revision revision);
 
+// Consul's default weight is 1, and Conclave's is 100.
+inline constexpr int kConsulWeightUnit = 100;
+// The divisor that gives the weights in Consul's unit, or 1 if that would change their proportions.
+int weight_unit_of(std::span<const conclave::Instance> instances);
+
 struct Service {
-  std::string name;
-  std::shared_ptr<const conclave::InstanceList> list;
+  std::string name = {};
+  std::shared_ptr<const conclave::InstanceList> list = nullptr;
   Index index = 0;                                              // of its last change
   std::shared_ptr<const std::set<std::string>> tags = nullptr;  // of all instances
+  int weight_unit = 1;
 };
 
 class Catalog {

@@ -34,11 +34,11 @@ class Registration(GatewayTest):
     def test_any_gateway_takes_the_next_heartbeat(self):
         self.register("beat", Weights={"Passing": 10, "Warning": 2})
         self.assertEqual(self.record("beat")["health"]["level"], "critical")
-        for path, body, expected in [("pass/service:beat?note=first", None, ("passing", "first", 10, True)),
-                                     ("pass/service:beat?note=second", None, ("passing", "first", 10, True)),
-                                     ("warn/service:beat?note=a+%FF", None, ("warning", "a \\xff", 2, True)),
-                                     ("fail/service:beat", None, ("critical", "", 10, False)),
-                                     ("update/service:beat", {"status": "Passing", "Output": "x" * 900}, ("passing", "x" * 512, 10, True))]:
+        for path, body, expected in [("pass/service:beat?note=first", None, ("passing", "first", 1000, True)),
+                                     ("pass/service:beat?note=second", None, ("passing", "first", 1000, True)),
+                                     ("warn/service:beat?note=a+%FF", None, ("warning", "a \\xff", 200, True)),
+                                     ("fail/service:beat", None, ("critical", "", 1000, False)),
+                                     ("update/service:beat", {"status": "Passing", "Output": "x" * 900}, ("passing", "x" * 512, 1000, True))]:
             self.agent(f"check/{path}", body)
             record = self.record("beat")
             self.assertEqual((record["health"]["level"], record["health"]["reason"], record["weight"], "Addr" in record), expected)
@@ -51,6 +51,22 @@ class Registration(GatewayTest):
         self.assertIsNone(self.record("beat"))
         self.assertNotIn("beat", self.ctl("get", "--prefix", "/gateway/", "--keys-only"))
         self.refused(self.other.put("/v1/agent/check/pass/service:beat"), 500, "does not have associated TTL")
+
+    def test_weights_keep_their_proportions_however_they_were_registered(self):
+        def weights():
+            health, catalog = (self.gateway.get(f"/v1/{route}/service/weighed").json for route in ("health", "catalog"))
+            return [entry["Service"]["Weights"]["Passing"] for entry in health], [entry["ServiceWeights"]["Passing"] for entry in catalog]
+
+        put_record(self.member, "weighed", "a-sdk")
+        self.register("weighed", ID="b-default")
+        self.register("weighed", ID="c-file", Weights={"Passing": 1, "Warning": 1})  # Consul's CLI adds these
+        self.register("weighed", ID="d-large", Weights={"Passing": 5})
+        until(lambda: len(weights()[0]) == 4)
+        self.assertEqual([found["weight"] for found in self.ctl.json("service", "show", "weighed")], [100, 100, 100, 500])
+        self.assertEqual(weights(), ([1, 1, 1, 5],) * 2)
+        self.assertEqual(self.gateway.get("/v1/agent/services").json["d-large"]["Weights"]["Passing"], 5)
+        self.ctl("service", "weight", "weighed", "a-sdk", 10)
+        until(lambda: weights() == ([10, 100, 100, 500],) * 2)
 
     def test_a_heartbeat_renews_both_leases_without_a_write(self):
         self.register("renewed", Check={"TTL": "5m", "Status": "passing"})
@@ -202,6 +218,7 @@ class Registration(GatewayTest):
             ("Port", 0), ("Port", 65536), ("Port", "80"), ("Tags", "a"), ("Meta", {"a": 1}), ("Kind", "connect-proxy"),
             ("Connect", {"Native": True}), ("Connect", {"SidecarService": {}}), ("Checks", [{"TTL": "1s"}] * 2)]]
         cases += [({"Check": {"TTL": ttl}}, "TTL") for ttl in ("30", 30, "-1s", "25h", True)]
+        cases += [({"Weights": {"Passing": 656}}, "1 to 655")]
         cases += [({"ID": "bad/x"}, "id"), ({"Name": "bad name"}, "service"), ({"Address": "0.0.0.0"}, "address")]
         for fields, text in cases:
             with self.subTest(fields):

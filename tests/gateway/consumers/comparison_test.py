@@ -13,7 +13,7 @@ DIFFERENCES = {
     "Only TTL checks": r"'2m'.* status: 200 != 400",
     "`Port` is required": r"register {'Name': 'x'} \| status: 200 != 400",
     "`Address` defaults": r'plain(\.Service)?\.Address: "" != "127.0.0.1"',
-    "the weight to 100": r"plain(\.Service)?\.Weights\.\w+: 1 != 100$",
+    "`Weights` end at 655": r"'Passing': 656.* status: 200 != 400",
     "There are no nodes": r'\.serfHealth: .* != absent|\.consul(-network-segment)?: .* != absent|\.ID: "[-\w]{36}" != ""|'
                           r'ADDITIONAL TXT .* != absent|status/leader \| .body: "[\d.]+:\d+" != "[\d.]+:\d+"',
     "named after its address": r'(\.Node: "node"|(\.Node|^GET catalog.*)\.Address: "127.0.0.1") != "(127.0.0.1[12]?|::1)"',
@@ -30,7 +30,7 @@ DIFFERENCES = {
     "is refused by name": r"\?(consistent|filter).* status: 200 != 400|PUT kv/.* status: 200 != 405",
     "Indexes differ": r'Index: (\d+ != \d+|"\d+" != "[1-9]\d*")$|SOA \.data\.2:',
     "`--dns-ttl` (1 s)": r'(\.ttl|SOA \.data\.6): "0" != "1"',
-    "SRV weights are multiplied": r'SRV \d+\.data\.1: "3" != "768"',
+    "SRV weights are multiplied": r'SRV \d+\.data\.1: "3" != "65535"',
     "no datacenter names": r'"(\w+\.addr)\.dc1\.conclave\." != "\1\.conclave\."|dc1/A \| status: NOERROR != NXDOMAIN',
     "no `_NAME._TAG` form": r"_blue.* status: NOERROR != NXDOMAIN",
     "an empty success": r"^after agent/check/fail/service:web-1.* status: NXDOMAIN != NOERROR",
@@ -72,7 +72,8 @@ CHANGES = [
 ERRORS = [
     (REGISTER, b"{"), (REGISTER, b""), (REGISTER, {"Port": 1}), (REGISTER, {"Name": "x", "Port": "1"}), (REGISTER, {"Name": "x"}),
     *((REGISTER, {"Name": "x", "Port": 1} | fields) for fields in (
-        {"Address": "0.0.0.0"}, {"Unknown": 1}, {"Weights": {"Passing": -1}}, {"Check": {"TTL": "soon"}},
+        {"Address": "0.0.0.0"}, {"Unknown": 1}, {"Weights": {"Passing": -1}}, {"Weights": {"Passing": 656}},
+        {"Check": {"TTL": "soon"}},
         {"Check": {"TTL": "1m", "Status": "fine"}}, {"Checks": [{"TTL": "1m"}, {"TTL": "2m"}]})),
     ("agent/check/pass/none", None), ("agent/check/update/beat", {"Status": "fine"}), ("agent/check/deregister/none", None),
     ("agent/check/register", {"Name": "x", "ServiceID": "none", "TTL": "1m"}), ("agent/service/deregister/none", None),
