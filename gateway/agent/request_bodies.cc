@@ -110,9 +110,12 @@ TtlCheck read_check(BodyFields fields, const std::string& default_id, const std:
                  .retention = fields.duration("DeregisterCriticalServiceAfter", kRetentionMax),
                  .initial = parse_status(fields.text("Status", "critical"))};
   fields.take("Timeout");  // it has no effect on a TTL check in Consul either
-  fields.refuse_others(
-      "; only TTL checks are supported (with Spring, set spring.cloud.consul.discovery.heartbeat.enabled=true)");
-  if (check.ttl.count() == 0) refuse(Code::kInvalidArgument, "the check needs a TTL");
+  if (check.ttl.count() == 0) {
+    fields.refuse_others(
+        "; only TTL checks are supported (with Spring, set spring.cloud.consul.discovery.heartbeat.enabled=true)");
+    refuse(Code::kInvalidArgument, "the check needs a TTL");
+  }
+  fields.refuse_others();
   if (check.id.empty() || check.id.size() > kNoteBytesMax || check.name.size() > kNoteBytesMax)
     refuse(Code::kInvalidArgument, "the check needs an ID or a Name, of at most 512 bytes each");
   if (check.retention.count() == 0) check.retention = kDefaultRetention;
@@ -128,7 +131,8 @@ Definition parse_service_registration(const std::string& body, const std::string
   Definition definition;
   conclave::Instance& instance = definition.instance;
   instance.service = fields.text("Name");
-  if (instance.service.empty()) refuse(Code::kInvalidArgument, "Missing service name");
+  if (instance.service.empty())
+    refuse(Code::kInvalidArgument, "Missing service name; the body is one service, with Name at its top level");
   instance.id = fields.text("ID", instance.service);
   instance.address = fields.text("Address", default_address);
   if (instance.address.starts_with('[') && instance.address.ends_with(']'))

@@ -223,6 +223,9 @@ class Registration(GatewayTest):
         for fields, text in cases:
             with self.subTest(fields):
                 self.refused(self.gateway.put(REGISTER, {"Name": "bad", "Port": 80} | fields), 400, text)
+        self.refused(self.gateway.put(REGISTER, {"service": {"name": "bad", "port": 80}}), 400, "top level")
+        self.assertEqual(self.gateway.put(REGISTER, {"Name": "bad", "Port": 80, "Check": {"TTL": "1m", "FailuresBeforeCritical": 3}})[::2],
+                         (400, 'unsupported fields: "FailuresBeforeCritical"'))
         for body in (b"", b"[]", b'{"Name": "\xff"}', b"[" * 30000):
             self.refused(self.gateway.put(REGISTER, body), 400, "JSON")
         self.assertNotIn("bad", self.ctl("get", "--prefix", "/", "--keys-only"))
