@@ -34,7 +34,8 @@ struct Gateway::Parts {
         hosts(options.advertised_address, options.log),
         connections_max(connection_limit(options.log)),
         waiters(connections_max - connections_max / 5),  // leaves connections for heartbeats
-        services(client, options.registry_prefix, [this] { waiters.notify(); }),
+        services(client, {.prefix = options.registry_prefix, .protection = {.keep_for = options.expiry_protection}},
+                 [this] { waiters.notify(); }),
         callers(client, options.client, options.anonymous_http ? services.source().prefix() : ""),
         keys(open_key_views(options)),
         backend{client, services, keys, callers, hosts, options.datacenter, options.version},

@@ -22,6 +22,7 @@ struct GatewayOptions {
   std::string datacenter = {};
   std::string advertised_address = {};  // of this host; may be empty
   std::string registry_prefix = {};
+  std::chrono::milliseconds expiry_protection{};
   std::vector<std::string> key_prefixes = {};
   bool anonymous_dns = false;
   bool anonymous_http = false;

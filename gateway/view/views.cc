@@ -2,14 +2,14 @@
 
 namespace gateway {
 
-ServiceView::ServiceView(const conclave::Client& client, const std::string& prefix,
+ServiceView::ServiceView(const conclave::Client& client, conclave::ServiceCatalogOptions options,
                          const std::function<void()>& on_change)
     : source_([&] {
-        const auto publish = [this, on_change](const std::shared_ptr<const conclave::CatalogSnapshot>& now) {
+        options.on_change = [this, on_change](const std::shared_ptr<const conclave::CatalogSnapshot>& now) {
           catalog_.set(std::make_shared<const Catalog>(*now, catalog_.get().get()));
           on_change();
         };
-        return conclave::ServiceCatalog::open(client, {.prefix = prefix, .on_change = publish}).or_throw();
+        return conclave::ServiceCatalog::open(client, std::move(options)).or_throw();
       }()) {}
 
 std::shared_ptr<const Catalog> ServiceView::require_catalog() const {

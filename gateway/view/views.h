@@ -18,7 +18,8 @@ namespace gateway {
 
 class ServiceView {
  public:
-  ServiceView(const conclave::Client& client, const std::string& prefix, const std::function<void()>& on_change);
+  ServiceView(const conclave::Client& client, conclave::ServiceCatalogOptions options,
+              const std::function<void()>& on_change);
 
   const conclave::ServiceCatalog& source() const { return source_; }
   std::shared_ptr<const Catalog> catalog() const { return catalog_.get(); }  // null before the first load

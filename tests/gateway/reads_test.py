@@ -136,6 +136,16 @@ class Reads(GatewayTest):
             until(lambda: "/microservices/broken/1" in other.log())
             self.refused(other.put("/v1/agent/service/register", {"Name": "a", "Port": 1}), 501, "--registry-prefix")
 
+    def test_expiry_protection_is_optional(self):
+        with Gateway(self.ctl, "--expiry-protection=0s") as unprotected:
+            for name in "abcd":
+                self.add("expiring", name)
+            self.ctl("del", "--prefix", "/services/expiring/")
+            self.add("expiring", "e")
+            self.assertEqual(ids(self.gateway.get("/v1/health/service/expiring")), list("abcde"))
+            until(lambda: "e" in ids(unprotected.get("/v1/health/service/expiring")))
+            self.assertEqual(ids(unprotected.get("/v1/health/service/expiring")), ["e"])
+
     def test_bad_options(self):
         for option, text in [("--kv-prefix=", "--kv-prefix"), ("--kv-prefix=a/,b/", "repeated"), ("--dns-ttl=500ms", "whole seconds"),
                              ("--dns-listen=8600", "HOST:PORT"), ("--domain=a..b", "domain"), ("--registry-prefix=", "prefix"),

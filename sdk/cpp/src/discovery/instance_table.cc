@@ -90,8 +90,10 @@ void InstanceTable::left(const std::string& key, const Record& record, TimePoint
   if (adjusted(*record.instance).draining) return;
   // The outage does not explain the expiry of an instance that has reached the cluster since.
   const bool recovered = record.seen_at >= outage_.begin && record.seen_at + kReplayedWithin <= now;
-  gone_.insert_or_assign(key,
-                         Gone{*record.instance, now, record.leased && !recovered ? grace_end() : TimePoint::min()});
+  // Other frameworks delete their records without draining, so each of their deployments would look like a mass expiry.
+  const bool suggests_expiry = registry_ == kServicesPrefix || !record.instance->start.empty();
+  gone_.insert_or_assign(
+      key, Gone{*record.instance, now, record.leased && !recovered ? grace_end() : TimePoint::min(), suggests_expiry});
 }
 
 // When more than a share of the list expires at once, the fault is more likely on the way to the servers than with all
@@ -100,13 +102,15 @@ void InstanceTable::protect(TimePoint now) {
   protect_deferred_.reset();
   changed_ = changed(now);  // forget_gone() may remove a listed instance
   forget_gone(now);
-  const auto recent = [now](const auto& entry) { return entry.second.at + kExpiryWindow > now; };
+  const auto recent = [now](const auto& entry) {
+    return entry.second.suggests_expiry && entry.second.at + kExpiryWindow > now;
+  };
   const auto expired = static_cast<std::size_t>(std::ranges::count_if(gone_, recent));
   const std::size_t all = records_.size() + expired;
   if (all < kProtectedListMin || static_cast<double>(expired) <= protection_.share * static_cast<double>(all)) return;
   bool news = false;
   for (auto& [key, gone] : gone_) {
-    if (gone.at + kExpiryWindow <= now) continue;
+    if (!gone.suggests_expiry || gone.at + kExpiryWindow <= now) continue;
     news = !std::exchange(gone.mass_expiry, true) || news;
     gone.kept_until = gone.at + protection_.keep_for;
   }

@@ -65,6 +65,7 @@ class InstanceTable {
     Instance instance;
     TimePoint at;
     TimePoint kept_until;
+    bool suggests_expiry = true;  // its program would have drained it before a shutdown
     bool mass_expiry = false;
   };
 

@@ -74,5 +74,22 @@ TEST_F(ServiceTables, ProtectsALargeServiceThatExpiresOneByOne) {
   EXPECT_EQ(tables.size(), 0U);
 }
 
+TEST_F(ServiceTables, KeepsAnotherFrameworksInstancesOnlyAfterAnOutage) {
+  internal::ServiceTables other("/other/", {});
+  const auto kept_after_deletion = [&](const std::string& service, const std::string& value, bool outage) {
+    for (const EventType type : {EventType::kPut, EventType::kDelete}) {
+      now += 5s;
+      if (outage && type == EventType::kDelete) other.note_outage({now - 4s, now});
+      for (const char* id : {"/1", "/2", "/3", "/4"})
+        other.apply(kRecords, {{type, leased("/other/" + service + id, value)}}, now);
+    }
+    snapshot = other.publish(snapshot, {}, 0, now);
+    return snapshot.services.contains(service);
+  };
+  EXPECT_FALSE(kept_after_deletion("kratos", R"({"endpoints":["grpc://h:1"]})", false));
+  EXPECT_TRUE(kept_after_deletion("sdk", R"({"v":1,"address":"h","port":1,"start":"9f"})", false));
+  EXPECT_TRUE(kept_after_deletion("cut-off", "h:1", true));
+}
+
 }  // namespace
 }  // namespace conclave::service_tables_test
