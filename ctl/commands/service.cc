@@ -94,7 +94,10 @@ void run_service_list(Context& context, const Arguments& arguments) {
   Table table{.header = {"service", "instances", "usable"}, .align_left = true};
   Json list = Json::array();
   const conclave::InstanceFilter filter{.tags = read_tags(arguments)};
-  auto listing = open_service_admin(context, arguments).listing().or_throw();
+  const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
+  auto listing = admin.listing().or_throw();
+  if (listing.services.empty() && arguments.given("registry-prefix"))
+    warn("there are no services below " + admin.prefix());
   name_unreadable(listing.stray_keys);
   for (auto& service : listing.services) {
     select_instances(service, filter);

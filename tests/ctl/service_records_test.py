@@ -58,6 +58,20 @@ class Records(ClusterTest):
         watch = self.ctl.start(self, "service", "watch", "bad")
         self.assertIn(b"/services/bad/a", read_until(watch.stderr.fileno(), b"address: missing"))
 
+    def test_an_invalid_override_is_named_and_fails_a_drain(self):
+        key = "/service-overrides/typo/a"
+        self.ctl("put", "/services/typo/a", "h:80")
+        self.ctl("put", key, '{"weight":"5"}')
+        for command in (["show", "typo"], ["list"]):
+            self.assertIn(f"{key}: invalid override: weight:", self.ctl.run("service", *command).stderr)
+        self.assertIn(f"{key} is invalid (weight:", self.ctl.fails(1, "service", "drain", "typo", "a"))
+        self.ctl("service", "weight", "typo", "a", 5)
+        self.assertEqual(self.ctl.run("service", "show", "typo").stderr, "")
+
+    def test_a_wrong_prefix_is_named(self):
+        self.assertIn("no services below /service/", self.ctl.run("service", "list", "--registry-prefix=/service").stderr)
+        self.assertIn("not registered below /services/", self.ctl.fails(1, "service", "drain", "none", "a"))
+
     def test_drain_warns_of_records_that_others_own(self):
         own = {"v": 1, "address": "h", "port": 80, "Addr": "h:80"}
         self.ctl("put", "/service-overrides/other/a", "\ufeff{}\r\n")

@@ -30,7 +30,7 @@ struct ServiceInstances {
   std::string name = {};
   std::vector<Instance> instances = {};                   // by ID, with overrides applied
   std::size_t unreadable = 0;                             // records that cannot be read
-  std::vector<UnreadableRecord> unreadable_records = {};  // by key
+  std::vector<UnreadableRecord> unreadable_records = {};  // by key, followed by invalid overrides
 
   // Structured bindings cover the first three fields.
   template <std::size_t Index>

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "client/address.h"
+#include "client/proxy_reply.h"
 #include "codec/json.h"
 #include "conclave/range_pager.h"
 #include "discovery/record.h"
@@ -45,6 +47,13 @@ Result<RegistryListing> read_service_scope(const Client& client, const std::stri
     if (internal::service_in_key(kv.key, registry).empty())
       listing.stray_keys.push_back({kv.key, "the key is not " + registry + "<service>/<id> with a valid service name"});
   }
+  std::multimap<std::string, UnreadableRecord> invalid_overrides;  // by service
+  for (const KeyValue& kv : *overrides) {
+    if (const auto decoded = internal::Override::decode(kv.value); !decoded)
+      invalid_overrides.emplace(
+          internal::service_in_key(kv.key, internal::overrides_root(registry)),
+          UnreadableRecord{kv.key, "invalid override: " + internal::printable_excerpt(decoded.error().message)});
+  }
   internal::ServiceTables tables(registry, {.share = 1});
   tables.set(internal::RegistryKeys::kOverrides, std::move(*overrides), {});
   tables.set(internal::RegistryKeys::kRecords, std::move(*records), {});
@@ -54,6 +63,8 @@ Result<RegistryListing> read_service_scope(const Client& client, const std::stri
     services.push_back({.name = name, .instances = list->instances, .unreadable = list->unreadable});
     for (const auto& [key, cause] : tables.table(name).unreadable_causes())
       services.back().unreadable_records.push_back({key, cause});
+    for (auto [invalid, end] = invalid_overrides.equal_range(name); invalid != end; ++invalid)
+      services.back().unreadable_records.push_back(invalid->second);
   }
   return listing;
 }
@@ -77,7 +88,8 @@ Status set_override_field(const Client& client, const std::string& registry, std
   if (!read) return fail(read.error());
   // An override outlives its instance, and can still be removed then.
   if (!*record && !(*read && value.is_null()))
-    return fail(Code::kNotFound, "instance " + std::string(service) + "/" + std::string(id) + " is not registered");
+    return fail(Code::kNotFound,
+                "instance " + std::string(service) + "/" + std::string(id) + " is not registered below " + registry);
   const KeyValue stored = read->value_or(KeyValue{.value = "{}"});
   const auto before = internal::Json::parse(internal::strip_padding(stored.value));
   if (!before || !before->is_object())
@@ -85,9 +97,13 @@ Status set_override_field(const Client& client, const std::string& registry, std
   internal::Json::Object fields = before->members();
   std::erase_if(fields, [&](const auto& member) { return member.first == field; });
   if (!value.is_null()) fields.emplace_back(field, value);
+  const std::string after = internal::Json(fields).dump();
+  // Views ignore an invalid override as a whole, so the change would have no effect.
+  if (const auto valid = internal::Override::decode(after); !valid)
+    return fail(Code::kFailedPrecondition, key + " is invalid (" + valid.error().message + "); correct or delete it");
   Txn change;
   change.when(compare::mod_revision(key) == stored.mod_revision);
-  change.then(fields.empty() ? op::del(key) : op::put(key, internal::Json(fields).dump()));
+  change.then(fields.empty() ? op::del(key) : op::put(key, after));
   const auto result = client.commit(change, call);
   if (!result) return fail(result.error());
   if (result->succeeded) return {};
