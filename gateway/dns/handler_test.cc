@@ -199,7 +199,7 @@ TEST_F(DnsHandler, OnlyNamesWithNothingBelowThemAreNxdomain) {
     expect_no_records(name, "A", LDNS_RCODE_NOERROR);
   for (const char* type : {"AAAA", "TXT", "NS", "SOA"}) expect_no_records("a.b.c.service", type, LDNS_RCODE_NOERROR);
   for (const char* name : {"node", "b.service", "x.a.b.c.service", "a\\.b.c.service", "_c._tcp.service",
-                           "_a.b.c._udp.service", "0a0000.addr", "0a00000g.addr"})
+                           "_a.b.c._udp.service", "_drained._tcp.service", "0a0000.addr", "0a00000g.addr"})
     expect_no_records(name, "A", LDNS_RCODE_NXDOMAIN);
 }
 

@@ -84,8 +84,12 @@ const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, 
 
   const bool below_tcp = name.ends_with(kTcpSuffix);
   const std::string stem = below_tcp ? name.substr(0, name.size() - kTcpSuffix.size()) : name;
-  if (const Service* service = below_tcp && stem.starts_with('_') ? catalog.find(stem.substr(1)) : nullptr)
-    return type == LDNS_RR_TYPE_SRV ? &pool_of(*service, "", type) : &empty_;
+  // Without usable instances, this name has no records and does not exist. HAProxy would treat an empty success like
+  // SERVFAIL, and keep its servers.
+  if (const Service* service = below_tcp && stem.starts_with('_') ? catalog.find(stem.substr(1)) : nullptr) {
+    const Pool& pool = pool_of(*service, "", LDNS_RR_TYPE_SRV);
+    if (!pool.endpoints.empty()) return type == LDNS_RR_TYPE_SRV ? &pool : &empty_;
+  }
 
   // Any dot can separate the tag from the service. The longest service name that has the tag wins.
   bool exists = name == kTcpSuffix.substr(1);

@@ -1,19 +1,39 @@
 """The consumers that Debian lacks: Traefik, an nginx that reads SRV records, and Prometheus with Consul discovery."""
+import time
 import unittest
 
+from cluster import eventually
+from ctl_harness import TIMEOUT, Ctl
 from gateway_harness import Gateway
 from ports import reserve_port
-from programs import ProgramTest, conda, snippet
-from rolling_deployment import DeploymentTest
+from programs import ProgramTest, conda, fetch, snippet
+from rolling_deployment import DRAIN_LIMIT, DeploymentTest
 
 
 class Balancers(DeploymentTest):
+    def srv_nginx(self, gateway):
+        return self.nginx(conda("nginx"), "location / { proxy_pass http://web; }", snippet("upstream", gateway))
+
     def test_instances_on_one_host(self):
         gateway = self.enterContext(Gateway(self.ctl))
-        nginx = self.nginx(conda("nginx"), "location / { proxy_pass http://web; }", snippet("upstream", gateway))
-        consumers = {"nginx": nginx, "traefik": self.traefik(gateway), "haproxy": self.haproxy(gateway)}
+        consumers = {"nginx": self.srv_nginx(gateway), "traefik": self.traefik(gateway), "haproxy": self.haproxy(gateway)}
         addresses = [f"127.0.0.1:{reserve_port()}" for _ in range(6)]
         self.deploy(consumers, addresses[:3], addresses[3:])
+
+    def test_proxies_follow_a_gateway_that_has_returned_errors(self):
+        address, listen = f"127.0.0.1:{reserve_port()}", f"--dns-listen=127.0.0.1:{reserve_port()}"
+        with Gateway(self.ctl, listen) as gateway:
+            consumers = {"nginx": self.srv_nginx(gateway), "haproxy": self.haproxy(gateway)}
+            instance = self.instance(address)
+            for port in consumers.values():
+                eventually(lambda port=port: fetch(port), TIMEOUT, "an instance")
+        with Gateway(Ctl((), f"--endpoints=127.0.0.1:{reserve_port()}"), listen, wait=False):
+            time.sleep(DRAIN_LIMIT)
+            self.assertEqual([fetch(port) for port in consumers.values()], [address] * 2)
+        with Gateway(self.ctl, listen):
+            self.drain_all(consumers, [address])
+        instance.terminate()
+        instance.wait(TIMEOUT)
 
 
 class Prometheus(ProgramTest):

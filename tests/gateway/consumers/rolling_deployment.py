@@ -100,3 +100,13 @@ class DeploymentTest(ProgramTest):
             with self.subTest(consumer.name):
                 self.assertEqual(consumer.failures, [])
                 self.assertLess(delay, DRAIN_LIMIT)
+        self.drain_all(consumers, new)
+
+    def drain_all(self, consumers: dict[str, int], addresses: list[str]) -> None:
+        """A consumer must fail requests rather than keep its last list."""
+        for address in addresses:
+            self.ctl("service", "drain", "web", instance_id(address))
+        time.sleep(DRAIN_LIMIT)
+        for name, port in consumers.items():
+            with self.subTest(f"{name} without instances"):
+                self.assertRaises(http.client.HTTPException, fetch, port)
