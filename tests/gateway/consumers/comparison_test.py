@@ -13,7 +13,7 @@ DIFFERENCES = {
     "Only TTL checks": r"'2m'.* status: 200 != 400",
     "`Port` is required": r"register {'Name': 'x'} \| status: 200 != 400",
     "`Address` defaults": r'plain(\.Service)?\.Address: "" != "127.0.0.1"',
-    "`Weights` end at 655": r"'Passing': 656.* status: 200 != 400",
+    "the maximum in `Weights` is 655": r"'Passing': 656.* status: 200 != 400",
     "There are no nodes": r'\.serfHealth: .* != absent|\.consul(-network-segment)?: .* != absent|\.ID: "[-\w]{36}" != ""|'
                           r'ADDITIONAL TXT .* != absent|status/leader \| .body: "[\d.]+:\d+" != "[\d.]+:\d+"',
     "named after its address": r'(\.Node: "node"|(\.Node|^GET catalog.*)\.Address: "127.0.0.1") != "(127.0.0.1[12]?|::1)"',
