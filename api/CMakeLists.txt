@@ -2,6 +2,7 @@ set(protos
   auth.proto
   auth_kinds.proto
   auth_state.proto
+  batch.proto
   election.proto
   entry.proto
   health.proto

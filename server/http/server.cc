@@ -208,6 +208,7 @@ class Server::Impl {
     uint64_t sum = 0;
     if (!counting_.load(std::memory_order_acquire)) return sum;
     for (const auto& thread : threads_) sum += thread->calls(method, event);
+    if (method.unary != nullptr) sum += method.unary->batched->of(event);
     return sum;
   }
 

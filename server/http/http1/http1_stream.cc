@@ -149,7 +149,8 @@ void Http1Connection::stream_head(int status, std::string_view type, std::string
   HeadOptions options = head_options();
   options.status = status;
   options.content_type = type;
-  const std::string headers = std::string(more).append(kStreamHeader);
+  std::string headers = std::string(more).append(kStreamHeader);
+  if (head_.wants_duplex) headers.append("Connection: ").append(kDuplexOption).append("\r\n");
   options.more = headers;
   options.chunked = http_1_1_;
   if (!http_1_1_) keep_alive_ = false;  // the end of the answer is the end of the connection

@@ -1,6 +1,7 @@
 #include "http/http1/request.h"
 
 #include <boost/beast/core/string.hpp>
+#include <boost/beast/http/rfc7230.hpp>
 #include <charconv>
 #include <limits>
 
@@ -32,7 +33,7 @@ void RequestHead::clear() {
   token.clear();
   grpc_timeout.clear();
   has_grpc_timeout = has_host = expects_continue = expects_other = foreign_encoding = grpc_token = needs_leader = false;
-  wants_heartbeats = false;
+  wants_heartbeats = wants_duplex = false;
 }
 
 RequestParser::RequestParser(RequestHead& head) : head_(head) {
@@ -78,6 +79,9 @@ void RequestParser::on_field_impl(field name, string_view text, string_view valu
       return;
     case field::content_length:
       if (!is_length(std_view(value))) error = beast::http::error::bad_content_length;
+      return;
+    case field::connection:
+      if (beast::http::token_list(value).exists(kDuplexOption)) head_.wants_duplex = true;
       return;
     case field::expect:
       (beast::iequals(value, "100-continue") ? head_.expects_continue : head_.expects_other) = true;

@@ -13,6 +13,10 @@
 
 namespace http {
 
+// A client asks with this connection option whether it may keep sending on a stream while it reads the response. HTTP
+// proxies, which may buffer the request, do not forward connection options.
+inline constexpr const char* kDuplexOption = "conclave-duplex";
+
 struct RequestHead : RouteRequest {
   std::string token;         // Grpc-Metadata-Token, else Authorization; without "Bearer "
   std::string grpc_timeout;  // Grpc-Timeout
@@ -24,6 +28,7 @@ struct RequestHead : RouteRequest {
   bool grpc_token = false;
   bool needs_leader = false;      // Grpc-Metadata-Hasleader
   bool wants_heartbeats = false;  // Conclave-Heartbeats
+  bool wants_duplex = false;      // kDuplexOption in Connection
 
   void clear();
 };

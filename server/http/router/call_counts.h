@@ -24,6 +24,8 @@ class CallCounts {
   void add(size_t event) {
     counts_[event].store(counts_[event].load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
   }
+  // Any thread, for counts that have no owner.
+  void add_shared(size_t event) { counts_[event].fetch_add(1, std::memory_order_relaxed); }
   uint64_t of(size_t event) const { return counts_[event].load(std::memory_order_relaxed); }
 
  private:

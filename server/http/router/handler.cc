@@ -181,6 +181,12 @@ void Router::unary(UnaryMethod method) {
   tables_->add(kept.name, kept.paths, {.unary = &kept});
 }
 
+void Router::envelope(const std::string& path, const Message& request, UnaryHandler handler) {
+  json::table_of(request);
+  tables_->unary.push_back({.name = path, .paths = {path}, .request = &request, .handler = std::move(handler)});
+  CHECK(tables_->paths.emplace(path, Endpoint{.unary = &tables_->unary.back()}).second, path);
+}
+
 void Router::stream(StreamMethod method) {
   CHECK(method.request != nullptr, method.name);
   for (Interceptor* one : tables_->interceptors) method.open = one->wrap(method.name, std::move(method.open));

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "http/router/call_counts.h"
 
 namespace http {
 
@@ -261,6 +262,7 @@ struct UnaryMethod {
   UnaryHandler handler;
   // The answer may take as long as it likes (a lock): a client that closes its sending side is taken for gone.
   bool waits = false;
+  std::shared_ptr<CallCounts> batched = std::make_shared<CallCounts>();  // of the calls made by run_batch()
 };
 struct StreamMethod {
   std::string name;
@@ -295,6 +297,8 @@ class Router {
   // Call it before any method is registered. Calls pass the interceptors in this order; plain routes bypass them.
   void intercept(const std::vector<Interceptor*>& interceptors);  // they must outlive the calls
   void unary(UnaryMethod method);
+  // A JSON route whose handler only passes calls on to other methods. It has no gRPC name and is not intercepted.
+  void envelope(const std::string& path, const Message& request, UnaryHandler handler);
   void stream(StreamMethod method);
   void plain(PlainRoute route);
 
