@@ -59,7 +59,7 @@ class SnapshotDecoder {
   Status take_line() {
     const std::string line = std::exchange(line_, {});
     if (line.empty()) return {};
-    const auto message = Json::parse(line);
+    const auto message = Json::parse_response(line);
     if (!message || !message->has("result")) return fail(snapshot_refusal(internal::kHttpOk, line));
     const Json& result = (*message)["result"];
     const auto blob = internal::base64_decode(result["blob"].text());

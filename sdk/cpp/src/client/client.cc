@@ -91,7 +91,7 @@ Result<RangeResult> Client::range(RangeOptions options) const {
   auto& core = *handle_->core();
   auto reply = core.call(internal::path::kRange, encode_range(options, core.keys()), Effect::kNone, options.call);
   if (!reply) return fail(std::move(reply.error()));
-  return internal::decode_range(reply->json, core.keys());
+  return internal::take_range(reply->json, core.keys());
 }
 
 Result<PutResult> Client::put(std::string_view key, std::string_view value, PutOptions options) const {

@@ -1,10 +1,12 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <climits>
+#include <array>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "codec/json.h"
 #include "conclave/text.h"
 
 namespace conclave::inline v1 {
@@ -21,18 +23,55 @@ std::string base64_encode(std::string_view bytes) {
   return text;
 }
 
-Result<std::string> base64_decode(std::string_view text) {
-  // OpenSSL decodes '=' as zero bits wherever it appears, and counts the padding as output.
-  const std::size_t padding = text.size() - std::min(text.find('='), text.size());
-  if (text.size() % 4 != 0 || text.size() > INT_MAX || padding > 2 || (padding == 2 && text.back() != '='))
-    return fail(Code::kInvalidArgument, "invalid base64 length or padding");
-  std::string bytes(text.size() / 4 * 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-  if (size < 0 || static_cast<std::size_t>(size) != bytes.size())
-    return fail(Code::kInvalidArgument, "invalid base64 character");
+namespace {
+
+constexpr std::uint32_t kNotBase64 = 1U << 24;
+
+// For each position in a group of four characters: a character's share of the group's 24 bits.
+constexpr auto kBase64Bits = [] {
+  constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  std::array<std::array<std::uint32_t, 256>, 4> bits{};
+  for (std::size_t position = 0; position < 4; ++position) {
+    bits[position].fill(kNotBase64);
+    for (std::uint32_t digit = 0; digit < 64; ++digit)
+      bits[position][static_cast<unsigned char>(kAlphabet[digit])] = digit << (18 - 6 * position);
+  }
+  return bits;
+}();
+
+// The result has kNotBase64 set if a character is invalid.
+std::uint32_t decode_base64_group(const char* in, char* out) {
+  const auto bits = [in](std::size_t i) { return kBase64Bits[i][static_cast<unsigned char>(in[i])]; };
+  const std::uint32_t group = bits(0) | bits(1) | bits(2) | bits(3);
+  out[0] = static_cast<char>(group >> 16);
+  out[1] = static_cast<char>(group >> 8);
+  out[2] = static_cast<char>(group);
+  return group;
+}
+
+}  // namespace
+
+// OpenSSL's decoder is several times as slow, and would dominate the time of a large range.
+bool internal::base64_decode_into(std::string_view text, std::string& bytes) {
+  bytes.clear();
+  if (text.empty() || text.size() % 4 != 0) return text.empty();
+  const std::size_t padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+  bytes.resize(text.size() / 4 * 3);
+  char* out = bytes.data();
+  std::uint32_t seen = 0;
+  for (; text.size() > 4; text.remove_prefix(4), out += 3) seen |= decode_base64_group(text.data(), out);
+  std::array<char, 4> last = {'A', 'A', 'A', 'A'};
+  text.copy(last.data(), 4 - padding);
+  seen |= decode_base64_group(last.data(), out);
   bytes.resize(bytes.size() - padding);
-  return bytes;
+  return (seen & kNotBase64) == 0;
+}
+
+Result<std::string> base64_decode(std::string_view text) {
+  if (std::string bytes; internal::base64_decode_into(text, bytes)) return bytes;
+  const std::size_t padding = text.size() - std::min(text.find('='), text.size());
+  const bool well_formed = text.size() % 4 == 0 && (padding < 2 || (padding == 2 && text.back() == '='));
+  return fail(Code::kInvalidArgument, well_formed ? "invalid base64 character" : "invalid base64 length or padding");
 }
 
 }  // namespace conclave::inline v1

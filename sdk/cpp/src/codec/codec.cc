@@ -38,6 +38,16 @@ KeyValue decode_kv(const Json& kv, const KeySpace& keys) {
           .lease = LeaseId{kv["lease"].integer()}};
 }
 
+// The keys are either in `decoded`, or still in the tree.
+RangeResult range_of(const Json& answer, Json::KeyValues decoded, const KeySpace& keys) {
+  for (KeyValue& kv : decoded) kv.key = keys.strip(std::move(kv.key));
+  for (const Json& kv : answer["kvs"].items()) decoded.push_back(decode_kv(kv, keys));
+  return {.kvs = std::move(decoded),
+          .more = answer["more"].boolean(),
+          .count = answer["count"].integer(),
+          .revision = header_revision(answer)};
+}
+
 }  // namespace
 
 Json int64(std::int64_t number) { return Json(std::to_string(number)); }
@@ -108,11 +118,12 @@ Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeyS
 }
 
 RangeResult decode_range(const Json& answer, const KeySpace& keys) {
-  RangeResult result{
-      .more = answer["more"].boolean(), .count = answer["count"].integer(), .revision = header_revision(answer)};
-  result.kvs.reserve(answer["kvs"].items().size());
-  for (const Json& kv : answer["kvs"].items()) result.kvs.push_back(decode_kv(kv, keys));
-  return result;
+  const Json::KeyValues* decoded = answer["kvs"].key_values();
+  return range_of(answer, decoded != nullptr ? *decoded : Json::KeyValues(), keys);
+}
+
+RangeResult take_range(Json& answer, const KeySpace& keys) {
+  return range_of(answer, answer.take_key_values("kvs"), keys);
 }
 
 PutResult decode_put(const Json& answer, const KeySpace& keys) {

@@ -23,6 +23,7 @@ constexpr const char* kRange = "/v3/kv/range";
 constexpr const char* kPut = "/v3/kv/put";
 constexpr const char* kDelete = "/v3/kv/deleterange";
 constexpr const char* kTxn = "/v3/kv/txn";
+constexpr const char* kBatch = "/v3/kv/batch";
 constexpr const char* kCompact = "/v3/kv/compaction";
 constexpr const char* kWatch = "/v3/watch";
 constexpr const char* kLeaseGrant = "/v3/lease/grant";
@@ -42,6 +43,7 @@ Json encode_compact(Revision revision, bool physical);
 Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys);
 
 RangeResult decode_range(const Json& answer, const KeySpace& keys);
+RangeResult take_range(Json& answer, const KeySpace& keys);  // the same, without copying the keys
 PutResult decode_put(const Json& answer, const KeySpace& keys);
 DeleteResult decode_delete(const Json& answer, const KeySpace& keys);
 // kInternal if the answer does not fit the transaction sent.

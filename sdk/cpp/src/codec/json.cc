@@ -14,6 +14,10 @@ const std::string kNoText;
 
 void write_string(std::string& out, std::string_view text) {
   out += '"';
+  unsigned char escapes = 0;  // no early exit, so that the loop is vectorized
+  for (const char c : text)
+    escapes |= static_cast<unsigned char>(static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\');
+  if (escapes == 0) out += std::exchange(text, {});
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if (c == '"' || c == '\\') {
@@ -75,6 +79,7 @@ void write(std::string& out, const Json& json) {
 
 std::string Json::dump() const {
   std::string out;
+  out.reserve(256);
   write(out, *this);
   return out;
 }
@@ -93,6 +98,15 @@ const Json::Array& Json::items() const {
 const Json::Object& Json::members() const {
   const auto* object = std::get_if<Object>(&value_);
   return object != nullptr ? *object : kNoMembers;
+}
+
+Json::KeyValues Json::take_key_values(std::string_view key) {
+  auto* object = std::get_if<Object>(&value_);
+  if (object == nullptr) return {};
+  for (auto& [name, member] : *object)
+    if (auto* kvs = std::get_if<KeyValues>(&member.value_); kvs != nullptr && name == key)
+      return std::exchange(*kvs, {});
+  return {};
 }
 
 const std::string& Json::text() const {
@@ -134,6 +148,7 @@ Json& Json::set(std::string key, Json value) & {
     old = std::move(value);
     return *this;
   }
+  if (object.empty()) object.reserve(4);
   object.emplace_back(std::move(key), std::move(value));
   return *this;
 }

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,53 +46,9 @@ std::string unmask_high_bytes(std::string_view masked) {
   return text;
 }
 
-// The parser reads strings byte by byte, which would dominate the time of a response with large base64 values. Long
-// strings that need no decoding are therefore replaced by "" before parsing, and put back when the parser reports them.
-struct Skeleton {
-  struct LongString {
-    std::size_t index = 0;  // among all strings and keys of the text
-    std::string_view text = {};
-  };
-  std::string text = {};
-  std::vector<LongString> strings = {};
-};
-
-constexpr std::size_t kLongStringBytes = 64;
-
-bool is_plain_string_byte(char c) {
-  const auto byte = static_cast<unsigned char>(c);
-  return byte >= 0x20 && byte < 0x80 && c != '"' && c != '\\';
-}
-
-// Stops at the first comment, or string that is not plain ASCII, and leaves the rest as it is.
-Skeleton skeleton_of(std::string_view text) {
-  Skeleton skeleton;
-  const char* copied = text.data();
-  const char* const end = text.data() + text.size();
-  const char* at = copied;
-  for (std::size_t index = 0;; ++index) {
-    at = std::find_if(at, end, [](char c) { return c == '"' || c == '/'; });
-    if (at == end || *at == '/') break;
-    const char* const begin = at + 1;
-    at = std::find_if(begin, end, [](char c) { return !is_plain_string_byte(c); });
-    if (at == end || *at != '"') break;
-    if (static_cast<std::size_t>(at - begin) >= kLongStringBytes) {
-      skeleton.text.append(copied, begin);
-      skeleton.strings.push_back({.index = index, .text = {begin, at}});
-      copied = at;
-    }
-    ++at;
-  }
-  skeleton.text.append(copied, end);
-  return skeleton;
-}
-
 class JsonBuilder {
  public:
-  explicit JsonBuilder(bool masked, std::span<const Skeleton::LongString> long_strings = {})
-      : masked_(masked), long_strings_(long_strings) {
-    open_.reserve(4);
-  }
+  explicit JsonBuilder(bool masked) : masked_(masked) { open_.reserve(4); }
 
   Result<Json> parse(std::string_view text) {
     using Parser = conclave_nlohmann::json;
@@ -148,14 +103,7 @@ class JsonBuilder {
     Json::Array items = {};
   };
 
-  std::string restore(const std::string& parsed) {
-    const std::size_t index = strings_seen_++;
-    if (long_strings_.empty() || long_strings_.front().index != index)
-      return masked_ ? unmask_high_bytes(parsed) : parsed;
-    std::string text(long_strings_.front().text);
-    long_strings_ = long_strings_.subspan(1);
-    return text;
-  }
+  std::string restore(const std::string& parsed) const { return masked_ ? unmask_high_bytes(parsed) : parsed; }
 
   bool open(bool is_object) {
     if (open_.size() == kJsonDepthMax) {
@@ -179,8 +127,6 @@ class JsonBuilder {
   }
 
   const bool masked_;
-  std::span<const Skeleton::LongString> long_strings_;  // not restored yet
-  std::size_t strings_seen_ = 0;
   std::vector<Container> open_;
   Json root_;
   std::string error_;
@@ -191,10 +137,6 @@ class JsonBuilder {
 Result<Json> Json::parse(std::string_view text) {
   // The parser would stop at a NUL byte and ignore the rest.
   if (text.find('\0') != std::string_view::npos) return fail(Code::kInvalidArgument, "JSON contains a NUL byte");
-  if (text.size() >= 512) {
-    const Skeleton skeleton = skeleton_of(text);
-    if (auto json = JsonBuilder(false, skeleton.strings).parse(skeleton.text)) return json;
-  }
   auto json = JsonBuilder(false).parse(text);
   if (json || is_utf8(text)) return json;
   return JsonBuilder(true).parse(mask_high_bytes(text));
