@@ -1,5 +1,6 @@
-// Calls for which no thread waits. kAsyncCallsMax of a client are under way at once, since each has a connection for
-// itself; the others wait here, in order, and their time runs. Also the way of their answers to the callback threads.
+// Calls for which no thread waits. kAsyncCallsMax of a client are under way at once, since each may need a connection
+// for itself; the others wait here, in order, and their time runs. Also the way of their answers to the callback
+// threads.
 #pragma once
 
 #include <cstddef>

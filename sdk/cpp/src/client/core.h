@@ -15,10 +15,12 @@
 #include <string>
 #include <unordered_map>
 
+#include "client/batching.h"
 #include "client/connection.h"
 #include "client/denials.h"
 #include "client/endpoints.h"
 #include "client/history.h"
+#include "client/leader_search.h"
 #include "client/login.h"
 #include "client/member_follower.h"
 #include "client/metrics.h"
@@ -80,6 +82,8 @@ class Core : public std::enable_shared_from_this<Core> {
   Loop& loop() { return loop_; }
   Firing& firing() { return firing_; }
   Endpoints& endpoints() { return endpoints_; }
+  Batching& batching() { return batching_; }
+  LeaderSearch& leader_search() { return leader_search_; }
   History& history() { return history_; }
   Denials& denials() { return denials_; }
   Throttle& lists() { return lists_; }
@@ -142,6 +146,8 @@ class Core : public std::enable_shared_from_this<Core> {
   const std::shared_ptr<Secrets> secrets_;
   const std::shared_ptr<Login> login_;
   Endpoints endpoints_;
+  Batching batching_{*this};
+  LeaderSearch leader_search_{*this};
   History history_{*this};
   WatchHubSlot watches_;
   Throttle lists_{*this};

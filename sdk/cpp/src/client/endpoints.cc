@@ -13,6 +13,7 @@ namespace {
 constexpr std::chrono::milliseconds kLeftAloneMin{250};
 constexpr std::chrono::milliseconds kLeftAloneMax{5000};
 constexpr int kDoublingsMax = 5;
+constexpr std::chrono::seconds kMoveSettles{1};  // responses from the previous member do not undo a move
 
 std::size_t random_index(std::uint64_t set) {
   const std::vector<std::size_t> indexes = endpoint_indexes(set);
@@ -66,6 +67,13 @@ std::size_t Endpoints::choose(std::uint64_t tried) {
   for (std::size_t i = 0; i < entries_.size(); ++i)
     if (entries_[i].bad_until > now) ready &= ~endpoint_bit(i);
   return next_in(ready != 0 ? ready : untried, current_).value_or(current_);
+}
+
+void Endpoints::move_to(std::size_t i) {
+  std::scoped_lock lock(mutex_);
+  if ((active() & ~failing_ & endpoint_bit(i)) == 0) return;
+  current_ = i;
+  moved_at_ = BootClock::now();
 }
 
 template <class Change>
@@ -139,7 +147,7 @@ void Endpoints::good(std::size_t i) {
   change([&] {
     if (!is_active(i)) return;
     clear_failure(i);
-    current_ = i;
+    if (BootClock::now() > moved_at_ + kMoveSettles) current_ = i;
     connected_ = true;
   });
 }

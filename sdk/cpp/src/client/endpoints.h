@@ -44,6 +44,7 @@ class Endpoints {
 
   // The one in use, or the next that is not in `tried` (a bit for each) and not left alone; if need be one that is.
   std::size_t choose(std::uint64_t tried);
+  void move_to(std::size_t i);  // makes it the one in use, unless it is failing
   bool any_untried(std::uint64_t tried) const { return (active() & ~tried) != 0; }
 
   // It did not respond, or cannot work: others come first for a while. `since` is the start of a wait that failed. If
@@ -99,6 +100,7 @@ class Endpoints {
   std::vector<Entry> entries_;
   std::atomic<std::uint64_t> active_{0};
   std::size_t current_ = 0;
+  TimePoint moved_at_{};  // by move_to()
   std::size_t last_reused_ = 0;
   bool connected_ = false;
   std::uint64_t failing_ = 0;

@@ -21,6 +21,7 @@ Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   if (reply.status == 0 || !reply.failure.empty()) return Finding::kSilent;
   const auto json = Json::parse(reply.body);
   std::scoped_lock lock(mutex_);
+  leaders_ &= ~endpoint_bit(member);
   if (ended_) return Finding::kSilent;  // endpoints_ may have been destroyed
   // The login failed, and no member has responded to it.
   if (!reply.sent && !endpoints_.connected()) return Finding::kProxyReply;
@@ -28,7 +29,10 @@ Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   if (is_unreachable(reply)) return Finding::kSilent;
   if (!json || reply.status != kHttpOk || !has_header(*json)) return Finding::kProxyReply;
   if (!endpoints_.belongs(member, header_cluster(*json))) return Finding::kSilent;  // as good as
-  return decode_status(*json).leader_id == 0 ? Finding::kNoLeader : Finding::kAnswers;
+  const ServerStatus status = decode_status(*json);
+  if (status.leader_id == 0) return Finding::kNoLeader;
+  if (status.leader_id == status.member_id) leaders_ |= endpoint_bit(member);
+  return Finding::kAnswers;
 }
 
 std::string_view Probes::describe(Finding finding) {

@@ -2,6 +2,7 @@
 // time for each member, whoever wants to know. Safe from all threads.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +38,7 @@ class Probes : public std::enable_shared_from_this<Probes> {
   void ask(std::size_t member, std::chrono::milliseconds limit, Then then);
   // The same with a request that needs no login and is never audited. The finding is kAnswers or kSilent.
   void ping(std::size_t member, std::chrono::milliseconds limit, Then then);
+  bool leads(std::size_t member) const { return (leaders_ & endpoint_bit(member)) != 0; }  // by its last status
   void end();
 
  private:
@@ -55,6 +57,7 @@ class Probes : public std::enable_shared_from_this<Probes> {
   Endpoints& endpoints_;
   Loop& loop_;
   Login* const login_;
+  std::atomic<std::uint64_t> leaders_{0};
   std::mutex mutex_;
   std::vector<Question> members_;  // status requests, then pings
   bool ended_ = false;

@@ -60,16 +60,19 @@ void Call::attempt() {
   if (core_->login() != nullptr && !request_.patient && core_->login()->needed()) return await_login(lock);
   tried_ |= std::uint64_t{1} << endpoint_;
   const int number = ++attempt_;
-  ++report_.attempts;
+  const bool first = ++report_.attempts == 1;
+  const std::size_t endpoint = endpoint_;
   const TimePoint sent_at = sent_at_ = BootClock::now();
   const auto self = shared_from_this();
   attempt_until_ = attempt_deadline();
   wait_on(number);
   posting_ = number;
   lock.unlock();
-  auto exchange = endpoints.member(endpoint_)->post(
-      request_.path, request_.body, request_.effect == Effect::kOnce,
-      [self, number, sent_at](HttpReply reply) { self->on_reply(number, std::move(reply), sent_at); });
+  HttpDone done = [self, number, sent_at](HttpReply reply) { self->on_reply(number, std::move(reply), sent_at); };
+  // A repeated request must not share the fate of others again.
+  auto exchange = first ? core_->batching().post(endpoint, request_, std::move(done))
+                        : endpoints.member(endpoint)->post(request_.path, request_.body,
+                                                           request_.effect == Effect::kOnce, std::move(done));
   lock.lock();
   if (posting_ == number) posting_ = 0;  // else the answer was faster than this thread, and the next one is on its way
   if (!over_ && attempt_ == number) {
@@ -158,7 +161,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   std::unique_lock lock(mutex_);
   if (over_) return;
   if (const auto earlier = overtaken_.extract(attempt)) {
-    auto json = Json::parse(reply.body);
+    auto json = Json::parse_response(reply.body);
     const std::size_t endpoint = earlier.mapped().endpoint;
     if (reply.status != kHttpOk || !reply.failure.empty() || !json || !is_success(*json, request_) ||
         !core_->endpoints().belongs(endpoint, header_cluster(*json)))
@@ -170,7 +173,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   core_->loop().cancel(timer_);
   exchange_ = nullptr;
   if (reply.status == kHttpOk && reply.failure.empty()) {
-    auto json = Json::parse(reply.body);
+    auto json = Json::parse_response(reply.body);
     if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json))) {
       core_->log(LogLevel::kError,
                  core_->endpoints().url(endpoint_) + " belongs to another cluster; skipping this endpoint");
@@ -363,7 +366,10 @@ void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   if (!result) report_.error = result.error();
   report_.duration = BootClock::now() - started_at_;
   const Done done = std::move(done_);
+  const std::size_t endpoint = endpoint_;
   lock.unlock();
+  if (result && request_.effect != Effect::kNone)
+    core_->leader_search().wrote(endpoint, decode_header(result->json).raft_term);
   core_->forget(this);
   core_->finished(report_, request_.by_caller);
   done(std::move(result));

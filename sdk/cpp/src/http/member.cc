@@ -35,7 +35,7 @@ Target target_of(const std::string& text, const Credentials& credentials) {
 
 // Through the log. A member without a leader lets it wait, and from there it could not go to another one any more.
 bool is_write(std::string_view call) {
-  constexpr std::string_view kWrites[] = {path::kPut,     path::kDelete,     path::kTxn,
+  constexpr std::string_view kWrites[] = {path::kPut,     path::kDelete,     path::kTxn,        path::kBatch,
                                           path::kCompact, path::kLeaseGrant, path::kLeaseRevoke};
   if (call.starts_with("/v3/auth/")) return call != path::kAuthenticate;
   if (call.starts_with("/v3/cluster/member/")) return call != path::kMemberList;

@@ -72,11 +72,21 @@ void TestProxy::swallow(std::string text) {
   swallowed_text_ = std::move(text);
 }
 
+void TestProxy::rewrite(std::string text, std::string replacement) {
+  std::scoped_lock lock(mutex_);
+  rewritten_text_ = std::move(text);
+  replacement_ = std::move(replacement);
+}
+
 bool TestProxy::forward(int from, int to, bool request) {
   char buffer[16384];
   const ssize_t got = ::recv(from, buffer, sizeof buffer, 0);
   if (got <= 0) return false;
-  const std::string_view data(buffer, static_cast<std::size_t>(got));
+  std::string data(buffer, static_cast<std::size_t>(got));
+  if (const auto at = request && !rewritten_text_.empty() ? data.find(rewritten_text_) : data.npos; at != data.npos) {
+    data.replace(at, rewritten_text_.size(), replacement_);
+    ++rewritten_;
+  }
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
   if (request && !swallowed_text_.empty() && data.find(swallowed_text_) != data.npos) {
     ++swallowed_;
@@ -94,10 +104,10 @@ bool TestProxy::forward(int from, int to, bool request) {
     });
     return false;
   }
-  for (ssize_t sent = 0; sent < got;) {
-    const ssize_t n = ::send(to, buffer + sent, static_cast<std::size_t>(got - sent), MSG_NOSIGNAL);
+  for (std::string_view rest = data; !rest.empty();) {
+    const ssize_t n = ::send(to, rest.data(), rest.size(), MSG_NOSIGNAL);
     if (n <= 0) return false;
-    sent += n;
+    rest.remove_prefix(static_cast<std::size_t>(n));
   }
   return true;
 }

@@ -31,6 +31,8 @@ class TestProxy {
   void intercept(std::string text, std::function<void(const Deliver& deliver)> then);
   void swallow(std::string text);  // discards every request that contains it, and leaves the connection open
   int swallowed() const { return swallowed_; }
+  void rewrite(std::string text, std::string replacement);  // in every request
+  int rewritten() const { return rewritten_; }
 
  private:
   struct Pair {
@@ -46,12 +48,15 @@ class TestProxy {
   int listener_ = -1;
   std::atomic<bool> stop_{false};
   std::atomic<int> swallowed_{0};
+  std::atomic<int> rewritten_{0};
   std::atomic<bool> black_hole_{false};
   std::atomic<int> connections_{0};
   std::atomic<int> watch_requests_{0};
   std::mutex mutex_;
   std::vector<Pair> pairs_;
   std::string swallowed_text_;
+  std::string rewritten_text_;
+  std::string replacement_;
   std::string intercepted_text_;
   std::function<void(const Deliver&)> on_intercepted_;
   std::thread thread_;

@@ -1,0 +1,312 @@
+#include "client/batching.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/core.h"
+#include "client/proxy_reply.h"
+#include "codec/codec.h"
+#include "runtime/weak_call.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr int kUnbatchedInFlight = 4;  // calls
+constexpr std::chrono::milliseconds kGather{2};
+constexpr std::size_t kBatchCallsMax = 64;
+constexpr std::size_t kBatchedBodyBytesMax = 4096;  // so that a batch is far below every server's request limit
+constexpr std::chrono::seconds kSupportCheckInterval{2};
+constexpr std::string_view kResendResponse = R"({"resend":true})";
+
+// The field that holds the request in a batch; null if it is always sent alone.
+const char* batch_field(const Request& request) {
+  const std::string_view path = request.path;
+  const auto has = [&request](std::string_view field) { return request.body.find(field) != std::string::npos; };
+  if (request.body.size() > kBatchedBodyBytesMax) return nullptr;
+  if (has("\"serializable\"")) return nullptr;  // must not wait with others for a leader
+  if (request.effect == Effect::kNone && has("\"range_end\"")) return nullptr;  // may be large and slow
+  if (path == path::kRange) return "request_range";
+  if (path == path::kPut) return "request_put";
+  if (path == path::kDelete) return "request_delete_range";
+  return path == path::kTxn ? "request_txn" : nullptr;
+}
+
+// Nothing unless `reply` is the complete response to a batch of `count` calls.
+std::optional<std::vector<std::string_view>> batch_responses(const HttpReply& reply, std::size_t count) {
+  const std::string first = R"({"responses":)" + std::to_string(count) + "}\n";
+  std::string_view rest = reply.body;
+  if (reply.status != kHttpOk || !reply.failure.empty() || !rest.starts_with(first)) return std::nullopt;
+  rest.remove_prefix(first.size());
+  std::vector<std::string_view> lines;
+  for (std::size_t end = 0; (end = rest.find('\n')) != std::string_view::npos; rest.remove_prefix(end + 1))
+    lines.push_back(rest.substr(0, end));
+  if (lines.size() != count || !rest.empty()) return std::nullopt;
+  return lines;
+}
+
+// The member or a proxy refused the batch as a whole, so none of its calls ran.
+bool is_batch_refusal(const HttpReply& reply) {
+  if (reply.status == 0 || reply.status == kHttpOk || reply.local || !reply.failure.empty()) return false;
+  const auto json = Json::parse(reply.body);
+  const auto error = json ? decode_error(*json) : std::nullopt;
+  if (!error) return proxy_error(reply.status, reply.body).outcome == Outcome::kNeverWorks;
+  return error->detail.cause == ErrorCause::kMemberCannotServe || error->detail.cause == ErrorCause::kNoSuchRoute;
+}
+
+}  // namespace
+
+// The reads, or the writes, for one endpoint. Its mutex also guards the state of its calls and flights.
+class BatchLane : public std::enable_shared_from_this<BatchLane> {
+ public:
+  BatchLane(Core& core, std::size_t endpoint) : core_(core.weak_from_this()), endpoint_(endpoint) {}
+  ~BatchLane() {
+    if (support_check_) support_check_->cancel();
+  }
+  BatchLane(const BatchLane&) = delete;
+  BatchLane& operator=(const BatchLane&) = delete;
+
+  std::shared_ptr<Exchange> post(Core& core, const Request& request, const char* field, HttpDone done) {
+    if (in_flight_ >= kUnbatchedInFlight) {
+      if (auto queued = enqueue(core, request, field, done)) return queued;
+    }
+    return send(core, request.path, request.body, request.effect == Effect::kOnce, 1, std::move(done));
+  }
+
+ private:
+  struct Flight;
+
+  struct QueuedCall final : Exchange {
+    bool cancel() override { return lane->cancel(*this, false); }
+    bool cancel_unsent() override { return lane->cancel(*this, true); }
+    bool sent() const override { return lane->has_reached(*this, &Exchange::sent); }
+    bool responding() const override { return lane->has_reached(*this, &Exchange::responding); }
+
+    std::shared_ptr<BatchLane> lane;
+    const char* path = nullptr;
+    const char* field = nullptr;
+    std::string body;
+    HttpDone done;                   // null once the call has ended
+    std::shared_ptr<Flight> flight;  // null while the call is queued
+  };
+  using Calls = std::vector<std::shared_ptr<QueuedCall>>;
+
+  // One request, with one call or a batch.
+  struct Flight {
+    Calls calls;                         // emptied when it ends
+    std::shared_ptr<Exchange> exchange;  // null while it is being posted, and after its end
+  };
+
+  // Counts the calls of a request until its response, or until its handler is destroyed after a cancellation.
+  class InFlight {
+   public:
+    InFlight(std::shared_ptr<BatchLane> lane, int calls) : lane_(std::move(lane)), calls_(calls) {
+      lane_->in_flight_ += calls_;
+    }
+    ~InFlight() { lane_->in_flight_ -= calls_; }
+    InFlight(const InFlight&) = delete;
+    InFlight& operator=(const InFlight&) = delete;
+
+    void end() {
+      if ((lane_->in_flight_ -= std::exchange(calls_, 0)) < kUnbatchedInFlight) lane_->flush();
+    }
+
+   private:
+    std::shared_ptr<BatchLane> lane_;
+    int calls_;
+  };
+
+  std::shared_ptr<Exchange> send(Core& core, const char* path, std::string body, bool fresh, int calls, HttpDone done) {
+    auto counted = std::make_shared<InFlight>(shared_from_this(), calls);
+    return core.endpoints().member(endpoint_)->post(
+        path, std::move(body), fresh, [counted = std::move(counted), done = std::move(done)](HttpReply reply) {
+          counted->end();
+          done(std::move(reply));
+        });
+  }
+
+  // Takes `done` unless the result is null.
+  std::shared_ptr<Exchange> enqueue(Core& core, const Request& request, const char* field, HttpDone& done) {
+    if (!supported_) {
+      check_support(core);
+      return nullptr;
+    }
+    auto call = std::make_shared<QueuedCall>();
+    call->lane = shared_from_this();
+    call->path = request.path;
+    call->field = field;
+    call->body = request.body;
+    call->done = std::move(done);
+    bool full = false;
+    {
+      const MutexGuard lock(mutex_);
+      add(core, call);
+      full = queued_.size() >= kBatchCallsMax;
+    }
+    if (full || in_flight_ < kUnbatchedInFlight) flush();  // the last response may just have arrived
+    return call;
+  }
+
+  void add(Core& core, std::shared_ptr<QueuedCall> call) CONCLAVE_REQUIRES(mutex_) {
+    queued_.push_back(std::move(call));
+    if (timer_ == 0) timer_ = core.loop().at(after(kGather), weak_call(this, &BatchLane::flush));
+  }
+
+  // An empty batch is harmless whatever a proxy or another server makes of it.
+  void check_support(Core& core) CONCLAVE_EXCLUDES(mutex_) {
+    TimePoint due = next_support_check_;
+    if (BootClock::now() < due || !next_support_check_.compare_exchange_strong(due, after(kSupportCheckInterval)))
+      return;
+    auto check = core.endpoints().member(endpoint_)->post(path::kBatch, "{}", true,
+                                                          weak_call(this, [](BatchLane& lane, const HttpReply& reply) {
+                                                            lane.supported_ = batch_responses(reply, 0).has_value();
+                                                          }));
+    {
+      const MutexGuard lock(mutex_);
+      support_check_.swap(check);
+    }
+    if (check) check->cancel();
+  }
+
+  void pause() {
+    next_support_check_ = after(kSupportCheckInterval);
+    supported_ = false;
+  }
+
+  void flush() CONCLAVE_EXCLUDES(mutex_) {
+    Calls calls;
+    Loop::TimerId timer = 0;
+    {
+      const MutexGuard lock(mutex_);
+      if (timer_ == 0) return;
+      calls.swap(queued_);
+      timer = std::exchange(timer_, 0);
+    }
+    const auto core = core_.lock();
+    if (!core) return;
+    core->loop().cancel(timer);
+    for (auto first = calls.begin(); first != calls.end();) {
+      const auto last = first + std::min<std::ptrdiff_t>(kBatchCallsMax, calls.end() - first);
+      launch(*core, Calls(std::exchange(first, last), last));
+    }
+  }
+
+  void launch(Core& core, Calls calls) CONCLAVE_EXCLUDES(mutex_) {
+    const auto flight = std::make_shared<Flight>();
+    {
+      const MutexGuard lock(mutex_);
+      std::erase_if(calls, [](const auto& call) { return !call->done; });
+      for (const auto& call : calls) call->flight = flight;
+      flight->calls = calls;
+    }
+    if (calls.empty()) return;
+    const bool alone = calls.size() == 1;
+    auto exchange = send(core, alone ? calls[0]->path : path::kBatch, alone ? calls[0]->body : body_of(calls), true,
+                         static_cast<int>(calls.size()),
+                         [this, flight](const HttpReply& reply) { land(*flight, reply); });  // InFlight holds `this`
+    {
+      const MutexGuard lock(mutex_);
+      if (!flight->calls.empty()) return flight->exchange.swap(exchange);
+    }
+    exchange->cancel();  // it has ended, or all of its calls were canceled meanwhile
+  }
+
+  static std::string body_of(const Calls& calls) {
+    std::string body = R"({"calls":[)";
+    for (const auto& call : calls) body.append("{\"").append(call->field).append("\":").append(call->body).append("},");
+    body.back() = ']';
+    return body + '}';
+  }
+
+  void land(Flight& flight, const HttpReply& reply) CONCLAVE_EXCLUDES(mutex_) {
+    Calls calls;
+    std::shared_ptr<Exchange> ended;
+    {
+      const MutexGuard lock(mutex_);
+      calls.swap(flight.calls);
+      ended.swap(flight.exchange);
+    }
+    const bool batch = calls.size() > 1;
+    const auto lines = batch ? batch_responses(reply, calls.size()) : std::nullopt;
+    const bool refused = batch && is_batch_refusal(reply);
+    for (std::size_t i = 0; i < calls.size(); ++i) {
+      if (refused || (lines && (*lines)[i] == kResendResponse)) {
+        pause();
+        if (const auto core = core_.lock()) launch(*core, {calls[i]});
+      } else if (const HttpDone done = take_handler(*calls[i])) {
+        done(lines ? HttpReply{.status = kHttpOk, .body = std::string((*lines)[i]), .sent = true} : reply);
+      }
+    }
+  }
+
+  HttpDone take_handler(QueuedCall& call) CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    return std::exchange(call.done, nullptr);
+  }
+
+  // While a request is being posted, it may already have been sent.
+  bool has_reached(const QueuedCall& call, bool (Exchange::*stage)() const) CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    return call.flight && (!call.flight->exchange || (*call.flight->exchange.*stage)());
+  }
+
+  // The caller may hold the mutex of its Call, so no handler runs here.
+  bool cancel(QueuedCall& call, bool only_unsent) CONCLAVE_EXCLUDES(mutex_) {
+    const auto core = core_.lock();
+    HttpDone dropped;  // these are destroyed after the mutex is released
+    Calls calls;
+    std::shared_ptr<Exchange> exchange;
+    const MutexGuard lock(mutex_);
+    if (!call.done) return false;
+    const std::shared_ptr<Flight> flight = call.flight;
+    const bool withdrawn = flight && flight->exchange && flight->exchange->cancel_unsent();
+    if (flight && !withdrawn && only_unsent) return false;
+    dropped = std::exchange(call.done, nullptr);
+    std::erase_if(queued_, [&call](const auto& queued) { return queued.get() == &call; });
+    const auto is_wanted = [](const auto& other) { return other->done != nullptr; };
+    if (!flight || (!withdrawn && std::ranges::any_of(flight->calls, is_wanted))) return true;
+    calls.swap(flight->calls);
+    exchange.swap(flight->exchange);
+    if (exchange) exchange->cancel();
+    if (!withdrawn) return true;
+    for (const auto& other : calls) {
+      other->flight = nullptr;
+      if (core && is_wanted(other)) add(*core, other);
+    }
+    return true;
+  }
+
+  const std::weak_ptr<Core> core_;
+  const std::size_t endpoint_;
+  std::atomic<int> in_flight_{0};
+  std::atomic<bool> supported_{false};
+  std::atomic<TimePoint> next_support_check_{TimePoint{}};
+  AnnotatedMutex mutex_;
+  Calls queued_ CONCLAVE_GUARDED_BY(mutex_);
+  Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;  // set whenever a call is queued
+  std::shared_ptr<Exchange> support_check_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
+std::shared_ptr<Exchange> Batching::post(std::size_t endpoint, const Request& request, HttpDone done) {
+  const char* const field = batch_field(request);
+  if (field == nullptr) {
+    return core_.endpoints().member(endpoint)->post(request.path, request.body, request.effect == Effect::kOnce,
+                                                    std::move(done));
+  }
+  BatchLane* lane = nullptr;
+  {
+    const MutexGuard lock(mutex_);
+    auto& slot = lanes_[2 * endpoint + (request.effect == Effect::kNone ? 0 : 1)];
+    if (!slot) slot = std::make_shared<BatchLane>(core_, endpoint);
+    lane = slot.get();
+  }
+  return lane->post(core_, request, field, std::move(done));
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,259 @@
+// POST /v3/kv/batch, and the SDK's use of it.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <future>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "conclave/async.h"
+#include "conclave/maintenance.h"
+#include "support/test_auth.h"
+#include "support/test_proxy.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
+
+namespace conclave::batching_test {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::Each;
+using ::testing::ElementsAre;
+using testing::eventually;
+using ::testing::HasSubstr;
+using testing::TestProxy;
+using testing::TestServer;
+using testing::TestServerOptions;
+
+constexpr int kCalls = 60;
+
+CallOptions patient() { return {.timeout = 60s}; }
+
+TestServerOptions conclave_server() { return {.program = testing::built_server()}; }
+
+std::string metrics_of(const TestServer& server) {
+  return Maintenance::open(server.options(), server.endpoint()).or_throw().fetch("/metrics").or_throw().body;
+}
+
+// With the client's token, if it has one.
+internal::HttpReply post_batch(const Client& client, const std::string& calls) {
+  std::promise<internal::HttpReply> reply;
+  const auto exchange = internal::Access::core(client).endpoints().member(0)->post(
+      internal::path::kBatch, R"({"calls":[)" + calls + "]}", true,
+      [&reply](internal::HttpReply received) { reply.set_value(std::move(received)); });
+  return reply.get_future().get();
+}
+
+std::vector<std::string> lines_of(const internal::HttpReply& reply) {
+  std::vector<std::string> lines;
+  std::istringstream body(reply.body);
+  for (std::string line; std::getline(body, line);) lines.push_back(line);
+  return lines;
+}
+
+std::string repeated(const std::string& call, int count) {
+  std::string calls = call;
+  for (int i = 1; i < count; ++i) calls += "," + call;
+  return calls;
+}
+
+constexpr const char* kPutA = R"({"request_put":{"key":"YQ==","value":"MQ=="}})";
+constexpr const char* kGetB = R"({"request_range":{"key":"Yg=="}})";
+
+TEST(BatchRoute, GivesEachCallItsOwnOutcomeAndCountsIt) {
+  const TestServer server(conclave_server());
+  const Client client = server.client();
+  (void)client.put("b", "2").or_throw();
+  const auto reply = post_batch(client, std::string(kPutA) + R"(,{"request_put":{"key":"Yw==","lease":"5"}},)" + kGetB +
+                                            R"(,{"request_delete_range":{"key":"eA=="}},{"request_txn":{}})");
+  EXPECT_EQ(reply.status, 200);
+  EXPECT_THAT(lines_of(reply), ElementsAre(R"({"responses":5})", HasSubstr(R"("revision":"3")"),
+                                           R"({"code":5,"message":"etcdserver: requested lease not found"})",
+                                           HasSubstr(R"("value":"Mg==")"), HasSubstr(R"({"header":)"),
+                                           HasSubstr(R"("succeeded":true)")));
+  const std::string put = R"(grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} )";
+  EXPECT_THAT(metrics_of(server), HasSubstr("grpc_server_started_total{" + put + "3\n"));
+  EXPECT_THAT(metrics_of(server), HasSubstr(R"(grpc_code="NotFound",)" + put + "1\n"));
+}
+
+TEST(BatchRoute, RunsNothingOfAnInvalidBatch) {
+  const TestServer server(conclave_server());
+  const Client client = server.client();
+  EXPECT_THAT(post_batch(client, std::string(kPutA) + ",{}").body, HasSubstr("call 2 of the batch has no request"));
+  EXPECT_THAT(post_batch(client, repeated(kPutA, 129)).body, HasSubstr("at most 128 calls"));
+  EXPECT_FALSE(client.get("a").or_throw());
+  EXPECT_EQ(post_batch(client, "").body, "{\"responses\":0}\n");
+}
+
+TEST(BatchRoute, AuthorizesEachCall) {
+  const testing::AuthServer auth(testing::built_server());
+  testing::add_user(auth.root, "reader", {{.range = {.key = "b"}}});
+  const Client reader = Client::open(auth.options("reader")).or_throw();
+  const std::string calls = std::string(kPutA) + "," + kGetB;
+  EXPECT_THAT(lines_of(post_batch(reader, calls)),
+              ElementsAre(R"({"responses":2})", HasSubstr("permission denied"), HasSubstr(R"({"header":)")));
+  EXPECT_THAT(lines_of(post_batch(auth.server.client(), calls)),
+              ElementsAre(R"({"responses":2})", HasSubstr("user name is empty"), HasSubstr("user name is empty")));
+  EXPECT_FALSE(auth.root.get("a").or_throw());
+}
+
+TEST(BatchRoute, LeavesOutLargeReadsButNoWrite) {
+  const TestServer server(conclave_server());
+  const Client client = server.client();
+  for (const char* key : {"b", "c", "d"}) (void)client.put(key, std::string(300'000, 'x')).or_throw();
+  for (const char* read : {kGetB, R"({"request_range":{"key":"Yg==","range_end":"eg=="}})",
+                           R"({"request_txn":{"success":[{"request_range":{"key":"Yg=="}}]}})"}) {
+    const auto lines = lines_of(post_batch(client, repeated(read, 100)));
+    ASSERT_EQ(lines.size(), 101U);
+    EXPECT_THAT(std::vector(lines.begin() + 1, lines.end()), Each(R"({"resend":true})"));
+  }
+  const auto lines =
+      lines_of(post_batch(client, std::string(kGetB) + R"(,{"request_delete_range":{"key":"Yw==","prev_kv":true}})"));
+  ASSERT_EQ(lines.size(), 3U);
+  EXPECT_GT(lines[2].size(), 400'000U);
+}
+
+// A client behind a proxy that has found out whether its server accepts batches.
+class Batching : public ::testing::Test {
+ protected:
+  void open(TestServerOptions options = conclave_server()) {
+    server_.emplace(std::move(options));
+    proxy_.emplace(server_->port());
+    client_ = Client::open({.endpoints = {proxy_->endpoint()}, .quiet = true}).or_throw();
+    for (int round = 0; round < 3; ++round) {
+      server_->pause();
+      auto puts = start_puts("warm/");
+      auto gets = start_gets("warm/");
+      server_->resume();
+      for (auto& put : puts) (void)put.get().or_throw();
+      for (auto& get : gets) (void)get.get().or_throw();
+    }
+  }
+
+  // The client runs at most 64 asynchronous calls at once, so that half of these reach each lane.
+  std::vector<std::future<Result<PutResult>>> start_puts(const std::string& prefix, int count = kCalls / 2) {
+    std::vector<std::future<Result<PutResult>>> puts;
+    puts.reserve(static_cast<std::size_t>(count));
+    for (int i = 0; i < count; ++i)
+      puts.push_back(put_async(*client_, prefix + std::to_string(i), std::to_string(i), {.call = patient()}));
+    return puts;
+  }
+
+  std::vector<std::future<Result<std::optional<KeyValue>>>> start_gets(const std::string& prefix) {
+    std::vector<std::future<Result<std::optional<KeyValue>>>> gets;
+    gets.reserve(kCalls / 2);
+    for (int i = 0; i < kCalls / 2; ++i)
+      gets.push_back(get_async(*client_, prefix + std::to_string(i), {.call = patient()}));
+    return gets;
+  }
+
+  // Keeps four requests in flight, so that all later writes are queued.
+  void occupy_write_lane() {
+    proxy_->swallow(base64_encode("stalled"));
+    for (int i = 0; i < 4; ++i) stalled_.push_back(put_async(*client_, "stalled", "", {.call = patient()}));
+    ASSERT_TRUE(eventually([&] { return proxy_->swallowed() == 4; }));
+  }
+
+  // Starts puts until `intercepted` is set. How many share a request depends on the scheduler.
+  template <class Check>
+  void put_until(const std::atomic<bool>& intercepted, Check check) {
+    for (int round = 0; round < 100 && !intercepted; ++round) {
+      const std::string prefix = std::to_string(round) + "/";
+      auto puts = start_puts(prefix);
+      for (std::size_t i = 0; i < puts.size(); ++i) {
+        const auto result = puts[i].get();
+        check(result, server_->client().get(prefix + std::to_string(i)).or_throw());
+      }
+    }
+    ASSERT_TRUE(intercepted);
+  }
+
+  void expect_own_results() {
+    for (auto& put : start_puts("k/", 10 * kCalls)) (void)put.get().or_throw();
+    server_->pause();
+    auto gets = start_gets("k/");
+    server_->resume();
+    for (std::size_t i = 0; i < gets.size(); ++i) {
+      const KeyValue kv = gets[i].get().or_throw().value_or(KeyValue());
+      EXPECT_EQ(kv.value, std::to_string(i));
+      EXPECT_EQ(kv.version, 1);
+    }
+  }
+
+  std::optional<TestServer> server_;
+  std::optional<TestProxy> proxy_;
+  std::optional<Client> client_;
+  std::vector<std::future<Result<PutResult>>> stalled_;
+};
+
+TEST_F(Batching, GivesEachCallItsOwnResult) {
+  open();
+  expect_own_results();
+}
+
+TEST_F(Batching, IsNotUsedOnEtcd) {
+  open({.program = CONCLAVE_ETCD});
+  proxy_->swallow("\"calls\"");
+  expect_own_results();
+  EXPECT_EQ(proxy_->swallowed(), 0);
+}
+
+TEST_F(Batching, ReadsLargeValuesAlone) {
+  open();
+  const std::string value(100'000, 'x');
+  for (int i = 0; i < kCalls / 2; ++i) (void)client_->put("large/" + std::to_string(i), value).or_throw();
+  server_->pause();
+  auto gets = start_gets("large/");
+  server_->resume();
+  for (auto& get : gets) EXPECT_TRUE(get.get().or_throw().value_or(KeyValue()).value == value);
+}
+
+TEST_F(Batching, ALostResponseRepeatsNoWrite) {
+  open();
+  occupy_write_lane();
+  std::atomic<bool> intercepted = false;
+  proxy_->intercept("\"calls\"", [&](const TestProxy::Deliver& deliver) {
+    deliver();
+    intercepted = true;
+  });
+  int uncertain = 0;
+  put_until(intercepted, [&](const Result<PutResult>& result, const std::optional<KeyValue>& stored) {
+    EXPECT_EQ(stored.value_or(KeyValue()).version, 1);
+    if (result) return;
+    EXPECT_EQ(result.error().outcome, Outcome::kMayHaveHappened);
+    ++uncertain;
+  });
+  EXPECT_GE(uncertain, 2);
+}
+
+TEST_F(Batching, SendsCallsAloneIfTheServerNoLongerKnowsTheRoute) {
+  open();
+  occupy_write_lane();
+  proxy_->rewrite("/v3/kv/batch", "/v3/kv/other");
+  for (int round = 0; round < 100 && proxy_->rewritten() == 0; ++round)
+    for (auto& put : start_puts(std::to_string(round) + "/")) EXPECT_TRUE(put.get());
+  EXPECT_GT(proxy_->rewritten(), 0);
+}
+
+TEST_F(Batching, CancelingACallAffectsNoOther) {
+  open();
+  occupy_write_lane();
+  for (int round = 0; round < 20; ++round) {
+    // Without a pooled connection, some batches are withdrawn while they connect.
+    if (round % 2 == 0) internal::Access::core(*client_).endpoints().member(0)->forget_idle();
+    const std::string prefix = std::to_string(round) + "/";
+    const std::stop_source stop;
+    auto canceled = put_async(*client_, prefix + "canceled", "", {.call = {.timeout = 60s, .stop = stop.get_token()}});
+    auto puts = start_puts(prefix);
+    std::this_thread::sleep_for(round * 100us);
+    stop.request_stop();
+    for (auto& put : puts) EXPECT_TRUE(put.get());
+    const auto result = canceled.get();
+    if (!result && result.error().outcome == Outcome::kMayHaveHappened) continue;
+    EXPECT_EQ(client_->get(prefix + "canceled").or_throw().has_value(), result.has_value());
+  }
+}
+
+}  // namespace
+}  // namespace conclave::batching_test
