@@ -35,6 +35,7 @@ set(client ${process})
 list(FILTER client INCLUDE REGEX "/(client|admin|once)/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
+list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
   SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
          Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
@@ -49,12 +50,12 @@ conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
   CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
-set_property(TEST sdk_security_process_test APPEND PROPERTY LABELS threads)
+set_property(TEST sdk_security_process_test sdk_batching_process_test APPEND PROPERTY LABELS threads)
 add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc
-  tests/faults/leader_kill_test.cc)
+  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc)
 
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
@@ -63,9 +64,10 @@ conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black
 set_tests_properties(sdk_black_hole_process_test PROPERTIES RUN_SERIAL ON COST 2000)  # its margin is 20 ms
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
 set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})
-conclave_sdk_process_test(sdk_transport_process_test SOURCES src/http/transport_process_test.cc LABELS sdk_process)
+conclave_sdk_process_test(sdk_transport_tests PER_FILE sdk_ LABELS sdk_process threads
+  SOURCES src/http/transport_process_test.cc src/watch/watch_duplex_process_test.cc)
 conclave_sdk_process_test(sdk_dns_process_test SOURCES tests/faults/dns_test.cc LABELS sdk_process threads LIBS ${CMAKE_DL_LIBS})
-foreach(test sdk_fork_process_test sdk_transport_process_test)
+foreach(test sdk_fork_process_test sdk_transport_tests)
   target_compile_definitions(${test} PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
 endforeach()
 conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)

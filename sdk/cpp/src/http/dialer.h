@@ -19,8 +19,9 @@ class HttpConnection {
   virtual ~HttpConnection() = default;
   // Sends the request, and tells the exchange what becomes of it. The first call connects.
   virtual void carry(std::shared_ptr<HttpExchange> exchange) = 0;
-  virtual void finish() = 0;  // the tail of the request may go
-  virtual void close() = 0;   // the exchange is over, and hears nothing any more
+  virtual void finish() = 0;                        // the tail of the request may go
+  virtual void send(std::string_view /*bytes*/) {}  // see Stream::send
+  virtual void close() = 0;                         // the exchange is over, and hears nothing any more
 };
 
 // Where the connections of a member lead.

@@ -71,6 +71,13 @@ void HttpExchange::finish() {
   if (connection) connection->finish();
 }
 
+void HttpExchange::send(std::string_view bytes) {
+  std::unique_lock lock(connection_mutex_);
+  const auto connection = connection_;
+  lock.unlock();
+  if (connection) connection->send(bytes);
+}
+
 void HttpExchange::resume() {
   std::unique_lock lock(connection_mutex_);
   paused_ = false;
@@ -109,14 +116,20 @@ void HttpExchange::on_stale() {
   if (finished && !over_) finished(After::kStale);
 }
 
-void HttpExchange::on_headers(int status) {
+void HttpExchange::on_headers(int status, bool duplex) {
   const Handling handling;
   std::scoped_lock lock(mutex_);
   status_ = status;
+  duplex_ = duplex;
   responding_ = true;
   if (!data_ || status != kHttpOk || body_so_far_.empty() || over_) return;
   data_(body_so_far_);
   body_so_far_.clear();
+}
+
+void HttpExchange::on_body(std::string body) {
+  std::scoped_lock lock(mutex_);
+  body_so_far_ = std::move(body);
 }
 
 void HttpExchange::on_piece(std::string_view piece) {

@@ -35,6 +35,8 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   bool sent() const override { return phase_ == Phase::kSent; }
   bool responding() const override { return responding_; }
   void finish() override;
+  bool duplex() const override { return duplex_; }
+  void send(std::string_view bytes) override;
   void pause() override { paused_ = true; }
   void resume() override;
   bool over() const { return over_; }
@@ -49,7 +51,8 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   bool leaving();     // right before the first byte. False: it was given up and must not be sent
   void on_untaken();  // what has left was thrown away: it counts as not sent
   void on_stale();
-  void on_headers(int status);
+  void on_headers(int status, bool duplex = false);
+  void on_body(std::string body);                                      // instead of the pieces, unless lasting()
   void on_piece(std::string_view piece);                               // may come before the headers
   void on_end(int status, std::string failure, bool reusable = true);  // status 0: see on_headers
 
@@ -65,6 +68,7 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   std::atomic<bool> over_{false};
   std::atomic<bool> tail_ready_{false};
   std::atomic<bool> responding_{false};
+  std::atomic<bool> duplex_{false};
   std::atomic<bool> paused_{false};
 
   std::mutex connection_mutex_;

@@ -45,11 +45,16 @@ struct StreamRequest {
   bool needs_leader = true;  // a member without a leader refuses or ends the stream instead of leaving it silent
   bool get = false;          // set by Member::get
   bool heartbeats = false;   // requests an empty line every second, which etcd does not send
+  bool open_ended = false;   // the body never ends, so that send() can add to it; only where duplex() was seen
 };
 
 class Stream : public Exchange {
  public:
   virtual void finish() = 0;  // sends the tail; does nothing when there is none
+  // The response says that the member reads the body as it arrives, and that no HTTP proxy is in between. Never true
+  // with cpprestsdk.
+  virtual bool duplex() const = 0;
+  virtual void send(std::string_view bytes) = 0;  // only for an open-ended stream that is duplex()
   // Flow control: between these two, nothing more is read from the socket. Both may be called from `data`.
   virtual void pause() = 0;
   virtual void resume() = 0;

@@ -91,9 +91,15 @@ WatchCore::Wish WatchCore::wish() const {
   return stream_ == 0 && asked_ == 0 ? Wish::kMove : Wish::kStay;
 }
 
+bool WatchCore::was_requested() const {
+  std::scoped_lock lock(mutex_);
+  return requested_;
+}
+
 std::string WatchCore::create_request(std::uint64_t stream) {
   std::scoped_lock lock(mutex_);
   asked_ = stream;
+  requested_ = true;
   interruptions_.begin(BootClock::now());
   return encode_watch(options_, Revision{next_}, core_->keys())->dump();  // was encoded once before, by open
 }

@@ -57,6 +57,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
     kLeave,  // it wants nothing: ended, or its reader is far behind
   };
   Wish wish() const;
+  bool was_requested() const;  // from any stream
   std::string create_request(std::uint64_t stream);
   void on_created(std::uint64_t stream, std::int64_t revision);
   void on_events(std::uint64_t stream, const Json& result);
@@ -116,6 +117,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   // All events up to here are queued, or before the beginning. `next_` may be further, as a member said so; etcd before
   // 3.5.8 says it too early (its issue 15220), so what comes after all is not dropped.
   std::int64_t queued_ = 0;
+  bool requested_ = false;
   bool ready_ = false;
   bool paused_ = false;  // the queue is full; no stream carries the watch until half of it is read
   std::optional<Error> end_;

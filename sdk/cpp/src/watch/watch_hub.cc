@@ -18,6 +18,7 @@ constexpr const char* kProgress = "{\"progress_request\":{}}\n";
 constexpr std::chrono::milliseconds kShare{20};  // with kSmallStreams streams, new watches wait so long for each other
 constexpr int kBusyFactor = 4;                   // a busy stream is opened anew so much later than a silent one
 constexpr std::size_t kEndedMax = 16;            // watches that ended, but not their stream, beyond those that did not
+constexpr std::chrono::minutes kDuplexPause{5};
 constexpr const char* kUnconfirmed =
     "was not confirmed in time: the member is unresponsive, or a proxy buffers the response (nginx: set "
     "\"proxy_buffering off\")";
@@ -29,6 +30,7 @@ WatchHub& watch_hub(Core& core) {
   std::call_once(slot.created, [&] {
     slot.hub = std::make_shared<WatchHub>(core);
     slot.endpoints_changed = [](WatchHub& hub) { hub.endpoints_changed(); };
+    core.on_close([hub = slot.hub.get()] { hub->close_empty_streams(); });
   });
   return *slot.hub;
 }
@@ -44,6 +46,7 @@ void WatchHub::update(const std::shared_ptr<WatchCore>& watch) {
       return;
     }
     seat.watch = watch;
+    if (add_to_running_stream(watch, seat)) return;
     waiting_.push_back(watch.get());
     open_later(small().size() < kSmallStreams ? std::chrono::milliseconds(0) : kShare);
   });
@@ -73,10 +76,13 @@ WatchHub::CarrierPtr WatchHub::find(std::uint64_t id) const {
 void WatchHub::leave(After& after, Seat& seat) {
   const CarrierPtr carrier = find(std::exchange(seat.carrier, 0));
   const CarrierPtr asked = find(std::exchange(seat.asked, 0));
-  if (carrier) --carrier->carried;
+  if (carrier) {
+    --carrier->carried;
+    abandon(*carrier, seat.watch_id);
+  }
   if (asked) --asked->asked;
   for (const CarrierPtr& one : {carrier, asked})
-    if (one && one->carried + one->asked == 0) erase(after, one->id);
+    if (one) close_if_empty(after, *one);
 }
 
 void WatchHub::erase(After& after, std::uint64_t id) {
@@ -92,6 +98,7 @@ void WatchHub::erase(After& after, std::uint64_t id) {
 void WatchHub::lose(After& after, std::uint64_t id, const Failure& failure) {
   const CarrierPtr carrier = find(id);
   if (!carrier) return;
+  if (carrier->empty()) return erase(after, id);
   report(*carrier, failure);
   const TimePoint now = BootClock::now();
   if (carrier->asked == 0 && carrier->opened_at + core_.tuning().watch_gather < now) works();
@@ -127,6 +134,10 @@ bool WatchHub::movable(const Carrier& carrier) {
   return carrier.asked == 0 && carrier.successor == 0 && carrier.carried > 0;
 }
 
+bool WatchHub::is_wasteful(const Carrier& carrier) {
+  return !is_duplex(carrier) && carrier.watches.abandoned() > carrier.carried + kEndedMax;
+}
+
 void WatchHub::take_waiting(After& after) {
   std::size_t looked_at = 0;
   while (looked_at < waiting_.size() && after.watches.size() < kWatchesMax) {
@@ -143,7 +154,7 @@ void WatchHub::take_waiting(After& after) {
 void WatchHub::move(After& after, Carrier& from) {
   if (after.watches.size() + from.carried > kWatchesMax) return;
   after.from.push_back(&from);
-  for (const auto& weak : from.creates) {
+  for (const auto& weak : from.watches.confirmed()) {
     auto watch = weak.lock();
     if (!watch) continue;
     const auto found = seats_.find(watch.get());
@@ -164,7 +175,9 @@ void WatchHub::begin(After& after, bool renewal) {
   carrier->endpoint = endpoints.choose(endpoints.any_untried(avoided) ? avoided : failed_);
   carrier->renewal = renewal;
   carrier->known = core_.history().known();
-  carrier->creates.assign(after.watches.begin(), after.watches.end());
+  const auto duplex = duplex_from_.find(carrier->endpoint);
+  carrier->open_ended = duplex != duplex_from_.end() && duplex->second <= BootClock::now();
+  for (const auto& watch : after.watches) carrier->watches.request(watch);
   carrier->asked = after.watches.size();
   carrier->opened_at = carrier->heard_at = carrier->progress_at = BootClock::now();
   // One without a progress request gets it when a silent one would.
@@ -211,7 +224,8 @@ WatchHub::Failure WatchHub::unconfirmed(const Carrier& carrier) const {
 TimePoint WatchHub::answer_by(const Carrier& carrier) const {
   const Endpoints& endpoints = core_.endpoints();
   const bool leaving = carrier.suspect && endpoints.any_untried(endpoints.failing());
-  return carrier.heard_at + (leaving ? core_.tuning().call_quiet : core_.tuning().watch_create) +
+  return std::max(carrier.heard_at, carrier.asked_at) +
+         (leaving ? core_.tuning().call_quiet : core_.tuning().watch_create) +
          (carrier.renewal ? kProgressDelay : std::chrono::milliseconds(0));
 }
 
@@ -230,7 +244,7 @@ TimePoint WatchHub::gather_at() const {
   for (const auto& [id, carrier] : carriers_) {
     if (!movable(*carrier)) continue;
     const TimePoint settled = carrier->opened_at + age;
-    if (carrier->creates.size() > 2 * carrier->carried + kEndedMax) second = std::min(second, settled);
+    if (is_wasteful(*carrier)) second = std::min(second, settled);
     if (carrier->carried >= kWatchesFull) continue;
     second = std::min(second, std::max(first, settled));
     first = std::min(first, settled);
@@ -245,8 +259,8 @@ void WatchHub::renew(After& after, TimePoint now) {
   if (!due && gather_at() > now) return;
   const auto age = core_.tuning().watch_gather;
   for (const auto& [id, carrier] : carriers_) {
-    const bool wasteful = carrier->creates.size() > 2 * carrier->carried + kEndedMax;
-    const bool wanted = (carrier->carried < kWatchesFull || wasteful) && (due || carrier->opened_at + age <= now);
+    const bool wanted =
+        (carrier->carried < kWatchesFull || is_wasteful(*carrier)) && (due || carrier->opened_at + age <= now);
     if (wanted && movable(*carrier) && std::ranges::find(after.from, carrier.get()) == after.from.end())
       move(after, *carrier);
   }
@@ -259,7 +273,7 @@ void WatchHub::check_later() {
     if (movable(*carrier)) next = std::min({next, renew_at(*carrier), fail_over_at(*carrier)});
   next = std::max(next, not_before_);
   for (const auto& [id, carrier] : carriers_)
-    next = std::min({next, probe_at(*carrier), carrier->asked > 0 ? answer_by(*carrier) : kNever});
+    next = std::min({next, probe_at(*carrier), tidy_at(*carrier), carrier->asked > 0 ? answer_by(*carrier) : kNever});
   if (next == kNever || (checking_ != 0 && checking_at_ <= next)) return;
   if (checking_ != 0) core_.loop().cancel(checking_);
   checking_at_ = next;
@@ -273,7 +287,13 @@ void WatchHub::check() {
     std::vector<std::uint64_t> late;
     for (const auto& [id, carrier] : carriers_)
       if (carrier->asked > 0 && answer_by(*carrier) <= now) late.push_back(id);
-    for (const std::uint64_t id : late) lose(after, id, unconfirmed(*find(id)));
+    for (const std::uint64_t id : late) {
+      const CarrierPtr carrier = find(id);
+      // A proxy may have forwarded the connection option, and still buffer the request.
+      if (carrier->open_ended) duplex_from_[carrier->endpoint] = now + kDuplexPause;
+      lose(after, id, unconfirmed(*carrier));
+    }
+    tidy(after, now);
     if (now >= not_before_) fail_over(after, now);
     if (now >= not_before_ && !after.fresh) renew(after, now);
     plan_probes(after, now);
@@ -282,7 +302,7 @@ void WatchHub::check() {
 }
 
 void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchCore>>& watches) {
-  StreamRequest request{.path = path::kWatch, .heartbeats = true};
+  StreamRequest request{.path = path::kWatch, .heartbeats = true, .open_ended = carrier.open_ended};
   for (const auto& watch : watches) request.head += watch->create_request(carrier.id) + "\n";
   if (carrier.renewal) request.tail = kProgress;
   const auto weak = core_.weak_from_this();
@@ -299,6 +319,7 @@ void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchC
   if (carrier.renewal) core_.loop().at(after(kProgressDelay), [stream] { stream->finish(); });
   change([&](After& after) {
     if (find(carrier.id)) {
+      if (stream->duplex()) duplex_from_.try_emplace(carrier.endpoint);  // the response was faster than this thread
       carrier.stream = std::move(stream);
     } else {
       after.cancel.push_back(std::move(stream));

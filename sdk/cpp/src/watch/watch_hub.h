@@ -1,6 +1,8 @@
 // The streams that carry the watches of one client.
 //
-// A running HTTP/1.1 stream cannot gain a watch. So a new watch gets a stream of its own at once as long as there are
+// A new watch joins a running stream if that is duplex, which needs Conclave without an HTTP proxy in between.
+//
+// Other streams cannot gain a watch. So a new watch gets a stream of its own at once as long as there are
 // few; beyond that, new ones share a stream, which also takes over the smallest others. What has lived for a while is
 // gathered in one. A watch changes over without a gap: the new stream is asked for all from the watch's next revision
 // on, and counts from the moment it accepts the watch; until then the old one does.
@@ -30,6 +32,7 @@
 #include "http/transport.h"
 #include "runtime/loop.h"
 #include "runtime/retry.h"
+#include "watch/stream_watches.h"
 #include "watch/watch_stream.h"
 
 namespace conclave::inline v1::internal {
@@ -47,12 +50,16 @@ constexpr std::size_t kWatchesMax = 1000;
 class WatchHub {
  public:
   explicit WatchHub(Core& core) : core_(core) {}
+  ~WatchHub() { close_empty_streams(); }
+  WatchHub(const WatchHub&) = delete;
+  WatchHub& operator=(const WatchHub&) = delete;
 
   void update(const std::shared_ptr<WatchCore>& watch);  // does what the watch wishes (WatchCore::wish)
   void forget(const WatchCore* watch);
   TimePoint heard_at(const WatchCore* watch) const;  // when its stream said something last
   void endpoints_changed();                          // may be called with any mutex held
   std::string last_failure() const;                  // empty once a stream is established again
+  void close_empty_streams();
 
  private:
   // Where a watch is. Both zero: it waits for a stream.
@@ -60,6 +67,7 @@ class WatchHub {
     std::weak_ptr<WatchCore> watch;
     std::uint64_t carrier = 0;  // the stream that counts
     std::uint64_t asked = 0;    // the one that was asked to take the watch, and has not answered
+    std::int64_t watch_id = 0;  // on the carrier
   };
   struct Failure {
     std::string_view cause = {};  // a literal that continues "watch stream to <endpoint> "
@@ -70,14 +78,17 @@ class WatchHub {
     std::uint64_t id = 0;
     std::size_t endpoint = 0;
     bool renewal = false;
+    bool open_ended = false;
     History::Known known = {};
-    std::vector<std::weak_ptr<WatchCore>> creates = {};  // in the order sent, which is that of the answers
     // With the mutex held:
     std::shared_ptr<Stream> stream = nullptr;
+    StreamWatches watches = {};
     std::size_t carried = 0;
     std::size_t asked = 0;
     std::uint64_t successor = 0;  // the stream that is about to take over all of it
     TimePoint opened_at{};
+    TimePoint asked_at{};          // when `asked` last rose from zero
+    TimePoint cancel_at = kNever;  // for the abandoned watches
     TimePoint heard_at{};
     TimePoint progress_at{};
     TimePoint probed_at{};
@@ -85,10 +96,11 @@ class WatchHub {
     bool suspect = false;             // its member has failed since it last confirmed a watch
     // On the thread that delivers, one at a time:
     LineCutter lines = {};
-    std::size_t answered = 0;
+    bool confirmed = false;  // a watch
     bool works = false;
     Failure failure = {};  // set when a message handler returns false
-    std::unordered_map<std::int64_t, std::weak_ptr<WatchCore>> by_id = {};
+
+    bool empty() const { return carried + asked == 0; }
   };
   using CarrierPtr = std::shared_ptr<Carrier>;
   // What must wait until the mutex is free: these may call back, or end a watch.
@@ -121,6 +133,7 @@ class WatchHub {
   void works();                                                       // a stream did more than begin
   std::vector<Carrier*> small() const;                                // the least first
   static bool movable(const Carrier& carrier);
+  static bool is_wasteful(const Carrier& carrier);
   void take_waiting(After& after);
   void move(After& after, Carrier& from);
   void begin(After& after, bool renewal);
@@ -135,6 +148,15 @@ class WatchHub {
   void open();   // for those that wait; timer thread
   void check();  // for those that are late, silent or small; timer thread
   void launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchCore>>& watches);
+
+  // watch_hub_duplex.cc. With the mutex held:
+  static bool is_duplex(const Carrier& carrier);
+  bool accepts_watches(const Carrier& carrier, TimePoint now) const;
+  bool add_to_running_stream(const std::shared_ptr<WatchCore>& watch, Seat& seat);
+  void abandon(Carrier& carrier, std::int64_t watch_id);
+  void close_if_empty(After& after, const Carrier& carrier);
+  TimePoint tidy_at(const Carrier& carrier) const;
+  void tidy(After& after, TimePoint now);
 
   // watch_hub_failover.cc
   void mark_suspects();
@@ -152,19 +174,22 @@ class WatchHub {
   void on_done(std::uint64_t id, const HttpReply& reply);
   bool on_line(Carrier& carrier, std::string_view line);
   bool on_created(Carrier& carrier, const Json& result);
-  bool on_cancelled(Carrier& carrier, const Json& result);
+  bool on_cancelled(Carrier& carrier, const Json& result, const std::shared_ptr<WatchCore>& watch);
   void on_progress(Carrier& carrier, const Json& result);
   bool on_error(Carrier& carrier, int status, std::string_view body);
   static bool unusable(Carrier& carrier, Failure failure);  // records the failure; returns false
   bool needs_login(const Error& error) const;
   bool reopen_with_valid_token(Carrier& carrier, const Error& why);  // returns false
-  void end_all(const Carrier& carrier, const Error& why);
+  void end_all(Carrier& carrier, const Error& why);
+  std::shared_ptr<WatchCore> watch_of(const Carrier& carrier, std::int64_t watch_id) const;
 
   Core& core_;
   mutable std::mutex mutex_;
   std::unordered_map<const WatchCore*, Seat> seats_;
   std::vector<const WatchCore*> waiting_;  // may also name some that wait no more
   std::unordered_map<std::uint64_t, CarrierPtr> carriers_;
+  // Endpoints that have confirmed duplex, and from when their streams are open-ended.
+  std::unordered_map<std::size_t, TimePoint> duplex_from_;
   std::uint64_t last_id_ = 0;
   std::uint64_t failed_ = 0;                                     // members, a bit for each, since something worked
   std::set<std::pair<std::size_t, std::string_view>> reported_;  // endpoint and cause

@@ -28,7 +28,8 @@ void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
     if (!carrier) return;
     // A heartbeat is an empty line. It proves the connection, but not that the watches are up to date.
     if (piece.find_first_not_of('\n') != std::string_view::npos) carrier->heard_at = BootClock::now();
-    const bool announced = piece.starts_with('\n') && carrier->answered == 0 && carrier->lines.partial().empty();
+    const bool announced = piece.starts_with('\n') && !carrier->confirmed && carrier->lines.partial().empty();
+    if (announced && carrier->stream && carrier->stream->duplex()) duplex_from_.try_emplace(carrier->endpoint);
     if (announced || carrier->heartbeat_by != kNever) carrier->heartbeat_by = after(kHeartbeatTimeout);
   }
   core_.endpoints().heard();
@@ -87,32 +88,41 @@ bool WatchHub::reopen_with_valid_token(Carrier& carrier, const Error& why) {
   return unusable(carrier, {.cause = "is being authorized again", .detail = why.message, .member_at_fault = false});
 }
 
-void WatchHub::end_all(const Carrier& carrier, const Error& why) {
-  for (const auto& weak : carrier.creates)
+void WatchHub::end_all(Carrier& carrier, const Error& why) {
+  std::vector<StreamWatches::Weak> watches;
+  change([&](After& after) {
+    carrier.suspect = true;  // so that it is not kept for further watches
+    watches = carrier.watches.all();
+    close_if_empty(after, carrier);
+  });
+  for (const auto& weak : watches)
     if (const auto watch = weak.lock()) watch->refuse(carrier.id, why);
 }
 
+std::shared_ptr<WatchCore> WatchHub::watch_of(const Carrier& carrier, std::int64_t watch_id) const {
+  std::scoped_lock lock(mutex_);
+  return carrier.watches.find(watch_id).lock();
+}
+
 bool WatchHub::on_line(Carrier& carrier, std::string_view line) {
-  const auto message = Json::parse(line);
+  const auto message = Json::parse_response(line);
   if (!message || !message->has("result") || !has_header(*message)) return on_error(carrier, kHttpOk, line);
   const Json& result = (*message)["result"];
   if (result["created"].boolean()) return on_created(carrier, result);
   if (!std::exchange(carrier.works, true)) change([this](After&) { works(); });
-  if (result["canceled"].boolean()) return on_cancelled(carrier, result);
+  const std::int64_t id = result["watch_id"].integer();
+  if (result["canceled"].boolean()) return on_cancelled(carrier, result, watch_of(carrier, id));
   if (result["events"].items().empty()) {
     on_progress(carrier, result);
     return true;
   }
   core_.history().heard(header_revision(result), carrier.known, false);
-  const auto found = carrier.by_id.find(result["watch_id"].integer());
-  const auto watch = found == carrier.by_id.end() ? nullptr : found->second.lock();
-  if (watch) watch->on_events(carrier.id, result);
+  if (const auto watch = watch_of(carrier, id)) watch->on_events(carrier.id, result);
   return true;
 }
 
 // The answers come in the order of the requests.
 bool WatchHub::on_created(Carrier& carrier, const Json& result) {
-  if (carrier.answered == carrier.creates.size()) return unusable(carrier, {.cause = "confirmed an unknown watch"});
   if (!core_.endpoints().belongs(carrier.endpoint, header_cluster(result)))
     return unusable(carrier, {.cause = "reached a member of another cluster"});
   core_.endpoints().good(carrier.endpoint);
@@ -120,11 +130,16 @@ bool WatchHub::on_created(Carrier& carrier, const Json& result) {
     return reopen_with_valid_token(carrier, refusal);
   const Revision revision = header_revision(result);
   core_.history().heard(revision, carrier.known, false);
-  const auto watch = carrier.creates[carrier.answered++].lock();
+  const std::int64_t id = result["watch_id"].integer();
+  std::optional<StreamWatches::Weak> requested;
+  std::shared_ptr<WatchCore> watch;
   bool counts = false;
   change([&](After& after) {
+    requested = carrier.watches.confirm(id);
+    if (!requested) return;
+    watch = requested->lock();
     const auto found = seats_.find(watch.get());
-    if (found == seats_.end() || found->second.asked != carrier.id) return;
+    if (found == seats_.end() || found->second.asked != carrier.id) return abandon(carrier, id);
     counts = true;
     carrier.suspect = false;
     report_recovery(carrier);
@@ -132,22 +147,24 @@ bool WatchHub::on_created(Carrier& carrier, const Json& result) {
     ++carrier.carried;
     found->second.asked = 0;
     const CarrierPtr before = find(std::exchange(found->second.carrier, carrier.id));
-    if (before && --before->carried + before->asked == 0) erase(after, before->id);
+    const std::int64_t id_before = std::exchange(found->second.watch_id, id);
+    if (before) {
+      --before->carried;
+      abandon(*before, id_before);
+      if (before->empty()) erase(after, before->id);
+    }
     if (carrier.asked == 0) check_later();
   });
+  if (!requested) return unusable(carrier, {.cause = "confirmed an unknown watch"});
+  carrier.confirmed = true;
   if (!counts) return true;
-  const std::int64_t id = result["watch_id"].integer();
-  carrier.by_id.insert_or_assign(id, watch);
-  if (result["canceled"].boolean()) return on_cancelled(carrier, result);
+  if (result["canceled"].boolean()) return on_cancelled(carrier, result, watch);
   watch->on_created(carrier.id, number(revision));
   return true;
 }
 
-bool WatchHub::on_cancelled(Carrier& carrier, const Json& result) {
-  const auto found = carrier.by_id.find(result["watch_id"].integer());
-  if (found == carrier.by_id.end()) return true;
-  const auto watch = found->second.lock();
-  carrier.by_id.erase(found);
+bool WatchHub::on_cancelled(Carrier& carrier, const Json& result, const std::shared_ptr<WatchCore>& watch) {
+  change([&](After&) { carrier.watches.canceled_by_member(result["watch_id"].integer()); });
   if (!watch) return true;
   if (const std::int64_t compacted = result["compact_revision"].integer(); compacted > 0) {
     watch->on_compacted(carrier.id, compacted);
@@ -169,14 +186,12 @@ void WatchHub::on_progress(Carrier& carrier, const Json& result) {
   const Revision revision = header_revision(result);
   core_.history().heard(revision, carrier.known, false);
   const std::int64_t id = result["watch_id"].integer();
-  if (id == kAllWatches) {
-    std::scoped_lock lock(mutex_);
-    carrier.progress_at = BootClock::now();
-  }
-  for (const auto& [one, weak] : carrier.by_id) {
-    if (id != kAllWatches && id != one) continue;
+  std::unique_lock lock(mutex_);
+  if (id == kAllWatches) carrier.progress_at = BootClock::now();
+  const auto watches = id == kAllWatches ? carrier.watches.confirmed() : std::vector{carrier.watches.find(id)};
+  lock.unlock();
+  for (const auto& weak : watches)
     if (const auto watch = weak.lock()) watch->on_progress(carrier.id, number(revision));
-  }
 }
 
 }  // namespace conclave::inline v1::internal

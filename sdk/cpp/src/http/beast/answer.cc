@@ -1,9 +1,11 @@
 #include "http/beast/answer.h"
 
+#include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/error.hpp>
 #include <boost/none.hpp>
 #include <cstdint>
+#include <utility>
 
 namespace conclave::inline v1::internal {
 
@@ -13,17 +15,32 @@ namespace {
 
 constexpr std::uint64_t kAnswerMax = (1ull << 31) - 1;  // as etcd's own client
 constexpr std::uint64_t kRefusalMax = 1 << 20;
+constexpr std::uint64_t kReservedChunkMax = 1 << 20;
 constexpr std::size_t kLineMax = 64 * 1024;  // of the head, or of a chunk's
 // A server that closes an idle connection may send this, and a slow client reads it together with the last response.
 constexpr std::string_view kClosingStatusLine = "HTTP/1.1 408";
+
+bool confirms_duplex(const http::fields& fields) {
+  const auto [first, last] = fields.equal_range(http::field::connection);
+  return std::any_of(first, last,
+                     [](const auto& field) { return http::token_list(field.value()).exists(kDuplexOption); });
+}
 
 }  // namespace
 
 AnswerReader::AnswerReader() { begin(); }
 
+// A large range comes in large chunks, and growing the body step by step would copy it several times.
+void AnswerReader::ReserveChunk::operator()(std::uint64_t bytes, boost::beast::string_view /*extensions*/,
+                                            boost::beast::error_code& /*error*/) const {
+  std::string& body = reader->parser_->get().body();
+  if (bytes > 0) body.reserve(body.size() + std::min(bytes, kReservedChunkMax));
+}
+
 void AnswerReader::begin() {
   parser_.emplace();
   parser_->body_limit(kAnswerMax);
+  parser_->on_chunk_header(reserve_);
 }
 
 AnswerReader::State AnswerReader::read(std::string_view bytes, HttpExchange& exchange, std::string& why) {
@@ -78,11 +95,13 @@ void AnswerReader::tell(HttpExchange& exchange) {
     } else if (exchange.lasting()) {
       parser_->body_limit(boost::none);
     }
-    exchange.on_headers(status());
+    exchange.on_headers(status(), exchange.lasting() && confirms_duplex(parser_->get()));
   }
   std::string& body = parser_->get().body();
-  if (body.empty()) return;
+  const bool whole = !exchange.lasting() && status() == kHttpOk;
+  if (body.empty() || (whole && !parser_->is_done())) return;
   body_bytes_ += body.size();
+  if (whole) return exchange.on_body(std::exchange(body, {}));
   exchange.on_piece(body);
   body.clear();
 }

@@ -4,6 +4,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,9 +13,14 @@
 
 namespace conclave::inline v1::internal {
 
+// The connection option with which a stream asks for Stream::duplex(), and the member confirms it.
+constexpr const char* kDuplexOption = "conclave-duplex";
+
 class AnswerReader {
  public:
   AnswerReader();
+  AnswerReader(const AnswerReader&) = delete;
+  AnswerReader& operator=(const AnswerReader&) = delete;
 
   enum class State { kMore, kWhole, kBroken };
   // Takes what belongs to the answer; more than that breaks it. `why` is set for kBroken.
@@ -25,10 +31,16 @@ class AnswerReader {
   std::size_t body_bytes() const { return body_bytes_; }
 
  private:
+  struct ReserveChunk {
+    void operator()(std::uint64_t bytes, boost::beast::string_view extensions, boost::beast::error_code& error) const;
+    AnswerReader* reader;
+  };
+
   void begin();
   void tell(HttpExchange& exchange);
 
   std::optional<boost::beast::http::response_parser<boost::beast::http::string_body>> parser_;
+  ReserveChunk reserve_{this};
   std::size_t body_bytes_ = 0;
   std::string unread_;  // a part of the head, or of a chunk's
   bool headers_told_ = false;

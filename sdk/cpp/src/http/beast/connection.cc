@@ -22,6 +22,7 @@
 
 #include "http/beast/answer.h"
 #include "http/beast/io.h"
+#include "http/beast/request_text.h"
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/tls.h"
@@ -37,20 +38,9 @@ using Tcp = asio::ip::tcp;
 using ErrorCode = boost::system::error_code;
 
 constexpr std::size_t kReadBytes = 16 * 1024;
+constexpr std::size_t kBulkReadBytes = 128 * 1024;     // while the data arrives faster than it is read
 constexpr std::size_t kLargeAnswerBytes = 256 * 1024;  // to take it apart takes milliseconds
 constexpr std::chrono::milliseconds kAddressPatience{500};
-
-std::string text_of(const HttpExchange& exchange, const std::string& authority) {
-  const StreamRequest& request = exchange.request();
-  if (request.get) return "GET " + request.path + " HTTP/1.1\r\nHost: " + authority + "\r\n\r\n";
-  std::string text = "POST " + request.path + " HTTP/1.1\r\nHost: " + authority +
-                     "\r\nContent-Type: application/json\r\nContent-Length: " +
-                     std::to_string(request.head.size() + request.tail.size()) + "\r\n";
-  for (const auto& [name, value] : exchange.headers()) text += name + ": " + value + "\r\n";
-  // Go's server, which etcd stands on, otherwise drops what it has not read of the body when it begins to answer.
-  if (exchange.lasting()) text += "Connection: close\r\n";
-  return text + "\r\n" + request.head;
-}
 
 // Of the member. As the first that it says it is about the handshake: TLS 1.3 lets a client send before it hears
 // whether its certificate is good.
@@ -92,6 +82,11 @@ class Wire : public std::enable_shared_from_this<Wire> {
     if (open_ && !closed_ && exchange_) send_tail(*exchange_);
   }
 
+  void send_more(std::string_view bytes) {
+    std::scoped_lock lock(mutex_);
+    if (open_ && !closed_ && exchange_) send(body_piece(exchange_->request(), bytes));
+  }
+
   // From any thread. The exchange hears nothing any more.
   void close() {
     const std::shared_ptr<HttpExchange> dropped = shut();
@@ -115,13 +110,13 @@ class Wire : public std::enable_shared_from_this<Wire> {
 
   // False: nothing has left, and nothing will.
   bool begin(HttpExchange& exchange) {
-    if (!exchange.leaving() || !send(text_of(exchange, route_->authority))) return false;
+    if (!exchange.leaving() || !send(request_text(exchange, route_->authority))) return false;
     if (exchange.tail_ready()) send_tail(exchange);
     return true;
   }
 
   void send_tail(HttpExchange& exchange) {
-    if (!std::exchange(tail_sent_, true)) send(exchange.request().tail);
+    if (!std::exchange(tail_sent_, true)) send(body_piece(exchange.request(), exchange.request().tail));
   }
 
   bool send(std::string_view bytes) {
@@ -316,6 +311,9 @@ class Wire : public std::enable_shared_from_this<Wire> {
     const auto state =
         error ? answer_->read_eof(*exchange, why) : answer_->read({buffer_.data(), bytes}, *exchange, why);
     if (state == AnswerReader::State::kBroken) return broke(why);
+    const bool bulk = state == AnswerReader::State::kMore && bytes >= kReadBytes;
+    if (const std::size_t size = bulk ? kBulkReadBytes : kReadBytes; size != buffer_.size())
+      buffer_ = std::vector<char>(size);
     if (state == AnswerReader::State::kWhole) return whole(*exchange, !error);
     if (!exchange->paused()) return read();
     exchange->when_resumed([self = shared_from_this()] { asio::post(self->io_, [self] { self->read(); }); });
@@ -375,6 +373,7 @@ class BeastConnection : public HttpConnection {
   BeastConnection& operator=(const BeastConnection&) = delete;
   void carry(std::shared_ptr<HttpExchange> exchange) override { wire_->carry(std::move(exchange)); }
   void finish() override { wire_->finish(); }
+  void send(std::string_view bytes) override { wire_->send_more(bytes); }
   void close() override { wire_->close(); }
 
  private:
