@@ -54,6 +54,7 @@ class AsyncAcquisition : public std::enable_shared_from_this<AsyncAcquisition> {
   void restart();
   void send();
   void on_response(const Result<TxnResult>& result);
+  void proceed(Waiter::Next next);
   void on_watch();
   void on_vanished() { fail_with(hold_->removed_by_others().error()); }
   void end_watch();
@@ -121,9 +122,13 @@ void AsyncAcquisition::on_response(const Result<TxnResult>& result) {
   if (!result) return fail_with(result.error());
   auto next = waiter_->on_response(*result);
   if (!next) return fail_with(std::move(next.error()));
+  proceed(*next);
+}
+
+void AsyncAcquisition::proceed(Waiter::Next next) {
   if (!session_->held()) return restart();
-  if (*next == Waiter::Next::kAcquired) return finish(std::move(hold_));
-  if (*next == Waiter::Next::kRequest) return send();
+  if (next == Waiter::Next::kAcquired) return finish(std::move(hold_));
+  if (next == Waiter::Next::kRequest) return send();
   watch_ = std::make_shared<WatchCore>(source_->core().shared_from_this(), waiter_->watch());
   watch_->set_listener(later(&AsyncAcquisition::on_watch));
   watch_->start();
@@ -132,9 +137,10 @@ void AsyncAcquisition::on_response(const Result<TxnResult>& result) {
 void AsyncAcquisition::on_watch() {
   if (!watch_) return;
   while (const auto batch = watch_->try_next()) {
-    if (!waiter_->on_batch(*batch)) continue;
+    const Waiter::Next next = waiter_->on_batch(*batch);
+    if (next == Waiter::Next::kWatch) continue;
     end_watch();
-    return send();
+    return proceed(next);
   }
   if (auto why = watch_->ended()) fail_with(std::move(*why));
 }

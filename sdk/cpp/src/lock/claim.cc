@@ -26,14 +26,14 @@ bool is_interruption(const Error& error) {
   return error.code == Code::kCancelled || error.code == Code::kDeadlineExceeded;
 }
 
-Status watch_for_turn(Waiter& waiter, Core& core, TimePoint deadline, const std::stop_token& stop) {
+Result<Waiter::Next> watch_for_turn(Waiter& waiter, Core& core, TimePoint deadline, const std::stop_token& stop) {
   const auto watch = std::make_shared<WatchCore>(core.shared_from_this(), waiter.watch());
   watch->start();
-  auto batch = watch->next(deadline, stop);
-  while (batch && !waiter.on_batch(*batch)) batch = watch->next(deadline, stop);
+  Result<Waiter::Next> next = Waiter::Next::kWatch;
+  while (next == Waiter::Next::kWatch)
+    next = watch->next(deadline, stop).map([&waiter](const WatchBatch& batch) { return waiter.on_batch(batch); });
   watch->end({.code = Code::kCancelled, .message = "no longer waited for"});
-  if (!batch) return fail(std::move(batch.error()));
-  return {};
+  return next;
 }
 
 Status drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, TimePoint deadline, const std::stop_token& stop,
@@ -50,7 +50,8 @@ Status drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, TimePoint 
     const AnyStop either{stop, hold.vanished()};
     auto turn = watch_for_turn(waiter, hold.session().core(), deadline, either.token());
     if (hold.vanished().stop_requested()) return hold.removed_by_others();
-    if (!turn) return turn;
+    if (!turn) return fail(std::move(turn.error()));
+    if (*turn == Waiter::Next::kAcquired) return {};
   }
 }
 

@@ -21,7 +21,7 @@ class PermitWaiter final : public Waiter {
   WatchOptions watch() const override {
     return {.key = hold_.name().range, .prefix = true, .from = watch_from_, .puts = false};
   }
-  bool on_batch(const WatchBatch& batch) override;
+  Next on_batch(const WatchBatch& batch) override;
   Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
 
  private:
@@ -100,13 +100,13 @@ Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
   return Next::kWatch;
 }
 
-bool PermitWaiter::on_batch(const WatchBatch& batch) {
-  if (batch.gap) return true;
+Waiter::Next PermitWaiter::on_batch(const WatchBatch& batch) {
+  if (batch.gap) return Next::kRequest;
   for (const Event& event : batch.events) {
-    if (event.kv.key == hold_.key()) return true;
+    if (event.kv.key == hold_.key()) return Next::kRequest;
     older_.erase(event.kv.key);
   }
-  return older_.size() < limit_;
+  return older_.size() < limit_ ? Next::kRequest : Next::kWatch;
 }
 
 // Reads first, and creates the key only if none was added meanwhile: an unwanted key would delay others.

@@ -1,4 +1,9 @@
 // Waits until no older key is left in the range: mutexes, reader-writer locks and elections.
+//
+// A waiter watches the second key ahead of it, and so learns that it is next while the last one still holds the lock.
+// It then watches the whole range, which shows both that key's deletion and that its own key still exists. The lock
+// therefore changes hands without a read.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -16,8 +21,8 @@ class QueueWaiter final : public Waiter {
 
   Txn request() const override;
   Result<Next> on_response(const TxnResult& result) override;
-  WatchOptions watch() const override { return {.key = awaited_, .from = watch_from_, .puts = false}; }
-  bool on_batch(const WatchBatch&) override { return true; }  // a deletion or a gap: read again
+  WatchOptions watch() const override;
+  Next on_batch(const WatchBatch& batch) override;
   Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
 
  private:
@@ -26,12 +31,16 @@ class QueueWaiter final : public Waiter {
   Op read_oldest() const { return op::range(oldest_key(hold_.name().range)); }
   bool found_stale_key(const TxnResult& result);
   Txn delete_stale_key() const;
+  bool sees_own_key() const { return hold_.key().starts_with(hold_.name().range); }  // false for a read lock
+  bool is_contender(const KeyValue& kv) const;
+  Next await(const KeyValue& kv, bool last, Revision read_at);
 
   Hold& hold_;
   Step step_ = Step::kEnqueue;
   std::int64_t stale_revision_ = 0;
   std::int64_t skipped_marker_ = 0;  // its create revision; no older contender is left above it
   std::string awaited_;
+  bool next_in_line_ = false;  // no other key is ahead, and the range is watched
   Revision watch_from_{};
 };
 
@@ -63,7 +72,10 @@ Txn QueueWaiter::request() const {
   }
   RangeOptions older = oldest_key(hold_.name().range);
   older.max_create_revision = Revision{(skipped_marker_ != 0 ? skipped_marker_ : hold_.revision()) - 1};
-  if (step_ == Step::kReadPredecessor) older.order = SortOrder::kDescend;
+  if (step_ == Step::kReadPredecessor) {
+    older.order = SortOrder::kDescend;
+    older.limit = 2;
+  }
   txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(op::range(std::move(older)));
   return txn;
 }
@@ -97,11 +109,42 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
     return Next::kRequest;
   }
   if (step != Step::kReadPredecessor) set_blocker(older);
-  if (step == Step::kEnqueue) return Next::kRequest;
+  if (step == Step::kEnqueue) {
+    const bool only_other = sees_own_key() && (*range)->count == 2 && is_contender(older);
+    return only_other ? await(older, true, result.revision) : Next::kRequest;
+  }
   if (auto checked = check_not_below(hold_.name(), older.key); !checked) return fail(std::move(checked.error()));
-  awaited_ = older.key;
-  watch_from_ = Revision{number(result.revision) + 1};
+  if (step != Step::kReadPredecessor || !sees_own_key()) return await(older, false, result.revision);
+  const KeyValue& second = (*range)->kvs.back();
+  return await(is_contender(second) ? second : older, (*range)->kvs.size() == 1, result.revision);
+}
+
+bool QueueWaiter::is_contender(const KeyValue& kv) const {
+  return !is_marker_key(kv) && !is_data_key(kv) && check_not_below(hold_.name(), kv.key).has_value();
+}
+
+Waiter::Next QueueWaiter::await(const KeyValue& kv, bool last, Revision read_at) {
+  awaited_ = kv.key;
+  next_in_line_ = last;
+  watch_from_ = Revision{number(read_at) + 1};
   return Next::kWatch;
+}
+
+WatchOptions QueueWaiter::watch() const {
+  return {.key = next_in_line_ ? hold_.name().range : awaited_,
+          .prefix = next_in_line_,
+          .from = watch_from_,
+          .puts = false};
+}
+
+Waiter::Next QueueWaiter::on_batch(const WatchBatch& batch) {
+  const auto deletes = [&batch](const std::string& key) {
+    return std::ranges::any_of(batch.events, [&key](const Event& event) { return event.kv.key == key; });
+  };
+  if (!next_in_line_ || batch.gap || deletes(hold_.key())) return Next::kRequest;
+  if (!deletes(awaited_)) return Next::kWatch;
+  hold_.existed_at(batch.revision);
+  return Next::kAcquired;
 }
 
 Result<bool> QueueWaiter::try_acquire(TimePoint deadline, const std::stop_token& stop) {

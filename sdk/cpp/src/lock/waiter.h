@@ -19,14 +19,14 @@ class Waiter {
   enum class Next : std::uint8_t {
     kAcquired,
     kRequest,  // send request(), and pass the response to on_response(); also the first step
-    kWatch,    // start watch(), pass its batches to on_batch() until that returns true, then continue with kRequest
+    kWatch,    // start watch(), pass its batches to on_batch() until that returns another step
   };
 
   virtual ~Waiter() = default;
   virtual Txn request() const = 0;  // may be applied twice without harm
   virtual Result<Next> on_response(const TxnResult& result) = 0;
   virtual WatchOptions watch() const = 0;
-  virtual bool on_batch(const WatchBatch& batch) = 0;
+  virtual Next on_batch(const WatchBatch& batch) = 0;
 
   // The alternative to all of the above: blocks for its own requests, and creates the key only if that needs no
   // waiting.
