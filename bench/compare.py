@@ -2,18 +2,14 @@
 """Runs the same workloads against several etcd-compatible servers and prints medians and ratios. See README.md."""
 import argparse
 import json
-import os
-import statistics
 import sys
 from pathlib import Path
-from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "cluster"))
 from workloads.catalog import SHARED_FILLS, WORKLOADS
 from workloads.measurements import Figures
+from workloads.rounds import Results, Table, alternate, cpu_ticks, noise_warning, steal_since
 from workloads.servers import FAILURES, running_cluster
-
-NOISY_STEAL = 0.1
 
 
 def parse_server(text: str) -> tuple[str, str]:
@@ -52,24 +48,16 @@ def groups(names: list[str]) -> list[list[str]]:
     return [sorted(group, key=list(WORKLOADS).index) for group in found.values()]
 
 
-def cpu_ticks() -> tuple[int, int]:
-    """Returns the CPU time that the hypervisor has withheld from this machine (steal time), and the total."""
-    ticks = [int(field) for field in Path("/proc/stat").read_text().split()[1:9]]
-    return ticks[-1], sum(ticks)
-
-
-def run(group: list[str], server: str, template: str) -> dict[str, tuple[float, str, float]]:
-    """Runs the workloads on one new cluster, up to the first failure. Returns each row's value, unit and steal time."""
+def run(group: list[str], server: str, template: str) -> Results:
+    """Runs the workloads on one new cluster, up to the first failure."""
     rows, name = {}, group[0]
-    os.sync()  # keeps the cost of freeing the previous server's files out of this run
     try:
         with running_cluster(template, WORKLOADS[name].size) as members:
             WORKLOADS[name].prepare(members)
             for name in group:
                 before = cpu_ticks()
                 result = WORKLOADS[name].measure(members)
-                stolen, total = (end - begin for begin, end in zip(before, cpu_ticks(), strict=True))
-                steal = stolen / max(total, 1)
+                steal = steal_since(before)
                 figures = result if isinstance(result, Figures) else Figures(result)
                 rows[name] = (figures.value, WORKLOADS[name].unit, steal)
                 rows.update({f"{name}:{extra}": (*figure, steal) for extra, figure in figures.extras.items()})
@@ -78,20 +66,9 @@ def run(group: list[str], server: str, template: str) -> dict[str, tuple[float, 
     return rows
 
 
-def measure(group: list[str], servers: dict[str, str], rounds: int) -> dict[str, dict[str, Any]]:
-    """Alternates between the servers, so that background load affects all of them."""
-    def empty_row(unit: str) -> dict[str, Any]:
-        return {"unit": unit, "rounds": {server: [] for server in servers}, "steal": {server: [] for server in servers}}
-
-    table = {name: empty_row(WORKLOADS[name].unit) for name in group}
-    for _ in range(rounds):
-        for server, template in servers.items():
-            for name, (value, unit, steal) in run(group, server, template).items():
-                table.setdefault(name, empty_row(unit))["rounds"][server].append(value)
-                table[name]["steal"][server].append(round(steal, 3))
-    for row in table.values():
-        row["median"] = {server: statistics.median(values) if len(values) == rounds else None
-                         for server, values in row["rounds"].items()}
+def measure(group: list[str], servers: dict[str, str], rounds: int) -> Table:
+    units = {name: WORKLOADS[name].unit for name in group}
+    table = alternate(units, servers, rounds, lambda server: run(group, server, servers[server]))
     return dict(sorted(table.items(), key=lambda item: group.index(item[0].partition(":")[0])))
 
 
@@ -103,14 +80,12 @@ def describe(median: float | None, baseline: float | None) -> str:
 
 def main() -> int:
     args = parse_arguments()
-    table: dict[str, dict[str, Any]] = {}
+    table: Table = {}
     for group in groups(args.workloads or list(WORKLOADS)):
         for name, row in measure(group, dict(args.server), args.rounds).items():
             baseline = next(iter(row["median"].values()))
             cells = " | ".join(f"{server} {describe(median, baseline)}" for server, median in row["median"].items())
-            steal = max((share for shares in row["steal"].values() for share in shares), default=0)
-            warning = f"  noisy: up to {steal:.0%} steal time" if steal >= NOISY_STEAL else ""
-            print(f"{name:26} {cells}  [{row['unit']}]{warning}", flush=True)
+            print(f"{name:26} {cells}  [{row['unit']}]{noise_warning(row)}", flush=True)
             table[name] = row
         if args.json:
             args.json.write_text(json.dumps(table, indent=1) + "\n")

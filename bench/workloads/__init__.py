@@ -1,1 +1,1 @@
-"""The workloads of compare.py."""
+"""The workloads of compare.py, and the parts that other benchmarks share with it."""

@@ -38,13 +38,15 @@ class Member(Server):
     def url(self) -> str:
         return f"{self.scheme}://127.0.0.1:{self.port}"
 
-    def successes(self, method: str) -> int:
-        """Returns how many calls of a gRPC method, such as "Put", have ended with status OK."""
+    def metrics(self) -> str:
         with closing(self.connect()) as connection:
             connection.request("GET", "/metrics")
-            metrics = connection.getresponse().read().decode()
+            return connection.getresponse().read().decode()
+
+    def successes(self, method: str) -> int:
+        """Returns how many calls of a gRPC method, such as "Put", have ended with status OK."""
         pattern = rf'^grpc_server_handled_total{{grpc_code="OK",grpc_method="{method}",.*}} (\S+)$'
-        return sum(int(float(count)) for count in re.findall(pattern, metrics, re.MULTILINE))
+        return sum(int(float(count)) for count in re.findall(pattern, self.metrics(), re.MULTILINE))
 
     def revision(self) -> int:
         return int(self.call("kv/range", key=b64("ready"))["header"]["revision"])
