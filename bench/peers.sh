@@ -1,7 +1,13 @@
 #!/bin/sh
 # Installs etcd, etcdctl, etcdutl and etcd's benchmark tool from their published Go modules, for compare.py.
+# With --consul, also installs conda-forge's Consul, for orders/run.py and gateway.py; that needs micromamba.
 set -eu
-mkdir -p "${1:?usage: peers.sh DIRECTORY [VERSION]}"
+consul=
+if [ "${1:-}" = --consul ]; then
+  consul=1.7.3
+  shift
+fi
+mkdir -p "${1:?usage: peers.sh [--consul] DIRECTORY [ETCD_VERSION]}"
 directory=$(realpath "$1")
 version=${2:-v3.7.1}
 etcd=go.etcd.io/etcd
@@ -18,3 +24,9 @@ for program in etcd:server/v3 etcdctl:etcdctl/v3 etcdutl:etcdutl/v3 benchmark:v3
   go build -mod=mod -o "$directory/${program%%:*}" "$etcd/${program#*:}"
 done
 "$directory/etcd" --version
+
+if [ -n "$consul" ]; then
+  micromamba create -qy -r "$module/conda" -p "$module/consul" --override-channels -c conda-forge "consul=$consul"
+  install "$module/consul/bin/consul" "$directory"
+  "$directory/consul" version
+fi

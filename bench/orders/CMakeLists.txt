@@ -1,0 +1,5 @@
+if(NOT TARGET conclave_sdk)
+  return()
+endif()
+add_executable(orders_client client.cc)
+target_link_libraries(orders_client PRIVATE conclave_options conclave::sdk)
