@@ -39,17 +39,33 @@ void conclave_lock_on_lost(conclave_lock* lock, void (*lost)(void* user), void* 
   if (lock != nullptr) lock->on_lost.set(lock->lock.lost(), lost, user);
 }
 
-conclave_code conclave_lock_commit(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
-                                   conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
+namespace {
+
+template <class Commit>
+conclave_code commit_under_lock(Commit commit, conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
+                                conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
   return guarded(error, [&]() -> Status {
     if (auto given = need({{"lock", lock}, {"txn", txn}}); !given) return given;
     if (txn->bad) return fail(*txn->bad);
-    auto done = lock->lock.commit(txn->txn, call_of(timeout_ms, stop));
+    auto done = (lock->lock.*commit)(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));
     if (result != nullptr) *result = result_of(std::move(*done));
     return {};
   });
+}
+
+}  // namespace
+
+conclave_code conclave_lock_commit(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
+                                   conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
+  return commit_under_lock(&conclave::Lock::commit, lock, txn, timeout_ms, stop, result, error);
+}
+
+conclave_code conclave_lock_commit_and_unlock(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
+                                              conclave_stop* stop, conclave_txn_result** result,
+                                              conclave_error* error) {
+  return commit_under_lock(&conclave::Lock::commit_and_unlock, lock, txn, timeout_ms, stop, result, error);
 }
 
 conclave_code conclave_lock_unlock(conclave_lock* lock, int64_t timeout_ms, conclave_error* error) {

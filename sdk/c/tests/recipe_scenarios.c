@@ -88,6 +88,18 @@ void lock_is_lost(const char* endpoint) {
   conclave_txn_result_free(result);
   CHECK(told_times(lost) == 0);
 
+  conclave_lock* brief = NULL;
+  OK(conclave_mutex_lock(session, CONCLAVE_STR("c"), LIMIT_MS, NULL, &brief, &error));
+  conclave_lock_on_lost(brief, say_lost, never);
+  CHECK(conclave_lock_commit_and_unlock(brief, NULL, -1, NULL, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
+  CHECK(conclave_lock_held(brief));
+  OK(conclave_lock_commit_and_unlock(brief, txn, -1, NULL, &result, &error));
+  CHECK(conclave_txn_result_succeeded(result) && conclave_txn_result_size(result) == 1);
+  conclave_txn_result_free(result);
+  CHECK(!conclave_lock_held(brief));
+  CHECK(conclave_lock_commit_and_unlock(brief, txn, -1, NULL, &result, &error) == CONCLAVE_ABORTED && result == NULL);
+  conclave_lock_free(brief);
+
   OK(conclave_session_close(session, -1, &error));
   told_wait(lost, 1);
   told_wait(inside.done, 1);

@@ -40,6 +40,13 @@ CONCLAVE_API conclave_code conclave_lock_commit(conclave_lock* lock, const concl
                                                 conclave_stop* stop, conclave_txn_result** result,
                                                 conclave_error* error);
 
+// conclave_lock_commit and conclave_lock_unlock in one transaction, applied exactly once. Success releases the lock,
+// even if the compares were false. An error with CONCLAVE_MAY_HAVE_HAPPENED releases it in the background. After
+// CONCLAVE_ABORTED it is lost or already released; any other error leaves it unchanged. The handle must still be freed.
+CONCLAVE_API conclave_code conclave_lock_commit_and_unlock(conclave_lock* lock, const conclave_txn* txn,
+                                                           int64_t timeout_ms, conclave_stop* stop,
+                                                           conclave_txn_result** result, conclave_error* error);
+
 // CONCLAVE_ABORTED (nothing happened) if the lock was lost before, so that one who never looked learns it too. Goes on
 // in the background if the time ends first. The handle stays to be freed.
 CONCLAVE_API conclave_code conclave_lock_unlock(conclave_lock* lock, int64_t timeout_ms, conclave_error* error);

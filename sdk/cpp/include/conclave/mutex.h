@@ -49,6 +49,16 @@ class [[nodiscard]] Lock {
   // Applied exactly once, even if a response is lost.
   Result<TxnResult> commit(const Txn& txn, CallOptions call = {}) const;
 
+  // commit() and unlock() in one transaction, applied exactly once. Afterwards, the lock is:
+  //   - released on success, even if the compares of `txn` were false;
+  //   - released in the background after an error with kMayHaveHappened;
+  //   - lost or already released after kAborted;
+  //   - unchanged after any other error, such as an invalid transaction or a timeout before it was sent.
+  // During the call, held() is false, and another unlock() or commit_and_unlock() fails with kFailedPrecondition. A
+  // concurrent commit() is applied first or returns kAborted. Takes two transactions if the user may not read the keys
+  // that `txn` writes, or if `txn` puts the lock's key or is at a size limit.
+  Result<TxnResult> commit_and_unlock(const Txn& txn, CallOptions call = {});
+
   // Deletes the key of this very hold. kAborted (nothing happened) if the lock was lost before, so that one who never
   // looked learns it too. Goes on in the background if `call` ends first.
   Status unlock(CallOptions call = {});

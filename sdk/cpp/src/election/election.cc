@@ -35,7 +35,7 @@ Leadership::~Leadership() = default;
 Token Leadership::token() const { return impl_->token; }
 const std::string& Leadership::key() const { return impl_->key; }
 std::stop_token Leadership::lost() const { return impl_->ownership->lost(); }
-bool Leadership::held() const { return impl_->hold != nullptr && impl_->ownership->held(); }
+bool Leadership::held() const { return impl_->ownership->held(); }
 
 Status Leadership::proclaim(std::string value, CallOptions call) {
   if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
@@ -47,10 +47,7 @@ Result<TxnResult> Leadership::commit(const Txn& txn, CallOptions call) const {
   return impl_->ownership->observe(impl_->writer.commit(txn, call));
 }
 
-Status Leadership::resign(CallOptions call) {
-  if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
-  return impl_->release(call);
-}
+Status Leadership::resign(CallOptions call) { return impl_->release(kGivenBack, call); }
 
 class Election::Impl {
  public:

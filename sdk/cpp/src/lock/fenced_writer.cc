@@ -10,6 +10,8 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
+constexpr const char* kUnreadableWrites = "the keys that commit_and_unlock writes";  // an entry of Denials
+
 Result<TxnResult> nested_result(const TxnResult& outer) {
   const TxnResult* inner = outer.results.empty() ? nullptr : outer.results.front().txn();
   if (inner != nullptr) return *inner;
@@ -36,10 +38,11 @@ bool marker_may_cause(const Error& error) {
 FencedWriter::FencedWriter(const Hold& hold)
     : session_(hold.session().shared_from_this()),
       key_(hold.key()),
+      marker_key_(hold.marker()),
       created_(hold.revision()),
       key_gone_(hold.aborted("was lost: its key is gone").error()),
       existed_at_(Revision{hold.verified()}),
-      own_{.key = hold.marker(), .version = hold.marker() == key_ ? 1 : 0, .value = hold.value(), .settled = true} {}
+      own_{.key = marker_key_, .version = marker_key_ == key_ ? 1 : 0, .value = hold.value(), .settled = true} {}
 
 Result<TxnResult> FencedWriter::commit(const Txn& txn, const CallOptions& call) {
   if (!session_->held()) return fail(session_->loss());
@@ -59,6 +62,47 @@ Status FencedWriter::proclaim(const std::string& value, const CallOptions& call)
   auto result =
       in_turn({Txn(), value, deadline_of(call, session_->core().call_timeout()), call.stop}, turns_.enter({}));
   return result ? Status{} : fail(std::move(result.error()));
+}
+
+Result<FencedWriter::Final> FencedWriter::commit_final(const Txn& txn, const CallOptions& call) {
+  if (!session_->held()) return fail(session_->loss());
+  Core& core = session_->core();
+  const Write write{txn, std::nullopt, deadline_of(call, core.call_timeout()), call.stop};
+  const auto finish = [](Result<TxnResult> result, bool deleted) -> Result<Final> {
+    if (!result) return fail(std::move(result.error()));
+    return Final{std::move(*result), deleted};
+  };
+  const auto alone = [&] { return finish(commit(txn, rest_of(write.deadline, write.stop)), false); };
+  Txn fenced;
+  fenced.when(compare::create_revision(key_) == created_).then(op::txn(txn), op::del(key_));
+  if (marker_key_ != key_) fenced.then(op::del(marker_key_));
+  if (core.secrets() != nullptr && has_writes(txn)) {  // only with a password or TLS can there be a user
+    if (core.denials().contains(kUnreadableWrites)) return alone();
+    fenced.otherwise(require_readable_writes(txn));
+  }
+  const std::int64_t seen = core.history().known().revision;
+  auto sent = commit_repeatable(core, fenced, write.deadline, write.stop);
+  if (sent && sent->result.succeeded) return finish(nested_result(sent->result), true);
+  if (sent) return finish(sent->uncertain ? resolve_final(write, seen) : fail(key_gone_), true);
+  if (marker_may_cause(sent.error())) return alone();
+  if (sent.error().outcome == Outcome::kMayHaveHappened || sent.error().detail.cause != ErrorCause::kRoleLacksAccess)
+    return fail(std::move(sent.error()));
+  auto separate = alone();
+  if (separate && core.denials().add(kUnreadableWrites))
+    core.log(LogLevel::kWarning,
+             key_ + ": without read permission for the keys that it writes, commit_and_unlock takes two transactions");
+  return separate;
+}
+
+// If the transaction changes nothing at that revision, it makes no difference which request deleted the key.
+Result<TxnResult> FencedWriter::resolve_final(const Write& write, std::int64_t seen) const {
+  auto deleted_at = find_deletion(write);
+  if (!deleted_at) return fail(unresolved(std::move(deleted_at.error())));
+  if (number(*deleted_at) <= seen) return fail(key_gone_);
+  auto applied = response_if_applied(session_->core(), write.txn, *deleted_at, write.deadline, write.stop);
+  if (!applied) return fail(unresolved(std::move(applied.error())));
+  if (auto& response = *applied) return std::move(*response);
+  return fail(key_gone_);
 }
 
 Result<TxnResult> FencedWriter::without_marker(const Write& write, Effect effect) const {
@@ -161,11 +205,9 @@ Result<std::optional<TxnResult>> FencedWriter::resolve(const CommitMarker& marke
   Core& core = session_->core();
   Result<KeyValue> state = stored.value_or(KeyValue{});
   if (!stored) {
-    auto deletion =
-        find_change(core, {.key = key_, .from = Revision{number(existed_at_.load()) + 1}, .puts = false},
-                    write.deadline, write.stop, [](const WatchBatch& batch) { return !batch.events.empty(); });
-    if (!deletion) return fail(std::move(deletion.error()));
-    state = read_before(marker.key, deletion->revision, write);
+    auto deleted_at = find_deletion(write);
+    if (!deleted_at) return fail(std::move(deleted_at.error()));
+    state = read_before(marker.key, *deleted_at, write);
   }
   while (state && state->version > marker.version + 1) state = read_before(marker.key, state->mod_revision, write);
   if (!state) return fail(std::move(state.error()));
@@ -175,6 +217,14 @@ Result<std::optional<TxnResult>> FencedWriter::resolve(const CommitMarker& marke
   auto response = rebuild_response(core, write.txn, state->mod_revision, write.deadline, write.stop);
   if (!response) return fail(std::move(response.error()));
   return std::optional(std::move(*response));
+}
+
+Result<Revision> FencedWriter::find_deletion(const Write& write) const {
+  auto deletion =
+      find_change(session_->core(), {.key = key_, .from = Revision{number(existed_at_.load()) + 1}, .puts = false},
+                  write.deadline, write.stop, [](const WatchBatch& batch) { return !batch.events.empty(); });
+  if (!deletion) return fail(std::move(deletion.error()));
+  return deletion->revision;
 }
 
 Result<KeyValue> FencedWriter::read_before(const std::string& key, Revision revision, const Write& write) const {

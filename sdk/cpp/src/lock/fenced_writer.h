@@ -4,6 +4,9 @@
 // therefore be sent again after a lost response: one copy is applied, and the marker shows at which revision. A marker
 // serves one write at a time, so that each version belongs to one write. Concurrent commits use the session's spare
 // markers, or wait for the holder's own if the user may not write those.
+//
+// A final commit deletes the holder's key, so it needs no marker to be applied only once. After a lost response, the
+// revision that deleted the key is its own if that revision also has its writes.
 #pragma once
 
 #include <atomic>
@@ -26,6 +29,14 @@ class FencedWriter {
   Result<TxnResult> commit(const Txn& txn, const CallOptions& call);
   Status proclaim(const std::string& value, const CallOptions& call);
 
+  struct Final {
+    TxnResult result;
+    bool deleted = false;
+  };
+  // Commits `txn` and deletes the holder's keys in one transaction, or only commits if the server refuses that. One
+  // call at a time, and none after an unknown outcome.
+  Result<Final> commit_final(const Txn& txn, const CallOptions& call);
+
  private:
   struct Write {
     const Txn& txn;
@@ -45,10 +56,14 @@ class FencedWriter {
   // that was deleted with the holder's.
   Result<std::optional<TxnResult>> resolve(const CommitMarker& marker, const Write& write,
                                            const std::optional<KeyValue>& stored) const;
+  // `seen` is a revision from before the request was first sent.
+  Result<TxnResult> resolve_final(const Write& write, std::int64_t seen) const;
+  Result<Revision> find_deletion(const Write& write) const;  // of the holder's key, which must be gone
   Result<KeyValue> read_before(const std::string& key, Revision revision, const Write& write) const;
 
   const std::shared_ptr<SessionCore> session_;
   const std::string key_;
+  const std::string marker_key_;
   const std::int64_t created_;
   const Error key_gone_;
   std::atomic<Revision> existed_at_;

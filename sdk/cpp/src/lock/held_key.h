@@ -1,9 +1,9 @@
 // The state of a Lock or a Leadership.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "lock/fenced_writer.h"
 #include "lock/hold.h"
@@ -11,35 +11,30 @@
 
 namespace conclave::inline v1::internal {
 
-struct HeldKey {
-  HeldKey(std::shared_ptr<Handle> client, std::unique_ptr<Hold> acquired)
-      : handle(std::move(client)),
-        token(Token{acquired->revision()}),
-        key(acquired->key()),
-        ownership(std::make_shared<Ownership>(*acquired)),
-        writer(*acquired),
-        hold(std::move(acquired)) {
-    ownership->start();
-  }
+// Thread-safe. `released_message` is the error of a call after the release.
+class HeldKey {
+ public:
+  HeldKey(std::shared_ptr<Handle> client, std::unique_ptr<Hold> acquired);
   ~HeldKey() { ownership->end(); }
 
-  Status check_usable(const char* released_message) const {
-    if (ownership->session().core().forked()) return fail(Core::forked_error());
-    return hold ? Status{} : fail(Code::kAborted, released_message);
-  }
-  Status release(const CallOptions& call) {
-    ownership->end();
-    auto removed = hold->remove(call);
-    hold = nullptr;  // an unconfirmed removal continues in the background
-    return ownership->observe(std::move(removed));
-  }
+  Status check_usable(const char* released_message) const;
+  Status release(const char* released_message, const CallOptions& call);
+  Result<TxnResult> commit_and_release(const char* released_message, const Txn& txn, const CallOptions& call);
 
   const std::shared_ptr<Handle> handle;
   const Token token;
   const std::string key;
   const std::shared_ptr<Ownership> ownership;
   FencedWriter writer;
-  std::unique_ptr<Hold> hold;  // null once released
+
+ private:
+  Status begin_release(const char* released_message);
+  Status remove(const CallOptions& call);
+  void finish_release();
+
+  std::atomic<bool> releasing_{false};
+  std::atomic<bool> released_{false};
+  std::unique_ptr<Hold> hold_;  // belongs to the caller that set `releasing_`
 };
 
 }  // namespace conclave::inline v1::internal

@@ -63,6 +63,7 @@ class Hold {
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
   Status remove(const CallOptions& call);
+  void removed_by_commit() { removed_ = true; }
 
   std::stop_token vanished() const { return vanished_.get_token(); }  // fires if KeyAudit finds the key gone
   SessionCore& session() const { return *session_; }

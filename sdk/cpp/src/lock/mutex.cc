@@ -13,6 +13,10 @@ inline namespace v1 {
 
 using internal::Hold;
 
+namespace {
+constexpr const char* kLockReleased = "the lock was released";
+}
+
 class Lock::Impl : public internal::HeldKey {
   using HeldKey::HeldKey;
 };
@@ -29,17 +33,18 @@ Lock::~Lock() = default;
 Token Lock::token() const { return impl_->token; }
 const std::string& Lock::key() const { return impl_->key; }
 std::stop_token Lock::lost() const { return impl_->ownership->lost(); }
-bool Lock::held() const { return impl_->hold != nullptr && impl_->ownership->held(); }
+bool Lock::held() const { return impl_->ownership->held(); }
 
 Result<TxnResult> Lock::commit(const Txn& txn, CallOptions call) const {
-  if (auto usable = impl_->check_usable("the lock was released"); !usable) return fail(usable.error());
+  if (auto usable = impl_->check_usable(kLockReleased); !usable) return fail(usable.error());
   return impl_->ownership->observe(impl_->writer.commit(txn, call));
 }
 
-Status Lock::unlock(CallOptions call) {
-  if (auto usable = impl_->check_usable("the lock was released"); !usable) return fail(usable.error());
-  return impl_->release(call);
+Result<TxnResult> Lock::commit_and_unlock(const Txn& txn, CallOptions call) {
+  return impl_->commit_and_release(kLockReleased, txn, call);
 }
+
+Status Lock::unlock(CallOptions call) { return impl_->release(kLockReleased, call); }
 
 Result<Lock> internal::LockAccess::lock(const Claim& claim, const CallOptions& call) {
   auto hold = claim.wait(call);

@@ -47,6 +47,7 @@ void Ownership::await_loss() {
   if (session_->held()) {
     if (ended_) return;
     gone();
+    if (suspended_) return;
   }
   pause_until(after(kLossSignalledWithin), token);
 }
@@ -65,6 +66,20 @@ void Ownership::end() {
   if (!watch) return;
   watch->set_listener(nullptr);
   watch->end({.code = Code::kFailedPrecondition, .message = "the hold has ended"});
+}
+
+void Ownership::suspend() {
+  std::scoped_lock lock(mutex_);
+  suspended_ = true;
+}
+
+void Ownership::resume() {
+  {
+    std::scoped_lock lock(mutex_);
+    suspended_ = false;
+    if (!gone_while_suspended_) return;
+  }
+  gone();
 }
 
 std::string Ownership::why() const { return gone_ ? "its key was removed" : "the session is lost: " + session_->why(); }
@@ -115,6 +130,10 @@ void Ownership::gone() {
   {
     std::scoped_lock lock(mutex_);
     if (ended_ || gone_) return;
+    if (suspended_) {
+      gone_while_suspended_ = true;
+      return;
+    }
     gone_ = true;
   }
   if (marker_ != key_) remove_in_background(session_, name_, 0, Txn().then(op::del(marker_)), false);

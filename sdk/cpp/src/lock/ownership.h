@@ -24,6 +24,9 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
 
   void start();
   void end();  // what happens to the key from here on is the owner's doing
+  // Around a request of the owner that may delete the key. A deletion in between is reported only by resume().
+  void suspend();
+  void resume();
 
   // Passes on the result of a call made under the hold. A caller that gets kAborted finds held() false and lost()
   // fired.
@@ -33,7 +36,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
     return result;
   }
 
-  bool held() const { return !gone_ && !ended_ && session_->held(); }
+  bool held() const { return !suspended_ && !gone_ && !ended_ && session_->held(); }
   std::stop_token lost() const { return lost_.get_token(); }
   std::string why() const;  // it was lost
   SessionCore& session() const { return *session_; }
@@ -63,12 +66,14 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   const Revision watch_from_;
   const std::stop_token vanished_;
   std::stop_source lost_;
-  std::atomic<bool> gone_{false};   // written under the mutex
-  std::atomic<bool> ended_{false};  // so is this
+  std::atomic<bool> gone_{false};       // written under the mutex
+  std::atomic<bool> ended_{false};      // so is this
+  std::atomic<bool> suspended_{false};  // and this
   std::optional<std::stop_callback<Fire>> on_session_lost_;
   std::optional<std::stop_callback<std::function<void()>>> on_vanished_;
 
   std::mutex mutex_;
+  bool gone_while_suspended_ = false;
   Loop::TimerId timer_ = 0;
   std::shared_ptr<WatchCore> watch_;
   std::string refusal_;  // the last one that was logged

@@ -57,8 +57,10 @@ RangeResult select_keys(std::vector<KeyValue> kvs, const RangeOptions& options) 
 // the transaction's revision, and all others as of the revision before. A failed read throws Exception.
 class ResponseBuilder {
  public:
-  ResponseBuilder(Core& core, Revision revision, TimePoint deadline, std::stop_token stop)
+  // `confirmed`: a marker shows that the transaction was applied, so the written keys need not be readable.
+  ResponseBuilder(Core& core, Revision revision, bool confirmed, TimePoint deadline, std::stop_token stop)
       : core_(core),
+        confirmed_(confirmed),
         before_(Revision{number(revision) - 1}),
         after_(revision),
         deadline_(deadline),
@@ -73,12 +75,14 @@ class ResponseBuilder {
     return result;
   }
 
+  bool write_missing() const { return write_missing_; }  // why build() threw
+
  private:
   TxnResult build(const std::shared_ptr<const Txn>& nested) { return build(*nested); }
 
   PutResult build(const Op::Put& put) {
-    const auto stored = read({.key = put.key, .revision = after_, .keys_only = true}, true);
-    if (stored.count == 0 || (stored.count > 0 && stored.kvs.at(0).mod_revision != after_)) not_written(put.key);
+    const auto stored = read({.key = put.key, .revision = after_, .keys_only = confirmed_}, true);
+    if (stored.count == 0 || (stored.count > 0 && !stores(stored.kvs.at(0), put))) not_written(put.key);
     PutResult result{.revision = after_};
     if (put.options.prev_kv) {
       for (KeyValue& kv : read({.key = put.key, .revision = before_}).kvs) result.previous = std::move(kv);
@@ -120,7 +124,12 @@ class ResponseBuilder {
     return result;
   }
 
-  [[noreturn]] void not_written(const std::string& key) const {
+  bool stores(const KeyValue& kv, const Op::Put& put) const {
+    return kv.mod_revision == after_ && (confirmed_ || put.options.ignore_value || kv.value == put.value);
+  }
+
+  [[noreturn]] void not_written(const std::string& key) {
+    write_missing_ = true;
     throw Exception({.code = Code::kUnavailable,
                      .message = "revision " + std::to_string(number(after_)) + " did not write " + key});
   }
@@ -135,7 +144,8 @@ class ResponseBuilder {
   // An optional read that the user has no permission for returns a count of -1.
   RangeResult read(const RangeOptions& options, bool optional = false) const {
     auto found = read_range(core_, options, deadline_, stop_);
-    if (!found && optional && found.error().detail.cause == ErrorCause::kRoleLacksAccess) return {.count = -1};
+    if (!found && optional && confirmed_ && found.error().detail.cause == ErrorCause::kRoleLacksAccess)
+      return {.count = -1};
     return std::move(found).or_throw();
   }
 
@@ -156,12 +166,29 @@ class ResponseBuilder {
   }
 
   Core& core_;
+  const bool confirmed_;
   const Revision before_;
   const Revision after_;
   const TimePoint deadline_;
   const std::stop_token stop_;
   std::vector<KeySpace::Range> written_;
+  bool write_missing_ = false;
 };
+
+void add_reads_of_writes(const Txn& txn, Txn& reads) {
+  for (const auto* branch : {&txn.then_ops(), &txn.otherwise_ops()}) {
+    for (const Op& op : *branch) {
+      if (const auto* put = std::get_if<Op::Put>(&op.what)) {
+        reads.otherwise(op::get(put->key));
+      } else if (const auto* del = std::get_if<Op::Delete>(&op.what)) {
+        reads.otherwise(
+            op::range({.key = del->key, .prefix = del->options.prefix, .range_end = del->options.range_end}));
+      } else if (const auto* nested = std::get_if<std::shared_ptr<const Txn>>(&op.what)) {
+        add_reads_of_writes(**nested, reads);
+      }
+    }
+  }
+}
 
 }  // namespace
 
@@ -176,10 +203,28 @@ bool has_writes(const Txn& txn) {
 Result<TxnResult> rebuild_response(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
                                    const std::stop_token& stop) {
   try {
-    return ResponseBuilder(core, revision, deadline, stop).build(txn);
+    return ResponseBuilder(core, revision, true, deadline, stop).build(txn);
   } catch (const Exception& failed) {
     return fail(failed.error());
   }
+}
+
+Result<std::optional<TxnResult>> response_if_applied(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
+                                                     const std::stop_token& stop) {
+  ResponseBuilder builder(core, revision, false, deadline, stop);
+  try {
+    return std::optional(builder.build(txn));
+  } catch (const Exception& failed) {
+    if (builder.write_missing()) return std::optional<TxnResult>();
+    return fail(failed.error());
+  }
+}
+
+// The server checks the permissions of both branches, and never takes the second one without a compare.
+Op require_readable_writes(const Txn& txn) {
+  Txn reads;
+  add_reads_of_writes(txn, reads);
+  return op::txn(std::move(reads));
 }
 
 }  // namespace conclave::inline v1::internal

@@ -1,6 +1,7 @@
 // Rebuilds the lost response of a transaction from the store's history.
 #pragma once
 
+#include <optional>
 #include <stop_token>
 
 #include "client/core.h"
@@ -15,5 +16,13 @@ bool has_writes(const Txn& txn);
 // beyond those of `txn`, except to count deleted keys: without it, the count is -1.
 Result<TxnResult> rebuild_response(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
                                    const std::stop_token& stop);
+
+// For a transaction without a marker: its response if `revision` has all the writes that it would have made there, and
+// nothing otherwise. Needs permission to read the written keys.
+Result<std::optional<TxnResult>> response_if_applied(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
+                                                     const std::stop_token& stop);
+
+// An operation that does nothing, and that the server refuses unless the user may read every key that `txn` writes.
+Op require_readable_writes(const Txn& txn);
 
 }  // namespace conclave::inline v1::internal
