@@ -1,30 +1,37 @@
 #include "discovery/own_override.h"
 
-#include "codec/codec.h"
 #include "discovery/record.h"
 
 namespace conclave::inline v1::internal {
 
-Status OwnOverride::read(const std::shared_ptr<Core>& core, ReadPermissions& permissions,
-                         std::function<void()> listener, const std::stop_token& stop) {
+bool OwnOverride::may_read(Core& core, ReadPermissions& permissions, const std::stop_token& stop) {
   constexpr std::chrono::minutes kRolesAgain{1};
-  constexpr std::chrono::minutes kAfterDenial{10};  // longer, because the server audits it
-  if (permissions.forbid(*core, key_, stop)) return postpone(*core, kRolesAgain);
-  const auto body = encode_range({.key = key_}, core->keys());
-  if (!body) return fail(body.error());
-  const std::uint64_t epoch = core->history().epoch();
-  const auto reply = core->call(core->persistent_request(path::kRange, body->dump(), Effect::kNone), stop);
-  if (!reply && reply.error().code == Code::kPermissionDenied) return postpone(*core, kAfterDenial);
-  if (!reply) return fail(reply.error());
-  const RangeResult found = decode_range(reply->json, core->keys());
+  if (!permissions.forbid(core, key_, stop)) return true;
+  postpone(core, kRolesAgain);
+  return false;
+}
+
+Status OwnOverride::on_read(Core& core, const Result<OpResult>& read, std::uint64_t epoch) {
+  constexpr std::chrono::minutes kAfterDenial{10};  // long, because the server audits it
+  if (!read) {
+    if (read.error().code != Code::kPermissionDenied) return fail(read.error());
+    postpone(core, kAfterDenial);
+    return {};
+  }
+  const RangeResult& found = *read->range();
   found.kvs.empty() ? value_.clear() : accept(found.kvs.front().value);
   read_at_ = kNever;
+  revision_ = found.revision;
+  epoch_ = epoch;
   logged_ = false;
+  return {};
+}
+
+void OwnOverride::watch(const std::shared_ptr<Core>& core, std::function<void()> listener) {
   watch_ =
-      std::make_shared<WatchCore>(core, WatchOptions{.key = key_, .from = Revision{number(found.revision) + 1}}, epoch);
+      std::make_shared<WatchCore>(core, WatchOptions{.key = key_, .from = Revision{number(revision_) + 1}}, epoch_);
   watch_->set_listener(std::move(listener));
   watch_->start();
-  return {};
 }
 
 void OwnOverride::poll() {
@@ -40,11 +47,11 @@ void OwnOverride::poll() {
 }
 
 void OwnOverride::unwatch() {
+  if (read_at_ == kNever) read_at_ = {};
   if (!watch_) return;
   watch_->set_listener(nullptr);
   watch_->end({.code = Code::kFailedPrecondition, .message = "the override is no longer followed"});
   watch_ = nullptr;
-  read_at_ = {};
 }
 
 // As in a view, an invalid override leaves the previous one active.
@@ -52,11 +59,10 @@ void OwnOverride::accept(const std::string& value) {
   if (Override::decode(value)) value_ = value;
 }
 
-Status OwnOverride::postpone(Core& core, std::chrono::minutes delay) {
+void OwnOverride::postpone(Core& core, std::chrono::minutes delay) {
   if (!std::exchange(logged_, true))
     core.log(LogLevel::kInfo, key_ + ": the user may not read this override, so it does not affect the record's Addr");
   read_at_ = after(delay);
-  return {};
 }
 
 }  // namespace conclave::inline v1::internal

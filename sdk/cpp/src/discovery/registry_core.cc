@@ -33,6 +33,10 @@ RegistrationCore::RegistrationCore(ServiceOptions options, Instance instance, st
 
 std::string RegistrationCore::encoded() const { return encode_record(record, own_override.value()); }
 
+void RegistrationCore::on_override(const std::string& before) {
+  write = write || (own_override.value() != before && encoded() != encode_record(record, before));
+}
+
 void RegistrationCore::notify() const {
   if (on_state) callbacks->post([tell = on_state, now = state, reason = why] { tell(now, reason); });
 }
@@ -71,7 +75,7 @@ void RegistryCore::end(const std::string& why) {
     release_former_lease(lock);
   }
   if (!session) return;
-  say_farewell(core_, std::move(session), leaving, weak_call(this, [](RegistryCore& self) {
+  say_farewell(batcher_, std::move(session), leaving, weak_call(this, [](RegistryCore& self) {
                  Lock lock(self.mutex_);
                  self.left_ = true;
                  self.changed();
@@ -108,8 +112,10 @@ Result<RegistrationPtr> RegistryCore::add(ServiceOptions options, Instance insta
     return fail(Code::kResourceExhausted,
                 "at most " + std::to_string(kRegistrationsMax) + " registrations are allowed in one registry");
   for (const auto& other : registrations_) {
-    if (other->key == registration->key && !other->final() && !other->removal)
+    if (other->key != registration->key || other->final()) continue;
+    if (!other->removal)
       return fail(Code::kInvalidArgument, registration->key + " is registered by this registry already");
+    registration->predecessor = other;
   }
   registrations_.push_back(registration);
   if (registration->check.check && !health_.joinable()) {

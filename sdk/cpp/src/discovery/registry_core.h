@@ -1,7 +1,7 @@
 // Declared registrations, and the thread that makes the cluster agree with them.
 //
 // The worker thread has all calls on keys: it uses one lease (a session that is replaced when it is lost) and brings
-// one registration after the other to what is wanted. It never assumes: after anything uncertain it reads the key
+// the registrations to what is wanted, in batches. It never assumes: after anything uncertain it reads the key
 // again. The health thread, started with the first check, runs the user's checks and nothing else, so that a check that
 // hangs delays no lease.
 #pragma once
@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -19,6 +20,7 @@
 #include "conclave/discovery.h"
 #include "conclave/registry.h"
 #include "discovery/health_filter.h"
+#include "discovery/op_batcher.h"
 #include "discovery/own_override.h"
 #include "session/session_opener.h"
 #include "watch/watch_core.h"
@@ -34,6 +36,8 @@ struct RegistrationCore {
   const HealthCheck check;
   const std::function<void(RegistrationState, const std::string&)> on_state;
   const std::unique_ptr<CallbackQueue> callbacks;
+
+  std::weak_ptr<RegistrationCore> predecessor;  // has the same key, and must leave first
 
   // What is wanted.
   Instance record;
@@ -51,8 +55,10 @@ struct RegistrationCore {
   bool in_cluster = false;  // may be there under the present lease
   bool draining_stored = false;
   std::uint64_t updates_stored = 0;
-  bool uncertain = false;         // a put was never answered: it may still arrive
-  std::int64_t mod_revision = 0;  // of the key as last seen; 0: missing
+  bool uncertain = false;                    // a put was never answered: it may still arrive
+  std::int64_t mod_revision = 0;             // of the key as last seen; 0: missing
+  bool refused = false;                      // its last request was, so the next one is not batched
+  std::optional<std::uint64_t> watch_epoch;  // set while the watch is due to start: that of `mod_revision`
   std::shared_ptr<WatchCore> watch;
   bool watch_news = false;   // of either watch
   OwnOverride own_override;  // only the worker uses it, also without the mutex
@@ -63,7 +69,8 @@ struct RegistrationCore {
   TimePoint check_at{};
 
   std::string encoded() const;
-  void notify() const;  // queues on_state
+  void on_override(const std::string& before);  // makes a write due if the change affects the record
+  void notify() const;                          // queues on_state
   bool final() const { return state == RegistrationState::kDisplaced || state == RegistrationState::kGone; }
 };
 
@@ -90,6 +97,13 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
 
  private:
   using Lock = std::unique_lock<std::mutex>;
+  using Batch = std::vector<RegistrationPtr>;
+  struct Due {
+    Batch batch;
+    RegistrationPtr refused;  // the one whose retry is the most overdue
+    bool needs_session = false;
+    TimePoint wake_at = kNever;  // when another registration becomes due
+  };
 
   void work(const std::stop_token& stop);
   bool needs_session() override;
@@ -98,16 +112,19 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   void on_session_lost(LeaseId lease) override;
   void give_up_lease(Lock& lock);
   void release_former_lease(Lock& lock);
-  RegistrationPtr next(TimePoint& wake_at) const;
-  void settle(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
-  bool look(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
-  bool read_override(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
-  void write(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
-  void remove(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop);
+  Due find_due() const;
+  void settle(Lock& lock, Batch batch, const std::stop_token& stop);
+  // These two drop the registrations from `batch` whose read fails.
+  void read_overrides(Lock& lock, Batch& batch, const std::stop_token& stop);
+  void look(Lock& lock, Batch& batch, const std::stop_token& stop);
+  void on_found(RegistrationCore& own, const RangeResult& found, std::uint64_t epoch);
+  void write(Lock& lock, const Batch& batch, const std::stop_token& stop);
+  void mark_draining(Lock& lock, const Batch& batch, const std::stop_token& stop);
+  void remove(Lock& lock, const Batch& batch, const std::stop_token& stop);
   void displaced(RegistrationCore& registration, const Instance& by);
   void read_watch(RegistrationCore& registration);
   std::function<void()> watch_listener(const RegistrationPtr& registration);
-  void start_watch(const RegistrationPtr& registration);
+  void start_watches();
   void failed(RegistrationCore& registration, const Error& error);
   void report(RegistrationCore& registration, const Error& error);
   void set_state(RegistrationCore& registration, RegistrationState state, const std::string& why);
@@ -116,11 +133,13 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
 
   void check_health(const std::stop_token& stop);
 
-  Result<TxnResult> commit(Lock& lock, const Txn& txn, const std::stop_token& stop);  // unlocked meanwhile
+  // Unlocks meanwhile.
+  std::vector<Result<OpResult>> send(Lock& lock, const std::vector<Op>& ops, const std::stop_token& stop);
 
   const std::shared_ptr<Core> core_;
   const std::shared_ptr<SessionOpener> opener_;
   ReadPermissions permissions_;  // only the worker uses it
+  OpBatcher batcher_{core_};     // likewise, until the end
 
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;  // with changed()
@@ -147,7 +166,7 @@ void end_watch(RegistrationCore& registration);
 
 // Marks the keys draining, then revokes the lease, which takes them out; in the background. `left`: they are marked, or
 // were given up, and the lease is on its way.
-void say_farewell(const std::shared_ptr<Core>& core, std::shared_ptr<SessionCore> session,
-                  const std::vector<Instance>& records, std::function<void()> left);
+void say_farewell(const OpBatcher& batcher, std::shared_ptr<SessionCore> session, const std::vector<Instance>& records,
+                  std::function<void()> left);
 
 }  // namespace conclave::inline v1::internal

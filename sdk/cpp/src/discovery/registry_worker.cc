@@ -1,24 +1,38 @@
 // The worker thread of a registry: the lease, and each registration's way into and out of the cluster.
 #include <algorithm>
+#include <atomic>
+#include <iterator>
 #include <utility>
 
-#include "codec/codec.h"
 #include "discovery/record.h"
 #include "discovery/registry_core.h"
-#include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr std::chrono::seconds kFarewellCall{2};
-constexpr std::size_t kMarksOfATxn = 100;          // etcd allows 128 operations
+constexpr std::chrono::milliseconds kWatchDelayMax{500};
 constexpr std::chrono::seconds kSecondPass{1};     // after a removal that an unanswered put may follow
 constexpr std::chrono::seconds kWatchKeyAgain{2};  // after the server refused to watch the key
 
 // Stands on the server for "the key as this lease made it": a newer instance's key has another lease.
 Compare still_ours(const std::string& key, const SessionCore& session) {
   return compare::lease(key) == session.lease();
+}
+
+Op draining_mark(Instance record, const SessionCore& session) {
+  record.draining = true;
+  const std::string key = record_key(record);
+  Txn mark;
+  mark.when(still_ours(key, session)).then(op::put(key, encode_record(record), {.lease = session.lease()}));
+  return op::txn(std::move(mark));
+}
+
+template <class Predicate>
+std::vector<RegistrationPtr> registrations_where(const std::vector<RegistrationPtr>& all, Predicate wanted) {
+  std::vector<RegistrationPtr> found;
+  std::ranges::copy_if(all, std::back_inserter(found), [&](const RegistrationPtr& one) { return wanted(*one); });
+  return found;
 }
 
 // The client logs unreachable members itself.
@@ -33,55 +47,58 @@ bool newer(const Instance& a, const Instance& b) {
 
 }  // namespace
 
+// Watches start from a known revision, so they can wait for the pending writes. They then share few streams.
 void RegistryCore::work(const std::stop_token& stop) {
   Lock lock(mutex_);
+  TimePoint watch_by = kNever;
   while (!stop.stop_requested()) {
     if (lease_lost_) give_up_lease(lock);
     const std::uint64_t seen = changes_;
     release_former_lease(lock);
     std::erase_if(registrations_, [](const RegistrationPtr& r) { return r->final(); });
     for (const auto& registration : registrations_) read_watch(*registration);
-    TimePoint wake_at = kNever;
-    if (const RegistrationPtr due = next(wake_at)) {
-      if (due->removal || session_) {
-        settle(lock, due, stop);
-        continue;
-      }
-      opener_->open();
+    Due due = find_due();
+    if (watch_by != kNever && (due.batch.empty() || watch_by <= BootClock::now())) {
+      watch_by = kNever;
+      start_watches();
     }
-    (void)wait(lock, wake_at, stop, [&] { return changes_ != seen; });
+    if (due.needs_session) opener_->open();
+    if (due.batch.empty() && !due.refused) {
+      (void)wait(lock, due.wake_at, stop, [&] { return changes_ != seen; });
+      continue;
+    }
+    watch_by = std::min(watch_by, after(kWatchDelayMax));
+    settle(lock, std::move(due.batch), stop);
+    if (due.refused && !lease_lost_) settle(lock, {due.refused}, stop);
   }
 }
 
-// The next registration with something to do, else when to look again. Of two with one key, the earlier goes first: it
-// is on its way out.
-RegistrationPtr RegistryCore::next(TimePoint& wake_at) const {
+RegistryCore::Due RegistryCore::find_due() const {
   const auto now = BootClock::now();
-  for (std::size_t i = 0; i < registrations_.size(); ++i) {
-    const RegistrationPtr& registration = registrations_[i];
-    const bool work =
-        registration->removal || (registration->health_known && (registration->look || registration->write));
-    const bool follows = registration->health_known && !registration->record.draining;
-    const TimePoint work_at = work ? now : follows ? registration->own_override.read_at() : kNever;
-    if (registration->final()) continue;
+  Due due;
+  for (const RegistrationPtr& registration : registrations_) {
+    const RegistrationCore& own = *registration;
+    if (own.final()) continue;
+    if (const auto earlier = own.predecessor.lock(); earlier && !earlier->final()) continue;
+    const bool work = own.removal || (own.health_known && (own.look || own.write));
+    const bool follows = own.health_known && !own.record.draining;
+    const TimePoint work_at = std::max(work ? now : follows ? own.own_override.read_at() : kNever, own.retry_at);
     if (work_at > now) {
-      wake_at = std::min(wake_at, work_at);
-      continue;
+      due.wake_at = std::min(due.wake_at, work_at);
+    } else if (!session_ && !own.removal) {
+      due.needs_session = true;
+    } else if (own.refused) {
+      if (!due.refused || own.retry_at < due.refused->retry_at) due.refused = registration;
+    } else if (due.batch.size() < OpBatcher::kOpsMax) {
+      due.batch.push_back(registration);
     }
-    const auto same = [&](const RegistrationPtr& other) { return other->key == registration->key && !other->final(); };
-    if (std::find_if(registrations_.begin(), registrations_.end(), same) !=
-        registrations_.begin() + static_cast<std::ptrdiff_t>(i))
-      continue;
-    if (registration->retry_at <= now) return registration;
-    wake_at = std::min(wake_at, registration->retry_at);
   }
-  return nullptr;
+  return due;
 }
 
 bool RegistryCore::needs_session() {
   const Lock lock(mutex_);
-  TimePoint unused = kNever;
-  return !session_ && next(unused);
+  return find_due().needs_session;
 }
 
 void RegistryCore::on_session(std::shared_ptr<SessionCore> session) {
@@ -117,6 +134,7 @@ void RegistryCore::give_up_lease(Lock& lock) {
     registration->in_cluster = false;
     registration->draining_stored = false;
     registration->uncertain = false;
+    registration->refused = false;
     registration->own_override.unwatch();  // the watch may lag after the same fault
     registration->look = true;
     registration->write = true;
@@ -139,40 +157,53 @@ void RegistryCore::release_former_lease(Lock& lock) {
   lock.lock();
 }
 
-void RegistryCore::settle(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
-  if (registration->removal) return remove(lock, registration, stop);
-  if (registration->record.draining && !registration->in_cluster) {  // expired while draining: it is out already
-    registration->look = false;
-    registration->write = false;
-    return;
+void RegistryCore::settle(Lock& lock, Batch batch, const std::stop_token& stop) {
+  const auto expired_while_draining = [](const RegistrationPtr& own) {
+    return own->record.draining && !own->in_cluster;
+  };
+  for (const auto& own : batch) {
+    own->refused = false;
+    if (expired_while_draining(own)) own->look = own->write = false;
   }
-  if (!read_override(lock, registration, stop)) return;
-  if (registration->look && !look(lock, registration, stop)) return;
-  if (registration->write && !registration->final() && session_) write(lock, registration, stop);
+  const Batch leaving = registrations_where(batch, [](const RegistrationCore& own) { return own.removal; });
+  std::erase_if(batch, [&](const RegistrationPtr& own) { return own->removal || expired_while_draining(own); });
+  remove(lock, leaving, stop);
+  read_overrides(lock, batch, stop);
+  look(lock, batch, stop);
+  write(lock, registrations_where(batch, [](const RegistrationCore& own) { return own.write && !own.final(); }), stop);
 }
 
 // Precedes the first write, so that a drained instance never publishes its Addr.
-bool RegistryCore::read_override(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
-  RegistrationCore& own = *registration;
-  if (own.record.draining || own.own_override.read_at() > BootClock::now()) return true;
-  const std::string before = own.encoded();
+void RegistryCore::read_overrides(Lock& lock, Batch& batch, const std::stop_token& stop) {
+  Batch reading = registrations_where(batch, [now = BootClock::now()](const RegistrationCore& own) {
+    return !own.record.draining && own.own_override.read_at() <= now;
+  });
+  if (reading.empty()) return;
   lock.unlock();
-  const Status read = own.own_override.read(core_, permissions_, watch_listener(registration), stop);
+  std::erase_if(reading,
+                [&](const RegistrationPtr& own) { return !own->own_override.may_read(*core_, permissions_, stop); });
   lock.lock();
-  if (!read) failed(own, read.error());
-  own.write = own.write || own.encoded() != before;
-  return read.has_value();
+  std::vector<Op> reads;
+  for (const auto& own : reading) reads.push_back(op::get(own->own_override.key()));
+  const std::uint64_t epoch = core_->history().epoch();
+  const auto results = send(lock, reads, stop);
+  for (std::size_t i = 0; i < reading.size(); ++i) {
+    RegistrationCore& own = *reading[i];
+    const std::string before = own.own_override.value();
+    if (const Status read = own.own_override.on_read(*core_, results[i], epoch); !read) {
+      failed(own, read.error());
+      std::erase(batch, reading[i]);
+    }
+    own.on_override(before);
+  }
 }
 
-Result<TxnResult> RegistryCore::commit(Lock& lock, const Txn& txn, const std::stop_token& stop) {
+std::vector<Result<OpResult>> RegistryCore::send(Lock& lock, const std::vector<Op>& ops, const std::stop_token& stop) {
+  if (ops.empty()) return {};
   lock.unlock();
-  auto body = encode_txn(txn, core_->keys());
-  Result<Reply> reply =
-      body ? core_->call(core_->persistent_request(path::kTxn, body->dump(), Effect::kIdempotent), stop)
-           : fail(std::move(body.error()));
+  auto results = batcher_.run(ops, stop);
   lock.lock();
-  if (!reply) return fail(std::move(reply.error()));
-  return decode_txn(reply->json, core_->keys());
+  return results;
 }
 
 void RegistryCore::failed(RegistrationCore& registration, const Error& error) {
@@ -181,6 +212,7 @@ void RegistryCore::failed(RegistrationCore& registration, const Error& error) {
     return;
   }
   report(registration, error);
+  registration.refused = refused_for_content(error);
   registration.retry_at = after(registration.backoff.next());
 }
 
@@ -200,32 +232,38 @@ void RegistryCore::displaced(RegistrationCore& registration, const Instance& by)
             "a newer instance took the id " + registration.id + ": " + by.host_port() + ", start " + by.start);
 }
 
-// What the key holds now. A first registration takes the id over; later on, a newer instance keeps it.
-bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
-  RegistrationCore& own = *registration;
-  lock.unlock();
-  auto body = encode_range({.key = own.key}, core_->keys());
-  Result<Reply> reply = body ? core_->call(core_->persistent_request(path::kRange, body->dump(), Effect::kNone), stop)
-                             : fail(std::move(body.error()));
-  lock.lock();
-  if (!reply) {
-    failed(own, reply.error());
-    return false;
+void RegistryCore::look(Lock& lock, Batch& batch, const std::stop_token& stop) {
+  const Batch reading = registrations_where(batch, [](const RegistrationCore& own) { return own.look; });
+  std::vector<Op> reads;
+  for (const auto& own : reading) reads.push_back(op::get(own->key));
+  const std::uint64_t epoch = core_->history().epoch();
+  const auto results = send(lock, reads, stop);
+  for (std::size_t i = 0; i < reading.size(); ++i) {
+    if (results[i]) {
+      on_found(*reading[i], *results[i]->range(), epoch);
+    } else {
+      failed(*reading[i], results[i].error());
+      std::erase(batch, reading[i]);
+    }
   }
-  const RangeResult found = decode_range(reply->json, core_->keys());
+}
+
+// What the key holds now. A first registration takes the id over; later on, a newer instance keeps it.
+void RegistryCore::on_found(RegistrationCore& own, const RangeResult& found, std::uint64_t epoch) {
   own.look = false;
+  own.watch_epoch.reset();
   if (found.kvs.empty()) {
     own.mod_revision = 0;
     own.write = true;
     if (own.state == RegistrationState::kRegistered)
       set_state(own, RegistrationState::kRegistering, "its key was deleted; registering again");
-    return true;
+    return;
   }
   const KeyValue& kv = found.kvs.front();
   const auto there = decode_record(kv.key, kv.value);
   if (there && there->start != own.record.start && own.ever && newer(*there, own.record)) {
     displaced(own, *there);
-    return true;
+    return;
   }
   own.mod_revision = number(kv.mod_revision);
   own.write = true;
@@ -238,72 +276,95 @@ bool RegistryCore::look(Lock& lock, const RegistrationPtr& registration, const s
       own.updates_stored = own.updates;
       changed();
     }
-    start_watch(registration);
+    own.watch_epoch = epoch;
     if (!own.write && own.state == RegistrationState::kRegistering)
       set_state(own, RegistrationState::kRegistered, "registered");
   }
-  return true;
 }
 
-void RegistryCore::write(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
-  RegistrationCore& own = *registration;
-  const std::string text = own.encoded();
-  const bool draining = own.record.draining;
-  const std::uint64_t updates = own.updates;
-  own.in_cluster = true;
-  Txn txn;
-  txn.when(compare::mod_revision(own.key) == own.mod_revision)
-      .then(op::put(own.key, text, {.lease = session_->lease()}));
-  const auto stored = commit(lock, txn, stop);
-  if (!stored) {
-    own.uncertain = own.uncertain || stored.error().outcome == Outcome::kMayHaveHappened;
-    own.look = true;
-    return failed(own, stored.error());
+void RegistryCore::write(Lock& lock, const Batch& batch, const std::stop_token& stop) {
+  struct Sent {
+    std::string text;
+    bool draining;
+    std::uint64_t updates;
+  };
+  std::vector<Sent> sent;
+  std::vector<Op> puts;
+  for (const auto& own : batch) {
+    sent.push_back({own->encoded(), own->record.draining, own->updates});
+    own->in_cluster = true;
+    own->write = false;  // set again by a change during the request
+    Txn txn;
+    txn.when(compare::mod_revision(own->key) == own->mod_revision)
+        .then(op::put(own->key, sent.back().text, {.lease = session_->lease()}));
+    puts.push_back(op::txn(std::move(txn)));
   }
-  if (!stored->succeeded) {  // somebody was faster, or an unanswered put of ours had arrived
-    own.look = true;
-    return;
-  }
-  own.mod_revision = number(stored->revision);
-  own.uncertain = false;
-  own.ever = true;
-  own.draining_stored = draining;
-  own.write = own.encoded() != text;
-  own.updates_stored = own.write ? updates : own.updates;
-  own.backoff.reset();
-  own.reported.clear();
-  start_watch(registration);
-  if (own.state == RegistrationState::kRegistering) set_state(own, RegistrationState::kRegistered, "registered");
-  changed();
-}
-
-void RegistryCore::remove(Lock& lock, const RegistrationPtr& registration, const std::stop_token& stop) {
-  RegistrationCore& own = *registration;
-  if (own.in_cluster && session_) {
-    own.record.draining = true;
-    if (!own.draining_stored) {
-      Txn mark;
-      mark.when(still_ours(own.key, *session_))
-          .then(op::put(own.key, encode_record(own.record), {.lease = session_->lease()}));
-      const auto marked = commit(lock, mark, stop);
-      if (!marked) return failed(own, marked.error());
-      own.draining_stored = true;
+  const std::uint64_t epoch = core_->history().epoch();
+  const auto results = send(lock, puts, stop);
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    RegistrationCore& own = *batch[i];
+    const Result<OpResult>& stored = results[i];
+    if (!stored) {
+      own.uncertain = own.uncertain || stored.error().outcome == Outcome::kMayHaveHappened;
+      failed(own, stored.error());
     }
-    if (!session_) return;
-    Txn removal;
-    removal.when(still_ours(own.key, *session_)).then(op::del(own.key));
-    const auto removed = commit(lock, removal, stop);
-    if (!removed) return failed(own, removed.error());
-    if (own.uncertain) {  // the unanswered put may arrive after the removal: once more, later
-      own.uncertain = false;
+    // The compare fails if another client was faster, or if an earlier attempt was applied.
+    if (!stored || !stored->txn()->succeeded) {
+      own.look = own.write = true;
+      continue;
+    }
+    own.mod_revision = number(stored->txn()->revision);
+    own.uncertain = false;
+    own.ever = true;
+    own.draining_stored = sent[i].draining;
+    own.write = own.write && own.encoded() != sent[i].text;
+    own.updates_stored = own.write ? sent[i].updates : own.updates;
+    own.backoff.reset();
+    own.reported.clear();
+    own.watch_epoch = epoch;
+    if (own.state == RegistrationState::kRegistering) set_state(own, RegistrationState::kRegistered, "registered");
+    changed();
+  }
+}
+
+void RegistryCore::mark_draining(Lock& lock, const Batch& batch, const std::stop_token& stop) {
+  std::vector<Op> marks;
+  for (const auto& own : batch) {
+    own->record.draining = true;
+    marks.push_back(draining_mark(own->record, *session_));
+  }
+  const auto results = send(lock, marks, stop);
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    batch[i]->draining_stored = results[i].has_value();
+    if (!results[i]) failed(*batch[i], results[i].error());
+  }
+}
+
+void RegistryCore::remove(Lock& lock, const Batch& batch, const std::stop_token& stop) {
+  const auto gone = [this](RegistrationCore& own) {
+    own.in_cluster = false;
+    end_watch(own);
+    set_state(own, RegistrationState::kGone, "removed");
+  };
+  Batch stored;
+  for (const auto& own : batch) own->in_cluster&& session_ ? stored.push_back(own) : gone(*own);
+  mark_draining(lock, registrations_where(stored, [](const auto& own) { return !own.draining_stored; }), stop);
+  std::erase_if(stored, [](const RegistrationPtr& own) { return !own->draining_stored; });
+  std::vector<Op> deletes;
+  for (const auto& own : stored)
+    deletes.push_back(op::txn(Txn().when(still_ours(own->key, *session_)).then(op::del(own->key))));
+  const auto results = send(lock, deletes, stop);
+  for (std::size_t i = 0; i < stored.size(); ++i) {
+    RegistrationCore& own = *stored[i];
+    if (!results[i]) {
+      failed(own, results[i].error());
+    } else if (std::exchange(own.uncertain, false)) {  // the unanswered put may arrive after the removal
       own.draining_stored = false;
       own.retry_at = after(kSecondPass);
-      return;
+    } else {
+      gone(own);
     }
   }
-  own.in_cluster = false;
-  end_watch(own);
-  set_state(own, RegistrationState::kGone, "removed");
 }
 
 std::function<void()> RegistryCore::watch_listener(const RegistrationPtr& registration) {
@@ -317,16 +378,21 @@ std::function<void()> RegistryCore::watch_listener(const RegistrationPtr& regist
   };
 }
 
-void RegistryCore::start_watch(const RegistrationPtr& registration) {
-  if (registration->watch) return;
-  registration->watch = std::make_shared<WatchCore>(
-      core_, WatchOptions{.key = registration->key, .from = Revision{registration->mod_revision + 1}});
-  registration->watch->set_listener(watch_listener(registration));
-  registration->watch->start();
+void RegistryCore::start_watches() {
+  for (const auto& own : registrations_) {
+    if (own->own_override.needs_watch()) own->own_override.watch(core_, watch_listener(own));
+    const auto epoch = std::exchange(own->watch_epoch, std::nullopt);
+    if (!epoch || own->watch) continue;
+    own->watch = std::make_shared<WatchCore>(
+        core_, WatchOptions{.key = own->key, .from = Revision{own->mod_revision + 1}}, *epoch);
+    own->watch->set_listener(watch_listener(own));
+    own->watch->start();
+  }
 }
 
 void end_watch(RegistrationCore& registration) {
   registration.own_override.unwatch();
+  registration.watch_epoch.reset();
   if (!registration.watch) return;
   registration.watch->set_listener(nullptr);  // its last word would come back to the one who holds the mutex
   registration.watch->end({.code = Code::kFailedPrecondition, .message = "the registration has ended"});
@@ -336,9 +402,9 @@ void end_watch(RegistrationCore& registration) {
 // Anything after our own last write is somebody else's, or the end of our lease.
 void RegistryCore::read_watch(RegistrationCore& registration) {
   if (!std::exchange(registration.watch_news, false)) return;
-  const std::string before = registration.encoded();
+  const std::string before = registration.own_override.value();
   registration.own_override.poll();
-  registration.write = registration.write || registration.encoded() != before;
+  registration.on_override(before);
   if (!registration.watch) return;
   while (const auto batch = registration.watch->try_next())
     if (batch->gap || number(batch->revision) > registration.mod_revision) registration.look = true;
@@ -364,45 +430,27 @@ struct Farewell {
   Farewell& operator=(const Farewell&) = delete;
   const std::shared_ptr<SessionCore> session;
   const std::shared_ptr<void> busy;
+  std::atomic<bool> warned{false};
 
  private:
   const std::function<void()> left_;
 };
 
-Request farewell_request(const Txn& txn, const Core& core) {
-  auto body = encode_txn(txn, core.keys());
-  return {.path = path::kTxn,
-          .body = body ? body->dump() : std::string(),
-          .effect = Effect::kIdempotent,
-          .deadline = after(kFarewellCall),
-          .budgeted = false,
-          .background = true};
-}
-
 }  // namespace
 
 // The end of the lease takes all keys away at once. All that is needed before is that nobody takes it for an expiry.
-void say_farewell(const std::shared_ptr<Core>& core, std::shared_ptr<SessionCore> session,
-                  const std::vector<Instance>& records, std::function<void()> left) {
+void say_farewell(const OpBatcher& batcher, std::shared_ptr<SessionCore> session, const std::vector<Instance>& records,
+                  std::function<void()> left) {
   const auto farewell = std::make_shared<Farewell>(std::move(session), std::move(left));
-  for (std::size_t first = 0; first < records.size(); first += kMarksOfATxn) {
-    Txn marks;
-    for (std::size_t i = first; i < std::min(first + kMarksOfATxn, records.size()); ++i) {
-      Instance record = records[i];
-      record.draining = true;
-      const std::string key = record_key(record);
-      Txn mark;
-      mark.when(still_ours(key, *farewell->session))
-          .then(op::put(key, encode_record(record), {.lease = farewell->session->lease()}));
-      marks.then(op::txn(std::move(mark)));
-    }
-    core->start(farewell_request(marks, *core), [farewell](const Result<Reply>& reply) {
-      if (reply || !cluster_refused(reply.error()) || reply.error().code == Code::kFailedPrecondition)
-        return;  // closed
-      farewell->session->core().log(
-          LogLevel::kWarning, "cannot mark the records of a closed registry as draining: " + to_string(reply.error()));
-    });
-  }
+  std::vector<Op> marks;
+  marks.reserve(records.size());
+  for (const Instance& record : records) marks.push_back(draining_mark(record, *farewell->session));
+  batcher.run_in_background(marks, [farewell](const Error& error) {
+    if (!cluster_refused(error) || error.code == Code::kFailedPrecondition) return;  // closed
+    if (farewell->warned.exchange(true)) return;
+    farewell->session->core().log(LogLevel::kWarning,
+                                  "cannot mark the records of a closed registry as draining: " + to_string(error));
+  });
 }
 
 }  // namespace conclave::inline v1::internal

@@ -1,0 +1,42 @@
+// Sends independent operations in few transactions. A transaction that the server refuses is halved until each part
+// is accepted or has one operation. This isolates a refused operation and adapts to the server's limits.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <span>
+#include <stop_token>
+#include <vector>
+
+#include "client/core.h"
+#include "conclave/txn.h"
+
+namespace conclave::inline v1::internal {
+
+// Whether the server refused a request for its size or for one of its operations.
+bool refused_for_content(const Error& error);
+
+// The operations are either all ranges, or all transactions that may run twice and write distinct keys. Not
+// thread-safe.
+class OpBatcher {
+ public:
+  static constexpr std::size_t kOpsMax = 100;  // etcd allows 128, including those of a nested transaction
+
+  explicit OpBatcher(std::shared_ptr<Core> core) : core_(std::move(core)) {}
+
+  // Blocks, and returns one result per operation. After an error of another kind than refused_for_content(), the
+  // remaining operations get that error too.
+  std::vector<Result<OpResult>> run(std::span<const Op> ops, const std::stop_token& stop);
+  // For writes. Also works while the client closes. `on_error` is destroyed after the last response.
+  void run_in_background(std::span<const Op> ops, const std::function<void(const Error&)>& on_error) const;
+
+ private:
+  std::size_t fitting(std::span<const Op> ops) const;  // how many of them go into the next transaction
+  Result<std::vector<OpResult>> send(std::span<const Op> ops, const std::stop_token& stop) const;
+
+  const std::shared_ptr<Core> core_;
+  std::size_t ops_max_ = kOpsMax;  // lowered if the server allows fewer
+};
+
+}  // namespace conclave::inline v1::internal
