@@ -93,6 +93,7 @@ void MemoryDisk::crash(Random& random, Loss loss) {
   MutexLock lock(mutex_);
   state_.crash(random, loss);
   faults_.clear();
+  handles_.clear();
   locked_.clear();
   ++epoch_;
   power_cut_ = false;
@@ -101,6 +102,7 @@ void MemoryDisk::crash(Random& random, Loss loss) {
 
 void MemoryDisk::restart() {
   MutexLock lock(mutex_);
+  handles_.clear();
   locked_.clear();
   ++epoch_;
 }
@@ -177,7 +179,22 @@ MemoryDisk::Verdict MemoryDisk::admit(const Call& call) {
   return {};
 }
 
+uint64_t MemoryDisk::unlinked_bytes() const {
+  MutexLock lock(mutex_);
+  return count_unlinked_bytes();
+}
+
+uint64_t MemoryDisk::count_unlinked_bytes() const {
+  std::set<const memory_disk::Node*> counted;
+  uint64_t bytes = 0;
+  for (const auto& open : handles_) {
+    const auto handle = open.lock();
+    if (handle && handle->unlinked && counted.insert(handle->node.get()).second) bytes += handle->node->now.size();
+  }
+  return bytes;
+}
+
 uint64_t MemoryDisk::room() const {
-  const uint64_t used = state_.used_bytes();
+  const uint64_t used = state_.used_bytes() + count_unlinked_bytes();
   return used < capacity_ ? capacity_ - used : 0;
 }

@@ -76,14 +76,16 @@ class MemoryDisk : public Disk {
 
   void inject(Fault fault);
   void clear_faults();
-  // Of all files together. A write beyond it is done in part and fails with kResourceExhausted.
+  // Of all files together, including removed ones that are still open. A write beyond it is done in part and fails with
+  // kResourceExhausted.
   void set_capacity(uint64_t bytes);
   // Runs before each call is done (and before it is counted), without the mutex: may clone(), cut_power(), inject().
   void set_hook(std::function<void(const Call&)> hook);
 
   uint64_t calls() const;
   uint64_t calls(Operation operation) const;
-  uint64_t changes() const;  // calls with Call::change
+  uint64_t changes() const;         // calls with Call::change
+  uint64_t unlinked_bytes() const;  // of files that are still open after remove()
 
   // The change with this number (from 0, counted from the disk's beginning) is under way when the power goes: it fails,
   // crash() decides what of it happened, and everything after it fails with kDataLoss and does nothing.
@@ -118,6 +120,10 @@ class MemoryDisk : public Disk {
  private:
   class MemoryFile;
   class MemoryLock;
+  struct Handle {
+    memory_disk::NodePointer node;
+    bool unlinked = false;
+  };
   // Runs the hook. Before the mutex is taken.
   void announce(const Call& call) EXCLUDES(mutex_);
   // Counts the call; the error of a fault or of the missing power. `in_flight` is set when this very call is the one
@@ -130,6 +136,7 @@ class MemoryDisk : public Disk {
   };
   Verdict admit(const Call& call) REQUIRES(mutex_);
   uint64_t room() const REQUIRES(mutex_);
+  uint64_t count_unlinked_bytes() const REQUIRES(mutex_);
   static tl::unexpected<Error> failed(const Call& call, Code code, const char* text);
   static tl::unexpected<Error> not_found(const Call& call);
   static constexpr const char* kNoSpace = "No space left on device";
@@ -137,6 +144,7 @@ class MemoryDisk : public Disk {
   mutable Mutex mutex_;
   memory_disk::State state_ GUARDED_BY(mutex_);
   std::vector<Fault> faults_ GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<Handle>> handles_ GUARDED_BY(mutex_);  // of the open files
   std::set<std::string> locked_ GUARDED_BY(mutex_);
   std::array<uint64_t, kOperations> calls_ GUARDED_BY(mutex_) = {};
   uint64_t changes_ GUARDED_BY(mutex_) = 0;

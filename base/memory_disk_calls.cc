@@ -13,8 +13,13 @@ tl::unexpected<Error> MemoryDisk::not_found(const Call& call) {
 
 class MemoryDisk::MemoryFile : public File {
  public:
-  MemoryFile(MemoryDisk& disk, std::string path, NodePointer node, bool writable, uint64_t epoch)
-      : disk_(disk), path_(std::move(path)), node_(std::move(node)), writable_(writable), epoch_(epoch) {}
+  MemoryFile(MemoryDisk& disk, std::string path, std::shared_ptr<Handle> handle, bool writable, uint64_t epoch)
+      : disk_(disk),
+        path_(std::move(path)),
+        handle_(std::move(handle)),
+        node_(handle_->node),
+        writable_(writable),
+        epoch_(epoch) {}
 
   Result<size_t> read(uint64_t offset, std::span<std::byte> into) override {
     const Call call{Operation::kRead, path_, offset, into.size(), false};
@@ -88,6 +93,7 @@ class MemoryDisk::MemoryFile : public File {
 
   MemoryDisk& disk_;
   const std::string path_;
+  const std::shared_ptr<Handle> handle_;
   const NodePointer node_;
   const bool writable_;
   const uint64_t epoch_;
@@ -124,7 +130,10 @@ Result<std::unique_ptr<File>> MemoryDisk::open(const std::string& path, OpenMode
   if (place.node && mode == OpenMode::kCreateNew) return failed(call, Code::kAlreadyExists, "File exists");
   if (place.node && place.node->directory) return failed(call, Code::kDataLoss, "Is a directory");
   if (!place.node) place.node = state_.link(place, false);
-  return std::make_unique<MemoryFile>(*this, path, place.node, mode != OpenMode::kRead, epoch_);
+  auto handle = std::make_shared<Handle>(Handle{.node = place.node});
+  std::erase_if(handles_, [](const auto& open) { return open.expired(); });
+  handles_.push_back(handle);
+  return std::make_unique<MemoryFile>(*this, path, std::move(handle), mode != OpenMode::kRead, epoch_);
 }
 
 Status MemoryDisk::remove(const std::string& path) {
@@ -136,6 +145,9 @@ Status MemoryDisk::remove(const std::string& path) {
   const auto place = state_.find(path);
   if (!place.node) return not_found(call);
   if (place.node->directory) return failed(call, Code::kDataLoss, "Is a directory");
+  for (const auto& open : handles_) {
+    if (const auto handle = open.lock(); handle && handle->node == place.node) handle->unlinked = true;
+  }
   state_.unlink(place);
   return verdict.status;
 }

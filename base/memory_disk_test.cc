@@ -279,6 +279,10 @@ TEST_F(MemoryDiskTest, CapacityIsOfAllFilesTogether) {
   EXPECT_TRUE(a->write(2, as_bytes("xxxx"))) << "takes no more space";
   EXPECT_EQ(a->allocate(7).error().code, Code::kResourceExhausted);
   ASSERT_TRUE(disk_.remove("/b"));
+  EXPECT_EQ(disk_.unlinked_bytes(), 4u);
+  EXPECT_EQ(a->allocate(7).error().code, Code::kResourceExhausted) << "the removed file is still open";
+  b.reset();
+  EXPECT_EQ(disk_.unlinked_bytes(), 0u);
   EXPECT_TRUE(a->allocate(10));
   disk_.set_capacity(20);
   EXPECT_EQ(*disk_.free_bytes("/"), 10u);
