@@ -41,7 +41,7 @@ struct Applier::State {
   Result<Applied> run(Batch& batch, std::span<const LogEntry> entries);
   Status commit(Batch& batch);
   void publish(Batch& batch);
-  Result<bool> compact();
+  Result<bool> compact(const mvcc::TimeIsUp& time_is_up);
   Result<bool> vacuum();
 
   Parts parts;
@@ -261,11 +261,11 @@ void Applier::on_token(std::chrono::milliseconds ttl, std::function<void(const s
 
 auth::Authority& Applier::auth() const { return state_->auth; }
 
-Result<Applier::Slice> Applier::step() {
+Result<Applier::Slice> Applier::step(const mvcc::TimeIsUp& time_is_up) {
   State& state = *state_;
   Slice slice;
   const int64_t finished_before = state.parts.store.meta().compaction_finished;
-  TRY_ASSIGN(const bool compacting, state.compact());
+  TRY_ASSIGN(const bool compacting, state.compact(time_is_up));
   slice.compaction_finished = state.parts.store.meta().compaction_finished != finished_before;
   slice.compacted_rows = compacting || slice.compaction_finished;
   if (compacting) {
@@ -284,7 +284,7 @@ Result<Applier::Slice> Applier::step() {
   }
   TRY_ASSIGN(slice.more, state.vacuum());
   if (slice.more) return slice;
-  TRY_ASSIGN(slice.more, state.parts.mvcc.repair_hashes());
+  TRY_ASSIGN(slice.more, state.parts.mvcc.repair_hashes(time_is_up));
   return slice;
 }
 
@@ -294,14 +294,14 @@ void Applier::hold_compaction(bool held) {
 }
 
 // True: there is more to do.
-Result<bool> Applier::State::compact() {
+Result<bool> Applier::State::compact(const mvcc::TimeIsUp& time_is_up) {
   store::Meta meta = parts.store.meta();
   if (meta.compaction_finished >= meta.compacted) return false;
   MutexLock lock(slice_mutex);
   if (held) return false;
   TRY_ASSIGN(auto txn, parts.store.begin());
   auto slice = [&]() -> Result<bool> {
-    TRY_ASSIGN(const bool done, parts.mvcc.compact_step(*txn, kCompactRowsPerSlice));
+    TRY_ASSIGN(const bool done, parts.mvcc.compact_step(*txn, kCompactRowsPerSlice, time_is_up));
     if (done) meta.compaction_finished = meta.compacted;
     meta.content_hash = parts.mvcc.content_hash() + auth_hash;
     TRY(txn->set_meta(meta));

@@ -45,7 +45,7 @@ struct Applied {
   bool attributes = false;  // a member has told of itself
 };
 
-// The most that step() does between two batches. On two loaded cores slices took 0.8 ms (p99: 1.4) and 0.5 ms (p99: 2).
+// The most that step() does between two batches. With cached pages, either takes about 1 ms.
 inline constexpr int kCompactRowsPerSlice = 250;
 inline constexpr int kVacuumPagesPerSlice = 16;
 // Free pages are used again by later writes; they are given back to the file system only when they are more than this
@@ -84,7 +84,7 @@ class Applier {
   void replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc);
   store::Store& store() const;
 
-  // A slice (about 2 ms at most) of compaction, vacuum or hash repair; outcomes of finished physical compactions.
+  // A slice of compaction, vacuum or hash repair; outcomes of finished physical compactions.
   // `more`: there is more to do. kResourceExhausted (disk full): nothing was done, may be called again.
   struct Slice {
     bool more = false;
@@ -92,7 +92,7 @@ class Applier {
     bool compacted_rows = false;       // this slice worked on a compaction
     bool compaction_finished = false;  // and was its last
   };
-  Result<Slice> step();
+  Result<Slice> step(const mvcc::TimeIsUp& time_is_up = {});
 
   // While held no row is deleted: compactions are published and answered as always, but step() leaves their rows where
   // they are. When this returns, no deletion is under way either (it waits for a slice that is). Whoever lets go wakes

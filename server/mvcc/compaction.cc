@@ -5,7 +5,7 @@
 
 namespace mvcc {
 
-Result<bool> Compactor::step(store::WriteTxn& txn, int64_t compacted, int rows_max) {
+Result<bool> Compactor::step(store::WriteTxn& txn, int64_t compacted, int rows_max, const TimeIsUp& time_is_up) {
   CHECK(rows_max > 0, rows_max);
   accept();
   if (!target_) {
@@ -24,6 +24,7 @@ Result<bool> Compactor::step(store::WriteTxn& txn, int64_t compacted, int rows_m
     std::pop_heap(heap_.begin(), heap_.end(), Later());
     slice_.push_back(heap_.back());
     heap_.pop_back();
+    if (time_is_up && time_is_up()) break;
   }
   return walked_ && heap_.empty() && *target_ >= compacted;
 }

@@ -145,7 +145,7 @@ TEST(Compaction, SharesATransactionWithABatch) {
   });
   auto txn = member.begin();
   Writer& writer = member.mvcc().begin(*txn);
-  EXPECT_EQ(member.mvcc().compact_step(*txn, 100).value(), true);
+  EXPECT_EQ(member.mvcc().compact_step(*txn, 100, {}).value(), true);
   writer.begin_revision();
   EXPECT_TRUE(writer.put("a", "4", 0, false));
   writer.end_revision();

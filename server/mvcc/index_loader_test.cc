@@ -42,7 +42,7 @@ TEST(IndexLoader, BuildsTheSameIndexWithAnyPartsAndThreads) {
       member.reopen({.load_threads = threads, .load_part_bytes = part_bytes});
       EXPECT_EQ(content(), expected);
       const uint64_t written = member.store().stats().bytes_written;
-      EXPECT_EQ(member.mvcc().repair_hashes(), false);
+      EXPECT_EQ(member.mvcc().repair_hashes({}), false);
       EXPECT_EQ(member.store().stats().bytes_written, written) << "every hash was matched with its row";
     }
   }

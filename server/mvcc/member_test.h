@@ -98,7 +98,7 @@ class Member {
   // One slice in a transaction of its own. nullopt: its commit failed.
   std::optional<bool> compact_step(int rows_max) {
     auto txn = begin();
-    const auto done = mvcc_->compact_step(*txn, rows_max);
+    const auto done = mvcc_->compact_step(*txn, rows_max, {});
     EXPECT_TRUE(done);
     if (*done) {
       store::Meta meta = store_->meta();

@@ -49,10 +49,12 @@ class StoredMvcc final : public Mvcc {
     compactor_.undo();
     writer_.rollback();
   }
-  Result<bool> compact_step(store::WriteTxn& txn, int rows_max) override {
-    return compactor_.step(txn, parts_.published().compacted, rows_max);
+  Result<bool> compact_step(store::WriteTxn& txn, int rows_max, const TimeIsUp& time_is_up) override {
+    return compactor_.step(txn, parts_.published().compacted, rows_max, time_is_up);
   }
-  Result<bool> repair_hashes() override { return repairs_.step(parts_.store, parts_.index); }
+  Result<bool> repair_hashes(const TimeIsUp& time_is_up) override {
+    return repairs_.step(parts_.store, parts_.index, time_is_up);
+  }
   uint64_t content_hash() const override { return writer_.content_hash(); }
 
  private:

@@ -30,6 +30,10 @@ struct Published {
 class KeyIndex;    // key -> its revisions (mvcc/key_index.h)
 class ValueCache;  // latest values, bounded (mvcc/value_cache.h)
 
+// Asked after each row of a slice of background work; true ends the slice. A row count alone does not bound its time,
+// because each row may need a disk read. Empty: no time limit.
+using TimeIsUp = std::function<bool()>;
+
 struct Options {
   uint64_t cache_bytes = 32ULL << 20;  // of the value cache
   // Compaction: what one step looks at and notes for deletion (some 300 us), and what is noted at a time (16 bytes
@@ -141,11 +145,11 @@ class Mvcc {
   // begin anew from meta. At most one call a txn, after the batch's begin() if they share it. The index forgets once
   // the commit is known to be good: at the next publish(), begin() or compact_step(). If the commit failed: rollback(),
   // as for a batch.
-  virtual Result<bool> compact_step(store::WriteTxn& txn, int rows_max) = 0;
+  virtual Result<bool> compact_step(store::WriteTxn& txn, int rows_max, const TimeIsUp& time_is_up) = 0;
 
   // Adds and removes stored row hashes (mvcc/row_hashes.h) that another release left out of date, in one short
   // transaction of its own. True: more remain. Apply thread, between batches.
-  virtual Result<bool> repair_hashes() = 0;
+  virtual Result<bool> repair_hashes(const TimeIsUp& time_is_up) = 0;
 
   // Sum (mod 2^64) of content_hash_of() over the latest live key-values: equal on members with equal content at an
   // equal revision, however far compaction got. The caller stores it in meta.content_hash, which open() starts from.

@@ -82,7 +82,7 @@ class Compactor {
   Compactor(Parts& parts, const Options& options, int64_t finished)
       : parts_(parts), options_(options), finished_(finished) {}
 
-  Result<bool> step(store::WriteTxn& txn, int64_t compacted, int rows_max);
+  Result<bool> step(store::WriteTxn& txn, int64_t compacted, int rows_max, const TimeIsUp& time_is_up);
   void accept();  // the slice's commit was good: the index forgets
   void undo();    // it was not: the slice will come again
 

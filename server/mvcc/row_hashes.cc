@@ -36,12 +36,13 @@ Status put_row_and_hash(store::WriteTxn& txn, const store::RowView& row, uint64_
   return txn.put_row_hash({row.id, hash != 0 ? hash : row_hash_of(row)});
 }
 
-Result<bool> HashRepairs::step(store::Store& store, KeyIndex& index) {
+Result<bool> HashRepairs::step(store::Store& store, KeyIndex& index, const TimeIsUp& time_is_up) {
   const size_t total = orphans.size() + missing.size();
   if (total == 0) return false;
   TRY_ASSIGN(const auto txn, store.begin());
   size_t next = done_;
   for (size_t bytes = 0; next < std::min(total, done_ + kRepairRowsPerStep) && bytes < kRepairBytesPerStep; ++next) {
+    if (next > done_ && time_is_up && time_is_up()) break;
     if (next < orphans.size()) {
       TRY(txn->delete_row(orphans[next]));
     } else {

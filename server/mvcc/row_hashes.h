@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "mvcc/mvcc.h"
 #include "store/store.h"
 
 namespace mvcc {
@@ -31,7 +32,7 @@ struct HashRepairs {
   std::vector<store::RowId> orphans;  // hashes without a row
 
   // Repairs some of them in one short transaction. True: more remain. Apply thread, between batches.
-  Result<bool> step(store::Store& store, KeyIndex& index);
+  Result<bool> step(store::Store& store, KeyIndex& index, const TimeIsUp& time_is_up);
 
  private:
   size_t done_ = 0;  // of the orphans, then of the missing ones

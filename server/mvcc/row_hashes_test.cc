@@ -50,7 +50,7 @@ TEST(RowHashes, AreRepairedAfterAnOlderReleaseAddedAndCompactedRows) {
     // Rows that change before their turn need no hash.
     member.compact_all(member.put("late", "small"));
     member.put("later", "small");
-    while (member.mvcc().repair_hashes().value()) {
+    while (member.mvcc().repair_hashes({}).value()) {
     }
     std::map<store::RowId, uint64_t> expected;
     for (const char* key : {"kept", "replaced", "twice"}) {
@@ -69,21 +69,33 @@ TEST(RowHashes, AMigrationWorksInSlicesAndSurvivesFailuresAndRestarts) {
   member.fake().keep_hashes = true;
   member.reopen();
   const auto stored = [&] { return member.fake().state()->hashes.size(); };
-  EXPECT_EQ(member.mvcc().repair_hashes(), true);
+  EXPECT_EQ(member.mvcc().repair_hashes({}), true);
   EXPECT_EQ(stored(), 3u);
 
   member.fake().fail_put_after = 1;
-  EXPECT_FALSE(member.mvcc().repair_hashes().has_value());
+  EXPECT_FALSE(member.mvcc().repair_hashes({}).has_value());
   member.fake().fail_put_after = -1;
-  EXPECT_EQ(member.mvcc().repair_hashes(), true);
+  EXPECT_EQ(member.mvcc().repair_hashes({}), true);
   EXPECT_EQ(stored(), 6u);
 
   member.reopen();
   member.fake().values_read = 0;
-  EXPECT_EQ(member.mvcc().repair_hashes(), true);
-  EXPECT_EQ(member.mvcc().repair_hashes(), false);
+  EXPECT_EQ(member.mvcc().repair_hashes({}), true);
+  EXPECT_EQ(member.mvcc().repair_hashes({}), false);
   EXPECT_EQ(member.fake().values_read, 6);
   EXPECT_EQ(values_read_by_deleting_all(member, true), 0);
+}
+
+TEST(RowHashes, ASliceWithoutTimeRepairsOneRow) {
+  Member member(0);
+  member.fake().keep_hashes = false;
+  for (int i = 0; i < 3; ++i) member.put(std::to_string(i), hashed_value('a', kHashedValueBytes));
+  member.fake().keep_hashes = true;
+  member.reopen();
+  for (size_t repaired = 1; repaired <= 3; ++repaired) {
+    EXPECT_EQ(member.mvcc().repair_hashes([] { return true; }), repaired < 3);
+    EXPECT_EQ(member.fake().state()->hashes.size(), repaired);
+  }
 }
 
 }  // namespace

@@ -80,8 +80,8 @@ class FakeMvcc final : public mvcc::Mvcc {
   mvcc::Writer& begin(store::WriteTxn&) override { refuse(); }
   void publish(const mvcc::Published&) override { refuse(); }
   void rollback() override { refuse(); }
-  Result<bool> compact_step(store::WriteTxn&, int) override { refuse(); }
-  Result<bool> repair_hashes() override { refuse(); }
+  Result<bool> compact_step(store::WriteTxn&, int, const mvcc::TimeIsUp&) override { refuse(); }
+  Result<bool> repair_hashes(const mvcc::TimeIsUp&) override { refuse(); }
   uint64_t content_hash() const override { return 0; }
 
  private:

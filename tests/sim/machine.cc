@@ -15,7 +15,9 @@ Machine::Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDi
   disk_->set_hook([this](const MemoryDisk::Call& call) {
     const bool is_sync = call.operation == MemoryDisk::Operation::kSync;
     const bool slow = is_sync && random_.below(disk_speed.slow_one_in) == 0;
-    const uint64_t at_most = slow ? disk_speed.slow_sync_us : is_sync ? disk_speed.sync_us : disk_speed.call_us;
+    const bool reads_database = call.operation == MemoryDisk::Operation::kRead && call.path.ends_with("/store.db");
+    const uint64_t call_us = std::max(disk_speed.call_us, reads_database ? disk_speed.database_read_us : 0);
+    const uint64_t at_most = slow ? disk_speed.slow_sync_us : is_sync ? disk_speed.sync_us : call_us;
     const auto took = std::chrono::microseconds(random_.below(at_most) + 1);
     if (disk_time_ == DiskTime::kOfTheWorld) {
       clock_.advance(took);

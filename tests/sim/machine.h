@@ -26,6 +26,7 @@ class Machine {
     uint64_t sync_us = 500;
     uint64_t slow_sync_us = 20'000;
     uint64_t slow_one_in = 50;
+    uint64_t database_read_us = 0;  // if above call_us: store.db is not in the page cache
   };
 
   Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDisk> disk, DiskTime disk_time);

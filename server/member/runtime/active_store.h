@@ -32,10 +32,12 @@ class ActiveStore final : public mvcc::Mvcc {
   mvcc::Writer& begin(store::WriteTxn& txn) override { return current()->mvcc->begin(txn); }
   void publish(const mvcc::Published& step) override { current()->mvcc->publish(step); }
   void rollback() override { current()->mvcc->rollback(); }
-  Result<bool> compact_step(store::WriteTxn& txn, int rows_max) override {
-    return current()->mvcc->compact_step(txn, rows_max);
+  Result<bool> compact_step(store::WriteTxn& txn, int rows_max, const mvcc::TimeIsUp& time_is_up) override {
+    return current()->mvcc->compact_step(txn, rows_max, time_is_up);
   }
-  Result<bool> repair_hashes() override { return current()->mvcc->repair_hashes(); }
+  Result<bool> repair_hashes(const mvcc::TimeIsUp& time_is_up) override {
+    return current()->mvcc->repair_hashes(time_is_up);
+  }
   uint64_t content_hash() const override { return current()->mvcc->content_hash(); }
 
  private:

@@ -12,6 +12,8 @@ namespace {
 // Slices of compaction touch many pages: left alone they fill the -wal faster than a checkpoint beside them empties it,
 // and the rest of it would be copied in one long pause. So they wait while a checkpoint is due.
 constexpr Time kSliceRetry = std::chrono::milliseconds(5);
+// Writes wait for a slice. One whose pages are cached ends well before this.
+constexpr Time kSliceTimeMax = std::chrono::milliseconds(5);
 constexpr size_t kRunsMax = 100'000;  // raft hands out far less before it hears that something is applied
 constexpr size_t kGivingMax = 1'000;  // clients that ask for it at a time
 constexpr int kUrgentSlicesMax = 64;  // between two batches
@@ -54,7 +56,7 @@ Time ApplyStage::step() {
   if (slices_again_.exchange(false)) more_slices_ = true;
   if (compaction_goes_first()) {
     --urgent_slices_left_;
-    slice();
+    slice(Time::max());  // short slices might not keep pace on a slow disk
     return kNow;
   }
   if (!waiting_.empty()) {
@@ -68,7 +70,7 @@ Time ApplyStage::step() {
     give_back_slice();
     return kNow;
   }
-  if (more_slices_ && !checkpoint_is_behind()) return slice();
+  if (more_slices_ && !checkpoint_is_behind()) return slice(parts_.clock.monotonic() + kSliceTimeMax);
   if (!waiting_.empty()) return kNow;
   return more_slices_ || !giving_.empty() ? parts_.clock.monotonic() + kSliceRetry : kWhenWoken;
 }
@@ -139,9 +141,9 @@ Time ApplyStage::apply_batch() {
   return kNow;
 }
 
-Time ApplyStage::slice() {
+Time ApplyStage::slice(Time deadline) {
   parts_.meter.begin();
-  auto slice = parts_.applier.step();
+  auto slice = parts_.applier.step([this, deadline] { return parts_.clock.monotonic() >= deadline; });
   parts_.meter.end();
   if (!slice) {
     const bool full = slice.error().code == Code::kResourceExhausted;

@@ -78,7 +78,7 @@ class ApplyStage final : public Stage {
   };
   void take(Work& work);
   Time apply_batch();
-  Time slice();
+  Time slice(Time deadline);
   bool compaction_goes_first() const;
   void give_back_slice();
   bool checkpoint_is_behind() const { return parts_.applier.store().stats().wal_bytes >= parts_.slices_below_bytes; }
