@@ -19,6 +19,7 @@ raft::Config raft_config(const Options& options, uint64_t id) {
   config.heartbeat_ticks = 1;
   config.election_ticks = static_cast<uint32_t>(options.election_timeout / options.heartbeat_interval);
   config.pre_vote = options.pre_vote;
+  config.kept_for_catching_up.bytes_max = options.log_memory_bytes;
   return config;
 }
 
@@ -306,6 +307,12 @@ void MemberOf::build_snapshot_stages() {
             loop_->fetch_failed();
           },
   });
+  backlog_.emplace(BacklogStage::Parts{
+      .disk = world_.disk,
+      .data_dir = options_.data_dir,
+      .read = [this](raft::BacklogRead read, raft::Log run) { loop_->backlog_read(read, std::move(run)); },
+      .failed = [this] { loop_->backlog_failed(); },
+  });
 }
 
 void MemberOf::count_received_snapshot(bool succeeded) {
@@ -341,6 +348,7 @@ void MemberOf::build_loop() {
           .hashes_reported = [this](uint64_t from, auto report) { hash_check_->receive(from, std::move(report)); },
           .leader_changed =
               [this](bool has_leader) { around_.activity->no_leader.set(!has_leader, world_.clock.monotonic()); },
+          .backlog = [this](raft::BacklogWork work) { return backlog_->push(std::move(work)); },
       });
 }
 
@@ -364,8 +372,8 @@ void MemberOf::add_alarm_metrics(metrics::Registry& metrics) {
 }
 
 std::vector<Stage*> MemberOf::stages() {
-  return {&*loop_,  &*wal_,       &*apply_,    &*checkpoint_, &*watch_,
-          &*reads_, &*snapshots_, &*receiver_, &*switch_,     &*hash_check_};
+  return {&*loop_,      &*wal_,      &*apply_,  &*checkpoint_, &*watch_,  &*reads_,
+          &*snapshots_, &*receiver_, &*switch_, &*hash_check_, &*backlog_};
 }
 
 void MemberOf::start() {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "member/alarms/quota.h"
+#include "member/consensus/backlog_stage.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/data_folder.h"
 #include "member/data/founding.h"
@@ -141,6 +142,7 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<ReadStage> reads_;
   std::optional<SnapshotMaker> snapshots_;
   std::optional<SnapshotReceiver> receiver_;
+  std::optional<BacklogStage> backlog_;
   std::optional<Loop> loop_;
   std::optional<SnapshotSwitch> switch_;
   std::optional<HashCheck> hash_check_;

@@ -33,7 +33,7 @@ struct Config {
   uint64_t waiting_reads_max = 100'000;  // reads that wait for their index; then read_index is refused
   LogLimits kept = {};                   // applied entries kept in memory for followers
   // The same while a follower is sent a snapshot and then catches up: it would be for nothing if the log went on
-  // without it.
+  // without it. Older entries that it needs go to the backlog.
   LogLimits kept_for_catching_up = {.entries_max = 1'000'000, .bytes_max = 256 << 20};
 };
 

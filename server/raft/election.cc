@@ -184,6 +184,7 @@ void Node::become_follower(uint64_t term, uint64_t leader) {
     drop_reads(reads_.drop_all());
     progress_.clear();
     snapshots_needed_.clear();
+    drop_backlog();
     uncommitted_bytes_ = 0;
     removed_at_ = 0;
     transfer_to_ = kNobody;

@@ -21,6 +21,7 @@ constexpr size_t kOnTheWayMax = 150;  // messages; more are lost
 
 struct Counts {
   uint64_t decided = 0, memberships = 0, transfers = 0, installs = 0, crashes = 0, reads = 0, terms = 0;
+  uint64_t backlog_reads = 0;
 };
 
 // How often what happens, in percent, each with those before it; the rest are faults.
@@ -36,10 +37,15 @@ constexpr Manner kReconfiguring{40, 53, 72, 77, 80, 82, 88, 96, 0};
 
 const Manner& manner_of(uint64_t seed) { return seed % 5 == 3 ? kRestless : seed % 5 == 4 ? kReconfiguring : kUsual; }
 
+bool has_backlog(uint64_t seed) { return seed % 5 == 2; }
+
 class Chaos {
  public:
   explicit Chaos(uint64_t seed)
-      : manner_(manner_of(seed)), random_(seed), cluster_(first(seed), kMembers, seed, config(seed)) {}
+      : manner_(manner_of(seed)),
+        backlog_bytes_(has_backlog(seed) ? 1000 + seed % 7000 : 0),
+        random_(seed),
+        cluster_(first(seed), kMembers, seed, config(seed)) {}
 
   void step() {
     const uint64_t id = 1 + random_.below(kMembers);
@@ -47,13 +53,14 @@ class Chaos {
       if (random_.below(20) == 0) cluster_.start(id);
       return;
     }
+    cluster_.node(id).limit_backlog(backlog_bytes_);
     const uint64_t action = random_.below(100);
     if (action < manner_.deliver) {
       deliver();
     } else if (action < manner_.tick) {
       cluster_.tick(id);
     } else if (action < manner_.sync) {
-      cluster_.sync_one(id);
+      if (!cluster_.read_backlog(id)) cluster_.sync_one(id);
     } else if (action < manner_.apply) {
       cluster_.apply_one(id);
     } else if (action < manner_.propose) {
@@ -95,6 +102,7 @@ class Chaos {
     Counts counts = counts_;
     counts.decided = cluster_.decided_count();
     counts.installs = cluster_.installs;
+    counts.backlog_reads = cluster_.backlog_reads;
     counts.reads = cluster_.answered_reads.size();
     counts.terms = cluster_.node(cluster_.leader()).term();
     for (uint64_t index = 1; index <= counts.decided; ++index) {
@@ -117,7 +125,7 @@ class Chaos {
       config.inflight_messages_max = 1;
     }
     config.kept.entries_max = &manner_of(seed) == &kRestless ? 4 + seed % 20 : seed % 20;  // 0: the log may be empty
-    config.kept_for_catching_up.entries_max = 10 + seed % 50;
+    config.kept_for_catching_up.entries_max = has_backlog(seed) ? 1 + seed % 4 : 10 + seed % 50;
     return config;
   }
 
@@ -233,6 +241,7 @@ class Chaos {
   }
 
   const Manner& manner_;
+  const uint64_t backlog_bytes_;
   SeededRandom random_;
   TestCluster cluster_;
   uint64_t next_ = 1;
@@ -260,6 +269,7 @@ TEST(Faults, TheRulesHold) {
     all.memberships += counts.memberships;
     all.transfers += counts.transfers;
     all.installs += counts.installs;
+    all.backlog_reads += counts.backlog_reads;
     all.crashes += counts.crashes;
     all.reads += counts.reads;
     all.terms += counts.terms;
@@ -268,13 +278,14 @@ TEST(Faults, TheRulesHold) {
   std::cout << seeds << " seeds, " << seeds * kStepsPerSeed << " steps in " << took.count() << " s: " << all.decided
             << " entries decided, " << all.memberships << " of them memberships, " << all.terms << " terms, "
             << all.transfers << " transfers begun, " << all.installs << " snapshots installed, " << all.crashes
-            << " crashes, " << all.reads << " reads answered\n";
+            << " crashes, " << all.reads << " reads answered, " << all.backlog_reads << " backlog reads\n";
   if (only > 0) return;
   // It did come to all of that.
   EXPECT_GT(all.decided, seeds * 10);
   EXPECT_GT(all.memberships, seeds / 2);
   EXPECT_GT(all.transfers, seeds / 10);
   EXPECT_GT(all.installs, seeds / 10);
+  EXPECT_GT(all.backlog_reads, seeds / 20);
   EXPECT_GT(all.reads, seeds);
 }
 

@@ -59,9 +59,7 @@ void Log::drop_through(uint64_t index) {
 }
 
 void Log::keep_within(const LogLimits& limits, uint64_t through) {
-  while (base_index_ < through && (entries_.size() > limits.entries_max || bytes_ > limits.bytes_max)) {
-    drop_through(base_index_ + 1);
-  }
+  while (base_index_ < through && exceeds(limits)) drop_through(base_index_ + 1);
 }
 
 std::vector<LogEntry> Log::slice(uint64_t from, uint64_t to, uint64_t bytes_max) const {

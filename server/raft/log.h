@@ -27,10 +27,14 @@ class Log {
   Log(uint64_t base_index, uint64_t base_term, std::vector<LogEntry> entries);
 
   uint64_t base_index() const { return base_index_; }
+  uint64_t base_term() const { return base_term_; }
   uint64_t first_index() const { return base_index_ + 1; }
   uint64_t last_index() const { return base_index_ + entries_.size(); }
   uint64_t last_term() const { return entries_.empty() ? base_term_ : entries_.back().term; }
   uint64_t bytes() const { return bytes_; }
+  bool exceeds(const LogLimits& limits) const {
+    return entries_.size() > limits.entries_max || bytes_ > limits.bytes_max;
+  }
 
   std::optional<uint64_t> term_at(uint64_t index) const;  // known from the base to the last
   bool matches(uint64_t index, uint64_t term) const { return term_at(index) == term; }

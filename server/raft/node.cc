@@ -100,6 +100,7 @@ void Node::tick_leader() {
     progress.keep_above = 0;
     if (progress.state == Progress::State::kSnapshot) progress.begin_probe();
   }
+  update_backlog();  // releases it even if nothing is written
   watch_transfer_and_disk();
   if (ticks_ < config_.heartbeat_ticks) return;
   ticks_ = 0;

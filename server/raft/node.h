@@ -28,9 +28,9 @@
 // (early_election.cc).
 //
 // Snapshot, on the leader: `snapshots_needed` names a member that needs entries which are not in memory any more, once,
-// when that member is reachable. From then on the log in memory is kept for it (within kept_for_catching_up). The
-// driver makes a snapshot (its index is at least the applied index of then) and calls offer_snapshot; the offer is
-// repeated with the heartbeats until the member answers. snapshot_failed begins anew.
+// when that member is reachable. From then on the log is kept for it: in memory within kept_for_catching_up, and
+// beyond that in the backlog. The driver makes a snapshot (its index is at least the applied index of then) and calls
+// offer_snapshot; the offer is repeated with the heartbeats until the member answers. snapshot_failed begins anew.
 // Snapshot, on the follower: `snapshot_offered` comes once for each new offer. The driver fetches and verifies the
 // content while everything goes on, then calls install(). Only when that says yes the store is replaced: after all that
 // was handed to apply before, and before the hand-over with Ready.snapshot reaches the log on disk (hold the row back
@@ -103,10 +103,16 @@ class Node {
 
   // Leader: a snapshot of the state after `index` can be fetched from here by `to`, of which snapshots_needed told.
   // kFailedPrecondition: it needs none (any more), or this member does not lead. kOutOfRange: what follows this
-  // snapshot is not in memory; a newer one is needed. kInvalidArgument: there is no such state.
+  // snapshot is no longer kept; a newer one is needed. kInvalidArgument: there is no such state.
   Status offer_snapshot(uint64_t to, uint64_t index, uint64_t term);
   // Leader: what was needed or offered cannot be had. snapshots_needed names the member again if it still needs one.
   void snapshot_failed(uint64_t to);
+  // Leader: the most that the next backlog may take in total. One that would exceed it is dropped.
+  void limit_backlog(uint64_t bytes) { backlog_bytes_max_ = bytes; }
+  // Leader: the result of a read in Ready::backlog. Ignored if it is no longer needed.
+  void backlog_read(const BacklogRead& read, const Log& run);
+  // Leader: the backlog cannot be written or read. The members that need it get another snapshot.
+  void drop_backlog();
   // Follower: what was offered could not be fetched. The next repetition of the offer is given out again.
   void fetch_failed();
   // Follower: a snapshot of the state after `index` is fetched, verified and can be put in place. The log is emptied;
@@ -161,6 +167,11 @@ class Node {
     uint64_t term;
     uint64_t vote;
     uint64_t tick;  // when
+  };
+
+  struct Backlog {
+    uint64_t base_index = 0;  // the entry before its first
+    uint64_t bytes_left = 0;
   };
 
   struct EarlyElection {
@@ -235,6 +246,8 @@ class Node {
   void on_append_rejected(const Message& message, Progress& progress);
   void send_appends();
   void send_appends(uint64_t to, Progress& progress);
+  bool is_paused(const Progress& progress) const;
+  void send_appends_from(const Log& source, uint64_t to, Progress& progress);
   void commit_what_a_majority_has();
 
   // heartbeat.cc
@@ -257,6 +270,12 @@ class Node {
   Status on_snapshot(const Message& message);
   void send_offer(uint64_t to, const Progress& progress);
   void snapshot_or_entries_arrived(uint64_t from, Progress& progress);
+
+  // backlog.cc
+  uint64_t oldest_index() const { return backlog_ ? backlog_->base_index : log_.base_index(); }  // all above are kept
+  std::optional<uint64_t> needed_above() const;
+  void update_backlog();
+  void request_backlog_read(uint64_t to, Progress& progress);
 
   // reads.cc
   void on_read_index(const Message& message);
@@ -302,6 +321,10 @@ class Node {
   std::vector<uint64_t> barred_;
   uint64_t lagging_bytes_max_ = 0;
   uint64_t timeouts_without_leader_ = 0;
+
+  std::optional<Backlog> backlog_;  // leader
+  uint64_t backlog_bytes_max_ = 0;
+  BacklogWork backlog_work_;
 
   ReadQueue reads_;           // leader
   ForwardedReads forwarded_;  // the others

@@ -45,7 +45,8 @@ struct Progress {
 
   uint64_t snapshot_index = 0;  // kSnapshot: what was offered; 0: the driver has yet to offer one
   uint64_t snapshot_term = 0;
-  uint64_t keep_above = 0;  // not 0: entries above this stay in memory until it has caught up after its snapshot
+  uint64_t keep_above = 0;    // not 0: entries above this are kept until it has caught up after its snapshot
+  uint64_t backlog_read = 0;  // not 0: the driver is reading this entry from the backlog
 
   void begin_probe() { begin(State::kProbe); }
   void begin_replicate() { begin(State::kReplicate); }

@@ -112,10 +112,11 @@ void Node::step_down_if_removed() {
 
 void Node::release_if_caught_up(Progress& progress) const {
   if (progress.keep_above == 0 || progress.state != Progress::State::kReplicate) return;
+  if (progress.match < log_.base_index()) return;
   // The missing entries must fit within both ordinary limits, or trimming would force a second snapshot.
   if (progress.match + config_.kept.entries_max / 2 < log_.last_index()) return;
   uint64_t missing_bytes = 0;
-  for (uint64_t index = std::max(progress.match, log_.base_index()) + 1; index <= log_.last_index(); ++index) {
+  for (uint64_t index = progress.match + 1; index <= log_.last_index(); ++index) {
     missing_bytes += entry_bytes(log_.at(index));
   }
   if (missing_bytes <= config_.kept.bytes_max / 2) progress.keep_above = 0;
@@ -130,6 +131,7 @@ void Node::trim_log() {
     progress.keep_above = std::max(progress.keep_above, progress.match);
     through = std::min(through, progress.keep_above);
   }
+  update_backlog();
   log_.keep_within(config_.kept_for_catching_up, applied_);
   log_.keep_within(config_.kept, through);
 }

@@ -77,6 +77,7 @@ void TestCluster::crash(uint64_t id, uint64_t store_back) {
   member.syncing.clear();
   member.to_apply.clear();
   member.snapshots_needed.clear();
+  take_backlog(id, {.drop = true});
   member.fetching.reset();
   member.stored = std::max(member.store_durable, member.stored - std::min(store_back, member.stored));
 }
@@ -117,8 +118,39 @@ void TestCluster::take(uint64_t id) {
     for (const uint64_t context : ready->reads_dropped) dropped_reads.insert(context);
     for (const uint64_t needy : ready->snapshots_needed) member.snapshots_needed.push_back(needy);
     if (ready->snapshot_offered) member.fetching = ready->snapshot_offered;
+    take_backlog(id, std::move(ready->backlog));
     if (ready->persists()) member.syncing.push_back(std::move(*ready));
   }
+}
+
+void TestCluster::take_backlog(uint64_t id, BacklogWork work) {
+  TestMember& member = members.at(id);
+  if (work.drop) {
+    member.backlog.clear();
+    member.backlog_reads.clear();
+  }
+  for (Log& run : work.runs) {
+    EXPECT_TRUE(member.backlog.empty() || member.backlog.back().last_index() == run.base_index());
+    member.backlog.push_back(std::move(run));
+  }
+  member.backlog_reads.insert(member.backlog_reads.end(), work.reads.begin(), work.reads.end());
+}
+
+bool TestCluster::read_backlog(uint64_t id) {
+  TestMember& member = members.at(id);
+  if (member.backlog_reads.empty()) return false;
+  const BacklogRead read = member.backlog_reads.front();
+  member.backlog_reads.pop_front();
+  const auto run = std::ranges::find_if(
+      member.backlog, [&](const Log& one) { return one.base_index() < read.index && read.index <= one.last_index(); });
+  if (run == member.backlog.end()) {
+    ADD_FAILURE() << "entry " << read.index << " is not in the backlog";
+    return false;
+  }
+  ++backlog_reads;
+  member.node->backlog_read(read, *run);
+  take(id);
+  return true;
 }
 
 bool TestCluster::sync_one(uint64_t id) {
@@ -250,7 +282,7 @@ void TestCluster::settle(const std::set<uint64_t>& down) {
     busy = false;
     for (auto& [id, member] : members) {
       if (down.contains(id) || !member.node) continue;
-      while (sync_one(id) || apply_one(id) || serve_snapshot(id) || fetch_snapshot(id)) busy = true;
+      while (sync_one(id) || apply_one(id) || serve_snapshot(id) || fetch_snapshot(id) || read_backlog(id)) busy = true;
     }
     std::erase_if(network, [&](const Message& m) { return down.contains(m.to) || down.contains(m.from); });
     if (!network.empty()) {

@@ -47,6 +47,8 @@ struct TestMember {
   std::deque<ToApply> to_apply;
   std::deque<uint64_t> snapshots_needed;
   std::optional<SnapshotOffer> fetching;
+  std::vector<Log> backlog;
+  std::deque<BacklogRead> backlog_reads;
   bool disk_stands_still = false;
   bool apply_stands_still = false;
   std::unique_ptr<Node> node;  // empty: down
@@ -76,6 +78,7 @@ class TestCluster {
   bool serve_snapshot(uint64_t id);  // offers what a member needs
   bool fetch_snapshot(uint64_t id);  // what was offered arrives
   bool fail_snapshot(uint64_t id);   // or does not
+  bool read_backlog(uint64_t id);
   void deliver(size_t number);
   void tick(uint64_t id);
   Result<Proposed> propose(uint64_t id, std::vector<std::string> texts);
@@ -101,6 +104,7 @@ class TestCluster {
   std::map<uint64_t, uint64_t> answered_reads;
   std::set<uint64_t> dropped_reads;
   uint64_t installs = 0;
+  uint64_t backlog_reads = 0;
   std::function<void(const Message&, bool lost)> on_delivery;
 
  private:
@@ -114,6 +118,7 @@ class TestCluster {
     std::shared_ptr<const Bytes> data;
   };
   void check_written(uint64_t id, const Ready& ready);
+  void take_backlog(uint64_t id, BacklogWork work);
   void check_leader(uint64_t id);
   void check_read(const ReadState& read);
   void decide(uint64_t id, const LogEntry& entry);

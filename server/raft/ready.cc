@@ -23,6 +23,7 @@ std::optional<Ready> Node::take_ready() {
   ready.reads_dropped.swap(reads_dropped_);
   ready.snapshots_needed.swap(snapshots_needed_);
   ready.snapshot_offered.swap(snapshot_offered_);
+  std::swap(ready.backlog, backlog_work_);
   if (const SoftState now{leader_, role_, term_}; !(now == told_)) ready.soft_state = told_ = now;
   check_invariants();
   if (ready.empty()) return std::nullopt;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/entry.h"
+#include "raft/log.h"
 #include "raft/message.h"
 #include "raft/progress.h"
 
@@ -41,6 +42,19 @@ struct SnapshotOffer {
   friend bool operator==(const SnapshotOffer&, const SnapshotOffer&) = default;
 };
 
+struct BacklogRead {
+  uint64_t to = kNobody;
+  uint64_t index = 0;
+};
+
+// Work on the leader's backlog (backlog.cc), to be done in the order of the fields. None of it needs to be durable.
+struct BacklogWork {
+  bool drop = false;                    // discard all earlier runs and reads
+  std::vector<Log> runs = {};           // store these; each continues the previous one
+  std::vector<BacklogRead> reads = {};  // pass the run with this index to backlog_read(); one per member at a time
+  bool empty() const { return !drop && runs.empty() && reads.empty(); }
+};
+
 struct Ready {
   BatchNumber batch{};
   // A snapshot was installed: the log on disk is emptied and goes on above it. To be persisted before `entries` and
@@ -56,6 +70,7 @@ struct Ready {
   std::vector<uint64_t> snapshots_needed;         // leader: members that the driver should offer a snapshot to
   std::optional<SnapshotOffer> snapshot_offered;  // follower: fetch it, then install()
   std::optional<SoftState> soft_state;            // when changed
+  BacklogWork backlog;
 
   // Goes through the wal stage. One with only messages needs no sync of its own but keeps its place in the row.
   bool persists() const {
@@ -63,7 +78,7 @@ struct Ready {
   }
   bool empty() const {
     return !persists() && messages_now.empty() && committed.empty() && read_states.empty() && reads_dropped.empty() &&
-           snapshots_needed.empty() && !snapshot_offered && !soft_state;
+           snapshots_needed.empty() && !snapshot_offered && !soft_state && backlog.empty();
   }
 };
 

@@ -154,30 +154,41 @@ void Node::send_appends() {
 
 // A slow member costs nothing here: entries go out of memory without regard to it, and then it needs a snapshot. That
 // is said when it can be reached, since making one for a member that is down would be for nothing.
+void Node::send_appends(uint64_t to, Progress& progress) {
+  if (progress.state == Progress::State::kSnapshot) return;
+  if (progress.next > log_.base_index()) {
+    send_appends_from(log_, to, progress);
+  } else if (progress.next > oldest_index()) {
+    if (!is_paused(progress) || progress.check_due) request_backlog_read(to, progress);
+  } else if (is_recently_active(progress)) {
+    progress.begin_snapshot(log_.base_index());
+    snapshots_needed_.push_back(to);
+  }
+}
+
+bool Node::is_paused(const Progress& progress) const {
+  if (progress.state == Progress::State::kProbe) return progress.probe_sent;
+  return progress.inflight.size() >= config_.inflight_messages_max ||
+         progress.inflight_bytes >= config_.inflight_bytes_max;
+}
+
+// `source` is the log in memory or a run of the backlog.
 //
 // Entries are never resent on a timer. An empty append follows them on the same connection instead: the member
 // acknowledges it if they arrived and rejects it if they were lost.
-void Node::send_appends(uint64_t to, Progress& progress) {
-  while (progress.state != Progress::State::kSnapshot) {
-    if (progress.next <= log_.base_index()) {
-      if (!is_recently_active(progress)) return;
-      progress.begin_snapshot(log_.base_index());
-      snapshots_needed_.push_back(to);
-      return;
-    }
+void Node::send_appends_from(const Log& source, uint64_t to, Progress& progress) {
+  while (progress.state != Progress::State::kSnapshot && source.term_at(progress.next - 1)) {
     const bool probing = progress.state == Progress::State::kProbe;
-    const bool is_full = progress.inflight.size() >= config_.inflight_messages_max ||
-                         progress.inflight_bytes >= config_.inflight_bytes_max;
-    const bool paused = probing ? progress.probe_sent : is_full;
-    const bool has_entries = !paused && progress.next <= log_.last_index();
+    const bool paused = is_paused(progress);
+    const bool has_entries = !paused && progress.next <= source.last_index();
     const bool has_news = !paused && (has_entries || probing || progress.commit_sent < commit_);
     const bool check_due = std::exchange(progress.check_due, false);
     if (!has_news && !check_due) return;
     Message message = message_to(to, MessageType::kAppend);
     message.log_index = progress.next - 1;
-    message.log_term = *log_.term_at(message.log_index);
+    message.log_term = *source.term_at(message.log_index);
     message.commit = commit_;
-    if (has_entries) message.entries = log_.slice(progress.next, log_.last_index(), config_.message_bytes_max);
+    if (has_entries) message.entries = source.slice(progress.next, source.last_index(), config_.message_bytes_max);
     progress.commit_sent = commit_;
     if (probing) {
       progress.probe_sent = true;

@@ -13,13 +13,13 @@ Status Node::offer_snapshot(uint64_t to, uint64_t index, uint64_t term) {
   if (role_ != Role::kLeader || found == progress_.end() || found->second.state != Progress::State::kSnapshot) {
     return fail(Code::kFailedPrecondition, "raft: member " + std::to_string(to) + " needs no snapshot from here");
   }
-  if (index < log_.base_index()) {
+  if (index < oldest_index()) {
     return fail(Code::kOutOfRange, "raft: the entries after the snapshot at index " + std::to_string(index) +
-                                       " are not in the in-memory log, which begins after " +
-                                       std::to_string(log_.base_index()));
+                                       " are not in the retained log, which begins after " +
+                                       std::to_string(oldest_index()));
   }
-  // The store may be ahead of the applied index that this core was told of.
-  if (index > commit_ || !log_.matches(index, term)) {
+  // The store may be ahead of the applied index that this core was told of. Terms in the backlog are not known.
+  if (index > commit_ || (index >= log_.base_index() && !log_.matches(index, term))) {
     return fail(Code::kInvalidArgument, "raft: nothing was committed here at index " + std::to_string(index) +
                                             " and term " + std::to_string(term));
   }
@@ -47,7 +47,7 @@ void Node::snapshot_failed(uint64_t to) {
 
 // A member in kSnapshot acknowledged entries through its match.
 void Node::snapshot_or_entries_arrived(uint64_t from, Progress& progress) {
-  if (progress.match >= log_.base_index()) {
+  if (progress.match >= oldest_index()) {
     progress.begin_replicate();
   } else if (progress.snapshot_index > 0 && progress.match >= progress.snapshot_index) {
     progress.begin_snapshot(log_.base_index());  // the log went on too far meanwhile

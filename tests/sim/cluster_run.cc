@@ -8,13 +8,17 @@ namespace {
 
 using std::chrono::seconds;
 
+constexpr uint64_t kLittleLogMemory = 2 << 10;  // makes snapshots and the leader's backlog common
+
 class Run {
  public:
   explicit Run(const RunOptions& options)
       : options_(options),
         cluster_(options.seed, options.nodes,
                  [&options](size_t node, size_t nodes) {
-                   return cluster_options(node, options.members > 0 ? options.members : nodes);
+                   member::Options member = cluster_options(node, options.members > 0 ? options.members : nodes);
+                   if (options.seed % 5 == 2) member.log_memory_bytes = kLittleLogMemory;
+                   return member;
                  }),
         invariants_(cluster_),
         clients_(cluster_, invariants_, result_.record),
@@ -23,7 +27,10 @@ class Run {
         locks_(cluster_, result_.record),
         membership_(cluster_, invariants_, options.members > 0 ? options.members : options.nodes),
         faults_(cluster_, options.faults ? *options.faults : Faults::some(cluster_.random)) {
-    cluster_.after_step = [this](size_t node, const char*) {
+    cluster_.after_step = [this](size_t node, const char* what) {
+      if (std::string_view(what) == "backlog" && cluster_.node(node).machine->disk().unlinked_bytes() > 0) {
+        ++result_.backlog_steps;
+      }
       invariants_.check(node);
       clients_.look_for_leader(node);
       note_leadership();

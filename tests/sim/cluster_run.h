@@ -37,7 +37,8 @@ struct RunResult {
   uint64_t leaders = 0;
   uint64_t contents_compared = 0;
   uint64_t membership_changes = 0;
-  uint64_t replacements = 0;  // members that took a snapshot's store
+  uint64_t replacements = 0;   // members that took a snapshot's store
+  uint64_t backlog_steps = 0;  // that wrote or read a leader's backlog
   TxnCounts txns;
   uint64_t slow_links = 0;
   uint64_t joins_without_quorum = 0;

@@ -34,17 +34,20 @@ struct Coverage {
   TxnCounts txns;
   uint64_t slow_links = 0;
   uint64_t joins_without_quorum = 0;
+  uint64_t backlog_steps = 0;
 
   void add(const RunResult& result) {
     ++runs;
     txns += result.txns;
     slow_links += result.slow_links;
+    backlog_steps += result.backlog_steps;
     joins_without_quorum += result.joins_without_quorum;
   }
   void print() const {
     std::cout << runs << " runs: " << txns.all << " transactions answered (" << txns.empty << " empty, "
               << txns.compare_only << " compare-only, " << txns.read_only << " read-only, " << txns.nested
-              << " nested), " << slow_links << " slow links, " << joins_without_quorum << " joins without a quorum\n";
+              << " nested), " << slow_links << " slow links, " << joins_without_quorum << " joins without a quorum, "
+              << backlog_steps << " backlog steps\n";
   }
 };
 
@@ -112,6 +115,7 @@ TEST(Cluster, MembersComeAndGo) {
   if (setting("CONCLAVE_SIM_SEEDS", 0) == 1) return;  // need not have everything in it
   EXPECT_GT(changes, 0U);
   EXPECT_GT(coverage.slow_links, 0U);
+  EXPECT_GT(coverage.backlog_steps, 0U);
   EXPECT_GT(coverage.joins_without_quorum, 0U);
   EXPECT_GT(replacements, 0U);
 }

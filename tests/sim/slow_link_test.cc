@@ -10,6 +10,12 @@ class SlowLink : public testing::Test {
  protected:
   static constexpr size_t kValueBytes = 100'000;
 
+  explicit SlowLink(uint64_t log_memory_bytes = member::Options().log_memory_bytes)
+      : scenario_({.nodes = 3, .options = [log_memory_bytes](member::Options& options) {
+                     use_production_sizes(options);
+                     options.log_memory_bytes = log_memory_bytes;
+                   }}) {}
+
   static void use_production_sizes(member::Options& options) {
     const member::Options production;
     options.store_wal_bytes_max = production.store_wal_bytes_max;
@@ -40,7 +46,7 @@ class SlowLink : public testing::Test {
     EXPECT_EQ(scenario_.cluster.replacements(), snapshots);
   }
 
-  Scenario scenario_{{.nodes = 3, .options = use_production_sizes}};
+  Scenario scenario_;
   size_t leader_ = 0;
   SimulatedNetwork::Node behind_ = 0;
   uint64_t written_ = 0;
@@ -89,6 +95,64 @@ TEST_F(SlowLink, OneSnapshotIsEnoughUnderSteadyWrites) {
   }
   EXPECT_EQ(scenario_.cluster.replacements(), 1U) << "installed while the writes continued";
   expect_caught_up(1);
+}
+
+// The store has 12 MB, and the leader keeps only 2 MB of entries in memory.
+class SlowLinkBacklog : public SlowLink {
+ protected:
+  SlowLinkBacklog() : SlowLink(2'000'000) {}
+
+  void SetUp() override {
+    SlowLink::SetUp();
+    put(120);
+    restart_with(4'000'000);
+    ASSERT_TRUE(scenario_.until([this] { return scenario_.disk(behind_).exists("data/snap").value(); }));
+  }
+  // About 1.6 MB/s.
+  void write_steadily(int count) {
+    for (int i = 0; i < count; ++i) {
+      put(1);
+      scenario_.run_for(std::chrono::milliseconds(50));
+      largest_backlog_ = std::max(largest_backlog_, backlog_bytes());
+    }
+  }
+  uint64_t backlog_bytes() { return scenario_.disk(leader_).unlinked_bytes(); }
+
+  uint64_t largest_backlog_ = 0;
+};
+
+TEST_F(SlowLinkBacklog, OneSnapshotIsEnoughWhenTheWritesDoNotFitInMemory) {
+  write_steadily(200);
+  EXPECT_GT(largest_backlog_, 2'000'000U);
+  EXPECT_EQ(backlog_bytes(), 0U) << "caught up while the writes continued";
+  expect_caught_up(1);
+}
+
+TEST_F(SlowLinkBacklog, IsNoLargerThanTheStoreForAStalledMember) {
+  scenario_.disk(behind_).inject({.operation = MemoryDisk::Operation::kWrite,
+                                  .code = Code::kResourceExhausted,
+                                  .path = "incoming",
+                                  .repeat = true});
+  write_steadily(200);
+  EXPECT_GT(largest_backlog_, 12'000'000U);
+  EXPECT_LT(largest_backlog_, 15'000'000U);
+  EXPECT_EQ(backlog_bytes(), 0U);
+}
+
+TEST_F(SlowLinkBacklog, IsReleasedWhenTheMemberVanishes) {
+  write_steadily(35);
+  ASSERT_GT(backlog_bytes(), 0U);
+  scenario_.power_off(behind_, MemoryDisk::Loss::kRandom);
+  EXPECT_TRUE(scenario_.until([this] { return backlog_bytes() == 0; }));
+}
+
+TEST_F(SlowLinkBacklog, AReadErrorCostsOnlyAnotherSnapshot) {
+  scenario_.disk(leader_).inject({.operation = MemoryDisk::Operation::kRead, .path = "backlog"});
+  write_steadily(60);
+  EXPECT_TRUE(scenario_.await_equal());
+  EXPECT_EQ(scenario_.cluster.replacements(), 2U);
+  EXPECT_EQ(scenario_.cluster.node(leader_).starts, 1U);
+  EXPECT_EQ(backlog_bytes(), 0U);
 }
 
 }  // namespace

@@ -101,6 +101,14 @@ void Loop::fetch_failed() {
   call([this](Time) { node_.fetch_failed(); });
 }
 
+void Loop::backlog_read(raft::BacklogRead read, raft::Log run) {
+  call([this, read, run = std::move(run)](Time) { node_.backlog_read(read, run); });
+}
+
+void Loop::backlog_failed() {
+  call([this](Time) { node_.drop_backlog(); });
+}
+
 void Loop::install(WalStage::Snapshot snapshot, raft::Membership membership, std::function<void()> not_needed) {
   call([this, snapshot = std::move(snapshot), membership = std::move(membership),
         not_needed = std::move(not_needed)](Time) {
@@ -232,6 +240,7 @@ void Loop::take_applied(Time now) {
   applied_index_ = applied_.back().index;
   applied_term_ = applied_.back().term;
   node_.keep_for_lagging_members(applied_.back().store_bytes / kStoreBytesPerLogByte);
+  node_.limit_backlog(applied_.back().store_bytes);  // beyond that, another snapshot is cheaper
   node_.applied(applied_index_);
   if (leads() && applied_term_ == node_.term() && !leases_.active()) leases_.begin_term(node_.term(), now);
 }
@@ -257,6 +266,7 @@ void Loop::hand_over() {
     const uint64_t snapshot_min = std::max(node_.log().base_index(), membership_index_);
     for (const uint64_t member : ready->snapshots_needed) parts_.snapshot_needed(member, snapshot_min);
     if (ready->snapshot_offered) parts_.snapshot_offered(*ready->snapshot_offered);
+    if (!ready->backlog.empty() && !parts_.backlog(std::move(ready->backlog))) node_.drop_backlog();
   }
 }
 

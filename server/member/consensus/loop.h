@@ -69,6 +69,7 @@ class Loop final : public Stage {
     std::function<void(const raft::SnapshotOffer&)> snapshot_offered;
     std::function<void(uint64_t from, conclavepb::HashReport)> hashes_reported = [](auto, const auto&) {};
     std::function<void(bool has_leader)> leader_changed = [](bool) {};
+    std::function<bool(raft::BacklogWork)> backlog = [](const auto&) { return false; };  // BacklogStage::push
   };
 
   Loop(const Options& options, raft::Config config, raft::Restored restored, Parts parts);
@@ -106,6 +107,8 @@ class Loop final : public Stage {
   // No answer: it cannot be made.
   void snapshot_made(uint64_t to, std::optional<raft::SnapshotPoint> point);
   void fetch_failed();
+  void backlog_read(raft::BacklogRead read, raft::Log run);
+  void backlog_failed();
   // A store with the state of a snapshot is ready. `snapshot` goes to the wal stage, unless the log has caught up
   // meanwhile: then `not_needed` is called.
   void install(WalStage::Snapshot snapshot, raft::Membership membership, std::function<void()> not_needed);

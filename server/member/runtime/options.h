@@ -60,6 +60,7 @@ struct Options {
   uint64_t log_segment_bytes = 16ULL << 20;
   // Limits `snapshot_count`. Raft sends only entries that are in memory, and loads no more than this.
   uint64_t log_bytes_kept = 16ULL << 20;
+  uint64_t log_memory_bytes = 256ULL << 20;         // of the entries that a leader keeps in memory for lagging members
   uint64_t store_wal_bytes_max = 64ULL << 20;       // hard limit of SQLite's -wal
   uint64_t checkpoint_from_bytes = 16ULL << 20;     // of the -wal: a pass beside the traffic
   uint64_t checkpoint_pause_below_bytes = 1 << 20;  // left to copy: some milliseconds in which apply stands still
