@@ -147,6 +147,9 @@ TABLE = [
     Mutation("stale_compare_only_txn", "a transaction without ranges is served as a serializable read", CLUSTER, [
         ("server/apply/shape.cc", "  if (request.success().empty() && request.failure().empty()) return false;\n", ""),
     ]),
+    Mutation("slice_without_deadline", "a write waits for the disk reads of a whole slice of compaction", ("slices",), [
+        ("server/mvcc/compaction.cc", "    if (time_is_up && time_is_up()) break;\n", ""),
+    ]),
     # --- Between members
     Mutation("appends_resent_on_timer", "entries in flight are resent after three heartbeats", LINKS, [
         ("server/raft/heartbeat.cc", "  progress->heartbeats_without_progress = 0;\n  progress->check_due = true;",
@@ -158,6 +161,12 @@ TABLE = [
     ]),
     Mutation("pieces_resent_on_timer", "an overdue snapshot piece is requested again in full", LINKS, [
         ("server/member/snapshots/snapshot_fetch.cc", "kLossCheckBytes = 1;", "kLossCheckBytes = kSnapshotPieceBytesMax;"),
+    ]),
+    Mutation("no_backlog", "entries that do not fit in memory are lost to a member that fetches a snapshot", LINKS, [
+        ("server/raft/backlog.cc", ".bytes_left = backlog_bytes_max_}", ".bytes_left = 0}"),
+    ]),
+    Mutation("backlog_unbounded", "the backlog of a stalled member grows without a limit", LINKS, [
+        ("server/raft/backlog.cc", "    backlog_->bytes_left -= run.bytes();\n", ""),
     ]),
     Mutation("joins_by_stale_view", "a joining member trusts the local view of any one member", QUORUM, [
         ("server/member/data/local_view.cc", " || !membership.every_quorum_includes(witnesses)", ""),
