@@ -21,12 +21,15 @@ BATCH_BYTES = 500_000
 OVERWRITTEN = 8  # every eighth key gets a second value, which gives the compaction its work
 PUT_MS_MAX = 500
 MEMORY_MB_MAX = 1000
+JOIN_PUT_BYTES = 8192
 FLAGS = f" --quota-backend-bytes {16 << 30}"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--value-bytes", type=int, default=8192, help="of the stored keys; default: 8192")
     parser.add_argument("--rate", type=float, default=200, help="steady puts of 1 KiB per second; default: 200")
+    parser.add_argument("--join-writes", type=float, default=5, metavar="MB",
+                        help="written per second instead, in puts of 8 KiB, while the new member joins; default: 5")
 
 
 def evict_from_page_cache(directory: str) -> None:
@@ -72,12 +75,12 @@ class LargeStore:
             time.sleep(0.1)
 
     @contextmanager
-    def phase(self, name: str) -> Iterator[None]:
+    def phase(self, name: str, rate: float | None = None, put_bytes: int = 1024) -> Iterator[None]:
         settle(self.members)
         for member in self.members:
             reset_peak(member)
         first_term = term(self.members)
-        with SteadyWrites(leader(self.members), self.args.rate, 1024) as writes:
+        with SteadyWrites(leader(self.members), rate or self.args.rate, put_bytes) as writes:
             begin = time.monotonic()
             yield
             self.report.add(f"{name}: time", time.monotonic() - begin, "s", linear=True)
@@ -85,6 +88,7 @@ class LargeStore:
         self.report.add(f"{name}: elections", term(self.members) - first_term, limit=0)
         self.report.add(f"{name}: failed puts", len(writes.failures), limit=0)
         self.report.add(f"{name}: longest put", max(writes.latencies_ms), "ms", limit=PUT_MS_MAX)
+        say(f"  {len(writes.latencies_ms) * put_bytes / 1e6:,.0f} MB written")
         peaks = {member.name: peak_mb(member) for member in self.members}
         say("  " + ", ".join(f"{member} {peak:.0f} MB" for member, peak in peaks.items()))
         self.report.add(f"{name}: peak memory of a member", max(peaks.values()), "MB", MEMORY_MB_MAX, linear=True)
@@ -139,7 +143,7 @@ class LargeStore:
         old.kill()
         shutil.rmtree(old.folder)
         os.sync()
-        with self.phase("new member"):
+        with self.phase("new member", self.args.join_writes * 1e6 / JOIN_PUT_BYTES, JOIN_PUT_BYTES):
             urls = {member.name: f"http://127.0.0.1:{member.peer_port}" for member in [*self.members, new]}
             added = target.call("cluster/member/add", peerURLs=[urls[new.name]], isLearner=True)["member"]["ID"]
             new.flags += ["--initial-cluster", ",".join(f"{name}={url}" for name, url in urls.items()),
