@@ -30,7 +30,7 @@
 // Snapshot, on the leader: `snapshots_needed` names a member that needs entries which are not in memory any more, once,
 // when that member is reachable. From then on the log is kept for it: in memory within kept_for_catching_up, and
 // beyond that in the backlog. The driver makes a snapshot (its index is at least the applied index of then) and calls
-// offer_snapshot; the offer is repeated with the heartbeats until the member answers. snapshot_failed begins anew.
+// offer_snapshot; the offer is repeated with the heartbeats until the member responds. snapshot_failed restarts this.
 // Snapshot, on the follower: `snapshot_offered` comes once for each new offer. The driver fetches and verifies the
 // content while everything goes on, then calls install(). Only when that says yes the store is replaced: after all that
 // was handed to apply before, and before the hand-over with Ready.snapshot reaches the log on disk (hold the row back

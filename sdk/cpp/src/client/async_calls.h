@@ -1,6 +1,5 @@
-// Calls for which no thread waits. kAsyncCallsMax of a client are under way at once, since each may need a connection
-// for itself; the others wait here, in order, and their time runs. Also the way of their answers to the callback
-// threads.
+// Calls for which no thread waits. At most kAsyncCallsMax per client are in flight, since each may need a connection.
+// The others queue here in order, while their deadlines run. This class also passes results to the callback threads.
 #pragma once
 
 #include <cstddef>
