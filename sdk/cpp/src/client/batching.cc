@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "client/batch_messages.h"
+#include "client/batch_support.h"
 #include "client/core.h"
-#include "client/proxy_reply.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 
@@ -21,44 +20,6 @@ namespace {
 constexpr int kUnbatchedInFlight = 4;  // calls
 constexpr std::chrono::milliseconds kGather{2};
 constexpr std::size_t kBatchCallsMax = 64;
-constexpr std::size_t kBatchedBodyBytesMax = 4096;  // so that a batch is far below every server's request limit
-constexpr std::chrono::seconds kSupportCheckInterval{2};
-constexpr std::string_view kResendResponse = R"({"resend":true})";
-
-// The field that holds the request in a batch; null if it is always sent alone.
-const char* batch_field(const Request& request) {
-  const std::string_view path = request.path;
-  const auto has = [&request](std::string_view field) { return request.body.find(field) != std::string::npos; };
-  if (request.body.size() > kBatchedBodyBytesMax) return nullptr;
-  if (has("\"serializable\"")) return nullptr;  // must not wait with others for a leader
-  if (request.effect == Effect::kNone && has("\"range_end\"")) return nullptr;  // may be large and slow
-  if (path == path::kRange) return "request_range";
-  if (path == path::kPut) return "request_put";
-  if (path == path::kDelete) return "request_delete_range";
-  return path == path::kTxn ? "request_txn" : nullptr;
-}
-
-// Nothing unless `reply` is the complete response to a batch of `count` calls.
-std::optional<std::vector<std::string_view>> batch_responses(const HttpReply& reply, std::size_t count) {
-  const std::string first = R"({"responses":)" + std::to_string(count) + "}\n";
-  std::string_view rest = reply.body;
-  if (reply.status != kHttpOk || !reply.failure.empty() || !rest.starts_with(first)) return std::nullopt;
-  rest.remove_prefix(first.size());
-  std::vector<std::string_view> lines;
-  for (std::size_t end = 0; (end = rest.find('\n')) != std::string_view::npos; rest.remove_prefix(end + 1))
-    lines.push_back(rest.substr(0, end));
-  if (lines.size() != count || !rest.empty()) return std::nullopt;
-  return lines;
-}
-
-// The member or a proxy refused the batch as a whole, so none of its calls ran.
-bool is_batch_refusal(const HttpReply& reply) {
-  if (reply.status == 0 || reply.status == kHttpOk || reply.local || !reply.failure.empty()) return false;
-  const auto json = Json::parse(reply.body);
-  const auto error = json ? decode_error(*json) : std::nullopt;
-  if (!error) return proxy_error(reply.status, reply.body).outcome == Outcome::kNeverWorks;
-  return error->detail.cause == ErrorCause::kMemberCannotServe || error->detail.cause == ErrorCause::kNoSuchRoute;
-}
 
 }  // namespace
 
@@ -66,16 +27,10 @@ bool is_batch_refusal(const HttpReply& reply) {
 class BatchLane : public std::enable_shared_from_this<BatchLane> {
  public:
   BatchLane(Core& core, std::size_t endpoint) : core_(core.weak_from_this()), endpoint_(endpoint) {}
-  ~BatchLane() {
-    if (support_check_) support_check_->cancel();
-  }
-  BatchLane(const BatchLane&) = delete;
-  BatchLane& operator=(const BatchLane&) = delete;
 
   std::shared_ptr<Exchange> post(Core& core, const Request& request, const char* field, HttpDone done) {
-    if (in_flight_ >= kUnbatchedInFlight) {
-      if (auto queued = enqueue(core, request, field, done)) return queued;
-    }
+    if (in_flight_ >= kUnbatchedInFlight && support_->is_confirmed(*core.endpoints().member(endpoint_)))
+      return enqueue(core, request, field, std::move(done));
     return send(core, request.path, request.body, request.effect == Effect::kOnce, 1, std::move(done));
   }
 
@@ -131,12 +86,7 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
         });
   }
 
-  // Takes `done` unless the result is null.
-  std::shared_ptr<Exchange> enqueue(Core& core, const Request& request, const char* field, HttpDone& done) {
-    if (!supported_) {
-      check_support(core);
-      return nullptr;
-    }
+  std::shared_ptr<Exchange> enqueue(Core& core, const Request& request, const char* field, HttpDone done) {
     auto call = std::make_shared<QueuedCall>();
     call->lane = shared_from_this();
     call->path = request.path;
@@ -156,27 +106,6 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
   void add(Core& core, std::shared_ptr<QueuedCall> call) CONCLAVE_REQUIRES(mutex_) {
     queued_.push_back(std::move(call));
     if (timer_ == 0) timer_ = core.loop().at(after(kGather), weak_call(this, &BatchLane::flush));
-  }
-
-  // An empty batch is harmless whatever a proxy or another server makes of it.
-  void check_support(Core& core) CONCLAVE_EXCLUDES(mutex_) {
-    TimePoint due = next_support_check_;
-    if (BootClock::now() < due || !next_support_check_.compare_exchange_strong(due, after(kSupportCheckInterval)))
-      return;
-    auto check = core.endpoints().member(endpoint_)->post(path::kBatch, "{}", true,
-                                                          weak_call(this, [](BatchLane& lane, const HttpReply& reply) {
-                                                            lane.supported_ = batch_responses(reply, 0).has_value();
-                                                          }));
-    {
-      const MutexGuard lock(mutex_);
-      support_check_.swap(check);
-    }
-    if (check) check->cancel();
-  }
-
-  void pause() {
-    next_support_check_ = after(kSupportCheckInterval);
-    supported_ = false;
   }
 
   void flush() CONCLAVE_EXCLUDES(mutex_) {
@@ -207,21 +136,17 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     }
     if (calls.empty()) return;
     const bool alone = calls.size() == 1;
-    auto exchange = send(core, alone ? calls[0]->path : path::kBatch, alone ? calls[0]->body : body_of(calls), true,
-                         static_cast<int>(calls.size()),
-                         [this, flight](const HttpReply& reply) { land(*flight, reply); });  // InFlight holds `this`
+    std::string body = alone ? calls[0]->body : std::string();
+    if (!alone)
+      for (const auto& call : calls) append_to_batch(body, call->field, call->body);
+    auto exchange =
+        send(core, alone ? calls[0]->path : path::kBatch, std::move(body), true, static_cast<int>(calls.size()),
+             [this, flight](const HttpReply& reply) { land(*flight, reply); });  // InFlight holds `this`
     {
       const MutexGuard lock(mutex_);
       if (!flight->calls.empty()) return flight->exchange.swap(exchange);
     }
     exchange->cancel();  // it has ended, or all of its calls were canceled meanwhile
-  }
-
-  static std::string body_of(const Calls& calls) {
-    std::string body = R"({"calls":[)";
-    for (const auto& call : calls) body.append("{\"").append(call->field).append("\":").append(call->body).append("},");
-    body.back() = ']';
-    return body + '}';
   }
 
   void land(Flight& flight, const HttpReply& reply) CONCLAVE_EXCLUDES(mutex_) {
@@ -237,7 +162,7 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     const bool refused = batch && is_batch_refusal(reply);
     for (std::size_t i = 0; i < calls.size(); ++i) {
       if (refused || (lines && (*lines)[i] == kResendResponse)) {
-        pause();
+        support_->pause();
         if (const auto core = core_.lock()) launch(*core, {calls[i]});
       } else if (const HttpDone done = take_handler(*calls[i])) {
         done(lines ? HttpReply{.status = kHttpOk, .body = std::string((*lines)[i]), .sent = true} : reply);
@@ -284,13 +209,11 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
 
   const std::weak_ptr<Core> core_;
   const std::size_t endpoint_;
+  const std::shared_ptr<BatchSupport> support_ = std::make_shared<BatchSupport>();
   std::atomic<int> in_flight_{0};
-  std::atomic<bool> supported_{false};
-  std::atomic<TimePoint> next_support_check_{TimePoint{}};
   AnnotatedMutex mutex_;
   Calls queued_ CONCLAVE_GUARDED_BY(mutex_);
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;  // set whenever a call is queued
-  std::shared_ptr<Exchange> support_check_ CONCLAVE_GUARDED_BY(mutex_);
 };
 
 std::shared_ptr<Exchange> Batching::post(std::size_t endpoint, const Request& request, HttpDone done) {

@@ -1,0 +1,55 @@
+#include "client/batch_messages.h"
+
+#include "client/proxy_reply.h"
+#include "client/rpc.h"
+#include "codec/codec.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+constexpr std::size_t kBatchedBodyBytesMax = 4096;  // so that a batch is far below every server's request limit
+}
+
+const char* batch_field(const Request& request) {
+  const std::string_view path = request.path;
+  const auto has = [&request](std::string_view field) { return request.body.find(field) != std::string::npos; };
+  if (request.body.size() > kBatchedBodyBytesMax) return nullptr;
+  if (has("\"serializable\"")) return nullptr;  // must not wait with others for a leader
+  if (request.effect == Effect::kNone && has("\"range_end\"")) return nullptr;  // may be large and slow
+  if (path == path::kRange) return "request_range";
+  if (path == path::kPut) return "request_put";
+  if (path == path::kDelete) return "request_delete_range";
+  return path == path::kTxn ? "request_txn" : nullptr;
+}
+
+void append_to_batch(std::string& batch, const char* field, std::string_view body) {
+  if (batch.empty()) {
+    batch = R"({"calls":[)";
+  } else {
+    batch.pop_back();
+    batch.back() = ',';
+  }
+  batch.append("{\"").append(field).append("\":").append(body).append("}]}");
+}
+
+std::optional<std::vector<std::string_view>> batch_responses(const HttpReply& reply, std::size_t count) {
+  const std::string first = R"({"responses":)" + std::to_string(count) + "}\n";
+  std::string_view rest = reply.body;
+  if (reply.status != kHttpOk || !reply.failure.empty() || !rest.starts_with(first)) return std::nullopt;
+  rest.remove_prefix(first.size());
+  std::vector<std::string_view> lines;
+  for (std::size_t end = 0; (end = rest.find('\n')) != std::string_view::npos; rest.remove_prefix(end + 1))
+    lines.push_back(rest.substr(0, end));
+  if (lines.size() != count || !rest.empty()) return std::nullopt;
+  return lines;
+}
+
+bool is_batch_refusal(const HttpReply& reply) {
+  if (reply.status == 0 || reply.status == kHttpOk || reply.local || !reply.failure.empty()) return false;
+  const auto json = Json::parse(reply.body);
+  const auto error = json ? decode_error(*json) : std::nullopt;
+  if (!error) return proxy_error(reply.status, reply.body).outcome == Outcome::kNeverWorks;
+  return error->detail.cause == ErrorCause::kMemberCannotServe || error->detail.cause == ErrorCause::kNoSuchRoute;
+}
+
+}  // namespace conclave::inline v1::internal
