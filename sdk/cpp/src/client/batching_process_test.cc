@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <future>
 #include <sstream>
 #include <string>
@@ -169,10 +170,20 @@ class Batching : public ::testing::Test {
     ASSERT_TRUE(intercepted);
   }
 
-  void expect_own_results() {
-    for (auto& put : start_puts("k/", 10 * kCalls)) (void)put.get().or_throw();
+  // Whether concurrent calls share a request depends on the scheduler.
+  void repeat_until_batched(const std::function<void()>& calls) {
+    const int before = proxy_->batches();
+    for (int round = 0; round < 100 && proxy_->batches() == before; ++round) calls();
+    ASSERT_GT(proxy_->batches(), before);
+  }
+
+  void put_numbers(const std::string& prefix) {
+    for (auto& put : start_puts(prefix, 10 * kCalls)) (void)put.get().or_throw();
+  }
+
+  void expect_numbers(const std::string& prefix) {
     server_->pause();
-    auto gets = start_gets("k/");
+    auto gets = start_gets(prefix);
     server_->resume();
     for (std::size_t i = 0; i < gets.size(); ++i) {
       const KeyValue kv = gets[i].get().or_throw().value_or(KeyValue());
@@ -189,24 +200,28 @@ class Batching : public ::testing::Test {
 
 TEST_F(Batching, GivesEachCallItsOwnResult) {
   open();
-  expect_own_results();
+  std::string prefix;
+  repeat_until_batched([&] { put_numbers(prefix += "k/"); });
+  repeat_until_batched([&] { expect_numbers(prefix); });
 }
 
 TEST_F(Batching, IsNotUsedOnEtcd) {
   open({.program = CONCLAVE_ETCD});
-  proxy_->swallow("\"calls\"");
-  expect_own_results();
-  EXPECT_EQ(proxy_->swallowed(), 0);
+  put_numbers("k/");
+  expect_numbers("k/");
+  EXPECT_EQ(proxy_->batches(), 0);
 }
 
 TEST_F(Batching, ReadsLargeValuesAlone) {
   open();
   const std::string value(100'000, 'x');
   for (int i = 0; i < kCalls / 2; ++i) (void)client_->put("large/" + std::to_string(i), value).or_throw();
-  server_->pause();
-  auto gets = start_gets("large/");
-  server_->resume();
-  for (auto& get : gets) EXPECT_TRUE(get.get().or_throw().value_or(KeyValue()).value == value);
+  repeat_until_batched([&] {
+    server_->pause();
+    auto gets = start_gets("large/");
+    server_->resume();
+    for (auto& get : gets) EXPECT_TRUE(get.get().or_throw().value_or(KeyValue()).value == value);
+  });
 }
 
 TEST_F(Batching, ALostResponseRepeatsNoWrite) {
@@ -236,23 +251,77 @@ TEST_F(Batching, SendsCallsAloneIfTheServerNoLongerKnowsTheRoute) {
   EXPECT_GT(proxy_->rewritten(), 0);
 }
 
-TEST_F(Batching, CancelingACallAffectsNoOther) {
-  open();
-  occupy_write_lane();
-  for (int round = 0; round < 20; ++round) {
-    // Without a pooled connection, some batches are withdrawn while they connect.
-    if (round % 2 == 0) internal::Access::core(*client_).endpoints().member(0)->forget_idle();
-    const std::string prefix = std::to_string(round) + "/";
-    const std::stop_source stop;
-    auto canceled = put_async(*client_, prefix + "canceled", "", {.call = {.timeout = 60s, .stop = stop.get_token()}});
-    auto puts = start_puts(prefix);
-    std::this_thread::sleep_for(round * 100us);
-    stop.request_stop();
-    for (auto& put : puts) EXPECT_TRUE(put.get());
-    const auto result = canceled.get();
-    if (!result && result.error().outcome == Outcome::kMayHaveHappened) continue;
-    EXPECT_EQ(client_->get(prefix + "canceled").or_throw().has_value(), result.has_value());
+// Puts of the keys "0" to "3" that share a batch.
+class BatchedPuts : public Batching {
+ protected:
+  void SetUp() override {
+    open();
+    occupy_write_lane();
+    repeat_until_batched([&] {
+      for (auto& put : start_puts("warm/")) (void)put.get().or_throw();
+    });
+    batches_before_ = proxy_->batches();
   }
+
+  internal::Core& core() { return internal::Access::core(*client_); }
+
+  // Batches are sent by a timer, so none leaves while `action` runs.
+  void on_timer_thread(std::chrono::milliseconds delay, const std::function<void()>& action) {
+    const auto task = std::make_shared<std::packaged_task<void()>>(action);
+    auto ended = task->get_future();
+    core().loop().at(internal::after(delay), [task] { (*task)(); });
+    ended.get();
+  }
+
+  void queue_puts() {
+    for (int i = 0; i < 4; ++i) {
+      const auto reply = std::make_shared<std::promise<internal::HttpReply>>();
+      replies_.push_back(reply->get_future());
+      const internal::Request put{.path = internal::path::kPut,
+                                  .body = R"({"key":")" + base64_encode(std::to_string(i)) + "\"}",
+                                  .effect = internal::Effect::kOnce};
+      puts_.push_back(
+          core().batching().post(0, put, [reply](internal::HttpReply got) { reply->set_value(std::move(got)); }));
+    }
+  }
+
+  void expect_one_batch_with_the_last_two() {
+    for (const std::size_t i : {2U, 3U}) {
+      ASSERT_EQ(replies_[i].wait_for(60s), std::future_status::ready);
+      const KeyValue kv = server_->client().get(std::to_string(i)).or_throw().value_or(KeyValue());
+      EXPECT_EQ(kv.version, 1);
+      EXPECT_THAT(replies_[i].get().body, HasSubstr(R"("revision":")" + std::to_string(number(kv.mod_revision))));
+    }
+    EXPECT_EQ(proxy_->batches(), batches_before_ + 1);
+  }
+
+  int batches_before_ = 0;
+  std::vector<std::shared_ptr<internal::Exchange>> puts_;
+  std::vector<std::future<internal::HttpReply>> replies_;
+};
+
+TEST_F(BatchedPuts, ACallCanBeWithdrawnFromTheQueueAndFromAnUnsentBatch) {
+  proxy_->stall_connects(true);
+  core().endpoints().member(0)->forget_idle();
+  on_timer_thread(0ms, [&] {
+    queue_puts();
+    EXPECT_TRUE(puts_[0]->cancel_unsent());
+  });
+  on_timer_thread(10ms, [&] { EXPECT_TRUE(puts_[1]->cancel_unsent()); });  // timers run in order
+  proxy_->stall_connects(false);
+  expect_one_batch_with_the_last_two();
+  for (const char* key : {"0", "1"}) EXPECT_FALSE(server_->client().get(key).or_throw());
+}
+
+TEST_F(BatchedPuts, CancelingASentCallAffectsNoOther) {
+  server_->pause();
+  on_timer_thread(0ms, [&] { queue_puts(); });
+  EXPECT_TRUE(eventually([&] { return proxy_->batches() > batches_before_; }));
+  EXPECT_FALSE(puts_[0]->cancel_unsent());
+  EXPECT_TRUE(puts_[0]->cancel());
+  server_->resume();
+  expect_one_batch_with_the_last_two();
+  EXPECT_THROW((void)replies_[0].get(), std::future_error);  // its handler was dropped
 }
 
 }  // namespace

@@ -49,6 +49,7 @@ TestProxy::TestProxy(std::uint16_t to) : to_(to) {
 TestProxy::~TestProxy() {
   stop_ = true;
   thread_.join();
+  stall_connects(false);
   ::close(listener_);
   for (const Pair& pair : pairs_) {
     ::close(pair.client);
@@ -59,6 +60,13 @@ TestProxy::~TestProxy() {
 void TestProxy::kill_connections_silently() {
   std::scoped_lock lock(mutex_);
   for (Pair& pair : pairs_) pair.dead = true;
+}
+
+// The kernel ignores a connection request while the listener's backlog is full.
+void TestProxy::stall_connects(bool on) {
+  std::scoped_lock lock(mutex_);
+  if (::listen(listener_, on ? 0 : SOMAXCONN) != 0) std::abort();
+  if (const int filler = backlog_filler_.exchange(on ? connect_to(port_) : -1); filler >= 0) ::close(filler);
 }
 
 void TestProxy::intercept(std::string text, std::function<void(const Deliver&)> then) {
@@ -76,6 +84,14 @@ void TestProxy::rewrite(std::string text, std::string replacement) {
   std::scoped_lock lock(mutex_);
   rewritten_text_ = std::move(text);
   replacement_ = std::move(replacement);
+  rewrites_requests_ = true;
+}
+
+void TestProxy::rewrite_responses(std::string text, std::string replacement) {
+  std::scoped_lock lock(mutex_);
+  rewritten_text_ = std::move(text);
+  replacement_ = std::move(replacement);
+  rewrites_requests_ = false;
 }
 
 bool TestProxy::forward(int from, int to, bool request) {
@@ -83,11 +99,13 @@ bool TestProxy::forward(int from, int to, bool request) {
   const ssize_t got = ::recv(from, buffer, sizeof buffer, 0);
   if (got <= 0) return false;
   std::string data(buffer, static_cast<std::size_t>(got));
-  if (const auto at = request && !rewritten_text_.empty() ? data.find(rewritten_text_) : data.npos; at != data.npos) {
+  const bool rewrites = request == rewrites_requests_ && !rewritten_text_.empty();
+  if (const auto at = rewrites ? data.find(rewritten_text_) : data.npos; at != data.npos) {
     data.replace(at, rewritten_text_.size(), replacement_);
     ++rewritten_;
   }
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
+  if (request && data.find(R"({"calls":[{)") != data.npos) ++batches_;
   if (request && !swallowed_text_.empty() && data.find(swallowed_text_) != data.npos) {
     ++swallowed_;
     return true;
@@ -114,7 +132,7 @@ bool TestProxy::forward(int from, int to, bool request) {
 
 void TestProxy::run() {
   while (!stop_) {
-    std::vector<pollfd> fds{{listener_, POLLIN, 0}};
+    std::vector<pollfd> fds{{backlog_filler_ < 0 ? listener_ : -1, POLLIN, 0}};
     std::vector<Pair> live;
     {
       std::scoped_lock lock(mutex_);
@@ -138,7 +156,7 @@ void TestProxy::run() {
       ::close(live[i].server);
       std::erase_if(pairs_, is_this);
     }
-    if (fds[0].revents == 0) continue;
+    if (fds[0].revents == 0 || backlog_filler_ >= 0) continue;
     const int client = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
     const int server = connect_to(to_);
     ++connections_;

@@ -24,6 +24,8 @@ class TestProxy {
   void black_hole(bool on) { black_hole_ = on; }    // new connections are accepted and carry nothing
   int connections() const { return connections_; }  // ever accepted
   int watch_requests() const { return watch_requests_; }
+  int batches() const { return batches_; }  // that hold calls
+  void stall_connects(bool on);             // new connections are not established until it is turned off
 
   // Takes the next request that contains `text` out of its connection, and closes that once `then` has returned. `then`
   // runs on the proxy's thread. `deliver` sends the request to the server and discards the response; it may be kept.
@@ -31,7 +33,8 @@ class TestProxy {
   void intercept(std::string text, std::function<void(const Deliver& deliver)> then);
   void swallow(std::string text);  // discards every request that contains it, and leaves the connection open
   int swallowed() const { return swallowed_; }
-  void rewrite(std::string text, std::string replacement);  // in every request
+  void rewrite(std::string text, std::string replacement);            // in every request
+  void rewrite_responses(std::string text, std::string replacement);  // instead of requests
   int rewritten() const { return rewritten_; }
 
  private:
@@ -52,11 +55,14 @@ class TestProxy {
   std::atomic<bool> black_hole_{false};
   std::atomic<int> connections_{0};
   std::atomic<int> watch_requests_{0};
+  std::atomic<int> batches_{0};
+  std::atomic<int> backlog_filler_{-1};  // a connection, while connects are stalled
   std::mutex mutex_;
   std::vector<Pair> pairs_;
   std::string swallowed_text_;
   std::string rewritten_text_;
   std::string replacement_;
+  bool rewrites_requests_ = true;
   std::string intercepted_text_;
   std::function<void(const Deliver&)> on_intercepted_;
   std::thread thread_;
