@@ -55,6 +55,7 @@ std::vector<std::string> decode_texts(const Json& array);
 
 // The error in the gateway's envelope, of a call or in a stream; nothing if this is none.
 std::optional<Error> decode_error(const Json& answer);
+bool is_request_too_large(const Error& error);
 Error decode_cancel_reason(std::string_view reason);                 // of a watch that the server refused
 constexpr std::string_view kNotTlsFailure = "wrong version number";  // OpenSSL's text for a response without TLS
 Error transport_error(std::string failure, std::string endpoint);    // from HttpReply::failure

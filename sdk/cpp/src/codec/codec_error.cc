@@ -49,6 +49,10 @@ std::optional<Error> decode_error(const Json& answer) {
   return result;
 }
 
+bool is_request_too_large(const Error& error) {
+  return error.code == Code::kResourceExhausted && error.message.starts_with("grpc: received message larger than max");
+}
+
 // A refusal reads "rpc error: code = PermissionDenied desc = etcdserver: permission denied", or has only the last part.
 Error decode_cancel_reason(std::string_view reason) {
   constexpr std::string_view kDescription = " desc = ";

@@ -34,6 +34,8 @@ class StreamWatches {
     return found == by_id_.end() ? Weak() : found->second;
   }
 
+  std::vector<Weak> unconfirmed() const { return {unconfirmed_.begin(), unconfirmed_.end()}; }
+
   std::vector<Weak> confirmed() const {
     std::vector<Weak> watches;
     watches.reserve(by_id_.size() + unconfirmed_.size());

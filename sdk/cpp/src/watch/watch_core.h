@@ -58,6 +58,9 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   };
   Wish wish() const;
   bool was_requested() const;  // from any stream
+  std::size_t range_bytes() const {
+    return options_.key.size() + (options_.prefix ? options_.key : options_.range_end).size();
+  }
   std::string create_request(std::uint64_t stream);
   void on_created(std::uint64_t stream, std::int64_t revision);
   void on_events(std::uint64_t stream, const Json& result);

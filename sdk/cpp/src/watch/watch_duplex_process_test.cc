@@ -143,5 +143,35 @@ TEST_F(DuplexWatch, ARefusedWatchAffectsNoOther) {
   expect_event(permitted, "k");
 }
 
+TEST_F(DuplexWatch, AnOversizedWatchAffectsNoOther) {
+  warm_up(writer_);
+  Watch kept = open_ready(writer_, "k");
+  Watch before = Watch::open(writer_, {.key = "before"}).or_throw();
+  Watch oversized = Watch::open(writer_, {.key = std::string(2'200'000, 'k')}).or_throw();
+  Watch after = open_ready(writer_, "after");
+  const auto refused = oversized.next({.timeout = 30s});
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Code::kResourceExhausted) << refused.error().message;
+  EXPECT_EQ(refused.error().outcome, Outcome::kNeverWorks);
+  before.wait_ready({.timeout = 30s}).or_throw();
+  expect_event(before, "before");
+  expect_event(after, "after");
+  expect_event(kept, "k");
+}
+
+TEST_F(DuplexWatch, AStreamIsNotReusedAfterAPermanentError) {
+  warm_up(client_);
+  // Of equal length, so that the chunk stays valid.
+  proxy_.rewrite_responses(R"({"result":{"header":{"cluster_id":)", R"({"code":3,"message":"","":{"":{"":)");
+  const auto refused = Watch::open(client_, {.key = "k"}).or_throw().next({.timeout = 30s});
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Code::kInvalidArgument) << refused.error().message;
+  proxy_.rewrite_responses("", "");
+  const int streams = proxy_.watch_requests();
+  Watch watch = open_ready(client_, "k");
+  expect_event(watch, "k");
+  EXPECT_EQ(proxy_.watch_requests(), streams + 1);
+}
+
 }  // namespace
 }  // namespace conclave::watch_duplex_test

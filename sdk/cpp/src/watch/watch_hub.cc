@@ -18,7 +18,6 @@ constexpr const char* kProgress = "{\"progress_request\":{}}\n";
 constexpr std::chrono::milliseconds kShare{20};  // with kSmallStreams streams, new watches wait so long for each other
 constexpr int kBusyFactor = 4;                   // a busy stream is opened anew so much later than a silent one
 constexpr std::size_t kEndedMax = 16;            // watches that ended, but not their stream, beyond those that did not
-constexpr std::chrono::minutes kDuplexPause{5};
 constexpr const char* kUnconfirmed =
     "was not confirmed in time: the member is unresponsive, or a proxy buffers the response (nginx: set "
     "\"proxy_buffering off\")";
@@ -175,8 +174,7 @@ void WatchHub::begin(After& after, bool renewal) {
   carrier->endpoint = endpoints.choose(endpoints.any_untried(avoided) ? avoided : failed_);
   carrier->renewal = renewal;
   carrier->known = core_.history().known();
-  const auto duplex = duplex_from_.find(carrier->endpoint);
-  carrier->open_ended = duplex != duplex_from_.end() && duplex->second <= BootClock::now();
+  carrier->open_ended = duplex_.is_usable(carrier->endpoint, BootClock::now());
   for (const auto& watch : after.watches) carrier->watches.request(watch);
   carrier->asked = after.watches.size();
   carrier->opened_at = carrier->heard_at = carrier->progress_at = BootClock::now();
@@ -289,8 +287,7 @@ void WatchHub::check() {
       if (carrier->asked > 0 && answer_by(*carrier) <= now) late.push_back(id);
     for (const std::uint64_t id : late) {
       const CarrierPtr carrier = find(id);
-      // A proxy may have forwarded the connection option, and still buffer the request.
-      if (carrier->open_ended) duplex_from_[carrier->endpoint] = now + kDuplexPause;
+      if (carrier->open_ended) duplex_.pause(carrier->endpoint, now);
       lose(after, id, unconfirmed(*carrier));
     }
     tidy(after, now);
@@ -319,7 +316,7 @@ void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchC
   if (carrier.renewal) core_.loop().at(after(kProgressDelay), [stream] { stream->finish(); });
   change([&](After& after) {
     if (find(carrier.id)) {
-      if (stream->duplex()) duplex_from_.try_emplace(carrier.endpoint);  // the response was faster than this thread
+      if (stream->duplex()) duplex_.confirm(carrier.endpoint);  // the response was faster than this thread
       carrier.stream = std::move(stream);
     } else {
       after.cancel.push_back(std::move(stream));

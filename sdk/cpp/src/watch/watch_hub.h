@@ -32,6 +32,7 @@
 #include "http/transport.h"
 #include "runtime/loop.h"
 #include "runtime/retry.h"
+#include "watch/duplex_endpoints.h"
 #include "watch/stream_watches.h"
 #include "watch/watch_stream.h"
 
@@ -180,6 +181,7 @@ class WatchHub {
   static bool unusable(Carrier& carrier, Failure failure);  // records the failure; returns false
   bool needs_login(const Error& error) const;
   bool reopen_with_valid_token(Carrier& carrier, const Error& why);  // returns false
+  bool refuse_largest(Carrier& carrier, Error why);                  // returns false
   void end_all(Carrier& carrier, const Error& why);
   std::shared_ptr<WatchCore> watch_of(const Carrier& carrier, std::int64_t watch_id) const;
 
@@ -188,8 +190,7 @@ class WatchHub {
   std::unordered_map<const WatchCore*, Seat> seats_;
   std::vector<const WatchCore*> waiting_;  // may also name some that wait no more
   std::unordered_map<std::uint64_t, CarrierPtr> carriers_;
-  // Endpoints that have confirmed duplex, and from when their streams are open-ended.
-  std::unordered_map<std::size_t, TimePoint> duplex_from_;
+  DuplexEndpoints duplex_;
   std::uint64_t last_id_ = 0;
   std::uint64_t failed_ = 0;                                     // members, a bit for each, since something worked
   std::set<std::pair<std::size_t, std::string_view>> reported_;  // endpoint and cause

@@ -1,4 +1,5 @@
 // What the streams of watches say, and whom it is for.
+#include <algorithm>
 #include <utility>
 
 #include "client/core.h"
@@ -29,7 +30,7 @@ void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
     // A heartbeat is an empty line. It proves the connection, but not that the watches are up to date.
     if (piece.find_first_not_of('\n') != std::string_view::npos) carrier->heard_at = BootClock::now();
     const bool announced = piece.starts_with('\n') && !carrier->confirmed && carrier->lines.partial().empty();
-    if (announced && carrier->stream && carrier->stream->duplex()) duplex_from_.try_emplace(carrier->endpoint);
+    if (announced && carrier->stream && carrier->stream->duplex()) duplex_.confirm(carrier->endpoint);
     if (announced || carrier->heartbeat_by != kNever) carrier->heartbeat_by = after(kHeartbeatTimeout);
   }
   core_.endpoints().heard();
@@ -65,6 +66,7 @@ bool WatchHub::on_error(Carrier& carrier, int status, std::string_view body) {
   const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
   Error error = from_member ? *from_member : proxy_error(status, body);
   if (needs_login(error)) return reopen_with_valid_token(carrier, error);
+  if (from_member && is_request_too_large(error)) return refuse_largest(carrier, std::move(error));
   if (!permanent(error.code)) {
     if (!from_member) return unusable(carrier, {.cause = "got an invalid response", .detail = error.message});
     return unusable(carrier, {.cause = "failed", .detail = printable_excerpt(error.message)});
@@ -86,6 +88,20 @@ bool WatchHub::needs_login(const Error& error) const { return core_.login() != n
 bool WatchHub::reopen_with_valid_token(Carrier& carrier, const Error& why) {
   if (Login* const login = core_.login()) login->stream_broke();
   return unusable(carrier, {.cause = "is being authorized again", .detail = why.message, .member_at_fault = false});
+}
+
+// The member ends the whole stream for one oversized request, and does not say which. The other watches reopen.
+bool WatchHub::refuse_largest(Carrier& carrier, Error why) {
+  std::vector<std::shared_ptr<WatchCore>> asked;
+  change([&](After&) {
+    for (const auto& weak : carrier.watches.unconfirmed()) asked.push_back(weak.lock());
+  });
+  unusable(carrier, {.cause = "is being reopened without an oversized watch", .member_at_fault = false});
+  if (asked.empty() || std::ranges::find(asked, nullptr) != asked.end()) return false;  // it may be gone already
+  why.outcome = Outcome::kNeverWorks;
+  why.endpoint = core_.endpoints().url(carrier.endpoint);
+  std::ranges::max(asked, {}, &WatchCore::range_bytes)->refuse(carrier.id, why);
+  return false;
 }
 
 void WatchHub::end_all(Carrier& carrier, const Error& why) {
