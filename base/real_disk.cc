@@ -72,7 +72,7 @@ int open_descriptor(const std::string& path, int flags) {
   return uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
 }
 
-constexpr off_t kReleaseStepBytes = 16 << 20;
+constexpr off_t kReleaseStepBytes = 4 << 20;  // each sync of the Raft log may wait for one step
 constexpr off_t kReleaseAtOnceBytesMax = 64 << 20;
 
 // Frees the blocks of a large unlinked file in steps. Freeing gigabytes at once, above all with `discard`, stalls the
