@@ -1,4 +1,5 @@
 """Puts at a fixed rate. Latency counts from the time a put was due, so a stall is charged to every put behind it."""
+import math
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -9,21 +10,23 @@ from workloads.servers import Member
 
 from server import b64
 
-WRITERS = 50  # enough that a put does not queue behind its own writer's previous one unless that is slow
+# Between the puts of one writer, at any rate. A put queues behind its writer's previous one only if that took longer.
+INTERVAL_SECONDS = 0.25
 
 
 class SteadyWrites:
     def __init__(self, member: Member, rate: float, value_bytes: int) -> None:
-        self.member, self.interval, self.value = member, WRITERS / rate, b64(b"s" * value_bytes)
+        self.count = math.ceil(rate * INTERVAL_SECONDS)
+        self.member, self.interval, self.value = member, self.count / rate, b64(b"s" * value_bytes)
         self.latencies_ms: list[float] = []
         self.failures: list[str] = []
         self.stop = threading.Event()
-        self.pool = ThreadPoolExecutor(WRITERS)
+        self.pool = ThreadPoolExecutor(self.count)
 
     def __enter__(self) -> Self:
         begin = time.monotonic()
-        self.writers = [self.pool.submit(self.write, f"steady/{number}", begin + number * self.interval / WRITERS)
-                        for number in range(WRITERS)]
+        self.writers = [self.pool.submit(self.write, f"steady/{number}", begin + number * self.interval / self.count)
+                        for number in range(self.count)]
         return self
 
     def __exit__(self, *_: object) -> None:
