@@ -148,7 +148,7 @@ TABLE = [
         ("server/apply/shape.cc", "  if (request.success().empty() && request.failure().empty()) return false;\n", ""),
     ]),
     Mutation("slice_without_deadline", "a write waits for the disk reads of a whole slice of compaction", ("slices",), [
-        ("server/mvcc/compaction.cc", "    if (time_is_up && time_is_up()) break;\n", ""),
+        ("server/mvcc/compaction.cc", "    if (time_is_up && time_is_up()) break;\n", "    (void)time_is_up;\n"),
     ]),
     # --- Between members
     Mutation("appends_resent_on_timer", "entries in flight are resent after three heartbeats", LINKS, [
