@@ -63,9 +63,11 @@ TEST_F(SingleEndpoint, ALoginMovesToANewConnection) {
 
 TEST_F(SingleEndpoint, ASlowReadKeepsItsFirstAttempt) {
   server_.pause();
+  proxy_.rewrite("/kv/range", "/kv/range");  // only to count it
+  auto get = std::async(std::launch::async, [&] { return client_.get("k"); });
+  EXPECT_TRUE(eventually([&] { return proxy_.rewritten() > 0; }));  // the first attempt may need a new connection too
   proxy_.black_hole(true);
   const int before = proxy_.connections();
-  auto get = std::async(std::launch::async, [&] { return client_.get("k"); });
   EXPECT_TRUE(eventually([&] { return proxy_.connections() > before; }));
   server_.resume();
   EXPECT_TRUE(get.get());
