@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/batch_messages.h"
-#include "client/batch_support.h"
+#include "client/batch/messages.h"
+#include "client/batch/support.h"
 #include "client/core.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"

@@ -1,4 +1,4 @@
-#include "client/batch_messages.h"
+#include "client/batch/messages.h"
 
 #include "client/proxy_reply.h"
 #include "client/rpc.h"

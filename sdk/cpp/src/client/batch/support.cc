@@ -1,8 +1,8 @@
-#include "client/batch_support.h"
+#include "client/batch/support.h"
 
 #include <chrono>
 
-#include "client/batch_messages.h"
+#include "client/batch/messages.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 
