@@ -94,7 +94,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: "conclave"}
       containers:
         - name: conclave
-          image: "conclave:0.3.0"
+          image: "conclave:0.4.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -181,7 +181,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: setup
-          image: "conclave:0.3.0"
+          image: "conclave:0.4.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
