@@ -54,7 +54,7 @@ set_property(TEST sdk_security_process_test sdk_batching_process_test APPEND PRO
 add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
-  tests/faults/single_endpoint_test.cc
+  tests/faults/single_endpoint_test.cc tests/faults/frozen_member_test.cc
   tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc)
 
 # These define their own main() or sanitizer hooks.
@@ -74,3 +74,4 @@ conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
 conclave_long_test(long_sdk_soak sdk_soak_process_test 1000)
 conclave_long_test(long_sdk_leader_kill env CONCLAVE_TEST_KILLS=50 $<TARGET_FILE:sdk_cluster_tests> --gtest_filter=LeaderKill.*)
+conclave_long_test(long_sdk_frozen_member env CONCLAVE_TEST_FREEZES=200 $<TARGET_FILE:sdk_cluster_tests> --gtest_filter=FrozenMember.*)

@@ -159,6 +159,76 @@ TEST_F(CommitAndUnlock, DoesNotReportAResultFromBeforeTheCall) {
   expect_lost(lock, refused_order());
 }
 
+// Neither transaction would have changed anything at the revision that deleted the key.
+TEST_F(CommitAndUnlock, DoesNotSucceedBecauseItWouldHaveChangedNothing) {
+  for (const Txn& txn : {Txn().then(op::del("orders/job")), order("1").when(compare::exists("orders/job"))}) {
+    (void)root.del("orders/job").or_throw();
+    Lock lock = acquire();
+    (void)delay_request_with(testing::kDeleteOperation, [&] {
+      deletion_of(lock.key())();
+      (void)root.put("orders/job", "next").or_throw();
+    });
+    expect_lost(lock, txn);
+    EXPECT_EQ(stored("job").value, "next");
+  }
+}
+
+TEST_F(CommitAndUnlock, TakesOneRevisionIfTheChosenBranchPuts) {
+  const Txn only_otherwise = Txn().when(compare::exists("orders/missing")).otherwise(op::put("orders/1", kPayload));
+  for (const Txn& txn : {order("1").when(compare::missing("orders/missing")), only_otherwise}) {
+    for (const bool lose : {false, true}) {
+      Lock lock = acquire();
+      if (lose) lose_response();
+      const TxnResult result = lock.commit_and_unlock(txn).or_throw();
+      EXPECT_EQ(result.succeeded, !txn.then_ops().empty());
+      EXPECT_EQ(stored("1").mod_revision, result.revision);
+      EXPECT_EQ(all_keys().revision, result.revision);
+      expect_released(lock);
+    }
+  }
+  EXPECT_EQ(stored("1").version, 4);
+}
+
+TEST_F(CommitAndUnlock, ReportsADelayedAttemptThatPrecedesTheRelease) {
+  Lock lock = acquire();
+  auto late = delay_request();
+  // The second attempt finds the compares false. In the release that follows, a delete comes right after the token.
+  const std::string release = std::to_string(number(lock.token())) + R"("}],"success":[{"request_delete_range")";
+  (void)delay_request_with(release, [&] {
+    (void)root.put("orders/missing", "").or_throw();
+    late.get()();
+  });
+  EXPECT_TRUE(lock.commit_and_unlock(refused_order()).or_throw().succeeded);
+  EXPECT_EQ(stored("1").version, 1);
+  expect_released(lock);
+}
+
+TEST_F(CommitAndUnlock, EndsPromptlyIfTheDeletionWasCompacted) {
+  for (const int writes_after : {0, 1}) {
+    for (const Txn& txn : {order("1"), Txn().then(op::del("orders/job"))}) {
+      Lock lock = acquire();
+      (void)delay_request_with(testing::kDeleteOperation, [&] {
+        deletion_of(lock.key())();
+        for (int i = 0; i < writes_after; ++i) (void)root.put("orders/other", "").or_throw();
+        (void)root.compact(all_keys().revision).or_throw();
+      });
+      const auto result = lock.commit_and_unlock(txn, {.timeout = 10s});
+      ASSERT_FALSE(result);
+      EXPECT_NE(result.error().code, Code::kDeadlineExceeded);
+      EXPECT_EQ(result.error().outcome, Outcome::kMayHaveHappened);
+    }
+  }
+}
+
+TEST_F(CommitAndUnlock, IsResolvedIfOnlyOlderHistoryWasCompacted) {
+  Lock lock = acquire();
+  for (int i = 0; i < 3; ++i) (void)root.put("orders/other", "").or_throw();
+  (void)root.compact(all_keys().revision).or_throw();
+  lose_response();
+  EXPECT_TRUE(lock.commit_and_unlock(order("1")).or_throw().succeeded);
+  EXPECT_EQ(stored("1").version, 1);
+}
+
 TEST_F(CommitAndUnlock, KeepsTheLockIfNothingHappened) {
   Lock lock = acquire();
   std::stop_source stopped;

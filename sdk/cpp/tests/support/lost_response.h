@@ -18,6 +18,9 @@
 namespace conclave::testing {
 
 inline constexpr const char* kPayload = "payload";
+// These occur in each transaction that has such an operation.
+inline constexpr const char* kPutOperation = "request_put";
+inline constexpr const char* kDeleteOperation = "request_delete_range";
 
 class LostResponse : public ::testing::Test {
  protected:
@@ -33,24 +36,33 @@ class LostResponse : public ::testing::Test {
     return {access, AuthRange::prefix(prefix)};
   }
 
-  // These affect the next request with kPayload. `meanwhile` runs before the client notices.
-  void lose_response(const std::function<void()>& meanwhile = [] {}) {
+  // These affect the next request that contains `text`. `meanwhile` runs before the client notices.
+  void lose_response_to(
+      const std::string& text, const std::function<void()>& meanwhile = [] {}) {
     ++expected_;
-    proxy.intercept(base64_encode(kPayload), [this, meanwhile](const Deliver& deliver) {
+    proxy.intercept(text, [this, meanwhile](const Deliver& deliver) {
       deliver();
       meanwhile();
       ++intercepted_;
     });
   }
-  std::future<Deliver> delay_request(const std::function<void()>& meanwhile = [] {}) {
+  std::future<Deliver> delay_request_with(
+      const std::string& text, const std::function<void()>& meanwhile = [] {}) {
     ++expected_;
     const auto delayed = std::make_shared<std::promise<Deliver>>();
-    proxy.intercept(base64_encode(kPayload), [this, delayed, meanwhile](const Deliver& deliver) {
+    proxy.intercept(text, [this, delayed, meanwhile](const Deliver& deliver) {
       ++intercepted_;
       delayed->set_value(deliver);
       meanwhile();
     });
     return delayed->get_future();
+  }
+  // The same for the next request with kPayload.
+  void lose_response(const std::function<void()>& meanwhile = [] {}) {
+    lose_response_to(base64_encode(kPayload), meanwhile);
+  }
+  std::future<Deliver> delay_request(const std::function<void()>& meanwhile = [] {}) {
+    return delay_request_with(base64_encode(kPayload), meanwhile);
   }
   void TearDown() override { EXPECT_EQ(intercepted_, expected_); }
 

@@ -71,8 +71,7 @@ void TestProxy::stall_connects(bool on) {
 
 void TestProxy::intercept(std::string text, std::function<void(const Deliver&)> then) {
   std::scoped_lock lock(mutex_);
-  intercepted_text_ = std::move(text);
-  on_intercepted_ = std::move(then);
+  interceptions_.push_back({std::move(text), std::move(then)});
 }
 
 void TestProxy::swallow(std::string text) {
@@ -110,12 +109,16 @@ bool TestProxy::forward(int from, int to, bool request) {
     ++swallowed_;
     return true;
   }
-  if (request && on_intercepted_ && data.find(intercepted_text_) != data.npos) {
+  const auto interception =
+      std::ranges::find_if(interceptions_, [&](const Interception& one) { return data.find(one.text) != data.npos; });
+  if (request && interception != interceptions_.end()) {
+    const auto then = std::move(interception->then);
+    interceptions_.erase(interception);
     const std::shared_ptr<int> server(new int(::fcntl(to, F_DUPFD_CLOEXEC, 0)), [](const int* fd) {
       ::close(*fd);
       delete fd;
     });
-    std::exchange(on_intercepted_, nullptr)([server, rest = std::string(data)] {
+    then([server, rest = std::string(data)] {
       char first = 0;
       if (::send(*server, rest.data(), rest.size(), MSG_NOSIGNAL) <= 0 || ::recv(*server, &first, 1, 0) != 1)
         std::abort();

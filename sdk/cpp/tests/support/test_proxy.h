@@ -29,6 +29,7 @@ class TestProxy {
 
   // Takes the next request that contains `text` out of its connection, and closes that once `then` has returned. `then`
   // runs on the proxy's thread. `deliver` sends the request to the server and discards the response; it may be kept.
+  // If several pending interceptions match a request, the oldest takes it.
   using Deliver = std::function<void()>;
   void intercept(std::string text, std::function<void(const Deliver& deliver)> then);
   void swallow(std::string text);  // discards every request that contains it, and leaves the connection open
@@ -42,6 +43,10 @@ class TestProxy {
     int client;
     int server;
     bool dead;
+  };
+  struct Interception {
+    std::string text;
+    std::function<void(const Deliver&)> then;
   };
   void run();
   bool forward(int from, int to, bool request);
@@ -63,8 +68,7 @@ class TestProxy {
   std::string rewritten_text_;
   std::string replacement_;
   bool rewrites_requests_ = true;
-  std::string intercepted_text_;
-  std::function<void(const Deliver&)> on_intercepted_;
+  std::vector<Interception> interceptions_;
   std::thread thread_;
 };
 

@@ -1,0 +1,54 @@
+// Writes of a registry that are applied after their registration has ended.
+#include <gtest/gtest.h>
+
+#include "support/lost_response.h"
+#include "support/test_wait.h"
+
+namespace conclave::late_registry_request_test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::kDeleteOperation;
+using testing::kPutOperation;
+
+class LateRegistryRequest : public testing::LostResponse {
+ protected:
+  Registration add(const std::string& id) {
+    auto added = registry.add({.service = "pay", .id = id, .address = "127.0.0.1", .port = 80}).or_throw();
+    added.wait_ready({.timeout = kCallTimeout}).or_throw();
+    return added;
+  }
+  KeyValue record(const std::string& id) const {
+    return root.get("/services/pay/" + id).or_throw().value_or(KeyValue{});
+  }
+
+  Registry registry{through_proxy("service", {may(AuthAccess::kReadWrite, "/service")}), {.ttl = kTtl}};
+};
+
+TEST_F(LateRegistryRequest, ADeregisteredInstanceDoesNotReturn) {
+  const Registration kept = add("kept");
+  const KeyValue before = record("kept");
+  auto late = delay_request_with(kPutOperation);
+  add("gone").close().or_throw();
+  late.get()();
+
+  EXPECT_TRUE(testing::eventually([&] { return record("gone").version == 0; }));
+  kept.wait_ready({.timeout = kCallTimeout}).or_throw();
+  EXPECT_EQ(record("kept").create_revision, before.create_revision);
+}
+
+TEST_F(LateRegistryRequest, ADeregistrationSparesTheNextRecordOfItsId) {
+  for (const char* operation : {kPutOperation, kDeleteOperation}) {  // the draining mark, and the deletion
+    Registration first = add("a");
+    auto late = delay_request_with(operation);
+    first.close().or_throw();
+    Registration next = add("a");
+    const KeyValue before = record("a");
+    late.get()();
+    EXPECT_EQ(record("a").mod_revision, before.mod_revision) << operation;
+    next.close().or_throw();
+  }
+}
+
+}  // namespace
+}  // namespace conclave::late_registry_request_test

@@ -1,0 +1,179 @@
+// Freezes a client's member in the middle of lock, election and semaphore operations that have short timeouts. The
+// requests that it has received are applied when it resumes, after their callers have gone on through other members.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdlib>
+#include <deque>
+#include <iostream>
+#include <map>
+#include <random>
+#include <thread>
+#include <vector>
+
+#include "conclave/conclave.h"
+#include "support/test_cluster.h"
+#include "support/test_wait.h"
+
+namespace conclave::frozen_member_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kPermits = 2;
+
+// The holders of one name, as they see themselves.
+struct Room {
+  const int limit;
+  std::atomic<int> inside{0};
+  std::atomic<int> visits{0};
+};
+
+// One thread that acquires, commits and releases, and remembers the result of each commit.
+class Worker {
+ public:
+  Worker(const Session& session, Room& room, int id)
+      : session_(session), room_(room), id_(id), random_(static_cast<unsigned>(id)) {}
+
+  void lock_once() {
+    const Mutex mutex(session_, "locks/mutex");
+    if (const int way = pick(3); way == 0) {
+      use(mutex.lock(short_call()));
+    } else if (way == 1) {
+      use(lock_async(mutex, short_call()).get());
+    } else if (auto tried = mutex.try_lock(short_call()); tried && tried->has_value()) {
+      use(std::move(**tried));
+    }
+  }
+  void acquire_once() { use(Semaphore(session_, "locks/permits", kPermits).acquire(short_call())); }
+  void campaign_once() {
+    const Election election(session_, "locks/election");
+    const std::string value = "term " + std::to_string(pick(2));
+    auto term = election.campaign(value, short_call());
+    if (!term) return expect_outage(term.error());
+    if (const auto leader = election.leader(short_call()); leader) {
+      EXPECT_TRUE(*leader == (Leader{value, term->key(), term->token(), session_.lease()}));
+    }
+    stay(*term);
+    if (const Status resigned = term->resign(short_call()); !resigned) expect_outage(resigned.error());
+  }
+
+  // `versions` has the number of writes of each order.
+  void check_commits(const std::map<std::string, std::int64_t>& versions) const {
+    for (const auto& [key, applied] : commits_) {
+      const std::int64_t version = versions.contains(key) ? versions.at(key) : 0;
+      EXPECT_LE(version, 1) << key;
+      if (applied) {
+        EXPECT_EQ(version, *applied ? 1 : 0) << key;
+      }
+    }
+  }
+
+ private:
+  int pick(int count) { return std::uniform_int_distribution(0, count - 1)(random_); }
+  CallOptions short_call() { return {.timeout = std::array{100ms, 300ms, 2500ms}.at(static_cast<size_t>(pick(3)))}; }
+
+  // In particular not kAborted: no session ends, so no key may vanish.
+  static void expect_outage(const Error& error) {
+    EXPECT_TRUE(error.code == Code::kDeadlineExceeded || error.code == Code::kUnavailable) << to_string(error);
+  }
+
+  template <class Commit>
+  void store_order(const Commit& commit) {
+    const std::string key = "orders/" + std::to_string(id_) + "/" + std::to_string(commits_.size());
+    const Result<TxnResult> result = commit(Txn().then(op::put(key, "")), short_call());
+    if (!result) expect_outage(result.error());
+    const bool unknown = !result && result.error().outcome == Outcome::kMayHaveHappened;
+    commits_[key] = unknown ? std::nullopt : std::optional(result.has_value());
+  }
+
+  template <class Held>
+  void stay(const Held& held) {
+    EXPECT_LE(++room_.inside, room_.limit) << held.key();
+    store_order([&](const Txn& txn, const CallOptions& call) { return held.commit(txn, call); });
+    std::this_thread::sleep_for(std::chrono::milliseconds(pick(20)));
+    EXPECT_TRUE(held.held()) << held.key();
+    ++room_.visits;
+    --room_.inside;
+  }
+
+  void use(Result<Lock> lock) {
+    if (!lock) return expect_outage(lock.error());
+    stay(*lock);
+    if (const int way = pick(3); way == 0) {
+      store_order([&](const Txn& txn, const CallOptions& call) { return lock->commit_and_unlock(txn, call); });
+    } else if (way == 1) {
+      if (const Status unlocked = lock->unlock(short_call()); !unlocked) expect_outage(unlocked.error());
+    }
+  }
+
+  const Session& session_;
+  Room& room_;
+  const int id_;
+  std::mt19937 random_;
+  std::map<std::string, std::optional<bool>> commits_;  // whether each was applied; unset if that is unknown
+};
+
+TEST(FrozenMember, LeavesOneHolderEachCommitOnceAndNoKey) {
+  const char* given = std::getenv("CONCLAVE_TEST_FREEZES");
+  const int freezes = given != nullptr ? std::stoi(given) : 4;
+  auto cluster = testing::start_cluster(3);
+  const std::vector<std::string> endpoints = cluster.endpoints();
+  std::atomic<int> member{0};  // of the first client
+  std::atomic<int> interrupted{0};
+
+  std::array<Room, 3> rooms{Room{1}, Room{1}, Room{kPermits}};
+  const std::array steps{&Worker::lock_once, &Worker::campaign_once, &Worker::acquire_once};
+  std::deque<Session> sessions;
+  std::vector<Worker> workers;
+  ClientOptions options = cluster.options();
+  options.quiet = true;
+  const Client observer = Client::open(options).or_throw();
+  for (int i = 0; i < 3; ++i) {
+    options.on_call = [&, i](const CallReport& report) {
+      if (report.method != "kv/txn") return;
+      if (report.error || report.attempts > 1) ++interrupted;
+      if (i == 0 && !report.error)
+        member = static_cast<int>(std::ranges::find(endpoints, report.endpoint) - endpoints.begin());
+    };
+    sessions.push_back(Session::open(Client::open(options).or_throw(), {.ttl = 60s}).or_throw());
+    for (Room& room : rooms) workers.emplace_back(sessions.back(), room, static_cast<int>(workers.size()));
+    std::rotate(options.endpoints.begin(), options.endpoints.begin() + 1, options.endpoints.end());
+  }
+  std::vector<std::jthread> threads;
+  for (std::size_t i = 0; i < workers.size(); ++i) {
+    threads.emplace_back([&, i](const std::stop_token& stop) {
+      for (; !stop.stop_requested(); std::this_thread::sleep_for(2ms)) (workers[i].*steps.at(i % steps.size()))();
+    });
+  }
+
+  const auto progress = [&] {
+    return std::ranges::all_of(rooms, [](Room& room) {
+      return testing::eventually([&, seen = room.visits.load()] { return room.visits > seen + 2; }, 60s);
+    });
+  };
+  for (int freeze = 0; freeze < freezes && !HasFailure(); ++freeze) {
+    EXPECT_TRUE(progress());
+    const int frozen = member;
+    cluster.pause(frozen);
+    std::this_thread::sleep_for(400ms + 700ms * (freeze % 4));  // before and after the client's failover
+    cluster.resume(frozen);
+  }
+  EXPECT_TRUE(progress());
+  threads.clear();
+
+  // The sessions are still open, so their leases hide no leftover key. The one key is the semaphore's limit.
+  EXPECT_TRUE(testing::eventually([&] { return testing::keys_below(observer, "locks/") == 1; }, 30s));
+  std::map<std::string, std::int64_t> versions;
+  for (const KeyValue& kv : observer.range({.key = "orders/", .prefix = true}).or_throw().kvs)
+    versions[kv.key] = kv.version;
+  for (const Worker& worker : workers) worker.check_commits(versions);
+  EXPECT_GE(interrupted, freezes);
+  std::cout << freezes << " freezes, " << versions.size() << " orders, " << interrupted
+            << " interrupted transactions\n";
+}
+
+}  // namespace
+}  // namespace conclave::frozen_member_test
