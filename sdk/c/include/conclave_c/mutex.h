@@ -15,9 +15,9 @@ extern "C" {
 
 typedef struct conclave_lock conclave_lock;
 
-// Waits its turn, with timeout -1 without limit; ends early with CONCLAVE_ABORTED when the session is lost, with
-// CONCLAVE_CANCELLED when `stop` (may be NULL) asks for it. Threads of one session queue too; not re-entrant.
-// CONCLAVE_FAILED_PRECONDITION: another program uses a name below this one (`a` and `a/b`).
+// Waits its turn, with timeout -1 without limit; ends early with CONCLAVE_ABORTED when the session is lost and has no
+// `reopen`, with CONCLAVE_CANCELLED when `stop` (may be NULL) asks for it. Threads of one session queue too; not
+// re-entrant. CONCLAVE_FAILED_PRECONDITION: another program uses a name below this one (`a` and `a/b`).
 CONCLAVE_API conclave_code conclave_mutex_lock(conclave_session* session, conclave_str name, int64_t timeout_ms,
                                                conclave_stop* stop, conclave_lock** lock, conclave_error* error);
 // The lock if nobody holds or awaits it; else success too, and *lock is NULL.

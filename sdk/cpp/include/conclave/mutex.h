@@ -55,8 +55,9 @@ class [[nodiscard]] Lock {
   //   - lost or already released after kAborted;
   //   - unchanged after any other error, such as an invalid transaction or a timeout before it was sent.
   // During the call, held() is false, and another unlock() or commit_and_unlock() fails with kFailedPrecondition. A
-  // concurrent commit() is applied first or returns kAborted. Takes two transactions if the user may not read the keys
-  // that `txn` writes, or if `txn` puts the lock's key or is at a size limit.
+  // concurrent commit() is applied first or returns kAborted. Takes two transactions if the chosen branch of `txn` has
+  // no put or the other one only deletes, if the user may not read the keys that `txn` writes, or if `txn` puts the
+  // lock's key or is at a size limit.
   Result<TxnResult> commit_and_unlock(const Txn& txn, CallOptions call = {});
 
   // Deletes the key of this very hold. kAborted (nothing happened) if the lock was lost before, so that one who never
@@ -75,9 +76,10 @@ class Mutex {
   Mutex(const Session& session, std::string name);
   Mutex(Session&&, std::string) = delete;  // a temporary session would end at once
 
-  // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost. Threads of
-  // one session queue too, first come first served; not re-entrant. kFailedPrecondition: another program uses a name
-  // below this one (`a` and `a/b`), or a data key is stored below it. A timeout names the holder.
+  // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost, unless it
+  // has `reopen`: the wait then continues on the new lease. Threads of one session queue too, first come first served;
+  // not re-entrant. kFailedPrecondition: another program uses a name below this one (`a` and `a/b`), or a data key is
+  // stored below it. A timeout names the holder.
   Result<Lock> lock(CallOptions call = {}) const;
 
   // The lock if nobody holds or awaits it, nothing otherwise. First waits for unlocks that this client is still

@@ -110,12 +110,9 @@ void AsyncAcquisition::send() {
   if (!waiter_) waiter_ = make_waiter(spec_, *hold_);
   auto request = hold_->request(waiter_->request(), deadline_);
   if (!request) return fail_with(std::move(request.error()));
-  session_->start_request(std::move(*request), cancel_request_.get_token(),
-                          [post = poster(), session = session_](Result<Reply> reply) {
-                            post([result = Hold::response(*session, std::move(reply))](AsyncAcquisition& self) {
-                              self.on_response(result);
-                            });
-                          });
+  session_->start_request(std::move(*request), cancel_request_.get_token(), [post = poster()](Result<Reply> reply) {
+    post([reply = std::move(reply)](AsyncAcquisition& self) { self.on_response(self.hold_->response(reply)); });
+  });
 }
 
 void AsyncAcquisition::on_response(const Result<TxnResult>& result) {

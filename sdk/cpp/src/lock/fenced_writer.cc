@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "lock/removal.h"
 #include "once/applied_txn.h"
 #include "once/certain.h"
 
@@ -31,6 +32,19 @@ bool marker_may_cause(const Error& error) {
   return error.outcome != Outcome::kMayHaveHappened &&
          (error.code == Code::kInvalidArgument || error.code == Code::kResourceExhausted) &&
          (cause == ErrorCause::kOther || cause == ErrorCause::kTooManyChanges);
+}
+
+// Operations that apply `deletes` if `txn` takes a branch that puts. Empty if it has none, or if its other branch
+// writes.
+std::vector<Op> along_with_puts(const Txn& txn, const std::vector<Op>& deletes) {
+  const bool first = always_puts(txn.then_ops());
+  const bool second = txn.compares().empty() ? first : always_puts(txn.otherwise_ops());
+  if (first == second) return first ? deletes : std::vector<Op>();
+  if (has_writes(first ? txn.otherwise_ops() : txn.then_ops())) return {};
+  Txn same_branch;
+  for (const Compare& compare : txn.compares()) same_branch.when(compare);
+  for (const Op& op : deletes) first ? same_branch.then(op) : same_branch.otherwise(op);
+  return {op::txn(std::move(same_branch))};
 }
 
 }  // namespace
@@ -73,17 +87,29 @@ Result<FencedWriter::Final> FencedWriter::commit_final(const Txn& txn, const Cal
     return Final{std::move(*result), deleted};
   };
   const auto alone = [&] { return finish(commit(txn, rest_of(write.deadline, write.stop)), false); };
+  const std::vector<Op> release = along_with_puts(txn, key_removal(key_, marker_key_, created_).then_ops());
+  if (release.empty()) return alone();
   Txn fenced;
-  fenced.when(compare::create_revision(key_) == created_).then(op::txn(txn), op::del(key_));
-  if (marker_key_ != key_) fenced.then(op::del(marker_key_));
-  if (core.secrets() != nullptr && has_writes(txn)) {  // only with a password or TLS can there be a user
+  fenced.when(compare::create_revision(key_) == created_).then(op::txn(txn));
+  for (const Op& op : release) fenced.then(op);
+  if (core.secrets() != nullptr) {  // only with a password or TLS can there be a user
     if (core.denials().contains(kUnreadableWrites)) return alone();
     fenced.otherwise(require_readable_writes(txn));
   }
-  const std::int64_t seen = core.history().known().revision;
   auto sent = commit_repeatable(core, fenced, write.deadline, write.stop);
-  if (sent && sent->result.succeeded) return finish(nested_result(sent->result), true);
-  if (sent) return finish(sent->uncertain ? resolve_final(write, seen) : fail(key_gone_), true);
+  if (sent && sent->result.succeeded) {
+    auto result = nested_result(sent->result);
+    const bool deleted = !result || always_puts(result->succeeded ? txn.then_ops() : txn.otherwise_ops());
+    if (deleted || !sent->uncertain) return finish(std::move(result), deleted);
+    return finish(release_and_resolve(write, std::move(*result)), true);
+  }
+  if (sent && !sent->uncertain) return fail(key_gone_);
+  if (sent) {
+    auto earlier = resolve_final(write);
+    if (!earlier) return fail(std::move(earlier.error()));
+    if (auto& response = *earlier) return Final{std::move(*response), true};
+    return fail(key_gone_);
+  }
   if (marker_may_cause(sent.error())) return alone();
   if (sent.error().outcome == Outcome::kMayHaveHappened || sent.error().detail.cause != ErrorCause::kRoleLacksAccess)
     return fail(std::move(sent.error()));
@@ -94,15 +120,23 @@ Result<FencedWriter::Final> FencedWriter::commit_final(const Txn& txn, const Cal
   return separate;
 }
 
-// If the transaction changes nothing at that revision, it makes no difference which request deleted the key.
-Result<TxnResult> FencedWriter::resolve_final(const Write& write, std::int64_t seen) const {
+// The earlier attempt can be applied, with other compare results, for as long as the key exists.
+Result<TxnResult> FencedWriter::release_and_resolve(const Write& write, TxnResult result) const {
+  auto removed =
+      commit_repeatable(session_->core(), key_removal(key_, marker_key_, created_), write.deadline, write.stop);
+  if (!removed) return fail(unresolved(std::move(removed.error())));
+  if (removed->result.succeeded) return result;
+  auto earlier = resolve_final(write);
+  if (!earlier) return fail(std::move(earlier.error()));
+  return std::move(*earlier).value_or(std::move(result));
+}
+
+Result<std::optional<TxnResult>> FencedWriter::resolve_final(const Write& write) const {
   auto deleted_at = find_deletion(write);
   if (!deleted_at) return fail(unresolved(std::move(deleted_at.error())));
-  if (number(*deleted_at) <= seen) return fail(key_gone_);
   auto applied = response_if_applied(session_->core(), write.txn, *deleted_at, write.deadline, write.stop);
   if (!applied) return fail(unresolved(std::move(applied.error())));
-  if (auto& response = *applied) return std::move(*response);
-  return fail(key_gone_);
+  return applied;
 }
 
 Result<TxnResult> FencedWriter::without_marker(const Write& write, Effect effect) const {
@@ -219,12 +253,19 @@ Result<std::optional<TxnResult>> FencedWriter::resolve(const CommitMarker& marke
   return std::optional(std::move(*response));
 }
 
+// The search starts at a revision that has the key, because etcd drops a deletion at the compacted revision itself.
 Result<Revision> FencedWriter::find_deletion(const Write& write) const {
-  auto deletion =
-      find_change(session_->core(), {.key = key_, .from = Revision{number(existed_at_.load()) + 1}, .puts = false},
-                  write.deadline, write.stop, [](const WatchBatch& batch) { return !batch.events.empty(); });
-  if (!deletion) return fail(std::move(deletion.error()));
-  return deletion->revision;
+  for (Revision from = existed_at_;;) {
+    auto found = find_change(session_->core(), {.key = key_, .from = from, .puts = false}, write.deadline, write.stop,
+                             [](const WatchBatch&) { return true; });
+    if (!found) return fail(std::move(found.error()));
+    const std::optional<Gap>& gap = found->gap;
+    if (!gap) return found->revision;
+    from = gap->resume;
+    auto kept = read_before(key_, from, write);
+    if (!kept) return fail(std::move(kept.error()));
+    if (number(kept->create_revision) != created_) return fail(Code::kUnavailable, key_ + ": " + gap->reason);
+  }
 }
 
 Result<KeyValue> FencedWriter::read_before(const std::string& key, Revision revision, const Write& write) const {

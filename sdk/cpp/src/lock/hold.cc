@@ -56,9 +56,10 @@ Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, LocalQueue::Tick
     : session_(std::move(session)), name_(std::move(name)), ticket_(ticket), kind_(kind), value_(std::move(value)) {}
 
 Hold::~Hold() {
-  if (began_at_) KeyAudit::of(*session_).release(name_.key);
-  if (sent_ && !removed_) {
-    remove_in_background(session_, name_, ticket_, removal(), revision_ == 0);
+  const bool may_appear = creating_ || unanswered_;
+  if (began_at_) KeyAudit::of(*session_).release(name_.key, may_appear);
+  if (!removed_ && (revision_ != 0 || may_appear)) {
+    remove_in_background(session_, name_, ticket_, marker(), revision_);
   } else {
     session_->queue().leave(name_.name, ticket_);
   }
@@ -68,7 +69,8 @@ Status Hold::lost_error() const { return fail(session_->loss()); }
 
 Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::string(name_of(kind_)) + what); }
 
-// Every transaction here may run twice: the key is this session's alone, and the session has one user of it at a time.
+// A later Hold of the session may use the same key name. Each transaction therefore compares the key's create revision,
+// or creates the key only if it is missing.
 Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
   auto body = encode_txn(txn, session_->core().keys());
   if (!body) return fail(std::move(body.error()));
@@ -78,7 +80,7 @@ Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
     began_at_ = session_->core().history().known().revision;
     session_->core().history().readable(name_.key, false);
   }
-  sent_ = true;
+  creating_ = revision_ == 0;
   return Request{.path = path::kTxn,
                  .body = body->dump(),
                  .effect = Effect::kIdempotent,
@@ -87,19 +89,29 @@ Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
                  .budgeted = false};
 }
 
-Result<TxnResult> Hold::response(SessionCore& session, Result<Reply> reply) {
-  session.on_reset(session.core().history().last_reset());  // this very response may have revealed a restore
-  if (reply) return decode_txn(reply->json, session.core().keys());
-  if (reply.error().code == Code::kNotFound) session.lose("server error: " + reply.error().message, false);
-  return fail(std::move(reply.error()));
+Result<TxnResult> Hold::response(Result<Reply> reply) {
+  Core& core = session_->core();
+  session_->on_reset(core.history().last_reset());  // this very response may have revealed a restore
+  if (!reply && reply.error().code == Code::kNotFound) session_->lose("server error: " + reply.error().message, false);
+  const bool uncertain = reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened;
+  auto result = reply ? decode_txn(reply->json, core.keys()) : fail(std::move(reply.error()));
+  if (std::exchange(creating_, false) && (uncertain || (reply && !result))) unanswered_ = true;
+  return result;
 }
 
 Result<TxnResult> Hold::run(const Txn& txn, TimePoint deadline, const std::stop_token& stop) {
   auto prepared = request(txn, deadline);
   if (!prepared) return fail(std::move(prepared.error()));
-  auto result = response(*session_, session_->core().call(std::move(*prepared), stop));
+  auto result = response(session_->core().call(std::move(*prepared), stop));
   if (session_->lost().stop_requested() || (!session_->held() && !result)) return fail(lost_error().error());
   return result;
+}
+
+// A lock's value has the time of its request. A campaign may repeat the value of an earlier one, and then cannot tell
+// its own unanswered attempt from a late one of that campaign. Both create the same key with a token that is unused.
+bool Hold::owns(const KeyValue& found) const {
+  return unanswered_ && found.value == value_ && found.version == 1 &&
+         number(found.create_revision) > began_at_.value_or(0);
 }
 
 // The key's create revision is its place: of this transaction, or of an earlier attempt whose answer did not arrive.
@@ -127,19 +139,13 @@ std::string Hold::marker() const {
   return kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ? marker_key(name_.key) : name_.key;
 }
 
-Txn Hold::removal() const {
-  Txn txn;
-  if (revision_ != 0) txn.when(compare::create_revision(name_.key) == revision_);
-  txn.then(op::del(name_.key));
-  if (marker() != name_.key) txn.then(op::del(marker())).otherwise(op::del(marker()));
-  return txn;
-}
-
-Status Hold::remove(const CallOptions& call) {
+Status Hold::remove(const CallOptions& call, const std::vector<Op>& also) {
   if (removed_) return aborted("was released");
   if (!session_->held()) return lost_error();
   Core& core = session_->core();
-  auto reply = core.call(path::kTxn, encode_txn(removal(), core.keys()), Effect::kIdempotent, call);
+  Txn txn = key_removal(name_.key, marker(), revision_);
+  for (const Op& op : also) txn.then(op);
+  auto reply = core.call(path::kTxn, encode_txn(txn, core.keys()), Effect::kIdempotent, call);
   if (!reply) return fail(std::move(reply.error()));
   removed_ = true;
   // After an attempt without answer, "gone" is most likely our own doing.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "conclave/txn.h"
 #include "session/session_core.h"
@@ -48,21 +49,22 @@ class Hold {
 
   // The two halves of run(), for a caller that must not block.
   Result<Request> request(const Txn& txn, TimePoint deadline);
-  static Result<TxnResult> response(SessionCore& session, Result<Reply> reply);
+  Result<TxnResult> response(Result<Reply> reply);
 
   // `txn` may run twice without harm. created() takes the place from its answer, whose first operation was the put of
-  // the key, or a get where it existed; not_created(): there is no key.
+  // the key, or a get where it existed.
   Result<TxnResult> run(const Txn& txn, TimePoint deadline, const std::stop_token& stop);
   Status created(const TxnResult& result);
-  // Whether `own`, which has this key's name, is older than this Hold: a released key that a restore brought back.
-  bool is_predated_by(const KeyValue& own) const { return number(own.create_revision) <= began_at_.value_or(0); }
+  // Whether `found`, which has this key's name, is what an attempt of this Hold has created. Otherwise it stems from a
+  // late request of an earlier Hold, or is a released key that a restore brought back.
+  bool owns(const KeyValue& found) const;
   void existed_at(Revision revision) { verified_ = number(revision); }
-  void not_created() { sent_ = false; }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
   Status lost_error() const;
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
-  Status remove(const CallOptions& call);
+  // `also` is applied in the same transaction, if the key still exists.
+  Status remove(const CallOptions& call, const std::vector<Op>& also = {});
   void removed_by_commit() { removed_ = true; }
 
   std::stop_token vanished() const { return vanished_.get_token(); }  // fires if KeyAudit finds the key gone
@@ -75,14 +77,13 @@ class Hold {
   std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
 
  private:
-  Txn removal() const;
-
   const std::shared_ptr<SessionCore> session_;
   const LockName name_;
   const LocalQueue::Ticket ticket_;  // 0: none
   const HoldKind kind_;
   const std::string value_;    // of the key when it is created
-  bool sent_ = false;          // the key may exist
+  bool creating_ = false;      // a request that may create the key is in flight
+  bool unanswered_ = false;    // an attempt of such a request got no response, so it may be applied at any time
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
   std::int64_t verified_ = 0;

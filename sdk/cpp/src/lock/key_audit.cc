@@ -7,21 +7,24 @@
 
 #include "codec/codec.h"
 #include "lock/contenders.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
+constexpr std::chrono::milliseconds kAuditPauseMin{100};
 constexpr std::chrono::milliseconds kAuditPauseMax{5000};
 constexpr std::chrono::milliseconds kAuditPausePerKey{5};  // limits the load from a session with many keys
 constexpr std::chrono::milliseconds kAuditRetryPauseMax{500};
 constexpr std::size_t kAuditStemsMax = 1024;
+constexpr std::size_t kAuditExpectedMax = 64;
 }  // namespace
 
 KeyAudit& KeyAudit::of(SessionCore& session) {
   KeyAuditSlot& slot = session.key_audit();
   std::call_once(slot.created, [&] {
     slot.audit = std::make_shared<KeyAudit>(session);
-    slot.audit->schedule(session);
+    session.core().loop().post(weak_call(&session, [](SessionCore& owner) { of(owner).schedule(owner); }));
   });
   return *slot.audit;
 }
@@ -43,16 +46,31 @@ void KeyAudit::created(const std::string& key, std::int64_t revision) {
   if (const auto found = in_use_.find(key); found != in_use_.end()) found->second.revision = revision;
 }
 
-void KeyAudit::release(const std::string& key) {
-  const MutexGuard lock(mutex_);
-  in_use_.erase(key);
+void KeyAudit::release(const std::string& key, bool may_appear) {
+  {
+    const MutexGuard lock(mutex_);
+    in_use_.erase(key);
+    if (!may_appear) return;
+    expected_.push_back(key);
+    if (expected_.size() > kAuditExpectedMax) expected_.pop_front();
+  }
+  if (const auto session = session_.lock())
+    session->core().loop().post(weak_call(session.get(), [this](SessionCore& owner) { hurry(owner); }));
+}
+
+// A round that is due after the shortest pause is not postponed.
+void KeyAudit::hurry(SessionCore& session) {
+  const bool due_soon = std::exchange(pause_, kAuditPauseMin) <= 2 * kAuditPauseMin;
+  if (!due_soon && timer_ != 0 && session.core().loop().cancel(timer_)) schedule(session);
 }
 
 void KeyAudit::schedule(SessionCore& session) {
-  const auto pause = std::min(std::chrono::milliseconds(session.ttl()) / 3, kAuditPauseMax) + extra_pause_;
-  session.core().loop().at(after(pause), [this, weak = session_] {
+  const auto pause = std::min({pause_, std::chrono::milliseconds(session.ttl()) / 3, kAuditPauseMax});
+  pause_ = 2 * pause;
+  timer_ = session.core().loop().at(after(pause + extra_pause_), [this, weak = session_] {
     const auto owner = weak.lock();  // keeps this object alive
     if (!owner) return;
+    timer_ = 0;
     send(*owner, path::kLeaseTimeToLive, lease_body(owner->lease()).set("keys", true), Effect::kNone,
          std::bind_front(&KeyAudit::on_list, this));
   });
@@ -79,6 +97,7 @@ void KeyAudit::send(SessionCore& session, const char* path, const Result<Json>& 
 
 void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
   std::size_t listed = 0;
+  const bool refused = !reply && reply.error().outcome == Outcome::kNeverWorks && !Login::caused(reply.error());
   if (reply) {
     const std::string prefix = session.core().keys().key("");
     for (const Json& encoded : reply->json["keys"].items()) {
@@ -86,8 +105,7 @@ void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
       const auto key = base64_decode(encoded.text());
       if (key && key->starts_with(prefix) && !stem(*key).empty()) unchecked_.insert(key->substr(prefix.size()));
     }
-  } else if (reply.error().outcome == Outcome::kNeverWorks && !Login::caused(reply.error()) &&
-             !std::exchange(refusal_logged_, true)) {
+  } else if (refused && !std::exchange(refusal_logged_, true)) {
     session.core().log(LogLevel::kWarning,
                        "session " + lease_name(session.lease()) +
                            ": cannot list its keys for the periodic check of its locks: " + to_string(reply.error()));
@@ -95,6 +113,7 @@ void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
   {
     const MutexGuard lock(mutex_);
     for (const auto& entry : in_use_) unchecked_.insert(entry.first);
+    if (refused) unchecked_.insert(expected_.begin(), expected_.end());
   }
   extra_pause_ = kAuditPausePerKey * static_cast<std::int64_t>(std::max(listed, unchecked_.size()));
   check_next(session);

@@ -2,7 +2,8 @@
 //
 // A restore changes keys without a watch event, and History misses it if the cluster keeps its ID and its revision is
 // not lower. Released keys then exist again under a live lease, and held keys are gone. The audit deletes the former
-// and reports the latter. It has at most one request in flight.
+// and reports the latter. A late request can also create a released key again, so the audit runs more often after a
+// creation that got no response. It has at most one request in flight.
 #pragma once
 
 #include <chrono>
@@ -29,7 +30,8 @@ class KeyAudit {
   // is this_process_as_owner(); other keys are recognized by name after their release.
   void add(const std::string& key, std::stop_source vanished, bool names_owner);
   void created(const std::string& key, std::int64_t revision);
-  void release(const std::string& key);
+  // `may_appear`: a request that creates the key got no response.
+  void release(const std::string& key, bool may_appear);
 
  private:
   struct Entry {
@@ -39,6 +41,7 @@ class KeyAudit {
   using Handler = std::function<void(SessionCore&, const Result<Reply>&)>;
 
   void schedule(SessionCore& session);
+  void hurry(SessionCore& session);
   void send(SessionCore& session, const char* path, const Result<Json>& body, Effect effect, Handler handler);
   void on_list(SessionCore& session, const Result<Reply>& reply);
   void check_next(SessionCore& session);
@@ -54,12 +57,15 @@ class KeyAudit {
 
   // Used only on the timer thread.
   std::set<std::string> unchecked_;
+  Loop::TimerId timer_ = 0;                                             // zero during a round
+  std::chrono::milliseconds pause_ = std::chrono::milliseconds::max();  // doubles with each round, up to the usual one
   std::chrono::milliseconds extra_pause_{0};
   bool refusal_logged_ = false;
 
   AnnotatedMutex mutex_;
   std::map<std::string, Entry> in_use_ CONCLAVE_GUARDED_BY(mutex_);
-  std::deque<std::string> stems_ CONCLAVE_GUARDED_BY(mutex_);  // of keys without an owner value, oldest first
+  std::deque<std::string> stems_ CONCLAVE_GUARDED_BY(mutex_);     // of keys without an owner value, oldest first
+  std::deque<std::string> expected_ CONCLAVE_GUARDED_BY(mutex_);  // may appear; read if the keys cannot be listed
 };
 
 }  // namespace conclave::inline v1::internal

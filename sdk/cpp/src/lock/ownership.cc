@@ -136,7 +136,7 @@ void Ownership::gone() {
     }
     gone_ = true;
   }
-  if (marker_ != key_) remove_in_background(session_, name_, 0, Txn().then(op::del(marker_)), false);
+  if (marker_ != key_) remove_in_background(session_, name_, 0, marker_, revision_);
   session_->check_now();  // most likely its lease is gone
   session_->core().firing().fire(lost_);
 }

@@ -59,7 +59,6 @@ Status PermitWaiter::advance(const TxnResult& result) {
     step_ = Step::kRead;
     return hold_.created(result);
   }
-  hold_.not_created();
   if (std::exchange(step_, Step::kEnqueue) == Step::kStoreLimit) return {};
   const auto limit = range_result(result, 2);
   if (!limit) return fail(limit.error());
@@ -115,7 +114,6 @@ Result<bool> PermitWaiter::try_acquire(TimePoint deadline, const std::stop_token
     Txn txn = request();
     if (step_ == Step::kEnqueue) {
       auto now = hold_.run(Txn().then(read_all()), deadline, stop);
-      hold_.not_created();
       if (!now) return fail(std::move(now.error()));
       const auto all = range_result(*now, 0);
       if (!all) return fail(all.error());

@@ -44,11 +44,11 @@ class QueueWaiter final : public Waiter {
   Revision watch_from_{};
 };
 
-// Adopting a released key would take back its place in the queue and its token.
+// Adopting the key of an earlier hold would take over its place in the queue, its token and its value.
 bool QueueWaiter::found_stale_key(const TxnResult& result) {
   if (result.succeeded) return false;
   const auto own = range_result(result, 0);
-  if (!own || (*own)->kvs.empty() || !hold_.is_predated_by((*own)->kvs.front())) return false;
+  if (!own || (*own)->kvs.empty() || hold_.owns((*own)->kvs.front())) return false;
   stale_revision_ = number((*own)->kvs.front().create_revision);
   hold_.session().core().log(LogLevel::kWarning, hold_.key() + ": deleting the key, which exists after its release");
   return true;
@@ -163,11 +163,10 @@ Result<bool> QueueWaiter::try_acquire(TimePoint deadline, const std::stop_token&
   if (result->succeeded || (own && !(*own)->kvs.empty())) {
     if (auto created = hold_.created(*result); !created) return fail(std::move(created.error()));
     if (result->succeeded) return true;
-    // The key may come from a delayed request of an earlier lock(), and then be behind others.
+    // If the key cannot be told from that of an earlier lock(), it may be behind others.
     if (!oldest) return fail(oldest.error());
     return (*oldest)->kvs.empty() || number((*oldest)->kvs.front().create_revision) >= hold_.revision();
   }
-  hold_.not_created();
   if (oldest && !(*oldest)->kvs.empty() && is_data_key((*oldest)->kvs.front()))
     return fail(blocked_by_data_key(hold_.name().name, (*oldest)->kvs.front()));
   return false;

@@ -1,7 +1,9 @@
 // Removing a lock's key while nobody waits for it.
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <string>
 
 #include "conclave/txn.h"
 #include "session/local_queue.h"
@@ -11,9 +13,13 @@ namespace conclave::inline v1::internal {
 
 struct LockName;
 
-// Repeats `txn` until it is certain or the session is over, then gives the ticket back. `twice`: the creation of the
-// key was never confirmed, so it may still arrive after the first removal.
+// Deletes `key` only if it has this create revision, so a late copy spares a later key of the same name. A `marker`
+// other than the key itself is unique to one hold, and is deleted in any case.
+Txn key_removal(const std::string& key, const std::string& marker, std::int64_t created);
+
+// Repeats key_removal() until it is certain or the session is over, then gives the ticket back. If `created` is zero,
+// the key is read first.
 void remove_in_background(const std::shared_ptr<SessionCore>& session, const LockName& name, LocalQueue::Ticket ticket,
-                          const Txn& txn, bool twice);
+                          const std::string& marker, std::int64_t created);
 
 }  // namespace conclave::inline v1::internal

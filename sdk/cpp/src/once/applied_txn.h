@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <stop_token>
+#include <vector>
 
 #include "client/core.h"
 #include "conclave/txn.h"
@@ -11,14 +12,17 @@ namespace conclave::inline v1::internal {
 
 // Whether any branch, at any depth, has a put or a delete.
 bool has_writes(const Txn& txn);
+bool has_writes(const std::vector<Op>& ops);
+// Whether `ops` put a key whatever their compares find. Unlike a delete, that always shows in the history.
+bool always_puts(const std::vector<Op>& ops);
 
 // The response of `txn` as applied at `revision`. Fails if the history lacks its writes. Needs no permission
 // beyond those of `txn`, except to count deleted keys: without it, the count is -1.
 Result<TxnResult> rebuild_response(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
                                    const std::stop_token& stop);
 
-// For a transaction without a marker: its response if `revision` has all the writes that it would have made there, and
-// nothing otherwise. Needs permission to read the written keys.
+// For a transaction without a marker: its response if it would have put a key at `revision`, and that revision has all
+// its writes; nothing otherwise. Needs permission to read the written keys.
 Result<std::optional<TxnResult>> response_if_applied(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
                                                      const std::stop_token& stop);
 
