@@ -39,6 +39,8 @@ class Barrier {
  public:
   Barrier(const Client& client, std::string name);
 
+  // A request of hold() that a stalled member applies late can hold the barrier again after release(). Set a lease, or
+  // use a new name each time.
   Status hold(BarrierOptions options = {}) const;  // kAlreadyExists: it is held
   Status release(CallOptions call = {}) const;     // whoever holds it; success, too, if nobody does
   Status wait(CallOptions call = {}) const;        // until nobody holds it, without limit unless `call` sets one
@@ -76,7 +78,8 @@ class DoubleBarrier {
   DoubleBarrier(Session&&, std::string, int) = delete;                 // a temporary session would end at once
 
   // Waits until `count` have come, without limit unless `call` sets one; ends early with kAborted when the session is
-  // lost. kResourceExhausted: so many have come already, and not all have left.
+  // lost. kResourceExhausted: so many have come already, and not all have left. If only some of them are still inside,
+  // it first waits for those to leave.
   Result<Presence> enter(CallOptions call = {}) const;
 
  private:

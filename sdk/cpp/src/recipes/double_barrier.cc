@@ -1,12 +1,14 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/core.h"
 #include "conclave/barrier.h"
 #include "lock/claim.h"
 #include "lock/hold.h"
 #include "lock/ownership.h"
+#include "lock/waiter.h"
 #include "once/certain.h"
 #include "session/session_core.h"
 
@@ -31,8 +33,11 @@ Op all_inside(const LockName& name) {
 
 std::string ready_key(const LockName& name) { return name.name + "/ready"; }
 
-const RangeResult* barrier_range_at(const TxnResult& result, std::size_t index) {
-  return index < result.results.size() ? result.results[index].range() : nullptr;
+// The revision at which the latest round was opened, or zero if it was cleared. Older keys are inside that round.
+Revision opened_at(const RangeResult& ready) { return ready.kvs.empty() ? Revision{} : ready.kvs.front().mod_revision; }
+
+std::ptrdiff_t created_before(const RangeResult& keys, std::int64_t revision) {
+  return std::ranges::count_if(keys.kvs, [=](const KeyValue& kv) { return number(kv.create_revision) < revision; });
 }
 
 }  // namespace
@@ -56,7 +61,7 @@ class Presence::Impl {
 
  private:
   Status step(const Client& client, const RangeResult& inside, TimePoint deadline, const std::stop_token& stop);
-  Status remove(TimePoint deadline, const std::stop_token& stop);
+  Status remove(TimePoint deadline, const std::stop_token& stop, const std::vector<Op>& also = {});
 
   const std::shared_ptr<internal::Handle> handle_;
   const std::shared_ptr<internal::SessionCore> session_;
@@ -66,8 +71,8 @@ class Presence::Impl {
   std::unique_ptr<Hold> hold_;  // null once left
 };
 
-Status Presence::Impl::remove(TimePoint deadline, const std::stop_token& stop) {
-  auto removed = hold_->remove(internal::rest_of(deadline, stop));
+Status Presence::Impl::remove(TimePoint deadline, const std::stop_token& stop, const std::vector<Op>& also) {
+  auto removed = hold_->remove(internal::rest_of(deadline, stop), also);
   hold_ = nullptr;  // what is not certain goes on in the background
   return removed;
 }
@@ -79,13 +84,8 @@ Status Presence::Impl::step(const Client& client, const RangeResult& inside, Tim
   const std::string first = inside.kvs.front().key;
   std::string awaited = first;
   if (hold_ && first == hold_->key()) {
-    if (inside.kvs.size() == 1) {
-      auto cleared =
-          hold_->run(Txn().when(compare::create_revision(first) == hold_->revision()).then(op::del(ready_key(name_))),
-                     deadline, stop);
-      if (!cleared) return fail(std::move(cleared.error()));
-      return remove(deadline, stop);
-    }
+    // In one transaction: a key without the ready key would count for the next round.
+    if (inside.kvs.size() == 1) return remove(deadline, stop, {op::del(ready_key(name_))});
     awaited = inside.kvs.back().key;
   } else if (hold_) {
     if (auto removed = remove(deadline, stop); !removed) return removed;
@@ -145,7 +145,14 @@ class DoubleBarrier::Impl {
   Result<Presence> enter(const CallOptions& call) const;
 
  private:
+  struct Arrival {
+    RangeResult keys;
+    Revision opened{};
+    Revision read_at{};
+  };
+  Result<Arrival> create_key(Hold& own, TimePoint deadline, const std::stop_token& stop) const;
   Result<Revision> arrive(Hold& own, TimePoint deadline, const std::stop_token& stop) const;
+  Status check_room(std::ptrdiff_t present) const;
   Result<Revision> wait_for_ready(Hold& own, Revision at, TimePoint deadline, const std::stop_token& stop) const;
 
   const std::shared_ptr<internal::Handle> handle_;
@@ -153,23 +160,62 @@ class DoubleBarrier::Impl {
   const internal::Claim claim_;
 };
 
+Status DoubleBarrier::Impl::check_room(std::ptrdiff_t present) const {
+  if (present < count_) return {};
+  return fail(Code::kResourceExhausted, claim_.spec().name + ": " + std::to_string(present) +
+                                            " participants have already entered, and not all have left");
+}
+
+// Creates the key only while no round is open, so that the keys of two rounds never exist together.
+Result<DoubleBarrier::Impl::Arrival> DoubleBarrier::Impl::create_key(Hold& own, TimePoint deadline,
+                                                                     const std::stop_token& stop) const {
+  const std::string ready = ready_key(own.name());
+  Revision ended{};  // when a round was opened that has ended without deleting the ready key
+  while (true) {
+    Txn txn;
+    txn.when(compare::missing(own.key()), compare::mod_revision(ready) == ended)
+        .then(own.put(), all_inside(own.name()), op::get(ready))
+        .otherwise(op::get(own.key()), all_inside(own.name()), op::get(ready));
+    auto result = own.run(txn, deadline, stop);
+    if (!result) return fail(std::move(result.error()));
+    const auto keys = internal::range_result(*result, 1);
+    const auto opened = internal::range_result(*result, 2);
+    if (!keys || !opened) return fail(keys ? opened.error() : keys.error());
+    Arrival now{.keys = **keys, .opened = opened_at(**opened), .read_at = result->revision};
+    if (std::ranges::find(now.keys.kvs, own.key(), &KeyValue::key) != now.keys.kvs.end())
+      return own.created(*result).map([&now] { return std::move(now); });
+    const std::ptrdiff_t inside = created_before(now.keys, number(now.opened));
+    if (auto room = check_room(inside); !room) return fail(std::move(room.error()));
+    if (inside == 0) {
+      ended = now.opened;
+      continue;
+    }
+    auto left = internal::next_change(
+        Access::client(handle_),
+        {.key = own.name().range, .prefix = true, .from = Revision{number(now.read_at) + 1}, .puts = false}, deadline,
+        stop);
+    if (!left) return fail(std::move(left.error()));
+  }
+}
+
 // Gives the revision at which all had come.
 Result<Revision> DoubleBarrier::Impl::arrive(Hold& own, TimePoint deadline, const std::stop_token& stop) const {
-  Txn txn;
-  txn.when(compare::missing(own.key()))
-      .then(op::put(own.key(), "", {.lease = own.session().lease()}), all_inside(own.name()))
-      .otherwise(op::get(own.key()), all_inside(own.name()));
-  auto result = own.run(txn, deadline, stop);
-  if (!result) return fail(std::move(result.error()));
-  if (auto created = own.created(*result); !created) return fail(std::move(created.error()));
-  const RangeResult* inside = barrier_range_at(*result, 1);
-  if (inside == nullptr) return fail(Code::kInternal, "the server's response has no range");
-  const auto before = std::count_if(inside->kvs.begin(), inside->kvs.end(),
-                                    [&](const KeyValue& kv) { return number(kv.create_revision) < own.revision(); });
-  if (before >= count_)
-    return fail(Code::kResourceExhausted, own.name().name + ": " + std::to_string(before) +
-                                              " participants have already entered, and not all have left");
-  if (before + 1 < count_) return wait_for_ready(own, result->revision, deadline, stop);
+  auto arrival = create_key(own, deadline, stop);
+  if (!arrival) return fail(std::move(arrival.error()));
+  // After a lost response, the round may be open already, and some may have left it.
+  const bool open = number(arrival->opened) > own.revision();
+  if (open) {
+    auto then = internal::read_range(
+        own.session().core(),
+        {.key = own.name().range, .prefix = true, .revision = Revision{own.revision()}, .keys_only = true}, deadline,
+        stop);
+    if (!then && then.error().code != Code::kOutOfRange) return fail(std::move(then.error()));
+    if (then) arrival->keys = std::move(*then);
+  }
+  const std::ptrdiff_t before = created_before(arrival->keys, own.revision());
+  if (auto room = check_room(before); !room) return fail(std::move(room.error()));
+  if (open) return arrival->opened;
+  if (before + 1 < count_) return wait_for_ready(own, arrival->read_at, deadline, stop);
   auto opened = own.run(
       Txn().when(compare::create_revision(own.key()) == own.revision()).then(op::put(ready_key(own.name()), "")),
       deadline, stop);
@@ -192,9 +238,8 @@ Result<Revision> DoubleBarrier::Impl::wait_for_ready(Hold& own, Revision at, Tim
     if (!result) return fail(std::move(result.error()));
     if (!result->succeeded) return fail(own.removed_by_others().error());
     own.existed_at(result->revision);
-    const RangeResult* ready = barrier_range_at(*result, 0);
-    if (ready != nullptr && !ready->kvs.empty() && number(ready->kvs.front().mod_revision) > own.revision())
-      return ready->kvs.front().mod_revision;
+    const auto ready = internal::range_result(*result, 0);
+    if (ready && number(opened_at(**ready)) > own.revision()) return opened_at(**ready);
     if (!change->gap) return change->revision;  // opened, and cleared by now: the others were quick
     at = result->revision;
   }
