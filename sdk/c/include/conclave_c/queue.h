@@ -18,8 +18,8 @@ CONCLAVE_API void conclave_item_free(conclave_item* item);
 // perhaps it was popped already.
 CONCLAVE_API conclave_code conclave_queue_push(conclave_client* client, conclave_str name, conclave_str value,
                                                int64_t timeout_ms, conclave_error* error);
-// Waits for an item, with timeout -1 without limit. CONCLAVE_MAY_HAVE_HAPPENED: the call ended while an item was being
-// taken; it may be lost. `stop` may be NULL.
+// Waits for an item, with timeout -1 without limit. Once it is deleting an item, the timeout or `stop` ends the call
+// only 2 s later. CONCLAVE_MAY_HAVE_HAPPENED: the outcome was still unknown; the item may be lost. `stop` may be NULL.
 CONCLAVE_API conclave_code conclave_queue_pop(conclave_client* client, conclave_str name, int64_t timeout_ms,
                                               conclave_stop* stop, conclave_item** item, conclave_error* error);
 // The queue is empty: success too, and *item is NULL.

@@ -38,8 +38,9 @@ class Queue {
   // has no access to `__<name>/taken` and the item was not found.
   Status push(std::string_view value, CallOptions call = {}) const;
 
-  // Waits for an item, without limit unless `call` sets one. kMayHaveHappened: the call ended while an item was being
-  // taken; it may be lost. kFailedPrecondition: there are keys of another queue below this name (`a` and `a/b`).
+  // Waits for an item, without limit unless `call` sets one. Once it is deleting an item, the timeout or a stop request
+  // ends the call only 2 s later. kMayHaveHappened: the outcome was still unknown then; the item may be lost.
+  // kFailedPrecondition: there are keys of another queue below this name (`a` and `a/b`).
   Result<std::string> pop(CallOptions call = {}) const;
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;  // nothing: the queue is empty
 

@@ -102,6 +102,9 @@ Result<Changed> change_once(const Client& client, const Change& change, TimePoin
   const std::string number = random_hex(kReceiptDigits);
   Txn txn;
   txn.when(compare::mod_revision(change.key) == change.modified);
+  // A key can be missing again after a deletion, but the receipt still shows that it has existed.
+  if (change.modified == Revision{})
+    txn.when(compare::mod_revision(change.receipt) < conclave::number(change.seen) + 1);
   for (const Op& op : change.then) txn.then(op);
   txn.then(op::put(change.receipt, number));
   for (const Op& op : change.otherwise) txn.otherwise(op);

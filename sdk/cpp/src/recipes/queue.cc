@@ -17,6 +17,7 @@ namespace {
 constexpr std::size_t kPriorityDigits = 5;
 constexpr std::size_t kSequenceDigits = 16;
 constexpr std::chrono::milliseconds kPushPauseMax{200};  // between two attempts to push with the same priority
+constexpr std::chrono::seconds kPopGrace{2};
 
 std::string padded(std::uint64_t number, std::size_t digits) {
   std::string text = std::to_string(number);
@@ -48,6 +49,19 @@ Seen seen(const RangeResult* range, Revision at) {
   return {.item = range->kvs.front(), .at = at};
 }
 
+// An item whose delete is abandoned is lost, so the deadline and `stop` end a delete only kPopGrace later.
+Result<internal::Changed> delete_item(const Client& client, const internal::Change& change, TimePoint deadline,
+                                      const std::stop_token& stop) {
+  if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+  if (internal::BootClock::now() >= deadline) return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
+  const std::stop_source later;
+  const std::stop_callback on_stop(stop, [&] {
+    internal::Access::core(client).loop().at(internal::after(kPopGrace), [later] { later.request_stop(); });
+  });
+  return internal::change_once(client, change, deadline == internal::kNever ? deadline : deadline + kPopGrace,
+                               later.get_token());
+}
+
 // Somebody who pushes wakes everybody who waits; one of them gets the item, and learns in the same answer what is next.
 Result<std::optional<std::string>> take(const Client& client, const Order& order, bool wait, TimePoint deadline,
                                         const std::stop_token& stop) {
@@ -71,14 +85,14 @@ Result<std::optional<std::string>> take(const Client& client, const Order& order
       now = {.item = change->events.front().kv, .at = change->revision};
     }
     if (auto checked = order.check(now.item->key); !checked) return fail(std::move(checked.error()));
-    auto taken = internal::change_once(client,
-                                       {.key = now.item->key,
-                                        .modified = now.item->mod_revision,
-                                        .seen = now.at,
-                                        .receipt = "__" + order.name + "/taken",
-                                        .then = {op::del(now.item->key)},
-                                        .otherwise = {op::range(order.first())}},
-                                       deadline, stop);
+    auto taken = delete_item(client,
+                             {.key = now.item->key,
+                              .modified = now.item->mod_revision,
+                              .seen = now.at,
+                              .receipt = "__" + order.name + "/taken",
+                              .then = {op::del(now.item->key)},
+                              .otherwise = {op::range(order.first())}},
+                             deadline, stop);
     if (!taken) return fail(std::move(taken.error()));
     if (taken->done) return std::optional<std::string>(std::move(now.item->value));
     const auto& results = taken->result.results;
