@@ -103,7 +103,7 @@ std::size_t OpBatcher::fitting(std::span<const Op> ops) const {
   return count;
 }
 
-Result<std::vector<OpResult>> OpBatcher::send(std::span<const Op> ops, const std::stop_token& stop) const {
+Result<std::vector<OpResult>> OpBatcher::send(std::span<const Op> ops, const std::stop_token& stop) {
   const KeySpace& keys = core_->keys();
   const auto* range = std::get_if<RangeOptions>(&ops.front().what);
   const bool plain_range = range != nullptr && ops.size() == 1;
@@ -112,6 +112,7 @@ Result<std::vector<OpResult>> OpBatcher::send(std::span<const Op> ops, const std
   const auto reply = core_->call(core_->persistent_request(plain_range ? path::kRange : path::kTxn, body->dump(),
                                                            range != nullptr ? Effect::kNone : Effect::kIdempotent),
                                  stop);
+  if (reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened) ++unanswered_;
   if (!reply) return fail(reply.error());
   std::vector<OpResult> results(1);
   if (plain_range) {

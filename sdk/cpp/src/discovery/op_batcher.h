@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <span>
@@ -30,13 +31,16 @@ class OpBatcher {
   std::vector<Result<OpResult>> run(std::span<const Op> ops, const std::stop_token& stop);
   // For writes. Also works while the client closes. `on_error` is destroyed after the last response.
   void run_in_background(std::span<const Op> ops, const std::function<void(const Error&)>& on_error) const;
+  // Grows whenever run() has sent a write that got no response, and may therefore be applied at any time.
+  std::uint64_t unanswered() const { return unanswered_; }
 
  private:
   std::size_t fitting(std::span<const Op> ops) const;  // how many of them go into the next transaction
-  Result<std::vector<OpResult>> send(std::span<const Op> ops, const std::stop_token& stop) const;
+  Result<std::vector<OpResult>> send(std::span<const Op> ops, const std::stop_token& stop);
 
   const std::shared_ptr<Core> core_;
   std::size_t ops_max_ = kOpsMax;  // lowered if the server allows fewer
+  std::uint64_t unanswered_ = 0;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -55,7 +55,7 @@ struct RegistrationCore {
   bool in_cluster = false;  // may be there under the present lease
   bool draining_stored = false;
   std::uint64_t updates_stored = 0;
-  bool uncertain = false;                    // a put was never answered: it may still arrive
+  bool uncertain = false;                    // a write was never answered, and may still be applied
   std::int64_t mod_revision = 0;             // of the key as last seen; 0: missing
   bool refused = false;                      // its last request was, so the next one is not batched
   std::optional<std::uint64_t> watch_epoch;  // set while the watch is due to start: that of `mod_revision`
@@ -111,6 +111,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   void on_grant_failed(const Error& error) override;
   void on_session_lost(LeaseId lease) override;
   void give_up_lease(Lock& lock);
+  void bar_late_writes(Lock& lock);
   void release_former_lease(Lock& lock);
   Due find_due() const;
   void settle(Lock& lock, Batch batch, const std::stop_token& stop);

@@ -12,7 +12,6 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kWatchDelayMax{500};
-constexpr std::chrono::seconds kSecondPass{1};     // after a removal that an unanswered put may follow
 constexpr std::chrono::seconds kWatchKeyAgain{2};  // after the server refused to watch the key
 
 // Stands on the server for "the key as this lease made it": a newer instance's key has another lease.
@@ -52,6 +51,7 @@ void RegistryCore::work(const std::stop_token& stop) {
   Lock lock(mutex_);
   TimePoint watch_by = kNever;
   while (!stop.stop_requested()) {
+    bar_late_writes(lock);
     if (lease_lost_) give_up_lease(lock);
     const std::uint64_t seen = changes_;
     release_former_lease(lock);
@@ -144,6 +144,18 @@ void RegistryCore::give_up_lease(Lock& lock) {
                 "the lease was lost (" + (session ? session->why() : std::string()) + "); registering again");
   }
   changed();
+}
+
+// While the lease lives, an unanswered write of an ended registration could bring its record back, or hit the next
+// record with its ID.
+void RegistryCore::bar_late_writes(Lock& lock) {
+  const auto unsettled = [](const RegistrationPtr& own) { return own->final() && own->uncertain; };
+  if (!session_ || std::ranges::none_of(registrations_, unsettled)) return;
+  lease_lost_ = true;
+  const auto session = session_;
+  lock.unlock();
+  session->lose("it was replaced, because a delayed write could use it", false, LogLevel::kInfo);
+  lock.lock();
 }
 
 // The cluster may still have a lease that the client has given up. Revoking it before its records have moved to the
@@ -300,21 +312,20 @@ void RegistryCore::write(Lock& lock, const Batch& batch, const std::stop_token& 
     puts.push_back(op::txn(std::move(txn)));
   }
   const std::uint64_t epoch = core_->history().epoch();
+  const std::uint64_t unanswered = batcher_.unanswered();
   const auto results = send(lock, puts, stop);
   for (std::size_t i = 0; i < batch.size(); ++i) {
     RegistrationCore& own = *batch[i];
     const Result<OpResult>& stored = results[i];
-    if (!stored) {
-      own.uncertain = own.uncertain || stored.error().outcome == Outcome::kMayHaveHappened;
-      failed(own, stored.error());
-    }
+    // Once the key has changed, a put that expects it to exist can no longer be applied.
+    if (batcher_.unanswered() != unanswered && (own.mod_revision == 0 || !stored)) own.uncertain = true;
+    if (!stored) failed(own, stored.error());
     // The compare fails if another client was faster, or if an earlier attempt was applied.
     if (!stored || !stored->txn()->succeeded) {
       own.look = own.write = true;
       continue;
     }
     own.mod_revision = number(stored->txn()->revision);
-    own.uncertain = false;
     own.ever = true;
     own.draining_stored = sent[i].draining;
     own.write = own.write && own.encoded() != sent[i].text;
@@ -346,6 +357,7 @@ void RegistryCore::remove(Lock& lock, const Batch& batch, const std::stop_token&
     end_watch(own);
     set_state(own, RegistrationState::kGone, "removed");
   };
+  const std::uint64_t unanswered = batcher_.unanswered();
   Batch stored;
   for (const auto& own : batch) own->in_cluster&& session_ ? stored.push_back(own) : gone(*own);
   mark_draining(lock, registrations_where(stored, [](const auto& own) { return !own.draining_stored; }), stop);
@@ -354,13 +366,11 @@ void RegistryCore::remove(Lock& lock, const Batch& batch, const std::stop_token&
   for (const auto& own : stored)
     deletes.push_back(op::txn(Txn().when(still_ours(own->key, *session_)).then(op::del(own->key))));
   const auto results = send(lock, deletes, stop);
+  for (const auto& own : batch) own->uncertain = own->uncertain || batcher_.unanswered() != unanswered;
   for (std::size_t i = 0; i < stored.size(); ++i) {
     RegistrationCore& own = *stored[i];
     if (!results[i]) {
       failed(own, results[i].error());
-    } else if (std::exchange(own.uncertain, false)) {  // the unanswered put may arrive after the removal
-      own.draining_stored = false;
-      own.retry_at = after(kSecondPass);
     } else {
       gone(own);
     }
