@@ -55,7 +55,8 @@ struct Fleet {
   ClientOptions counting(ClientOptions options) {
     options.call_timeout = 60s;
     options.on_call = [this](const CallReport& report) {
-      if (report.method.starts_with("kv/")) ++(report.error ? refused : accepted);
+      if (report.error && report.method.starts_with("kv/")) ++refused;
+      if (!report.error && report.method == "kv/txn") ++accepted;  // the client's check for a restore is a range
     };
     return options;
   }
