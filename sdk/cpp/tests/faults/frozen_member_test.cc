@@ -31,22 +31,29 @@ struct Room {
   std::atomic<int> visits{0};
 };
 
-// One thread that acquires, commits and releases, and remembers the result of each commit.
+// A client and its thread, which acquires, commits and releases, and remembers the result of each commit.
 class Worker {
  public:
-  Worker(const Session& session, Room& room, int id)
-      : session_(session), room_(room), id_(id), random_(static_cast<unsigned>(id)) {}
+  using Step = void (Worker::*)();
+
+  Worker(std::vector<std::string> endpoints, Room& room, int id)
+      : endpoints_(std::move(endpoints)), room_(room), id_(id), random_(static_cast<unsigned>(id)) {}
+
+  void run(Step step, const std::stop_token& stop) {
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(2ms)) {
+      will_linger_ = linger;
+      (this->*step)();
+    }
+  }
 
   void lock_once() {
     const Mutex mutex(session_, "locks/mutex");
-    if (const int way = pick(3); way == 0) {
-      use(mutex.lock(short_call()));
-    } else if (way == 1) {
-      use(lock_async(mutex, short_call()).get());
-    } else if (auto tried = mutex.try_lock(short_call()); tried && tried->has_value()) {
-      use(std::move(**tried));
-    }
+    if (pick(3) != 0) return use(mutex.lock(short_call()));
+    auto tried = mutex.try_lock(short_call());
+    if (!tried) return expect_outage(tried.error());
+    if (auto& lock = *tried) use(std::move(*lock));
   }
+  void lock_async_once() { use(lock_async(Mutex(session_, "locks/mutex"), short_call()).get()); }
   void acquire_once() { use(Semaphore(session_, "locks/permits", kPermits).acquire(short_call())); }
   void campaign_once() {
     const Election election(session_, "locks/election");
@@ -71,7 +78,24 @@ class Worker {
     }
   }
 
+  std::atomic<int> member{0};       // that responded last
+  std::atomic<int> interrupted{0};  // transactions that failed or were repeated
+  std::atomic<bool> linger{false};  // an acquisition that starts now is held until this is false again
+  std::atomic<bool> lingering{false};
+
  private:
+  Client open_client() {
+    ClientOptions options{.endpoints = endpoints_};
+    options.quiet = true;
+    std::ranges::rotate(options.endpoints, options.endpoints.begin() + id_ % std::ssize(endpoints_));
+    options.on_call = [this](const CallReport& report) {
+      if (report.method != "kv/txn") return;
+      if (report.error || report.attempts > 1) ++interrupted;
+      if (!report.error) member = static_cast<int>(std::ranges::find(endpoints_, report.endpoint) - endpoints_.begin());
+    };
+    return Client::open(options).or_throw();
+  }
+
   int pick(int count) { return std::uniform_int_distribution(0, count - 1)(random_); }
   CallOptions short_call() { return {.timeout = std::array{100ms, 300ms, 2500ms}.at(static_cast<size_t>(pick(3)))}; }
 
@@ -92,6 +116,7 @@ class Worker {
   template <class Held>
   void stay(const Held& held) {
     EXPECT_LE(++room_.inside, room_.limit) << held.key();
+    for (lingering = will_linger_; lingering; lingering = linger.load()) std::this_thread::sleep_for(2ms);
     store_order([&](const Txn& txn, const CallOptions& call) { return held.commit(txn, call); });
     std::this_thread::sleep_for(std::chrono::milliseconds(pick(20)));
     EXPECT_TRUE(held.held()) << held.key();
@@ -109,44 +134,34 @@ class Worker {
     }
   }
 
-  const Session& session_;
+  const std::vector<std::string> endpoints_;
   Room& room_;
   const int id_;
   std::mt19937 random_;
   std::map<std::string, std::optional<bool>> commits_;  // whether each was applied; unset if that is unknown
+  bool will_linger_ = false;
+  Client client_ = open_client();
+  const Session session_ = Session::open(client_, {.ttl = 60s}).or_throw();
 };
 
 TEST(FrozenMember, LeavesOneHolderEachCommitOnceAndNoKey) {
   const char* given = std::getenv("CONCLAVE_TEST_FREEZES");
   const int freezes = given != nullptr ? std::stoi(given) : 4;
   auto cluster = testing::start_cluster(3);
-  const std::vector<std::string> endpoints = cluster.endpoints();
-  std::atomic<int> member{0};  // of the first client
-  std::atomic<int> interrupted{0};
+  const Client observer = Client::open(cluster.options()).or_throw();
 
   std::array<Room, 3> rooms{Room{1}, Room{1}, Room{kPermits}};
-  const std::array steps{&Worker::lock_once, &Worker::campaign_once, &Worker::acquire_once};
-  std::deque<Session> sessions;
-  std::vector<Worker> workers;
-  ClientOptions options = cluster.options();
-  options.quiet = true;
-  const Client observer = Client::open(options).or_throw();
-  for (int i = 0; i < 3; ++i) {
-    options.on_call = [&, i](const CallReport& report) {
-      if (report.method != "kv/txn") return;
-      if (report.error || report.attempts > 1) ++interrupted;
-      if (i == 0 && !report.error)
-        member = static_cast<int>(std::ranges::find(endpoints, report.endpoint) - endpoints.begin());
-    };
-    sessions.push_back(Session::open(Client::open(options).or_throw(), {.ttl = 60s}).or_throw());
-    for (Room& room : rooms) workers.emplace_back(sessions.back(), room, static_cast<int>(workers.size()));
-    std::rotate(options.endpoints.begin(), options.endpoints.begin() + 1, options.endpoints.end());
-  }
+  const std::array<std::pair<Worker::Step, Room*>, 4> roles{{{&Worker::lock_async_once, &rooms.at(0)},
+                                                             {&Worker::lock_once, &rooms.at(0)},
+                                                             {&Worker::campaign_once, &rooms.at(1)},
+                                                             {&Worker::acquire_once, &rooms.at(2)}}};
+  std::deque<Worker> workers;
   std::vector<std::jthread> threads;
-  for (std::size_t i = 0; i < workers.size(); ++i) {
-    threads.emplace_back([&, i](const std::stop_token& stop) {
-      for (; !stop.stop_requested(); std::this_thread::sleep_for(2ms)) (workers[i].*steps.at(i % steps.size()))();
-    });
+  for (int i = 0; i < 3; ++i) {
+    for (const auto& [step, room] : roles) {
+      Worker& worker = workers.emplace_back(cluster.endpoints(), *room, static_cast<int>(workers.size()));
+      threads.emplace_back([&worker, step = step](const std::stop_token& stop) { worker.run(step, stop); });
+    }
   }
 
   const auto progress = [&] {
@@ -156,10 +171,15 @@ TEST(FrozenMember, LeavesOneHolderEachCommitOnceAndNoKey) {
   };
   for (int freeze = 0; freeze < freezes && !HasFailure(); ++freeze) {
     EXPECT_TRUE(progress());
-    const int frozen = member;
+    Worker& worker = workers.at(static_cast<std::size_t>(freeze) % workers.size());
+    const int frozen = worker.member;
     cluster.pause(frozen);
-    std::this_thread::sleep_for(400ms + 700ms * (freeze % 4));  // before and after the client's failover
+    // Mostly, the member resumes while its former client holds a new key. Sometimes it resumes before the failover.
+    worker.linger = true;
+    (void)testing::eventually([&] { return worker.lingering.load(); }, freeze % 5 == 4 ? 400ms : 5000ms);
     cluster.resume(frozen);
+    std::this_thread::sleep_for(150ms);
+    worker.linger = false;
   }
   EXPECT_TRUE(progress());
   threads.clear();
@@ -169,7 +189,11 @@ TEST(FrozenMember, LeavesOneHolderEachCommitOnceAndNoKey) {
   std::map<std::string, std::int64_t> versions;
   for (const KeyValue& kv : observer.range({.key = "orders/", .prefix = true}).or_throw().kvs)
     versions[kv.key] = kv.version;
-  for (const Worker& worker : workers) worker.check_commits(versions);
+  int interrupted = 0;
+  for (const Worker& worker : workers) {
+    worker.check_commits(versions);
+    interrupted += worker.interrupted;
+  }
   EXPECT_GE(interrupted, freezes);
   std::cout << freezes << " freezes, " << versions.size() << " orders, " << interrupted
             << " interrupted transactions\n";
