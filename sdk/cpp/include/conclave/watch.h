@@ -35,8 +35,8 @@ struct Event {
   bool created() const { return type == EventType::kPut && kv.create_revision == kv.mod_revision; }
 };
 
-// Events were lost: the history was compacted, or replaced by another one, whose revisions may be lower. Read the range
-// again, or have that done with `relist`.
+// Events were lost: the history was compacted, or replaced by another one, whose revisions may be lower, or the events
+// of one revision exceed 256 MiB. Read the range again, or have that done with `relist`.
 struct Gap {
   Revision after{};   // the last revision before the hole
   Revision resume{};  // events from this revision on follow, none of them missing

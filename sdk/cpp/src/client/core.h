@@ -64,6 +64,7 @@ struct Tuning {
   std::chrono::milliseconds watch_create{2000};  // a member that has not accepted a watch by then is left
   std::chrono::milliseconds watch_gather{5000};  // what streams live longer than this become one
   std::size_t watch_queue_bytes = 8u << 20;      // what a reader has not taken yet; more, and the stream is let go
+  std::size_t watch_message_bytes = 256u << 20;  // of one message, and of the decoded fragments of one revision
   std::chrono::milliseconds call_quiet{500};     // a call unanswered for this long: is the member alive?
   std::chrono::milliseconds probe{750};          // one that has not said so by then hangs
   std::chrono::milliseconds member_check{5000};  // between two looks at a member that failed

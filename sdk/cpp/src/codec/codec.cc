@@ -102,7 +102,7 @@ Json encode_compact(Revision revision, bool physical) {
   return body;
 }
 
-Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys) {
+Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys, bool fragments) {
   auto range = keys.range(options.key, options.prefix, options.range_end);
   if (!range) return fail(std::move(range.error()));
   Json create = Json::object();
@@ -110,6 +110,7 @@ Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeyS
   set_nonzero(create, "start_revision", number(from));
   create.set("progress_notify", true);
   set_true(create, "prev_kv", options.prev_kv);
+  set_true(create, "fragment", fragments);
   Json filters = Json::array();
   if (!options.puts) filters.push("NOPUT");
   if (!options.deletes) filters.push("NODELETE");

@@ -40,7 +40,7 @@ Result<Json> encode_put(std::string_view key, std::string_view value, const PutO
 Result<Json> encode_delete(std::string_view key, const DeleteOptions& options, const KeySpace& keys);
 Result<Json> encode_txn(const Txn& txn, const KeySpace& keys);
 Json encode_compact(Revision revision, bool physical);
-Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys);
+Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys, bool fragments = false);
 
 RangeResult decode_range(const Json& answer, const KeySpace& keys);
 RangeResult take_range(Json& answer, const KeySpace& keys);  // the same, without copying the keys

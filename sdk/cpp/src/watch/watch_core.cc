@@ -81,6 +81,7 @@ void WatchCore::begin_at(std::int64_t revision) {
 void WatchCore::leave_streams(After& after) {
   stream_ = 0;
   asked_ = 0;
+  unfinished_ = {};
   at_tip_ = false;
   after.wish = true;
 }
@@ -101,7 +102,7 @@ std::string WatchCore::create_request(std::uint64_t stream) {
   asked_ = stream;
   requested_ = true;
   interruptions_.begin(BootClock::now());
-  return encode_watch(options_, Revision{next_}, core_->keys())->dump();  // was encoded once before, by open
+  return encode_watch(options_, Revision{next_}, core_->keys(), fragments_)->dump();  // open() has checked the encoding
 }
 
 void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
@@ -110,6 +111,8 @@ void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
     if (end_ || stream != asked_) return;
     stream_ = std::exchange(asked_, 0);
     if (next_ == 0) begin_at(revision + 1);
+    switched_at_ = next_;
+    unfinished_ = {};
     const TimePoint now = BootClock::now();
     interruptions_.end(now);
     if (at_tip_) fresh_at_ = now;  // on the stream before
@@ -124,7 +127,7 @@ void WatchCore::on_events(std::uint64_t stream, const Json& result) {
   change([&](After& after) {
     if (end_ || stream != stream_) return;
     header_ = decode_header(result);
-    WatchBatch batch;
+    WatchBatch batch = std::exchange(unfinished_, {});
     const auto flush = [&] {
       const std::int64_t revision = number(batch.revision);
       if (!batch.events.empty() && revision > queued_) {
@@ -140,7 +143,16 @@ void WatchCore::on_events(std::uint64_t stream, const Json& result) {
       batch.revision = revision;
       if (number(revision) > queued_) batch.events.push_back(decode_event(item, core_->keys()));
     }
-    flush();
+    if (!result["fragment"].boolean()) {
+      flush();
+    } else if (weight(batch) <= core_->tuning().watch_message_bytes) {
+      unfinished_ = std::move(batch);
+    } else {
+      const std::int64_t revision = number(batch.revision);
+      begin_at(revision);
+      return gap(after, Revision{revision + 1},
+                 "the events of revision " + std::to_string(revision) + " exceed the size limit", false);
+    }
     if (next_ > number(header_revision(result))) {
       at_tip_ = true;
       fresh_at_ = BootClock::now();
@@ -153,7 +165,7 @@ void WatchCore::on_events(std::uint64_t stream, const Json& result) {
 
 void WatchCore::on_progress(std::uint64_t stream, std::int64_t revision) {
   std::scoped_lock lock(mutex_);
-  if (stream != stream_) return;
+  if (stream != stream_ || !unfinished_.events.empty()) return;
   next_ = std::max(next_, revision + 1);
   at_tip_ = true;
   fresh_at_ = BootClock::now();
@@ -162,7 +174,21 @@ void WatchCore::on_progress(std::uint64_t stream, std::int64_t revision) {
 void WatchCore::on_compacted(std::uint64_t stream, std::int64_t revision) {
   change([&](After& after) {
     if (end_ || (stream != stream_ && stream != asked_)) return;
+    // A stream that reports a compaction was behind, so its own progress notifications were premature.
+    if (stream == stream_ && next_ >= revision) next_ = std::max(switched_at_, queued_ + 1);
+    // The previous stream delivered the compacted revisions after this one was requested.
+    if (next_ >= revision) return leave_streams(after);
     gap(after, Revision{revision + 1}, "the history was compacted", false);
+  });
+}
+
+void WatchCore::on_oversized(std::uint64_t stream) {
+  change([&](After& after) {
+    if (end_ || stream != stream_) return;
+    if (!std::exchange(fragments_, true)) return leave_streams(after);
+    stop(after, {.code = Code::kInternal,
+                 .outcome = Outcome::kNeverWorks,
+                 .message = "a watch message exceeds the size limit"});
   });
 }
 

@@ -66,6 +66,7 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   void on_events(std::uint64_t stream, const Json& result);
   void on_progress(std::uint64_t stream, std::int64_t revision);
   void on_compacted(std::uint64_t stream, std::int64_t revision);
+  void on_oversized(std::uint64_t stream);  // the stream skips a message for this watch
   void refuse(std::uint64_t stream, const Error& why);
 
  private:
@@ -120,6 +121,10 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   // All events up to here are queued, or before the beginning. `next_` may be further, as a member said so; etcd before
   // 3.5.8 says it too early (its issue 15220), so what comes after all is not dropped.
   std::int64_t queued_ = 0;
+  std::int64_t switched_at_ = 0;  // next_ when stream_ took over
+  // Set after an oversized message, and not before: etcd needs quadratic time to split many small events.
+  bool fragments_ = false;
+  WatchBatch unfinished_;  // the last revision of a fragment, which the next fragment may continue
   bool requested_ = false;
   bool ready_ = false;
   bool paused_ = false;  // the queue is full; no stream carries the watch until half of it is read

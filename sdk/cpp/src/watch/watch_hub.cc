@@ -37,7 +37,8 @@ WatchHub& watch_hub(Core& core) {
 void WatchHub::update(const std::shared_ptr<WatchCore>& watch) {
   change([&](After& after) {
     const WatchCore::Wish wish = watch->wish();
-    if (wish == WatchCore::Wish::kStay) return;
+    // Without a seat, the watch is waiting for a stream that was requested just as it left, and that will not take it.
+    if (wish == WatchCore::Wish::kStay && seats_.contains(watch.get())) return;
     Seat& seat = seats_[watch.get()];
     leave(after, seat);
     if (wish == WatchCore::Wish::kLeave) {

@@ -174,6 +174,7 @@ class WatchHub {
   void on_data(std::uint64_t id, std::string_view piece);
   void on_done(std::uint64_t id, const HttpReply& reply);
   bool on_line(Carrier& carrier, std::string_view line);
+  bool on_oversized(Carrier& carrier, std::string_view start);
   bool on_created(Carrier& carrier, const Json& result);
   bool on_cancelled(Carrier& carrier, const Json& result, const std::shared_ptr<WatchCore>& watch);
   void on_progress(Carrier& carrier, const Json& result);

@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::int64_t kAllWatches = -1;  // the id in an answer to a progress request
 constexpr std::chrono::seconds kHeartbeatTimeout{3};
+constexpr std::size_t kMessageHeadBytesMax = 4096;  // the fields before the events
 
 bool permanent(Code code) {
   return usual_outcome(code) == Outcome::kNeverWorks || code == Code::kNotFound || code == Code::kFailedPrecondition;
@@ -35,9 +36,10 @@ void WatchHub::on_data(std::uint64_t id, std::string_view piece) {
   }
   core_.endpoints().heard();
   bool good = true;
-  const bool fits = carrier->lines.add(
-      piece, [&](std::string_view line) { good = good && (line.empty() || on_line(*carrier, line)); });
-  if (!fits) end_all(*carrier, {.code = Code::kInternal, .message = "a watch message exceeds the size limit"});
+  carrier->lines.add(
+      piece, core_.tuning().watch_message_bytes,
+      [&](std::string_view line) { good = good && (line.empty() || on_line(*carrier, line)); },
+      [&](std::string_view start) { good = good && on_oversized(*carrier, start); });
   if (!good) change([&](After& after) { lose(after, id, carrier->failure); });
 }
 
@@ -134,6 +136,16 @@ bool WatchHub::on_line(Carrier& carrier, std::string_view line) {
   }
   core_.history().heard(header_revision(result), carrier.known, false);
   if (const auto watch = watch_of(carrier, id)) watch->on_events(carrier.id, result);
+  return true;
+}
+
+// The watch ID precedes the events, so the start of a message shows which watch it is for.
+bool WatchHub::on_oversized(Carrier& carrier, std::string_view start) {
+  start = start.substr(0, kMessageHeadBytesMax);
+  const auto head = Json::parse(std::string(start.substr(0, start.find("\"events\""))) + "\"events\":[]}}");
+  if (!head || !head->has("result") || !has_header(*head))
+    return unusable(carrier, {.cause = "got an invalid response", .detail = "a message exceeds the size limit"});
+  if (const auto watch = watch_of(carrier, (*head)["result"]["watch_id"].integer())) watch->on_oversized(carrier.id);
   return true;
 }
 

@@ -1,26 +1,28 @@
 // The messages of one watch stream, cut out of the bytes as they come.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "codec/json.h"
 #include "conclave/result.h"
 
 namespace conclave::inline v1::internal {
 
-// One message can hold many revisions. Beyond this the server sends nonsense.
-constexpr std::size_t kWatchMessageBytesMax = 256u << 20;
-
 class LineCutter {
  public:
-  // Calls `line` for each complete one. False: a line is longer than kWatchMessageBytesMax.
-  template <class Line>
-  bool add(std::string_view piece, Line&& line) {
+  // Calls `line` for each complete line. Once an incomplete line exceeds `limit` bytes, calls `oversized` with those
+  // bytes and skips the rest of that line.
+  template <class Line, class Oversized>
+  void add(std::string_view piece, std::size_t limit, Line&& line, Oversized&& oversized) {
     while (true) {
       const std::size_t end = piece.find('\n');
       if (end == std::string_view::npos) break;
-      if (partial_.empty()) {
+      if (skipping_) {
+        skipping_ = false;
+      } else if (partial_.empty()) {
         line(piece.substr(0, end));
       } else {
         partial_ += piece.substr(0, end);
@@ -29,14 +31,17 @@ class LineCutter {
       }
       piece.remove_prefix(end + 1);
     }
+    if (skipping_) return;
     partial_ += piece;
-    return partial_.size() <= kWatchMessageBytesMax;
+    skipping_ = partial_.size() > limit;
+    if (skipping_) oversized(std::exchange(partial_, {}));
   }
 
   std::string_view partial() const { return partial_; }  // the bytes after the last complete line
 
  private:
   std::string partial_;
+  bool skipping_ = false;
 };
 
 }  // namespace conclave::inline v1::internal
