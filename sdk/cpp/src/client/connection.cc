@@ -83,6 +83,25 @@ void Connection::look_at(std::size_t member, bool again) {
   });
 }
 
+void Connection::unanswered(std::size_t member, TimePoint sent_at) {
+  if (core_.closed()) return;
+  core_.endpoints().unanswered(member, sent_at, core_.tuning().unresponsive());
+  if ((probe_planned_.fetch_or(endpoint_bit(member)) & endpoint_bit(member)) != 0) return;
+  core_.loop().at(sent_at + core_.tuning().call_quiet, weak_call(&core_, [member, sent_at](Core& core) {
+                    core.connection().probe_if_silent(member, sent_at);
+                  }));
+}
+
+void Connection::probe_if_silent(std::size_t member, TimePoint since) {
+  probe_planned_ &= ~endpoint_bit(member);
+  if (core_.endpoints().responded_at(member) > since) return;
+  core_.probes().ask(member, core_.tuning().probe,
+                     weak_call(&core_, [member, since](Core& core, Probes::Finding finding) {
+                       if (finding == Probes::Finding::kSilent || finding == Probes::Finding::kNoLeader)
+                         core.endpoints().bad(member, Probes::describe(finding), since);
+                     }));
+}
+
 void Connection::monitor() {
   if (core_.closed()) return;
   Endpoints& endpoints = core_.endpoints();

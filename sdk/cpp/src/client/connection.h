@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -26,6 +27,9 @@ class Connection {
   void start();  // with a listener the members are asked at once
   ConnectionState state() const;
   void changed();  // something that state() looks at
+  // An attempt that began at `sent_at` was abandoned without a response, at a time that its caller chose. That is no
+  // failure, so the member is probed unless it responds to another call. Does not block.
+  void unanswered(std::size_t member, TimePoint sent_at);
   // While a view hands out a copy from disk it holds one of these.
   std::shared_ptr<void> serving_from_cache();
   void end();  // nobody is told any more
@@ -35,6 +39,7 @@ class Connection {
   std::string why(ConnectionState state) const;
   void look_later();
   void look_at(std::size_t member, bool again = false);
+  void probe_if_silent(std::size_t member, TimePoint since);
   void monitor();  // timer thread
   void on_ping(std::size_t member, bool responded);
   void log_dns_problem(std::size_t member);
@@ -44,8 +49,9 @@ class Connection {
   const std::unique_ptr<CallbackQueue> queue_;
   ConnectionState told_ = ConnectionState::kConnecting;  // by the queue only
   std::atomic<int> cached_views_{0};
-  std::atomic<bool> looking_{false};  // a timer is set
-  TimePoint next_dns_warning_{};      // timer thread only
+  std::atomic<bool> looking_{false};             // a timer is set
+  std::atomic<std::uint64_t> probe_planned_{0};  // endpoints
+  TimePoint next_dns_warning_{};                 // timer thread only
 };
 
 }  // namespace conclave::inline v1::internal

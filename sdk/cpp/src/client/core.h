@@ -69,6 +69,9 @@ struct Tuning {
   std::chrono::milliseconds probe{750};          // one that has not said so by then hangs
   std::chrono::milliseconds member_check{5000};  // between two looks at a member that failed
   std::chrono::milliseconds member_list{30000};  // between two reads of the member list
+
+  // How long a member may leave a request without a response before the client leaves it.
+  std::chrono::milliseconds unresponsive() const { return call_quiet + probe; }
 };
 
 class Core : public std::enable_shared_from_this<Core> {

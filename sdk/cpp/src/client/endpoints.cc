@@ -120,6 +120,7 @@ void Endpoints::set_active(std::uint64_t set) {
 void Endpoints::clear_failure(std::size_t i) {
   heard();
   entries_[i].responded_at = BootClock::now();
+  entries_[i].unanswered_since = kNever;
   entries_[i].last_error.reset();
   if ((failing_ & endpoint_bit(i)) == 0) return;
   Entry& entry = entries_[i];
@@ -196,6 +197,25 @@ void Endpoints::bad(std::size_t i, std::string_view cause, TimePoint since) {
     log_failure(i, explained, was_in_use);
     connected_ = connected_ && healthy != 0;
   });
+}
+
+void Endpoints::unanswered(std::size_t i, TimePoint sent_at, std::chrono::milliseconds limit) {
+  // Behind a load balancer, a new connection may reach another member.
+  if (size() == 1) return member(i)->forget_idle();
+  std::scoped_lock lock(mutex_);
+  TimePoint& since = entries_[i].unanswered_since;
+  since = std::min(since, sent_at);
+  const auto now = BootClock::now();
+  const std::uint64_t others = active() & ~failing_ & ~endpoint_bit(i);
+  if (current_ != i || others == 0 || now - since < limit) return;
+  since = kNever;
+  current_ = random_index(others);
+  moved_at_ = now;
+}
+
+TimePoint Endpoints::responded_at(std::size_t i) const {
+  std::scoped_lock lock(mutex_);
+  return entries_[i].responded_at;
 }
 
 std::uint64_t Endpoints::failing() const {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <bit>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -50,6 +51,10 @@ class Endpoints {
   // It did not respond, or cannot work: others come first for a while. `since` is the start of a wait that failed. If
   // the last healthy member has responded after that, only one connection is dead, and the report is ignored.
   void bad(std::size_t i, std::string_view cause, TimePoint since = kNever);
+  // A caller stopped waiting for a request sent at `sent_at`. The member has not failed, but it may respond to probes
+  // only. Once its requests have been unanswered for `limit`, a healthy member becomes the one in use.
+  void unanswered(std::size_t i, TimePoint sent_at, std::chrono::milliseconds limit);
+  TimePoint responded_at(std::size_t i) const;
   void good(std::size_t i);                       // it answered
   void recovered(std::size_t i);                  // it answers again, but another one is in use
   bool connected() const;                         // one answered, and not all have failed since
@@ -77,6 +82,7 @@ class Endpoints {
     std::shared_ptr<Member> member = nullptr;
     TimePoint bad_until{};
     TimePoint responded_at{};
+    TimePoint unanswered_since = kNever;  // of the requests that were abandoned after the last response
     int failures = 0;
     std::uint64_t cluster = 0;  // as it reported last, if it still answers
     OutageLog outages = {};
@@ -100,7 +106,7 @@ class Endpoints {
   std::vector<Entry> entries_;
   std::atomic<std::uint64_t> active_{0};
   std::size_t current_ = 0;
-  TimePoint moved_at_{};  // by move_to()
+  TimePoint moved_at_{};  // by move_to() or unanswered()
   std::size_t last_reused_ = 0;
   bool connected_ = false;
   std::uint64_t failing_ = 0;

@@ -304,13 +304,13 @@ void Call::on_timer(int attempt) {
   const bool unsent = given_up_unsent();
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
-  core_->endpoints().bad(endpoint_, unsent ? "timed out connecting" : "timed out waiting for a response", sent_at_);
+  core_->connection().unanswered(endpoint_, sent_at_);
   finish(lock, fail(out_of_time(unsent)));
 }
 
 // A probe would need a new connection too, so the attempt gets the probe's time instead.
 void Call::wait_for_connection(std::unique_lock<std::mutex>& lock) {
-  const TimePoint due = sent_at_ + core_->tuning().call_quiet + core_->tuning().probe;
+  const TimePoint due = sent_at_ + core_->tuning().unresponsive();
   if (BootClock::now() >= due) return give_up(lock, "the member stopped responding", true);
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(std::min(due, attempt_until_),
@@ -334,21 +334,26 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
   exchange_ = nullptr;
   core_->loop().cancel(timer_);
+  // The attempt's share of a short timeout is no evidence against the member.
+  const bool member_failed = dead || BootClock::now() - sent_at_ >= core_->tuning().unresponsive();
+  if (!member_failed) core_->connection().unanswered(endpoint_, sent_at_);
   failed(lock,
          {.error =
               unsent ? connect_timeout(*core_, endpoint_)
                      : Error{.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
           .repeat = true,
-          .bad_member = true,
+          .bad_member = member_failed,
           .may_have_happened = !unsent,
           .unsent = unsent,
           .dead = dead,
-          .timed_out = true});
+          .timed_out = true,
+          .inconclusive = true});
 }
 
 void Call::cancel(Code code, std::string message) {
   std::unique_lock lock(mutex_);
   if (over_) return;
+  if (exchange_ || posting_ != 0) core_->connection().unanswered(endpoint_, sent_at_);
   const bool unsent = given_up_unsent();
   if (exchange_ && !unsent) exchange_->cancel();
   Error error{.code = code, .message = std::move(message)};
