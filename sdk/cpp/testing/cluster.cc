@@ -13,6 +13,7 @@
 #include "codec/codec.h"
 #include "conclave/testing.h"
 #include "member.h"
+#include "runtime/classic_locale.h"
 #include "runtime/clock.h"
 #include "runtime/fork.h"
 #include "runtime/random.h"
@@ -187,7 +188,7 @@ Status Cluster::Impl::save() {
   }
   for (Member* member : stopped) member->resume();
   saved_ = !error;
-  if (error) return fail(Code::kInternal, "cannot copy the data: " + error.message());
+  if (error) return fail(Code::kInternal, "cannot copy the data: " + internal::error_text(error));
   return {};
 }
 
@@ -200,7 +201,7 @@ Status Cluster::Impl::restore() {
     std::filesystem::remove_all(member->data(), error);
     if (!error)
       std::filesystem::copy(member->data() + ".saved", member->data(), std::filesystem::copy_options::recursive, error);
-    if (error) return fail(Code::kInternal, "cannot restore the data: " + error.message());
+    if (error) return fail(Code::kInternal, "cannot restore the data: " + internal::error_text(error));
     all.push_back(member.get());
   }
   return start(all);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "config/text.h"
+#include "runtime/classic_locale.h"
 
 namespace conclave::inline v1::internal::releases {
 namespace {
@@ -17,6 +18,7 @@ bool is_jsonc_name(std::string_view name) {
                                        "*devcontainer.json", "*-color-theme.json",
                                        "*-icon-theme.json",  "*language-configuration.json"};
   const std::string path = "/" + std::string(name);
+  const ClassicLocale classic;
   return std::ranges::any_of(kPatterns,
                              [&](const char* pattern) { return fnmatch(pattern, path.c_str(), FNM_CASEFOLD) == 0; });
 }

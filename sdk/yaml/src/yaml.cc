@@ -3,6 +3,7 @@
 
 #include "composer.h"
 #include "config/reader.h"
+#include "runtime/classic_locale.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -24,6 +25,7 @@ Result<Documents> parse_yaml_stream(std::string_view text, const DocumentLimits&
     if (auto json = single_document(parse_json(text, limits))) return json;
   }
   if (auto checked = check_yaml_input(text, limits.values_max); !checked) return fail(std::move(checked.error()));
+  const ClassicLocale classic;  // libfyaml uses <ctype.h>
   {
     YamlEventParser strict(text, false);
     auto documents = compose_yaml([&] { return strict.next(); }, limits, lenient);

@@ -1,7 +1,7 @@
 #include "client/metrics.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <charconv>
 
 namespace conclave::inline v1::internal {
 
@@ -9,8 +9,7 @@ namespace {
 
 std::string number_text(double value) {
   char text[32];
-  std::snprintf(text, sizeof text, "%.10g", value);
-  return text;
+  return {text, std::to_chars(text, text + sizeof text, value, std::chars_format::general, 10).ptr};
 }
 
 std::string label(std::string_view name, std::string_view value) {

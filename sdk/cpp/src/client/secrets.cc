@@ -1,11 +1,11 @@
 #include "client/secrets.h"
 
 #include <cerrno>
-#include <cstring>
 #include <fstream>
 #include <iterator>
 #include <utility>
 
+#include "runtime/classic_locale.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -23,7 +23,7 @@ Status read(const char* option, const std::string& path, std::string& into) {
     into = std::move(text);
     return {};
   }
-  const std::string why = errno != 0 ? std::strerror(errno) : "it is empty";
+  const std::string why = errno != 0 ? errno_text(errno) : "it is empty";
   return fail(Code::kInvalidArgument, std::string(option) + ": cannot read " + path + ": " + why);
 }
 

@@ -7,8 +7,8 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
-#include <cstring>
 
+#include "runtime/classic_locale.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
@@ -18,7 +18,7 @@ namespace {
 constexpr int kVersion = 1;
 
 tl::unexpected<Error> system_error(const std::string& path, int error) {
-  return fail(error == ENOENT ? Code::kNotFound : Code::kUnavailable, path + ": " + std::strerror(error));
+  return fail(error == ENOENT ? Code::kNotFound : Code::kUnavailable, path + ": " + errno_text(error));
 }
 
 class Descriptor {

@@ -52,7 +52,7 @@ class JsonBuilder {
 
   Result<Json> parse(std::string_view text) {
     using Parser = conclave_nlohmann::json;
-    if (!Parser::sax_parse(text.data(), text.data() + text.size(), this, Parser::input_format_t::json,
+    if (!parse_json_events(text.data(), text.data() + text.size(), this, Parser::input_format_t::json,
                            /*strict=*/true, /*ignore_comments=*/true))
       return fail(Code::kInvalidArgument, error_);
     return std::move(root_);

@@ -52,7 +52,7 @@ class JsonParser {
   Result<Value> parse() {
     const CountingIterator begin{text_.data(), &consumed_};
     const CountingIterator end{text_.data() + text_.size(), &consumed_};
-    if (!conclave_nlohmann::json::sax_parse(begin, end, this)) return fail(std::move(status_.error()));
+    if (!parse_json_events(begin, end, this)) return fail(std::move(status_.error()));
     return builder_.take();
   }
 

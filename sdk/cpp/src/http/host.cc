@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "runtime/classic_locale.h"
 #include "runtime/fork.h"
 #include "runtime/thread.h"
 
@@ -46,8 +47,10 @@ Host::Addresses look_up_host(const std::string& name) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  if (const int error = ::getaddrinfo(name.c_str(), nullptr, &hints, &found); error != 0)
+  if (const int error = ::getaddrinfo(name.c_str(), nullptr, &hints, &found); error != 0) {
+    const ClassicLocale classic;
     return fail(Code::kUnavailable, ::gai_strerror(error));
+  }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
   std::vector<std::string> addresses;
   for (const addrinfo* info = found; info != nullptr; info = info->ai_next) {

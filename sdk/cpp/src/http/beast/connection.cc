@@ -26,6 +26,7 @@
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/tls.h"
+#include "runtime/classic_locale.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -211,7 +212,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   // started by this one would inherit.
   void connect(ErrorCode before) {
     if (is_closed()) return;
-    if (addresses_.empty()) return broke("cannot connect to " + route_->authority + ": " + before.message());
+    if (addresses_.empty()) return broke("cannot connect to " + route_->authority + ": " + error_text(before));
     const Tcp::endpoint address = addresses_.front();
     addresses_.erase(addresses_.begin());
     ErrorCode error;
@@ -273,7 +274,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
     if (is_closed()) return close_socket();
     if (!failed) return opened();
     const std::string problem = tls_ ? certificate_problem(tls_->native_handle(), route_->server_name) : "";
-    broke("TLS with " + route_->authority + ": " + failed.message() + problem);
+    broke("TLS with " + route_->authority + ": " + error_text(failed) + problem);
   }
 
   void opened() {
@@ -303,9 +304,9 @@ class Wire : public std::enable_shared_from_this<Wire> {
     if (!exchange) return broke("");  // closed while it was idle, or talks unasked
     if (error && !answer_ && !used_ && is_alert(error)) {
       exchange->on_untaken();
-      return broke("TLS with " + route_->authority + ": " + error.message());
+      return broke("TLS with " + route_->authority + ": " + error_text(error));
     }
-    if (error && !answer_) return broke("the member closed the connection: " + error.message());
+    if (error && !answer_) return broke("the member closed the connection: " + error_text(error));
     if (!answer_) answer_.emplace();
     std::string why;
     const auto state =
