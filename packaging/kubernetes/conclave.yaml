@@ -161,7 +161,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: conclave-setup-c9162ab1
+  name: conclave-setup-42869b58
   labels: {app.kubernetes.io/name: conclave-setup}
 spec:
   backoffLimit: 10
