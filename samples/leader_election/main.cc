@@ -26,7 +26,7 @@ conclave::Status run_due_jobs(const conclave::Client& client, const conclave::Le
   if (!last) return conclave::fail(last.error());
   const long job = *last ? std::stol((*last)->value) + 1 : 1;
   // Only while this very term lasts: a leader that was paused for too long changes nothing. Elsewhere, in a database
-  // say, compare the token.
+  // say, claim the row with the token before reading it, and compare the token in the write.
   conclave::Txn done;
   done.then(conclave::op::put("jobs/run", std::to_string(job)));
   if (auto committed = mine.commit(done); !committed) return conclave::fail(committed.error());

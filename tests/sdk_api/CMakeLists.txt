@@ -48,3 +48,6 @@ add_test(NAME sdk_guide COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR
                                 -I${PROJECT_SOURCE_DIR}/sdk/yaml/include -I${PROJECT_SOURCE_DIR}/sdk/toml/include
                                 -I${PROJECT_SOURCE_DIR}/sdk/releases/include)
 set_tests_properties(sdk_guide PROPERTIES LABELS checks TIMEOUT 120)
+
+add_test(NAME sdk_guide_fencing COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/fencing_test.py)
+set_tests_properties(sdk_guide_fencing PROPERTIES LABELS checks TIMEOUT 60)

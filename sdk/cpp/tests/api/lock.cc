@@ -22,6 +22,7 @@ conclave::Status process(const conclave::Session& session, Database& db, const s
     // ... slow work that can be thrown away ...
   }
   // In your database: UPDATE orders SET state='done', fence=:t WHERE id=:id AND fence <= :t
+  // That suffices only because this write depends on no read. Claim a row with the token before reading it.
   if (!db.update_if_newer(order, lock->token())) return conclave::fail(conclave::Code::kAborted, order + ": a newer holder was here");
 
   conclave::Txn done;  // in the coordination service: the ownership compare is added for you
