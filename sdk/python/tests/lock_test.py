@@ -1,5 +1,6 @@
 """Locks and elections."""
 import asyncio
+import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
@@ -24,6 +25,58 @@ def test_threads_of_two_clients_exclude_each_other(client, other):
         counts, tokens = zip(*sorted(pool.map(increment, [client, other] * 20)), strict=True)
     assert counts == tuple(range(1, 41)) and tokens == tuple(sorted(set(tokens)))
     assert contenders(client) == 0
+
+
+@pytest.mark.parametrize("acquire", [lambda c: c.lock("locks/a"), lambda c: c.campaign("locks/a", "me")])
+def test_a_hold_admits_one_block(client, acquire):
+    remedy = "for each `with` block"
+    shared, tried = acquire(client), threading.Barrier(4, timeout=30)
+
+    def enter(_):
+        try:
+            with shared:
+                tried.wait()
+                return "inside"
+        except Error as error:
+            tried.wait()
+            return "refused" if remedy in error.message else error
+
+    with ThreadPoolExecutor(4) as pool:
+        assert sorted(pool.map(enter, range(4)), key=str) == ["inside", "refused", "refused", "refused"]
+
+    with acquire(client) as outer:
+        with pytest.raises(Error, match=remedy) as nested, outer:
+            pass
+        assert nested.value.code == Code.FAILED_PRECONDITION
+        assert outer.held and contenders(client) == 1
+
+    released = acquire(client)
+    released.close()
+    for hold in (outer, released):
+        with pytest.raises(Closed, match=remedy), hold:
+            pass
+
+
+@pytest.mark.parametrize("acquire", [lambda c: c.lock_async("locks/a"), lambda c: c.campaign_async("locks/a", "me")])
+def test_an_async_hold_admits_one_block(client, acquire):
+    async def refuses(manager):
+        with pytest.raises(Error, match="for each `(async )?with` block"):
+            async with manager:
+                pass
+
+    @acquire(client)
+    async def decorated():
+        return contenders(client)
+
+    async def main():
+        shared = acquire(client)
+        async with shared as hold:
+            await asyncio.gather(refuses(hold), refuses(shared))
+            assert hold.held and contenders(client) == 1
+        await asyncio.gather(refuses(hold), refuses(shared))
+        assert [await decorated(), await decorated(), contenders(client)] == [1, 1, 0]
+
+    asyncio.run(main())
 
 
 def test_timeouts(client, other):

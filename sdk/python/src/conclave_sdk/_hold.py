@@ -1,22 +1,25 @@
 """What locks and leaderships have in common."""
+import functools
 import weakref
-from collections.abc import Callable, Iterable
-from typing import Any, ClassVar, Generic, TypeVar
+from _thread import allocate_lock
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from typing import Any, ClassVar, Generic, ParamSpec, TypeVar
 
 from ._calls import Call, run, run_async
 from ._native import Pointer, invoke, lib, to_str
 from ._relay import logger
 from ._resource import Resource
-from .errors import Code, Error, LockLost
+from .errors import Closed, Code, Error, LockLost, Outcome
 from .kv import Compare, Operation, TxnResult, submit, transaction
 
+P = ParamSpec("P")
 T = TypeVar("T")
 H = TypeVar("H", bound="Hold")
 A = TypeVar("A", bound="AsyncHold[Any]")
 
 
 class Hold(Resource):
-    """Leaving its `with` block releases it, and raises LockLost if it was lost before."""
+    """Serves one `with` block. Leaving the block releases it, and raises LockLost if it was lost before."""
 
     _KIND: ClassVar[str]  # as in conclave_<kind>_commit
     _END: ClassVar[str]  # the verb of the function that releases it
@@ -25,6 +28,7 @@ class Hold(Resource):
         self.token: int = self._function("token")(pointer)
         self.key = to_str(self._function("key")(pointer))
         self._ended = False  # by the program itself
+        self._entry = allocate_lock()  # taken by the first `with`, and never released
         self._dropped = weakref.finalize(self, logger.warning, "%s was released because the program no longer refers "
                                          "to it; use a `with` block", self.key)
         self._dropped.atexit = False
@@ -45,6 +49,14 @@ class Hold(Resource):
     def close(self) -> None:
         """Releases it, and raises LockLost if it was lost before. In an outage, it continues in the background."""
         self.__exit__(None)
+
+    def __enter__(self: H) -> H:  # noqa: PYI019 (typing.Self needs Python 3.11)
+        if self._entry.acquire(blocking=False) and not self._ended:
+            return super().__enter__()
+        kind, state = (Error, "in use by a `with` block") if self._is_open() else (Closed, "released")
+        raise kind(f"cannot enter {self.key}: this {type(self).__name__} is already {state}; acquire a new one from "
+                   "the client for each `with` block, and do not nest blocks of the same name",
+                   Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         try:
@@ -105,7 +117,34 @@ class AsyncHold(Generic[H]):
         return await run_async(lambda call: self._hold._commit(txn, call), timeout)
 
     async def __aenter__(self: A) -> A:  # noqa: PYI019 (typing.Self needs Python 3.11)
+        self._hold.__enter__()
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         await run_async(lambda call: self._hold._end(call, failing=kind is not None), None)
+
+
+class Acquisition(Generic[A]):
+    """Acquires a hold for one `async with` block or, as a decorator, for each call of a coroutine function."""
+
+    def __init__(self, name: str, acquire: Callable[[], Awaitable[A]]) -> None:
+        self._name, self._acquire = name, acquire
+        self._entry = allocate_lock()  # taken by the first `async with`, and never released
+
+    async def __aenter__(self) -> A:
+        if not self._entry.acquire(blocking=False):
+            raise Error(f"cannot enter {self._name} again; call lock_async or campaign_async for each `async with` "
+                        "block, and do not nest blocks of the same name", Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
+        self._held = await self._acquire()
+        return await self._held.__aenter__()
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._held.__aexit__(kind)
+
+    def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+        @functools.wraps(function)
+        async def holding(*args: P.args, **kwargs: P.kwargs) -> T:
+            async with Acquisition(self._name, self._acquire):
+                return await function(*args, **kwargs)
+
+        return holding

@@ -1,10 +1,8 @@
 """Leader election."""
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 from ._calls import Call, run, run_async
-from ._hold import AsyncHold, Hold
+from ._hold import Acquisition, AsyncHold, Hold
 from ._native import Data, c_str, create, invoke, lib, options, owned, to_str
 from ._resource import Resource
 from .connection import Connection
@@ -60,13 +58,14 @@ def campaign(client: Connection, name: str, value: Data, *, timeout: float | Non
     return client._run(lambda call: _campaign(client, name, value, call), timeout, Leadership._release)
 
 
-@asynccontextmanager
-async def campaign_async(client: Connection, name: str, value: Data, *,
-                         timeout: float | None = None) -> AsyncIterator[AsyncLeadership]:
+def campaign_async(client: Connection, name: str, value: Data, *,
+                   timeout: float | None = None) -> Acquisition[AsyncLeadership]:
     """Like campaign, for `async with`. A cancelled task leaves the election."""
-    term = await client._run_async(lambda call: _campaign(client, name, value, call), timeout, Leadership._release)
-    async with AsyncLeadership(term) as entered:
-        yield entered
+    async def acquire() -> AsyncLeadership:
+        return AsyncLeadership(await client._run_async(lambda call: _campaign(client, name, value, call), timeout,
+                                                       Leadership._release))
+
+    return Acquisition(name, acquire)
 
 
 def observe(client: Connection, name: str, *, timeout: float | None = None) -> LeaderView:

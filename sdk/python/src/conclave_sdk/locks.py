@@ -1,9 +1,8 @@
 """Distributed locks. They exclude those of the C and C++ SDKs, of conclavectl and of etcd's Go client."""
-from collections.abc import AsyncIterator, Iterable
-from contextlib import asynccontextmanager
+from collections.abc import Iterable
 
 from ._calls import Call, run, run_async
-from ._hold import AsyncHold, Hold
+from ._hold import Acquisition, AsyncHold, Hold
 from ._native import Pointer, c_str, create, lib
 from .connection import Connection
 from .errors import Code, DeadlineExceeded, Error, Outcome
@@ -61,15 +60,16 @@ def _acquire(client: Connection, name: str, call: Call, wait: bool) -> Lock:
 def lock(client: Connection, name: str, *, timeout: float | None = None) -> Lock:
     """Waits for the lock, by default without a limit, in arrival order. It is not reentrant.
 
-    With a timeout of 0, it takes the lock only if it is free.
+    The result is the held lock, not a reusable mutex: call this again for each `with` block. With a timeout of 0, it
+    takes the lock only if it is free.
     """
     return client._run(lambda call: _acquire(client, name, call, timeout != 0), timeout or None, Lock._release)
 
 
-@asynccontextmanager
-async def lock_async(client: Connection, name: str, *, timeout: float | None = None) -> AsyncIterator[AsyncLock]:
+def lock_async(client: Connection, name: str, *, timeout: float | None = None) -> Acquisition[AsyncLock]:
     """Like lock, for `async with`. A cancelled task leaves the queue."""
-    held = await client._run_async(lambda call: _acquire(client, name, call, timeout != 0), timeout or None,
-                                   Lock._release)
-    async with AsyncLock(held) as entered:
-        yield entered
+    async def acquire() -> AsyncLock:
+        return AsyncLock(await client._run_async(lambda call: _acquire(client, name, call, timeout != 0),
+                                                 timeout or None, Lock._release))
+
+    return Acquisition(name, acquire)
