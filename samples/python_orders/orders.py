@@ -32,7 +32,9 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     """Runs in each worker, after gunicorn's fork."""
     zone = os.environ.get("ZONE", "default")
     with conclave_sdk.Client() as client:
-        config = client.config("config/python-orders/", parse=load_settings, labels={"zone": zone})
+        # The errors of load_settings quote no secrets, so publishers may see them.
+        config = client.config("config/python-orders/", parse=load_settings, labels={"zone": zone},
+                               report_messages=True)
         with client.register("orders", "127.0.0.1", int(os.environ.get("PORT", "8000")), zone=zone):
             yield {"client": client, "config": config}
 

@@ -52,11 +52,32 @@ def test_canaries_are_taken_by_label_and_aborted_with_the_reason(client, ctl):
     client.put("app/workers", "1")
     north, south = (client.config("app/", parse=workers, labels={"zone": zone}) for zone in ("north", "south"))
     publish(2)
-    assert "invalid literal" in publish("many", "--canary-label", "zone=north", code=1)
+    assert "ValueError in config_test.py" in publish("many", "--canary-label", "zone=north", code=1)
     publish(3, "--canary-label", "zone=north")
     assert (north.value, north.release, south.value) == (3, Release(3, canary=True, drift=False), 2)
     ctl("config", "abort", "app/")
     eventually(lambda: north.value == 2, 30, "the live release")
+
+
+@pytest.mark.parametrize("options", [{}, {"report_messages": True}])
+def test_the_message_of_an_exception_reaches_the_cluster_only_on_request(client, ctl, caplog, options):
+    def parse(values):
+        if values["workers"] == "many":
+            raise ValueError("input_value={'password': 'hunter2'}")
+
+    ctl("config", "publish", "app/", "--set", "workers=1")
+    rejections = queue.Queue()
+    client.config("app/", parse=parse, on_rejected=rejections.put, **options)
+    with client.watch("/config-releases/", prefix=True) as watch:
+        ctl("config", "publish", "app/", "--set", "workers=many", "--wait", "--canary", "100", code=1)
+        client.put("/config-releases/end", "")
+        written = ""
+        while (event := watch.next(timeout=30)).kv.key != "/config-releases/end":
+            written += event.kv.text
+    for text in (written, ctl("config", "history", "app/")):
+        assert "ValueError in config_test.py, line " in text
+        assert ("hunter2" in text) == bool(options)
+    assert "hunter2" in str(rejections.get(timeout=30)) and "hunter2" not in caplog.text
 
 
 def test_the_cache_file_serves_a_start_during_an_outage(client, server, tmp_path):

@@ -1,6 +1,7 @@
 """Registration and discovery."""
 import gc
 import math
+import re
 import threading
 
 import pytest
@@ -44,7 +45,8 @@ def test_the_health_check_sets_the_level(client):
         return state["result"]
 
     unblocked.set()
-    client.register("orders", "127.0.0.1", 8080, check=check, check_interval=0.01, check_timeout=0.5)
+    client.register("orders", "127.0.0.1", 8080, check=check, check_interval=0.01, check_timeout=0.5,
+                    report_messages=True)
     orders = client.discover("orders")
 
     def reaches(health, reason):
@@ -63,6 +65,17 @@ def test_the_health_check_sets_the_level(client):
     reaches(Health.CRITICAL, "the health check has not returned within 0.5 s")
     unblocked.set()
     reaches(Health.PASSING, "")
+
+
+@pytest.mark.parametrize(("check", "reason"), [
+    (lambda: int("hunter2"), r"ValueError in service_test\.py, line \d+"),
+    (lambda: "postgres://app:hunter2@db", "the health check returned an object of type str"),
+    (lambda: False, "the health check returned False"),
+])
+def test_a_failed_health_check_publishes_no_message_or_value(client, check, reason):
+    client.register("orders", "127.0.0.1", 8080, check=check)
+    (instance,) = client.discover("orders").instances
+    assert instance.health == Health.CRITICAL and re.fullmatch(reason, instance.health_reason)
 
 
 def test_picks_avoid_an_instance_that_keeps_failing(client):

@@ -7,6 +7,7 @@ import struct
 import threading
 import traceback
 from collections.abc import Callable
+from pathlib import Path
 
 from ._calls import require_real_threads
 from ._native import Pointer, create, ffi, lib
@@ -23,6 +24,14 @@ def check_callback(callback: object, name: str) -> None:
         raise TypeError(f"{name} must be a function, not {type(callback).__name__}")
     if inspect.iscoroutinefunction(callback):
         raise TypeError(f"{name} must be a plain function, because it runs on a thread without an event loop")
+
+
+def type_and_place(error: BaseException) -> str:
+    """Describes an exception from a callback, and the callback's line, without the message, which may quote secrets."""
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        if not frame.f_globals.get("__name__", "").startswith("conclave_sdk."):
+            return f"{type(error).__name__} in {Path(frame.f_code.co_filename).name}, line {line}"
+    return type(error).__name__
 
 
 class Relay:

@@ -1,13 +1,11 @@
 """Configuration that is reloaded when it changes."""
-import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Generic, TypeVar
 
 from ._calls import Call, Task, latch, seconds
 from ._native import File, Pointer, ffi, lib, options
-from ._relay import Relay, Response, check_callback, logger
+from ._relay import Relay, Response, check_callback, logger, type_and_place
 from ._resource import Resource
 from .connection import Connection
 from .errors import Code, Error
@@ -23,12 +21,12 @@ class Release:
     drift: bool  # the keys were changed directly since that release
 
 
-def _reason(error: BaseException) -> str:
-    """The message may quote secrets. The C SDK leaves text in double quotes out of its log, and takes 255 bytes."""
-    frames = traceback.extract_tb(error.__traceback__)[1:]  # from `parse` on
-    place = f" in {Path(frames[0].filename).name}, line {frames[0].lineno}" if frames else ""
-    text = f': {type(error).__name__}{place}: "{error}'
-    return text.encode(errors="replace")[:254].decode(errors="ignore") + '"'
+def _reason(error: BaseException, with_message: bool) -> str:
+    """The C SDK reports this to the cluster. It leaves text in double quotes out of its log, and takes 255 bytes."""
+    reason = f": {type_and_place(error)}"
+    if not with_message:
+        return reason
+    return f'{reason}: "{error}'.encode(errors="replace")[:254].decode(errors="ignore") + '"'
 
 
 def _notify(name: str, callback: Callable[[U], object] | None, argument: U) -> None:
@@ -46,6 +44,7 @@ class _Parser(Generic[T]):
     parse: Callable[[dict[str, str]], T]
     on_change: Callable[[T], object] | None
     on_rejected: Callable[[BaseException], object] | None
+    report_messages: bool
     value: T = field(init=False)
     failure: BaseException | None = None
 
@@ -61,7 +60,7 @@ class _Parser(Generic[T]):
         except BaseException as error:  # noqa: BLE001 (even sys.exit() only rejects the set)
             self.failure = error
         _notify("on_rejected", self.on_rejected, self.failure)
-        return 1, _reason(self.failure)
+        return 1, _reason(self.failure, self.report_messages)
 
 
 class Config(Resource, Generic[T]):
@@ -101,7 +100,7 @@ class Config(Resource, Generic[T]):
 def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]], T],
            on_change: Callable[[T], object] | None = None, on_rejected: Callable[[BaseException], object] | None = None,
            cache_file: File | None = None, adoption: bool = True, id: str | None = None,
-           labels: Mapping[str, str] | None = None, allow_empty: bool = False,
+           labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
            timeout: float | None = None) -> Config[T]:
     """Returns once `parse` has accepted a set, from the cluster or from `cache_file`.
 
@@ -110,7 +109,8 @@ def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]],
     values stay unless `allow_empty` is set.
 
     With `adoption`, the program reports which release it runs or why it rejected one, and takes part in the canaries
-    that select its `id` or `labels`.
+    that select its `id` or `labels`. The report has an exception's type and place. `report_messages` adds its message,
+    which the cluster then keeps in the release history, so set it only if no message can quote a secret.
     """
     check_callback(parse, "parse")
     for name, callback in (("on_change", on_change), ("on_rejected", on_rejected)):
@@ -123,7 +123,7 @@ def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]],
         settings = options("config", prefix=prefix, cache_file=cache_file, adoption=adoption, instance_id=id,
                            labels=labels, allow_empty=allow_empty, timeout_ms=call.timeout_ms, stop=call.stop,
                            validate=lib.conclave_relay_validate, on_change=lib.conclave_relay_changed)
-        parser = _Parser(parse, on_change, on_rejected)
+        parser = _Parser(parse, on_change, on_rejected, report_messages)
         relay = Relay("config", parser)
         try:
             return Config(relay.create("config", lib.conclave_config_open, client, settings), client, relay, parser)

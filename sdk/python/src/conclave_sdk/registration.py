@@ -4,7 +4,7 @@ from enum import IntEnum
 
 from ._calls import Call, Task, latch, milliseconds, run, ttl_of
 from ._native import Pointer, c_array, create, invoke, lib, options, to_str
-from ._relay import Relay, Response, check_callback, logger
+from ._relay import Relay, Response, check_callback, logger, type_and_place
 from ._resource import Resource
 from .connection import Connection
 from .errors import Error
@@ -68,8 +68,9 @@ class Registration(Resource):
 class _HealthCheck:
     """Handles the relay's requests. A check that hangs counts as critical, and is not started again until it ends."""
 
-    def __init__(self, check: Callable[[], Health | bool], timeout: float) -> None:
+    def __init__(self, check: Callable[[], Health | bool], timeout: float, report_messages: bool) -> None:
         self._check, self._timeout = check, milliseconds(timeout) / 1000
+        self._report_messages = report_messages
         self._done = latch()
         self._task: Task[Health | bool] | None = None
 
@@ -85,22 +86,30 @@ class _HealthCheck:
         try:
             result = task.result()
         except BaseException as error:  # noqa: BLE001 (reported in the record)
-            return Health.CRITICAL, f"{type(error).__name__}: {error}"
+            return Health.CRITICAL, f"{type(error).__name__}: {error}" if self._report_messages else type_and_place(error)
         if isinstance(result, Health):
             return result, ""
-        return (Health.PASSING, "") if result is True else (Health.CRITICAL, f"the health check returned {result!r}")
+        if result is True:
+            return Health.PASSING, ""
+        if self._report_messages or result is False or result is None:
+            return Health.CRITICAL, f"the health check returned {result!r}"
+        return Health.CRITICAL, f"the health check returned an object of type {type(result).__name__}"
 
 
 def register(client: Connection, service: str, address: str, port: int, *, id: str | None = None,
              version: str | None = None, zone: str | None = None, weight: int = 100,
              metadata: Mapping[str, str] | None = None, tags: Iterable[str] = (), ttl: int = 10,
              check: Callable[[], Health | bool] | None = None, check_interval: float = 2, check_timeout: float = 10,
-             grace: float = 1, wait: bool = True, timeout: float | None = None) -> Registration:
+             report_messages: bool = False, grace: float = 1, wait: bool = True,
+             timeout: float | None = None) -> Registration:
     """Returns once the instance is registered or, with wait=False, at once even if the cluster is down.
 
     The record outlives a crash by `ttl` seconds. `check` runs on its own thread and returns True or a Health; anything
     else, an exception or a timeout counts as critical. `grace` is how long closing the registration leaves it marked
     as draining. Closing the client skips that period.
+
+    The record has the type and place of an exception from `check`, or the type of an unexpected result. With
+    `report_messages`, it has the message or the result, so set that only if neither can quote a secret.
     """
     if check is not None:
         check_callback(check, "check")
@@ -112,7 +121,7 @@ def register(client: Connection, service: str, address: str, port: int, *, id: s
                            check_every_ms=milliseconds(check_interval))
         relay = None
         if check is not None:
-            relay = Relay("health", _HealthCheck(check, check_timeout))
+            relay = Relay("health", _HealthCheck(check, check_timeout, report_messages))
             settings.check = lib.conclave_relay_check
             pointer = relay.create("registration", lib.conclave_register, client, settings)
         else:
