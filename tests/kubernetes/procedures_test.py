@@ -10,6 +10,7 @@ from release import CHART, FAST, IMMUTABLE, WAIT, ReleaseTest, main
 
 MANUAL = "operate/kubernetes.md"
 MANIFEST = "packaging/kubernetes/conclave.yaml"
+RELEASES = dict(re.findall(r"(?m)^([\d.]+) (\w+)", (ROOT / "scripts/releases.txt").read_text()))  # version: commit
 DNS_CACHE_SECONDS = 30
 
 
@@ -67,10 +68,20 @@ class CachedDns(ProcedureTest):
                 self.sh(f"helm upgrade conclave {CHART} --reuse-values --set image.tag={kind}")
 
     def test_the_manifest_applies_over_the_last_release(self):
-        commit = re.search(r"(?m)^0\.2\.0 (\w+)", (ROOT / "scripts/releases.txt").read_text())[1]
-        self.sh("kubectl apply -f -", self.sh(f"git show {commit}:{MANIFEST}"))
+        self.apply_released(list(RELEASES)[-1])
+        self.settle()
+        self.upgrade_and_adopt()
+
+    def test_the_manifest_applies_over_that_of_0_2_0(self):
+        self.apply_released("0.2.0")  # it has no setup job
         self.sh(f"kubectl rollout status statefulset conclave --timeout={WAIT}s")
         self.sh("kubectl create configmap conclave-state --from-literal=state=existing")
+        self.upgrade_and_adopt()
+
+    def apply_released(self, version):
+        self.sh("kubectl apply -f -", self.sh(f"git show {RELEASES[version]}:{MANIFEST}"))
+
+    def upgrade_and_adopt(self):
         members = self.members()
         with self.rolling_update("stale"):
             self.sh(f"kubectl apply -f {MANIFEST}")

@@ -54,7 +54,10 @@ def check_metadata(packages, work):
 
     assert "libsqlite3" in depends("conclave-server") and "libssl" in depends("runtime")
     assert packages["runtime"].name.split("_")[0] + " (= " in depends("libconclave-dev")
-    assert "libconclave0.2" in run("dpkg-deb", "--field", packages["runtime"], "Replaces"), "an upgrade would fail"
+    runtimes = {packages["runtime"].name.split("_")[0],
+                *run("dpkg-deb", "--field", packages["runtime"], "Replaces").strip().split(", ")}
+    for abi in re.findall(r"(?m)^(\d+\.\d+)\.", (ROOT / "scripts/releases.txt").read_text()):
+        assert f"libconclave{abi}" in runtimes, f"an upgrade from {abi} would fail"
     control = work / "conclave-server/DEBIAN"
     assert (control / "conffiles").read_text().split() == ["/etc/conclave/conclave.yml"]
     assert "deb-systemd-invoke" not in (control / "postinst").read_text(), "an upgrade would restart the member"

@@ -1,6 +1,6 @@
-"""Upgrades a running installation from the Debian packages of release 0.2.0, in a clean root.
+"""Upgrades a running installation from the Debian packages of a released version, in a clean root.
 
-    package_upgrade_test.py BUILD_DIRECTORY
+    package_upgrade_test.py BUILD_DIRECTORY RELEASED_VERSION
 """
 import sys
 import tempfile
@@ -39,14 +39,14 @@ conclavectl user add app --no-password
 until_true 'ls /var/backups/conclave | grep "\.snap$"'
 sha256sum /var/backups/conclave/*.snap >/backups
 state >/before
-conclave --version | grep -F 0.2.0
+conclave --version | grep -F "$RELEASED"
 
 # dpkg asks about an edited file whose packaged version has changed. The option gives its default answer.
 apt-get install -qq -o Dpkg::Options::=--force-confdef /new/*.deb
 test -z "$(dpkg --audit)"
 conclave --version | grep -F "$VERSION"
 test "$(dpkg-query -Wf '${Version}\n' conclave-server conclavectl libconclave-dev | uniq)" = "$VERSION"
-test -s /usr/lib/libconclave.so.0.2
+test -s "/usr/lib/libconclave.so.${RELEASED%.*}"
 dpkg --search /usr/lib/libconclave_c.so.0 | grep -F "libconclave${VERSION%.*}:"
 kill -0 $server
 state | diff /before -
@@ -65,8 +65,9 @@ test "$(systemctl is-enabled conclave-gateway)" = disabled
 
 
 def main():
-    skip_without_debootstrap("long_package_upgrade")
-    old_build = Path(run(ROOT / "scripts/build-release", "0.2.0", "conclave", "conclavectl", "sdk").strip())
+    released = sys.argv[2]
+    skip_without_debootstrap(f"long_package_upgrade_{released}")
+    old_build = Path(run(ROOT / "scripts/build-release", released, "conclave", "conclavectl", "sdk").strip())
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
         bootstrap(root)
@@ -74,7 +75,7 @@ def main():
         version = run("dpkg-deb", "--field", build_packages(sys.argv[1], root / "new")["conclavectl"], "Version").strip()
         # The scenario has no network, so the new packages' dependencies are downloaded first.
         inside(root, f"{INSTALL} iproute2 systemd /old/*.deb >/dev/null; {INSTALL} --download-only /new/*.deb")
-        inside(root, f"VERSION={version}{SCENARIO}", "--net")
+        inside(root, f"RELEASED={released} VERSION={version}{SCENARIO}", "--net")
 
 
 if __name__ == "__main__":
