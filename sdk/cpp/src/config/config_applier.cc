@@ -5,6 +5,7 @@
 #include "codec/codec.h"
 #include "config/set_content.h"
 #include "config/text.h"
+#include "runtime/exception_type.h"
 
 namespace conclave::inline v1::internal {
 
@@ -100,13 +101,18 @@ std::optional<ConfigApplier::Refusal> ConfigApplier::attempt(const Offer& offer,
     if (!retry) return known;
   }
   const bool same = !again && running_ && running_->same_as(offer);
-  const Status installed = !usable || same ? usable : install(offer.values, offer.source);
+  std::string thrown;
+  const Status installed = !usable || same ? usable : install(offer.values, offer.source, &thrown);
   if (installed) {
     run(offer);
     return std::nullopt;
   }
   if (!retry || installed.error().code != Code::kUnavailable) choice.rejections.push_back(installed.error());
-  return Refusal{.release = offer.reported_number(), .digest = offer.digest, .why = installed.error()};
+  return Refusal{
+      .release = offer.reported_number(),
+      .digest = offer.digest,
+      .why = installed.error(),
+      .reported = thrown.empty() ? installed.error().message : hooks_.prefix + ": bind or validate threw " + thrown};
 }
 
 // The canary is over, but the live keys are not acceptable. Returns to the last live values that were.
@@ -174,16 +180,17 @@ void ConfigApplier::report() {
     record.digest = running_->digest;
   }
   if (const std::optional<Refusal>& refusal = refused_canary_ ? refused_canary_ : refused_live_)
-    record.rejected = {.release = refusal->release, .digest = refusal->digest, .reason = refusal->why.message};
+    record.rejected = {.release = refusal->release, .digest = refusal->digest, .reason = refusal->reported};
   reporter_->set(releases::encode(record));
 }
 
 // An exception from the application's code rejects the set.
 Result<std::shared_ptr<const void>> ConfigApplier::call_build(const ConfigSet& set, ViewSource source,
-                                                              std::uint64_t resets) const {
+                                                              std::uint64_t resets, std::string* thrown) const {
   try {
     return hooks_.build(set, source, resets);
   } catch (const std::exception& e) {
+    if (thrown != nullptr) *thrown = exception_type(e);
     return fail(Code::kInvalidArgument, std::string("bind or validate threw: ") + e.what());
   } catch (...) {
     return fail(Code::kInvalidArgument, "bind or validate threw");
@@ -201,13 +208,13 @@ void ConfigApplier::warn_of_unread(const ConfigSet& set) {
             "configuration " + config::quote(hooks_.prefix) + " has keys that no field reads: " + names);
 }
 
-Status ConfigApplier::install(const ConfigValues& state, ViewSource source) {
+Status ConfigApplier::install(const ConfigValues& state, ViewSource source, std::string* thrown) {
   if (state.values.empty() && source == ViewSource::kServer) {
     core_.log(LogLevel::kWarning, "configuration: there are no keys below the prefix " + config::quote(hooks_.prefix) +
                                       "; check its spelling, including a leading \"/\"");
   }
   const ConfigSet set = config::set_below(hooks_.prefix, state.values, state.revision);
-  auto built = call_build(set, source, state.resets);
+  auto built = call_build(set, source, state.resets, thrown);
   if (!built) {
     Error why = std::move(built.error());
     why.message = hooks_.prefix + (config::is_alphanumeric(hooks_.prefix.back()) ? ": " : "") + why.message;

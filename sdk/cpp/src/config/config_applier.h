@@ -53,6 +53,7 @@ class ConfigApplier {
     std::int64_t release;
     std::string digest;
     Error why;
+    std::string reported;  // the reason that the cluster stores; it omits an exception's message
   };
 
   bool may_run_canary(const releases::CanaryRecord& canary) const;
@@ -62,8 +63,10 @@ class ConfigApplier {
   Status check_not_emptied(const ConfigView& view) const;
   void leave_canary(const ConfigView& view);
   void run(Offer offer);
-  Status install(const ConfigValues& state, ViewSource source);  // validates a set and makes it current
-  Result<std::shared_ptr<const void>> call_build(const ConfigSet& set, ViewSource source, std::uint64_t resets) const;
+  // Validates a set and makes it current. If the application throws a std::exception, `thrown` gets its type.
+  Status install(const ConfigValues& state, ViewSource source, std::string* thrown = nullptr);
+  Result<std::shared_ptr<const void>> call_build(const ConfigSet& set, ViewSource source, std::uint64_t resets,
+                                                 std::string* thrown) const;
   void warn_of_unread(const ConfigSet& set);
   void save(const ConfigValues& state);
   Result<Offer> load() const;

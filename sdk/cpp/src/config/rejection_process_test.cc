@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <stdexcept>
 
 #include "conclave/config.h"
 #include "config/config_values.h"
@@ -52,6 +53,31 @@ class ConfigRejection : public ::testing::Test {
                                   .on_rejected = [this](Revision, const Error&) { ++rejections; },
                                   .call = {.timeout = 60s}};
 };
+
+TEST_F(ConfigRejection, TheReportHasTheTypeOfAnExceptionButNotItsMessage) {
+  testing::ReleaseWriter releases{client, "app/"};
+  releases.publish({{"workers", "1"}});
+  options.adoption = {.id = "a"};
+  options.validate = [](const Settings& settings) -> Status {
+    if (settings.workers == 2) throw std::invalid_argument("password hunter2");
+    if (settings.workers == 3) return fail(Code::kInvalidArgument, "workers: too many");
+    return {};
+  };
+  const Reloader reloader = open();
+  const auto reason_for = [&](int workers) {
+    releases.publish({{"workers", std::to_string(workers)}});
+    internal::releases::Rejection rejection;
+    EXPECT_TRUE(testing::eventually(
+        [&] {
+          if (const auto report = releases.report("a"); report && report->rejected) rejection = *report->rejected;
+          return rejection.release == workers;
+        },
+        30s));
+    return rejection.reason;
+  };
+  EXPECT_EQ(reason_for(2), "app/: bind or validate threw std::invalid_argument");
+  EXPECT_EQ(reason_for(3), "app/workers: too many");
+}
 
 TEST_F(ConfigRejection, DeletingTheLastKeyRestoresTheDefaults) {
   (void)open();  // leaves an empty cache file

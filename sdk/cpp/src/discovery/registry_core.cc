@@ -5,6 +5,7 @@
 
 #include "conclave/text.h"
 #include "discovery/record.h"
+#include "runtime/exception_type.h"
 #include "runtime/thread.h"
 #include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
@@ -263,7 +264,7 @@ void RegistryCore::check_health(const std::stop_token& stop) {
     try {
       answer = due->check.check();
     } catch (const std::exception& e) {
-      answer = Health::critical(std::string("the check threw: ") + e.what());
+      answer = Health::critical("the check threw " + exception_type(e));
     } catch (...) {
       answer = Health::critical("the check threw");
     }

@@ -222,7 +222,7 @@ TEST(Registry, HealthFallsAndRises) {
   EXPECT_TRUE(eventually([&] { return stored(client, "checked")->health == Health::passing(); }));
   throws = true;
   EXPECT_TRUE(eventually([&] { return stored(client, "checked")->health.level == HealthLevel::kCritical; }));
-  EXPECT_EQ(stored(client, "checked")->health.reason, "the check threw: no database");
+  EXPECT_EQ(stored(client, "checked")->health.reason, "the check threw std::runtime_error");
 }
 
 TEST(Registry, AnUnhealthyStartIsRegisteredAsSuch) {
