@@ -16,8 +16,8 @@
 // is sent. Callbacks get `user` last; they run on the client's callback threads, one at a time for each handle, unless
 // stated. All functions may be called from any thread; one handle is not freed while another thread uses it.
 //
-// Fork first: a child opens a client of its own only if its parent has made no call yet. What its parent opened gives
-// CONCLAVE_FAILED_PRECONDITION there, and may be freed: what the parent has lives on.
+// A forked child can open a client of its own; with the cpprestsdk transport, only if its parent has made no call yet.
+// What its parent opened gives CONCLAVE_FAILED_PRECONDITION there, and may be freed: what the parent has lives on.
 #ifndef CONCLAVE_C_TYPES_H
 #define CONCLAVE_C_TYPES_H
 

@@ -6,7 +6,8 @@
 // that is known. Repeats of what a living member has got are at most a tenth of the calls of a minute plus ten; beyond,
 // an error is told at once.
 //
-// Descriptors close on exec. Fork first: a child opens a Client of its own only if its parent has made no call yet.
+// Descriptors close on exec. A forked child can open a Client of its own; with the cpprestsdk transport, only if its
+// parent has made no call yet.
 // What its parent opened gives kFailedPrecondition there, holds nothing, shows empty views (a ConfigReloader keeps its
 // set), and may be destroyed: what the parent has lives on.
 #pragma once
