@@ -5,6 +5,7 @@
 
 #include <cctype>
 #include <charconv>
+#include <csignal>
 #include <filesystem>
 #include <optional>
 
@@ -111,6 +112,7 @@ void run_config_sync(Context& context, const Arguments& arguments) {
                   .once = arguments.flag("once")});
   if (arguments.flag("once")) return sync_files_once(context, files, prefix);
 
+  std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   conclave::Client client = open_sync_client(context);
   {
     const auto bind = [&files](const conclave::ConfigSet& set) {

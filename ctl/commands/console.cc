@@ -1,6 +1,7 @@
 // console: serves the web console.
 #include "console/backend/console.h"
 
+#include <csignal>
 #include <memory>
 
 #include "ctl/cli/context.h"
@@ -25,6 +26,7 @@ void run_console(Context& context, const Arguments& arguments) {
   }
   const serve::ListenOptions listen = read_listen_options(arguments);
   const std::stop_token stop = context.stop();
+  std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   const conclave::ServiceAdmin services = open_service_admin(context, arguments);  // also validates the client options
   Roster roster(context.options().endpoints);
   TrafficSampler traffic(context.options(), roster);

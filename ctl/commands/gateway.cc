@@ -1,6 +1,7 @@
 // gateway: serves the registry to programs without the SDK.
 #include "gateway/gateway.h"
 
+#include <csignal>
 #include <stdexcept>
 
 #include "ctl/cli/context.h"
@@ -36,6 +37,7 @@ std::chrono::seconds read_dns_ttl(const Arguments& arguments) {
 void run_gateway(Context& context, const Arguments& arguments) try {
   context.report_warnings();
   const std::stop_token stop = context.stop();
+  std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   const gateway::GatewayOptions options{.client = context.options(),
                                         .listen = read_listen_options(arguments),
                                         .allowed_hosts = read_allowed_hosts(arguments),

@@ -39,7 +39,7 @@ pid_t spawn_shell(const std::string& command, const std::map<std::string, std::s
   ::posix_spawn_file_actions_init(&files);
   ::posix_spawn_file_actions_adddup2(&files, descriptor, target);
   ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  // The SDK's threads block all signals, and this program ignores SIGPIPE.
+  // The command starts with no signal blocked, and with SIGPIPE at its default although this program ignores it.
   sigset_t signals;
   posix_spawnattr_t attributes;
   ::posix_spawnattr_init(&attributes);
