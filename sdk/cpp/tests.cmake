@@ -57,6 +57,12 @@ conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluste
   tests/faults/single_endpoint_test.cc
   tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc)
 
+file(GLOB host CONFIGURE_DEPENDS tests/host/*_test.cc)
+conclave_sdk_process_test(sdk_host_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${host}
+  LIBS conclave_c_static ${CMAKE_DL_LIBS})
+# UBSan needs a free descriptor to check a virtual call.
+set_tests_properties(sdk_descriptor_limit_process_test PROPERTIES LABELS "process;threads")
+
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)

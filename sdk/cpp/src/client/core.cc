@@ -178,6 +178,7 @@ void Core::tell(const CallReport& report) {
   if (!on_call_ || telling) return;
   telling = true;
   try {
+    const ApplicationSignals signals;
     on_call_(report);
   } catch (...) {
     log(LogLevel::kWarning, "on_call threw an exception");

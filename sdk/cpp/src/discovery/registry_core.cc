@@ -261,6 +261,7 @@ void RegistryCore::check_health(const std::stop_token& stop) {
     lock.unlock();
     Health answer;
     try {
+      const ApplicationSignals signals;
       answer = due->check.check();
     } catch (const std::exception& e) {
       answer = Health::critical(std::string("the check threw: ") + e.what());

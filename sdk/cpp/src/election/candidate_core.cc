@@ -152,6 +152,7 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
   std::optional<std::string> thrown;
   try {
     const AnyStop either{stop, ownership->lost()};
+    const ApplicationSignals signals;
     options_.lead(mine, either.token());
   } catch (const std::exception& e) {
     thrown = std::string("`lead` threw: ") + e.what();

@@ -99,7 +99,7 @@ void Host::start_lookup() {
     }
     failure_ = lookup_failure(name_, "too many lookups are in flight");
   } catch (const std::system_error& error) {
-    failure_ = lookup_failure(name_, std::string("cannot start a thread: ") + error.what());
+    failure_ = lookup_failure(name_, error.what());
   }
   --lookups;
 }

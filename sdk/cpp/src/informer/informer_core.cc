@@ -221,6 +221,7 @@ void InformerCore::settle(Lock& lock, const std::string& key) {
 // The user's code: an exception means again.
 Result<Requeue> InformerCore::reconcile(const std::string& key, const Object& now) {
   try {
+    const ApplicationSignals signals;
     return hooks_.reconcile(key, now);
   } catch (const std::exception& e) {
     return threw(Code::kUnknown, key, std::string("reconcile threw: ") + e.what());

@@ -85,6 +85,7 @@ void CallbackPool::State::call(const std::function<void()>& callback, const std:
   const auto start = std::chrono::steady_clock::now();
   std::string problem;
   try {
+    const ApplicationSignals signals;
     callback();
   } catch (const std::exception& e) {
     problem = name + ": callback threw: " + e.what();

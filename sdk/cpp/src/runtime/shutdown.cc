@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "runtime/fork.h"
-#include "runtime/shutdown_signals.h"
+#include "runtime/signal_mask.h"
 #include "runtime/thread.h"
 #include "runtime/wait_for_stop.h"
 
@@ -69,15 +69,14 @@ void install_signal_actions() {
   }
 }
 
-}  // namespace
-
-void internal::unblock_shutdown_signals() {
-  if (signal_state.owner != ::getpid()) return;
+void unblock_shutdown_signals() {
   sigset_t signals;
   sigemptyset(&signals);
   for (const int number : kShutdownSignals) sigaddset(&signals, number);
   pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
 }
+
+}  // namespace
 
 // Shared by all ShutdownSignal objects that exist at the same time.
 class ShutdownSignal::Impl {
@@ -109,12 +108,13 @@ class ShutdownSignal::Impl {
   };
 
   static void run(Shared& shared) {
-    internal::unblock_shutdown_signals();  // the application may block them in all its threads
+    unblock_shutdown_signals();  // the application may block them in all its threads
     while (!shared.ending) {
       ::sem_wait(&signal_state.wake);
       const int number = signal_state.received.exchange(0);
       if (number == 0) continue;
       shared.signal = number;
+      const internal::ApplicationSignals signals;
       shared.source.request_stop();
     }
   }

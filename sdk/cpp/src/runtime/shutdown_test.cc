@@ -47,7 +47,10 @@ TEST(ShutdownSignal, LeavesChildProcessesTheirSignals) {
 
 TEST(ShutdownSignal, LeavesChildrenOfSdkThreadsTheirSignals) {
   const ShutdownSignal shutdown;
-  internal::start_thread("test", [] { EXPECT_EQ(fatal_signal_of_spawned(SIGTERM), SIGTERM); }).join();
+  internal::start_thread("test", [] {
+    const internal::ApplicationSignals signals;
+    EXPECT_EQ(fatal_signal_of_spawned(SIGTERM), SIGTERM);
+  }).join();
 }
 
 TEST(ShutdownSignal, FiresForAllObjectsAndRestoresTheHandlers) {

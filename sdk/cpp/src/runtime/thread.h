@@ -6,35 +6,26 @@
 
 #include <functional>
 #include <string>
+#include <system_error>
 #include <thread>
 
-#include "runtime/shutdown_signals.h"
+#include "runtime/signal_mask.h"
 
 namespace conclave::inline v1::internal {
 
-// Blocks all signals of this thread, and so of those it starts, while it lives.
-class SignalsBlocked {
- public:
-  SignalsBlocked() {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before_);
+// The thread blocks signals, and runs application code with `mask` (signal_mask.h). Throws std::system_error.
+inline std::thread start_thread(const std::string& name, std::function<void()> run,
+                                const sigset_t& mask = application_mask()) {
+  const SignalsBlocked blocked;
+  try {
+    return std::thread([name, mask, run = std::move(run)] {
+      pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+      adopt_application_mask(mask);
+      run();
+    });
+  } catch (const std::system_error& error) {
+    throw std::system_error(error.code(), "cannot start the thread " + name);
   }
-  ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  SignalsBlocked(const SignalsBlocked&) = delete;
-  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
-
- private:
-  sigset_t before_{};
-};
-
-inline std::thread start_thread(const std::string& name, std::function<void()> run) {
-  SignalsBlocked blocked;
-  return std::thread([name, run = std::move(run)] {
-    pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
-    unblock_shutdown_signals();
-    run();
-  });
 }
 
 // Joins, or lets go when called on that very thread (an object destroyed from inside its own callback).
