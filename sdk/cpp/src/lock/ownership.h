@@ -45,9 +45,9 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   struct Fire {
     std::weak_ptr<Ownership> ownership;
     void operator()() const {
-      const auto self = ownership.lock();  // a stop callback of the user's may destroy the owner
+      const auto self = ownership.lock();
       if (!self) return;
-      self->lost_.request_stop();
+      self->session_->core().firing().fire(self->lost_);
       self->end();
     }
   };

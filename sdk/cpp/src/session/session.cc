@@ -70,7 +70,7 @@ Result<Session> Session::open(const Client& client, SessionOptions options) {
   return Session(internal::make_homebound<Impl>(handle, std::move(*source)));
 }
 
-std::stop_token Session::lost() const { return impl_->session()->lost(); }
+std::stop_token Session::lost() const { return impl_->session()->lost_for_application(); }
 bool Session::held() const { return impl_->session()->held(); }
 SessionState Session::state() const { return impl_->session()->state(); }
 LeaseId Session::lease() const { return impl_->session()->lease(); }

@@ -182,6 +182,7 @@ void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
     core_->loop().cancel(keep_timer_);
     tell(state_, reason);
   }
+  core_->firing().fire(lost_for_application_);
   core_->firing().fire(lost_);
   if (level != LogLevel::kInfo) core_->metrics().session_lost();
   if (call) call->cancel(Code::kCancelled, "the session is lost");

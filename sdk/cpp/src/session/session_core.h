@@ -48,6 +48,8 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   LeaseId lease() const { return lease_; }
   std::chrono::seconds ttl() const { return ttl_; }
   std::stop_token lost() const { return lost_.get_token(); }
+  // Fires just before lost(). It is separate, so that a callback of the application cannot delay those of the SDK.
+  std::stop_token lost_for_application() const { return lost_for_application_.get_token(); }
   bool held() const;
   SessionState state() const;
   std::string why() const;  // it was lost
@@ -85,6 +87,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   KeyAuditSlot key_audit_;
   SpareMarkers spare_markers_{lease_};
   std::stop_source lost_;
+  std::stop_source lost_for_application_;
 
   mutable std::mutex mutex_;
   SessionState state_ = SessionState::kLive;
