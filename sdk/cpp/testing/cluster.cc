@@ -14,6 +14,7 @@
 #include "conclave/testing.h"
 #include "member.h"
 #include "runtime/clock.h"
+#include "runtime/exhaustion.h"
 #include "runtime/fork.h"
 #include "runtime/random.h"
 
@@ -217,8 +218,14 @@ Result<Cluster> Cluster::start(ClusterOptions options) {
   std::string folder = (std::filesystem::temp_directory_path(error) / "conclave-testing-XXXXXX").string();
   if (error || ::mkdtemp(folder.data()) == nullptr)
     return fail(Code::kInternal, "cannot create a temporary directory at " + folder);
-  Cluster cluster(internal::make_homebound<Impl>(std::move(options), std::move(*program), std::move(folder)));
-  if (auto started = cluster.restart_all(); !started) return fail(std::move(started.error()));
+  auto cluster = internal::catch_exhaustion("cannot start the cluster", [&]() -> Result<Cluster> {
+    return Cluster(internal::make_homebound<Impl>(std::move(options), std::move(*program), folder));
+  });
+  if (!cluster) {
+    std::filesystem::remove_all(folder, error);
+    return cluster;
+  }
+  if (auto started = cluster->restart_all(); !started) return fail(std::move(started.error()));
   return cluster;
 }
 

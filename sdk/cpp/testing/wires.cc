@@ -59,7 +59,12 @@ void close_fd(int& fd) {
 Wires::Wires(std::function<int(std::uint16_t, std::uint16_t)> who)
     : who_(std::move(who)), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (wake_ < 0) no_socket();
-  thread_ = internal::start_thread("conclave-wires", [this] { work(); });
+  try {
+    thread_ = internal::start_thread("conclave-wires", [this] { work(); });
+  } catch (...) {
+    ::close(wake_);
+    throw;
+  }
 }
 
 Wires::~Wires() {

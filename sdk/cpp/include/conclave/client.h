@@ -115,6 +115,7 @@ class [[nodiscard]] Client {
  public:
   // Checks the options, reads their files and returns; members that do not answer are no error here. kInvalidArgument
   // names the option: no endpoint, a malformed one, http mixed with https, a file that cannot be used.
+  // kResourceExhausted: the process has too few free descriptors or threads; a later call can succeed.
   static Result<Client> open(ClientOptions options);
 
   Result<std::optional<KeyValue>> get(std::string_view key, GetOptions options = {}) const;

@@ -14,7 +14,7 @@ inline namespace v1 {
 
 class ShutdownSignal {
  public:
-  ShutdownSignal();
+  ShutdownSignal();   // throws std::system_error, and installs nothing, if its thread cannot start
   ~ShutdownSignal();  // the last one restores the previous handlers
   ShutdownSignal(const ShutdownSignal&) = delete;
   ShutdownSignal& operator=(const ShutdownSignal&) = delete;

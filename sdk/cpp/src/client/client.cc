@@ -8,6 +8,7 @@
 #include "client/prepared_txn.h"
 #include "codec/codec.h"
 #include "http/transport.h"
+#include "runtime/exhaustion.h"
 #include "runtime/retry.h"
 
 namespace conclave {
@@ -67,14 +68,16 @@ Result<Client> Client::open(ClientOptions options) {
   if (internal::transport_lost())
     return fail(Code::kFailedPrecondition,
                 "the parent of this process had used a Client before fork: fork earlier, or exec");
-  std::shared_ptr<internal::Secrets> secrets;
-  if (!options.user.empty() || options.endpoints.front().starts_with("https:")) {
-    auto opened = internal::Secrets::open(options);
-    if (!opened) return fail(std::move(opened.error()));
-    secrets = std::move(*opened);
-  }
-  return Client(
-      internal::make_homebound<internal::Handle>(internal::Core::create(std::move(options), std::move(secrets))));
+  return internal::catch_exhaustion("cannot open the client", [&]() -> Result<Client> {
+    std::shared_ptr<internal::Secrets> secrets;
+    if (!options.user.empty() || options.endpoints.front().starts_with("https:")) {
+      auto opened = internal::Secrets::open(options);
+      if (!opened) return fail(std::move(opened.error()));
+      secrets = std::move(*opened);
+    }
+    return Client(
+        internal::make_homebound<internal::Handle>(internal::Core::create(std::move(options), std::move(secrets))));
+  });
 }
 
 Result<std::optional<KeyValue>> Client::get(std::string_view key, GetOptions options) const {

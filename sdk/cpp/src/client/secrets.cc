@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "runtime/exhaustion.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -23,8 +24,10 @@ Status read(const char* option, const std::string& path, std::string& into) {
     into = std::move(text);
     return {};
   }
-  const std::string why = errno != 0 ? std::strerror(errno) : "it is empty";
-  return fail(Code::kInvalidArgument, std::string(option) + ": cannot read " + path + ": " + why);
+  const int error = errno;
+  const std::string why = error != 0 ? std::strerror(error) : "it is empty";
+  return fail(out_of_descriptors(error) ? Code::kResourceExhausted : Code::kInvalidArgument,
+              std::string(option) + ": cannot read " + path + ": " + why);
 }
 
 // Parsing costs as much as a handshake, so texts that equal `in_use` are not checked again.

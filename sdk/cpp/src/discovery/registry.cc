@@ -105,7 +105,6 @@ class Registry::Impl {
         options(given),
         registry(std::make_shared<internal::RegistryCore>(handle->core(), options.ttl)) {
     if (handle->core()->closed()) return;  // add() tells
-    registry->start();
     closer_ = handle->core()->on_close([registry = registry] { registry->end("the client was closed"); });
   }
   ~Impl() {

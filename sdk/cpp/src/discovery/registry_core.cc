@@ -5,6 +5,7 @@
 
 #include "conclave/text.h"
 #include "discovery/record.h"
+#include "runtime/exhaustion.h"
 #include "runtime/thread.h"
 #include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
@@ -45,8 +46,17 @@ RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl)
     : core_(std::move(core)),
       opener_(std::make_shared<SessionOpener>(core_, *this, SessionOpener::Options{.ttl = ttl})) {}
 
-void RegistryCore::start() {
-  worker_ = start_thread("conclave-reg", [self = shared_from_this(), stop = stop_.get_token()] { self->work(stop); });
+Status RegistryCore::start_threads(bool with_health_checks) {
+  return catch_exhaustion("cannot add the registration", [&]() -> Status {
+    const std::stop_token stop = stop_.get_token();
+    if (!worker_.joinable())
+      worker_ = start_thread("conclave-reg", [self = shared_from_this(), stop] { self->work(stop); });
+    if (with_health_checks && !health_.joinable()) {
+      health_ = start_thread("conclave-health", [self = shared_from_this(), stop] { self->check_health(stop); });
+      health_id_ = health_.get_id();
+    }
+    return {};
+  });
 }
 
 void RegistryCore::end(const std::string& why) {
@@ -117,12 +127,9 @@ Result<RegistrationPtr> RegistryCore::add(ServiceOptions options, Instance insta
       return fail(Code::kInvalidArgument, registration->key + " is registered by this registry already");
     registration->predecessor = other;
   }
+  if (auto started = start_threads(registration->check.check != nullptr); !started)
+    return fail(std::move(started.error()));
   registrations_.push_back(registration);
-  if (registration->check.check && !health_.joinable()) {
-    health_ = start_thread("conclave-health",
-                           [self = shared_from_this(), stop = stop_.get_token()] { self->check_health(stop); });
-    health_id_ = health_.get_id();
-  }
   changed();
   return registration;
 }

@@ -80,7 +80,6 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
  public:
   RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl);
 
-  void start();
   // Ends the threads and removes all registrations in the background; the lease is revoked after that.
   void end(const std::string& why);
   Status close(const CallOptions& call);  // the same, and waits
@@ -105,6 +104,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
     TimePoint wake_at = kNever;  // when another registration becomes due
   };
 
+  Status start_threads(bool with_health_checks);  // those that are not running yet; needs the mutex
   void work(const std::stop_token& stop);
   bool needs_session() override;
   void on_session(std::shared_ptr<SessionCore> session) override;

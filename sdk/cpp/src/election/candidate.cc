@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "election/candidate_core.h"
+#include "runtime/exhaustion.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -43,7 +44,9 @@ Result<Candidate> Candidate::open(const Client& client, CandidateOptions options
   if (auto checked = internal::check_ttl(options.ttl); !checked) return fail(std::move(checked.error()));
   const auto& handle = internal::Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());
-  return Candidate(internal::make_homebound<Impl>(handle, std::move(options)));
+  return internal::catch_exhaustion("cannot open the candidate", [&]() -> Result<Candidate> {
+    return Candidate(internal::make_homebound<Impl>(handle, std::move(options)));
+  });
 }
 
 CandidateState Candidate::state() const { return impl_->candidate->state(); }

@@ -4,13 +4,17 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <boost/asio/buffer.hpp>
+#include <cerrno>
 #include <cstdlib>
 #include <exception>
 #include <stdexcept>
 #include <string>
+
+#include "runtime/exhaustion.h"
 
 namespace conclave::inline v1::internal {
 
@@ -18,20 +22,31 @@ using boost::asio::buffer;
 using boost::asio::ssl::context;
 
 namespace {
-// Threads of the program may still call while it ends: OpenSSL is not cleaned up before them.
-[[maybe_unused]] const int openssl_kept = ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
+// OpenSSL reads its configuration once per process, and silently goes without it if the file cannot be opened.
+bool descriptor_is_free() {
+  const int probe = ::eventfd(0, EFD_CLOEXEC);
+  if (probe < 0) return !out_of_descriptors(errno);
+  ::close(probe);
+  return true;
+}
 
 // The OpenSSL of a release archive or wheel looks in Debian's directory, which other distributions do not have.
-void trust_system_authorities(context& context) {
+// Returns false if the bundle could not be read for lack of a descriptor, which OpenSSL does not report.
+bool trust_system_authorities(context& context) {
+  errno = 0;
   context.set_default_verify_paths();
+  if (out_of_descriptors(errno)) return false;
   if (std::getenv(X509_get_default_cert_file_env()) != nullptr ||
       std::getenv(X509_get_default_cert_dir_env()) != nullptr || ::access(X509_get_default_cert_file(), F_OK) == 0 ||
       ::access(X509_get_default_cert_dir(), F_OK) == 0) {
-    return;
+    return true;
   }
   SSL_CTX_load_verify_locations(context.native_handle(), "/etc/ssl/certs/ca-certificates.crt", nullptr);
+  const bool complete = !out_of_descriptors(errno);
   SSL_CTX_load_verify_locations(context.native_handle(), nullptr, "/etc/ssl/certs");
   ERR_clear_error();  // a system may have either or neither
+  return complete;
 }
 
 // Verification follows Go's crypto/x509, as in the server (tls/go_rules.cc), so that etcd's certificates work.
@@ -146,9 +161,10 @@ std::shared_ptr<context> TlsContextCache::get(const std::shared_ptr<const TlsTex
   const MutexGuard lock(mutex_);
   if (texts == texts_) return context_;
   const auto fresh = std::make_shared<context>(context::tls_client);
-  if (texts->ca.empty()) trust_system_authorities(*fresh);
+  const bool complete = !texts->ca.empty() || trust_system_authorities(*fresh);
   set_up(*fresh, *texts);
   decode_trusted_certificates(fresh->native_handle());
+  if (!complete) return fresh;  // the next connection tries again
   texts_ = texts;
   return context_ = fresh;
 }
@@ -156,6 +172,10 @@ std::shared_ptr<context> TlsContextCache::get(const std::shared_ptr<const TlsTex
 std::shared_ptr<TlsContextCache> make_tls_context_cache() { return std::make_shared<TlsContextCache>(); }
 
 Status check(const TlsTexts& texts) {
+  if (!descriptor_is_free()) return fail(Code::kResourceExhausted, "tls: cannot set up OpenSSL: too many open files");
+  // This is the SDK's first use of OpenSSL. Other threads may still make calls while the program exits, so OpenSSL must
+  // not clean up then. The option has no effect if the application has already initialized OpenSSL.
+  ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   try {
     context trial(context::tls_client);
     set_up(trial, texts);

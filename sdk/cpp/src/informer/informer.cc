@@ -4,6 +4,7 @@
 
 #include "client/view_handle.h"
 #include "informer/informer_core.h"
+#include "runtime/exhaustion.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -45,7 +46,9 @@ Result<InformerHandle> InformerHandle::open(const Client& client, InformerHooks 
   if (auto checked = check(hooks); !checked) return fail(std::move(checked.error()));
   const auto& handle = Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());
-  return InformerHandle(make_homebound<Impl>(handle, std::move(hooks)));
+  return catch_exhaustion("cannot open the informer", [&]() -> Result<InformerHandle> {
+    return InformerHandle(make_homebound<Impl>(handle, std::move(hooks)));
+  });
 }
 
 }  // namespace internal

@@ -23,9 +23,15 @@ void InformerCore::start() {
     self.trouble_ = to_string(error);
   });
   list_watch_ = std::make_shared<ListWatch>(core_, hooks_.prefix, std::move(hooks));
-  for (int i = 0; i < hooks_.workers; ++i) {
-    workers_.push_back(
-        start_thread("conclave-work" + std::to_string(i), [self = shared_from_this()] { self->work(); }));
+  try {
+    for (int i = 0; i < hooks_.workers; ++i) {
+      workers_.push_back(
+          start_thread("conclave-work" + std::to_string(i), [self = shared_from_this()] { self->work(); }));
+    }
+  } catch (...) {
+    close(Core::closed_error());
+    end_callbacks();
+    throw;
   }
   list_watch_->start();
 }

@@ -108,11 +108,16 @@ void CallbackPool::State::call(const std::function<void()>& callback, const std:
 }
 
 CallbackPool::CallbackPool(int threads) : state_(std::make_shared<State>()) {
-  for (int i = 0; i < threads; ++i) {
-    auto thread = start_thread("conclave-cb" + std::to_string(i), [state = state_] { state->run(); });
-    std::scoped_lock lock(state_->mutex);
-    state_->ids.push_back(thread.get_id());
-    state_->threads.push_back(std::move(thread));
+  try {
+    for (int i = 0; i < threads; ++i) {
+      auto thread = start_thread("conclave-cb" + std::to_string(i), [state = state_] { state->run(); });
+      std::scoped_lock lock(state_->mutex);
+      state_->ids.push_back(thread.get_id());
+      state_->threads.push_back(std::move(thread));
+    }
+  } catch (...) {
+    stop();
+    throw;
   }
 }
 

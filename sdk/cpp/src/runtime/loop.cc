@@ -7,9 +7,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <map>
 #include <mutex>
-#include <optional>
+#include <system_error>
 #include <unordered_map>
 #include <utility>
 
@@ -18,6 +19,22 @@
 namespace conclave::inline v1::internal {
 
 namespace {
+
+// Owns the result of a call that creates a descriptor. Throws if that call failed.
+class TimerDescriptor {
+ public:
+  explicit TimerDescriptor(int fd) : fd_(fd) {
+    if (const int error = errno; fd < 0)
+      throw std::system_error(error, std::generic_category(), "cannot create a timer");
+  }
+  ~TimerDescriptor() { ::close(fd_); }
+  TimerDescriptor(const TimerDescriptor&) = delete;
+  TimerDescriptor& operator=(const TimerDescriptor&) = delete;
+  int get() const { return fd_; }
+
+ private:
+  const int fd_;
+};
 
 void drain(int fd) {
   std::uint64_t count = 0;
@@ -37,19 +54,13 @@ struct Loop::State {
   bool stopped = false;
   TimePoint looks_at = TimePoint::min();  // when the thread takes the next look by itself; min: it is awake
   std::atomic<std::thread::id> thread{};
-  int timer_fd = ::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-  int wake_fd = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  std::optional<OnClockMoved> moved{std::in_place, [this] { wake(); }};
-
-  ~State() {
-    moved.reset();
-    ::close(timer_fd);
-    ::close(wake_fd);
-  }
+  const TimerDescriptor timer_fd{::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)};
+  const TimerDescriptor wake_fd{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  const OnClockMoved moved{[this] { wake(); }};
 
   void wake() {
     const std::uint64_t one = 1;
-    [[maybe_unused]] const auto written = ::write(wake_fd, &one, sizeof one);
+    [[maybe_unused]] const auto written = ::write(wake_fd.get(), &one, sizeof one);
   }
 
   TimerId add(TimePoint when, Task task) {
@@ -76,7 +87,7 @@ struct Loop::State {
       spec.it_value.tv_sec = whole.count();
       spec.it_value.tv_nsec = (since - whole).count();
     }
-    ::timerfd_settime(timer_fd, TFD_TIMER_ABSTIME, &spec, nullptr);
+    ::timerfd_settime(timer_fd.get(), TFD_TIMER_ABSTIME, &spec, nullptr);
   }
 
   // The next task that is due, else when to look again.
@@ -110,10 +121,10 @@ struct Loop::State {
       }
       if (is_stopped()) break;
       arm(next);
-      pollfd fds[2] = {{timer_fd, POLLIN, 0}, {wake_fd, POLLIN, 0}};
+      pollfd fds[2] = {{timer_fd.get(), POLLIN, 0}, {wake_fd.get(), POLLIN, 0}};
       ::poll(fds, 2, -1);
-      drain(timer_fd);
-      drain(wake_fd);
+      drain(timer_fd.get());
+      drain(wake_fd.get());
     }
   }
 };

@@ -17,7 +17,7 @@ class Loop {
   using Task = std::function<void()>;
   using TimerId = std::uint64_t;  // never 0
 
-  explicit Loop(const char* thread_name = "conclave-timer");
+  explicit Loop(const char* thread_name = "conclave-timer");  // throws std::system_error
   ~Loop();
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;

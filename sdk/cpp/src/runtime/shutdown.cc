@@ -83,7 +83,13 @@ class ShutdownSignal::Impl {
  public:
   Impl() {
     install_signal_actions();
-    thread_ = internal::start_thread("conclave-signal", [shared = shared_] { run(*shared); });
+    try {
+      thread_ = internal::start_thread("conclave-signal", [shared = shared_] { run(*shared); });
+    } catch (...) {
+      restore_signal_actions();
+      signal_state.owner = 0;
+      throw;
+    }
   }
   ~Impl() {
     restore_signal_actions();

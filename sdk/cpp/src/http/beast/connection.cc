@@ -380,6 +380,14 @@ class BeastConnection : public HttpConnection {
   const std::shared_ptr<Wire> wire_;
 };
 
+// Stands in for a TLS connection while the program exits, when OpenSSL may be cleaned up. Requests time out.
+class StoppedConnection : public HttpConnection {
+ public:
+  void carry(std::shared_ptr<HttpExchange> /*exchange*/) override {}
+  void finish() override {}
+  void close() override {}
+};
+
 class BeastDialer : public Dialer {
  public:
   explicit BeastDialer(Target target) : route_(std::make_shared<const Target>(std::move(target))) {
@@ -388,6 +396,7 @@ class BeastDialer : public Dialer {
   }
 
   std::shared_ptr<HttpConnection> dial() override {
+    if (route_->tls && io_context().stopped()) return std::make_shared<StoppedConnection>();
     transport_backlogged();  // starts a measurement
     auto trust = route_->tls ? route_->tls_context->get(route_->tls()) : nullptr;
     return std::make_shared<BeastConnection>(std::make_shared<Wire>(route_, std::move(trust)));

@@ -9,6 +9,7 @@
 #include <deque>
 #include <exception>
 #include <memory>
+#include <system_error>
 #include <thread>
 
 #include "http/transport.h"
@@ -19,6 +20,8 @@
 namespace conclave::inline v1::internal {
 
 namespace {
+
+void end();
 
 class Worker {
  public:
@@ -53,7 +56,10 @@ class HandshakeThreads {
  public:
   PacedQueue& next() CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
-    if (threads_.empty()) threads_.resize(std::clamp(std::thread::hardware_concurrency(), 1U, kThreadsMax));
+    if (threads_.empty()) {
+      threads_.resize(std::clamp(std::thread::hardware_concurrency(), 1U, kThreadsMax));
+      std::atexit(&end);  // again, so that it runs before a cleanup that OpenSSL has registered in the meantime
+    }
     current_ = (current_ + 1) % threads_.size();
     return threads_[current_].queue;
   }
@@ -110,7 +116,13 @@ class Backlog {
 
 // Never destroyed once it is used: connections and name lookups may outlive main().
 struct Io {
-  Io() { boost::asio::ip::tcp::socket opens_epoll(connections.context()); }
+  Io() {
+    try {
+      const boost::asio::ip::tcp::socket opens_epoll(connections.context());
+    } catch (const boost::system::system_error& error) {
+      throw std::system_error(error.code().value(), std::generic_category(), "cannot set up network I/O");
+    }
+  }
   const Birthplace birthplace{};
   Backlog backlog;
   Worker connections{"conclave-io"};

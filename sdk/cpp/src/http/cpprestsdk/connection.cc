@@ -76,6 +76,11 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
 
   void carry(std::shared_ptr<HttpExchange> exchange) override {
     if (client_) return start(std::move(exchange));
+    try {
+      start_transport();
+    } catch (const std::exception& e) {
+      return exchange->on_end(0, std::string("cannot start cpprestsdk's threads: ") + e.what());
+    }
     {
       std::scoped_lock lock(mutex_);
       if (closed_) return;
@@ -207,10 +212,7 @@ class CpprestDialer : public Dialer {
  public:
   explicit CpprestDialer(Target target) : target_(std::make_shared<const Target>(std::move(target))) {}
 
-  std::shared_ptr<HttpConnection> dial() override {
-    start_transport();
-    return std::make_shared<CpprestConnection>(target_);
-  }
+  std::shared_ptr<HttpConnection> dial() override { return std::make_shared<CpprestConnection>(target_); }
 
  private:
   const std::shared_ptr<const Target> target_;
