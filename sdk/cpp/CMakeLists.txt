@@ -24,10 +24,12 @@ function(conclave_sdk_sources target group)
   set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${group})
 endfunction()
 
+include(${CMAKE_CURRENT_SOURCE_DIR}/private_boost.cmake)
+
 # A target of its own, so that changing the transport recompiles nothing else.
 add_library(conclave_transport OBJECT)
 conclave_sdk_sources(conclave_transport transport http http/${CONCLAVE_TRANSPORT})
-target_link_libraries(conclave_transport PRIVATE Boost::headers OpenSSL::SSL Threads::Threads)
+target_link_libraries(conclave_transport PRIVATE conclave_boost OpenSSL::SSL Threads::Threads)
 # Asio puts fences around handlers, which TSan does not model; nothing of ours relies on them.
 if(CONCLAVE_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(conclave_transport PRIVATE -Wno-tsan)

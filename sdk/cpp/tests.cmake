@@ -22,7 +22,7 @@ endfunction()
 
 file(GLOB unit CONFIGURE_DEPENDS src/*/*_test.cc src/http/${CONCLAVE_TRANSPORT}/*_test.cc)
 list(FILTER unit EXCLUDE REGEX "_(process|contention)_test\\.cc$")
-conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support LABELS threads SOURCES ${unit})
+conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support boost LABELS threads SOURCES ${unit})
 set_tests_properties(sdk_cache_file_test PROPERTIES LABELS unit)  # slow under TSan, and starts no thread
 set_tests_properties(sdk_shutdown_fork_test PROPERTIES LABELS unit)  # TSan delivers no signals after fork
 conclave_test(sdk_mock_server_tests PER_FILE sdk_ DEPS sdk_test_support

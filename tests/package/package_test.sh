@@ -1,9 +1,9 @@
 #!/bin/sh
-# package_test.sh BUILD_FOLDER CXX: installs the SDK into a temporary folder and builds programs against it that know nothing
-# of this tree: samples in C++ and C over find_package, one over pkg-config, one that uses cpprestsdk itself beside the static
-# SDK, and each public header alone.
+# package_test.sh BUILD_FOLDER CXX TRANSPORT: installs the SDK into a temporary folder and builds programs against it that
+# know nothing of this tree: samples in C++ and C over find_package, one over pkg-config, some that use cpprestsdk, Boost or
+# OpenSSL themselves beside the SDK, and each public header alone.
 set -eu
-build=$1 cxx=$2
+build=$1 cxx=$2 transport=$3
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../.." && pwd)
 work=$(mktemp -d -p "$PWD")
@@ -12,7 +12,7 @@ export LD_LIBRARY_PATH=
 
 cmake --install "$build" --component sdk --prefix "$work/prefix" >"$work/install.log"
 cmake -S "$here/consumer" -B "$work/build" -G Ninja -DCMAKE_PREFIX_PATH="$work/prefix" -DCMAKE_CXX_COMPILER="$cxx" \
-  -DCONCLAVE_SAMPLES="$top/samples" >"$work/configure.log" || { cat "$work/configure.log"; exit 1; }
+  -DCONCLAVE_SAMPLES="$top/samples" -DCONCLAVE_TRANSPORT="$transport" >"$work/configure.log" || { cat "$work/configure.log"; exit 1; }
 cmake --build "$work/build"
 
 # A program without a server says so and ends; all its libraries are found.
@@ -20,6 +20,15 @@ cd "$work/build"
 for program in with_cpprest with_documents with_shared; do
   ./$program || { echo "$program: exit status $?"; exit 1; }
 done
+for program in with_openssl_sdk with_openssl_sdk_shared; do
+  for first in sdk application; do
+    ./$program $first || { echo "$program $first: exit status $?"; exit 1; }
+  done
+done
+if [ "$transport" = beast ]; then
+  ./with_boost || { echo "with_boost: exit status $?"; exit 1; }
+  find "$work/prefix" -name 'libconclave*.a' -exec python3 -B "$here/private_symbols.py" {} +
+fi
 
 configure_service() {
   cmake -S "$here/service" -B "$work/service" -G Ninja -DCMAKE_PREFIX_PATH="$work/prefix" -DCMAKE_CXX_COMPILER="$cxx" "$@"

@@ -3,6 +3,7 @@ cmake_minimum_required(VERSION 3.25)
 project(service CXX)
 enable_testing()
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Werror)
+add_compile_definitions(BOOST_ASIO_DISABLE_THREADS BOOST_ASIO_SEPARATE_COMPILATION)  # must not affect a subproject's Asio
 add_custom_target(sdk)
 
 if(CONCLAVE_SOURCE)
