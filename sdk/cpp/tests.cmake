@@ -22,7 +22,7 @@ endfunction()
 
 file(GLOB unit CONFIGURE_DEPENDS src/*/*_test.cc src/http/${CONCLAVE_TRANSPORT}/*_test.cc)
 list(FILTER unit EXCLUDE REGEX "_(process|contention)_test\\.cc$")
-conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support LABELS threads SOURCES ${unit})
+conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support boost LABELS threads SOURCES ${unit})
 set_tests_properties(sdk_cache_file_test PROPERTIES LABELS unit)  # slow under TSan, and starts no thread
 set_tests_properties(sdk_shutdown_fork_test PROPERTIES LABELS unit)  # TSan delivers no signals after fork
 conclave_test(sdk_mock_server_tests PER_FILE sdk_ DEPS sdk_test_support
@@ -58,6 +58,12 @@ add_dependencies(threads_tests sdk_client_tests)
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc tests/faults/frozen_member_test.cc
   tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc)
+
+file(GLOB host CONFIGURE_DEPENDS tests/host/*_test.cc)
+conclave_sdk_process_test(sdk_host_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${host}
+  LIBS conclave_c_static ${CMAKE_DL_LIBS})
+# UBSan needs a free descriptor to check a virtual call.
+set_tests_properties(sdk_descriptor_limit_process_test PROPERTIES LABELS "process;threads")
 
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
