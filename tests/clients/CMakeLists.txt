@@ -70,8 +70,14 @@ if(GO)
   set_target_properties(holder PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   set(exclusion ${Python3_EXECUTABLE} ${here}/exclusion_test.py)
   client_test(exclusion client_go COMMAND ${exclusion} $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${there}/go/etcdctl)
+
+  conclave_released_versions(versions)
+  conclave_long_test(long_released_exclusion env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/released_exclusion_test.py
+    $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${CMAKE_CXX_COMPILER} ${versions})
+  set_tests_properties(long_released_exclusion PROPERTIES FIXTURES_REQUIRED client_go)
 else()
-  conclave_skip_tests("Go is not installed" client_go client_go_secure client_benchmark client_exclusion client_etcdctl_go)
+  conclave_skip_tests("Go is not installed" client_go client_go_secure client_benchmark client_exclusion client_etcdctl_go
+    long_released_exclusion)
 endif()
 
 set(number 0)

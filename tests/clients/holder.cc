@@ -1,10 +1,15 @@
 // Holds a mutex or an election of the SDK as go/hold.go does with etcd's Go client (exclusion_test.py starts both).
 //
-//   holder lock|elect URL NAME COUNT      a line per hold: "token begin_ns end_ns"
+//   holder lock|elect URL NAME COUNT [VALUE]   a line per hold: "token begin_ns end_ns"
+//   holder observe URL NAME                    a line per leader seen, until the input ends: "token value"
+//
+// released_exclusion_test.py also compiles this file with the SDK of every released version.
 #include <time.h>
 
 #include <chrono>
 #include <cstdio>
+#include <iostream>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -26,17 +31,33 @@ void hold(const conclave::Client& client, const Held& held) {
   if (!found || found->create_revision != conclave::Revision{number(held.token())})
     throw conclave::Exception(
         {conclave::Code::kInternal, conclave::Outcome::kNothingHappened, "not the key of its token"});
+  conclave::Txn txn;  // a commit may rewrite the holder's key, which waiters and observers see
+  txn.then(conclave::op::put("last-holder", held.key()));
+  (void)held.commit(txn).or_throw();
   std::printf("%lld %lld %lld\n", static_cast<long long>(number(held.token())), begin, now_ns());
+}
+
+void observe(const conclave::Client& client, const std::string& name) {
+  const auto print = [](const std::optional<conclave::Leader>& leader) {
+    if (leader) std::cout << number(leader->token) << ' ' << leader->value << '\n';
+  };
+  const auto view = conclave::LeaderView::open(client, {.election = name, .on_change = print}).or_throw();
+  (void)std::getchar();
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc != 5) {
-    std::fprintf(stderr, "usage: holder lock|elect URL NAME COUNT\n");
+  const bool observes = argc == 4 && std::string(argv[1]) == "observe";
+  if (!observes && argc != 5 && argc != 6) {
+    std::fprintf(stderr, "usage: holder lock|elect URL NAME COUNT [VALUE] | observe URL NAME\n");
     return 2;
   }
   auto client = conclave::Client::open({.endpoints = {argv[2]}}).or_throw();
+  if (observes) {
+    observe(client, argv[3]);
+    return 0;
+  }
   auto session = conclave::Session::open(client, {.ttl = std::chrono::seconds(10)}).or_throw();
   const conclave::Mutex mutex{session, argv[3]};
   const conclave::Election election{session, argv[3]};
@@ -46,7 +67,7 @@ int main(int argc, char** argv) try {
       hold(client, lock);
       lock.unlock().or_throw();
     } else {
-      auto mine = election.campaign("c++").or_throw();
+      auto mine = election.campaign(argc == 6 ? argv[5] : "c++").or_throw();
       hold(client, mine);
       mine.resign().or_throw();
     }

@@ -1,12 +1,12 @@
 """released_discovery.py BUILD_DIRECTORY COMPILER: the SDK of a released version reads today's records and cache files."""
 import shutil
-import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 from ctl_harness import ClusterTest, Ctl, url
+from released_sdk import compile_program
 
 GOLDEN = Path(__file__).resolve().parents[1] / "golden/services-1"
 EXPECTED = "a 10.0.0.7:8080 7 usable protocol=grpc\nb 10.0.0.8:8080 100 unusable\npay:80 [fd00::7]:80 100 usable\n"
@@ -16,10 +16,7 @@ class ReleasedDiscovery(ClusterTest):
     def test_reads_records_and_cache_file(self) -> None:
         build = Path(sys.argv[1])
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        beast = "CONCLAVE_TRANSPORT:STRING=beast" in (build / "CMakeCache.txt").read_text()
-        subprocess.run([sys.argv[2], "-std=c++20", f"-I{build.parent}/sdk/cpp/include", Path(__file__).with_suffix(".cc"),
-                        build / "sdk/cpp/libconclave_sdk.a", *([] if beast else ["-lcpprest"]), "-lssl", "-lcrypto",
-                        "-pthread", "-o", work / "reader"], check=True)
+        compile_program(sys.argv[2], build, Path(__file__).with_suffix(".cc"), work / "reader")
         reader = Ctl(program=str(work / "reader"))
         for line in (GOLDEN / "records.txt").read_text().splitlines():
             self.ctl("put", *line.split(" ", 1))

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,7 +26,7 @@ func token(client *clientv3.Client, key string) int64 {
 	return found.Kvs[0].CreateRevision
 }
 
-func hold(client *clientv3.Client, kind, name string, count int) {
+func hold(client *clientv3.Client, kind, name, value string, count int) {
 	ctx := context.Background()
 	session, err := concurrency.NewSession(client, concurrency.WithTTL(10))
 	must(err)
@@ -38,7 +39,7 @@ func hold(client *clientv3.Client, kind, name string, count int) {
 			held, release = mutex.Key(), mutex.Unlock
 		} else {
 			election := concurrency.NewElection(session, name)
-			must(election.Campaign(ctx, "go"))
+			must(election.Campaign(ctx, value))
 			held, release = election.Key(), election.Resign
 		}
 		begin := nanoseconds()
@@ -46,6 +47,22 @@ func hold(client *clientv3.Client, kind, name string, count int) {
 		fmt.Println(fence, begin, nanoseconds())
 		must(release(ctx))
 	}
+	must(session.Close())
+}
+
+func observe(client *clientv3.Client, name string) {
+	session, err := concurrency.NewSession(client)
+	must(err)
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		defer cancel()
+		_, err := io.Copy(io.Discard, os.Stdin)
+		must(err)
+	}()
+	for leader := range concurrency.NewElection(session, name).Observe(ctx) {
+		fmt.Println(leader.Kvs[0].CreateRevision, string(leader.Kvs[0].Value))
+	}
+	expect(ctx.Err() != nil, "%s: the observation ended early", name)
 	must(session.Close())
 }
 

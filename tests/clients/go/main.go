@@ -2,6 +2,8 @@
 //
 //	client scenario                      once through everything (ENDPOINTS; ../settings.py has the rules)
 //	client lock|elect URL NAME COUNT     holds a mutex or an election COUNT times; a line per hold: "token begin_ns end_ns"
+//	client lock|elect ... VALUE          the same, campaigning with VALUE instead of "go"
+//	client observe URL NAME              a line per leader seen, until the input ends: "token value"
 //	client stamp URL                     the same line, for one hold of `etcdctl lock`, which starts it
 package main
 
@@ -68,12 +70,18 @@ func main() {
 		scenario(strings.Split(os.Getenv("ENDPOINTS"), ","))
 	case len(arguments) == 2 && arguments[0] == "stamp":
 		stamp(connect(arguments[1:2]))
-	case len(arguments) == 4 && (arguments[0] == "lock" || arguments[0] == "elect"):
+	case len(arguments) == 3 && arguments[0] == "observe":
+		observe(connect(arguments[1:2]), arguments[2])
+	case (len(arguments) == 4 || len(arguments) == 5) && (arguments[0] == "lock" || arguments[0] == "elect"):
 		count, err := strconv.Atoi(arguments[3])
 		must(err)
-		hold(connect(arguments[1:2]), arguments[0], arguments[2], count)
+		value := "go"
+		if len(arguments) == 5 {
+			value = arguments[4]
+		}
+		hold(connect(arguments[1:2]), arguments[0], arguments[2], value, count)
 	default:
-		fmt.Fprintln(os.Stderr, "usage: client scenario | lock|elect URL NAME COUNT | stamp URL")
+		fmt.Fprintln(os.Stderr, "usage: client scenario | lock|elect URL NAME COUNT [VALUE] | observe URL NAME | stamp URL")
 		os.Exit(2)
 	}
 }
