@@ -9,7 +9,8 @@
 //
 // For those who drive it themselves; candidate.h does all of it, for ever. To know who leads, without taking part:
 // leader_view.h. A leadership is a promise about time, as a lock is: pass token() to what you protect, or write through
-// commit(), to be safe against your own pauses too.
+// commit(), to be safe against your own pauses too. Claim an external resource with the token before reading it, and
+// check the token in every write.
 #pragma once
 
 #include <memory>

@@ -7,7 +7,7 @@
 //   ... lock->lost() fires, lock->held() turns false, when the session is lost or the key is deleted ...
 //
 // A lock is a promise about time. Pass token() to what you protect, or write through commit(), to be safe against your
-// own pauses too.
+// own pauses too. Claim an external resource with the token before reading it, and check the token in every write.
 #pragma once
 
 #include <memory>
