@@ -14,9 +14,9 @@
 #include "client/core.h"
 #include "conclave/config.h"
 #include "config/release_layout.h"
-#include "config/scoped_watch.h"
 #include "runtime/guarded.h"
 #include "session/session_opener.h"
+#include "watch/scoped_watch.h"
 
 namespace conclave::inline v1::internal {
 

@@ -12,8 +12,8 @@
 
 #include "client/core.h"
 #include "config/config_source.h"
-#include "config/scoped_watch.h"
 #include "runtime/guarded.h"
+#include "watch/scoped_watch.h"
 
 namespace conclave::inline v1::internal {
 

@@ -25,27 +25,31 @@ class LateRegistryRequest : public testing::LostResponse {
   Registry registry{through_proxy("service", {may(AuthAccess::kReadWrite, "/service")}), {.ttl = kTtl}};
 };
 
-TEST_F(LateRegistryRequest, ADeregisteredInstanceDoesNotReturn) {
+TEST_F(LateRegistryRequest, ADeregisteredInstanceIsRemovedAgain) {
   const Registration kept = add("kept");
   const KeyValue before = record("kept");
   auto late = delay_request_with(kPutOperation);
   add("gone").close().or_throw();
+  const Revision removed = root.range({.key = "any"}).or_throw().revision;
   late.get()();
 
-  EXPECT_TRUE(testing::eventually([&] { return record("gone").version == 0; }));
-  kept.wait_ready({.timeout = kCallTimeout}).or_throw();
-  EXPECT_EQ(record("kept").create_revision, before.create_revision);
+  ASSERT_TRUE(testing::eventually([&] { return record("gone").version == 0; }));
+  const auto last = root.get("/services/pay/gone", {.revision = Revision{number(removed) + 2}}).or_throw();
+  EXPECT_NE(last.value_or(KeyValue{}).value.find(R"("draining":true)"), std::string::npos);
+  EXPECT_EQ(record("kept").mod_revision, before.mod_revision);
+  EXPECT_EQ(kept.state(), RegistrationState::kRegistered);
 }
 
-TEST_F(LateRegistryRequest, ADeregistrationSparesTheNextRecordOfItsId) {
+TEST_F(LateRegistryRequest, TheNextRegistrationOfAnIdKeepsItsRecord) {
   for (const char* operation : {kPutOperation, kDeleteOperation}) {  // the draining mark, and the deletion
+    lose_response_to(kPutOperation);                                 // so that the ended registration is guarded
     Registration first = add("a");
     auto late = delay_request_with(operation);
     first.close().or_throw();
     Registration next = add("a");
     const KeyValue before = record("a");
     late.get()();
-    EXPECT_EQ(record("a").mod_revision, before.mod_revision) << operation;
+    EXPECT_TRUE(testing::eventually([&] { return record("a").value == before.value; })) << operation;
     next.close().or_throw();
   }
 }

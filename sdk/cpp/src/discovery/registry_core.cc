@@ -82,6 +82,7 @@ void RegistryCore::end(const std::string& why) {
       if (!registration->final()) set_state(*registration, RegistrationState::kGone, why);
     }
     registrations_.clear();
+    stray_guards_.clear();
     changed();
     release_former_lease(lock);
   }

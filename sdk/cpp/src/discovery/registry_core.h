@@ -8,6 +8,7 @@
 
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -22,6 +23,7 @@
 #include "discovery/health_filter.h"
 #include "discovery/op_batcher.h"
 #include "discovery/own_override.h"
+#include "discovery/stray_record_guard.h"
 #include "session/session_opener.h"
 #include "watch/watch_core.h"
 
@@ -55,7 +57,7 @@ struct RegistrationCore {
   bool in_cluster = false;  // may be there under the present lease
   bool draining_stored = false;
   std::uint64_t updates_stored = 0;
-  bool uncertain = false;                    // a write was never answered, and may still be applied
+  bool uncertain = false;                    // a put was never answered, and may still store the record
   std::int64_t mod_revision = 0;             // of the key as last seen; 0: missing
   bool refused = false;                      // its last request was, so the next one is not batched
   std::optional<std::uint64_t> watch_epoch;  // set while the watch is due to start: that of `mod_revision`
@@ -111,7 +113,7 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   void on_grant_failed(const Error& error) override;
   void on_session_lost(LeaseId lease) override;
   void give_up_lease(Lock& lock);
-  void bar_late_writes(Lock& lock);
+  bool drop_ended(Lock& lock);  // returns true if it has unlocked meanwhile
   void release_former_lease(Lock& lock);
   Due find_due() const;
   void settle(Lock& lock, Batch batch, const std::stop_token& stop);
@@ -152,7 +154,8 @@ class RegistryCore final : public SessionOwner, public std::enable_shared_from_t
   std::shared_ptr<SessionCore> session_;
   std::shared_ptr<SessionCore> former_;  // lost, but its lease may still hold records
   bool lease_lost_ = false;
-  RegistrationPtr checking_;  // whose health check runs now, on the health thread
+  std::deque<std::shared_ptr<StrayRecordGuard>> stray_guards_;  // oldest first
+  RegistrationPtr checking_;                                    // whose health check runs now, on the health thread
   std::stop_source stop_;
   std::thread worker_;
   std::thread health_;

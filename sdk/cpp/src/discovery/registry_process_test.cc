@@ -440,7 +440,11 @@ TEST(Registry, RefusesBadArgumentsByName) {
 TEST(Registry, MayBeDestroyedFromInsideItsCallback) {
   TestServer server;
   const Client client = server.client();
-  auto registry = std::make_shared<Registry>(client);
+  const auto destroyed = std::make_shared<std::atomic<bool>>(false);
+  std::shared_ptr<Registry> registry(new Registry(client), [destroyed](const Registry* ended) {
+    delete ended;
+    *destroyed = true;
+  });
   auto own = std::make_shared<std::optional<Registration>>();
   std::promise<void> go;
   std::promise<void> done;
@@ -458,6 +462,7 @@ TEST(Registry, MayBeDestroyedFromInsideItsCallback) {
   go.set_value();
   EXPECT_EQ(done.get_future().wait_for(10s), std::future_status::ready);
   EXPECT_TRUE(eventually([&] { return !stored(client, "suicidal"); }));
+  EXPECT_TRUE(eventually([&] { return destroyed->load(); }));
 }
 
 }  // namespace

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kWatchDelayMax{500};
 constexpr std::chrono::seconds kWatchKeyAgain{2};  // after the server refused to watch the key
+constexpr std::size_t kStrayGuardsMax = 1000;
 
 // Stands on the server for "the key as this lease made it": a newer instance's key has another lease.
 Compare still_ours(const std::string& key, const SessionCore& session) {
@@ -51,11 +52,10 @@ void RegistryCore::work(const std::stop_token& stop) {
   Lock lock(mutex_);
   TimePoint watch_by = kNever;
   while (!stop.stop_requested()) {
-    bar_late_writes(lock);
     if (lease_lost_) give_up_lease(lock);
     const std::uint64_t seen = changes_;
     release_former_lease(lock);
-    std::erase_if(registrations_, [](const RegistrationPtr& r) { return r->final(); });
+    if (drop_ended(lock)) continue;
     for (const auto& registration : registrations_) read_watch(*registration);
     Due due = find_due();
     if (watch_by != kNever && (due.batch.empty() || watch_by <= BootClock::now())) {
@@ -71,6 +71,20 @@ void RegistryCore::work(const std::stop_token& stop) {
     settle(lock, std::move(due.batch), stop);
     if (due.refused && !lease_lost_) settle(lock, {due.refused}, stop);
   }
+}
+
+bool RegistryCore::drop_ended(Lock& lock) {
+  Batch ended = registrations_where(registrations_, [](const RegistrationCore& own) { return own.final(); });
+  if (ended.empty()) return false;
+  std::erase_if(registrations_, [](const RegistrationPtr& own) { return own->final(); });
+  for (const auto& own : ended) {
+    if (own->uncertain) stray_guards_.push_back(StrayRecordGuard::start(core_, own->record));
+    if (stray_guards_.size() > kStrayGuardsMax) stray_guards_.pop_front();
+  }
+  lock.unlock();
+  ended.clear();  // their callbacks may own the registry
+  lock.lock();
+  return true;
 }
 
 RegistryCore::Due RegistryCore::find_due() const {
@@ -144,18 +158,6 @@ void RegistryCore::give_up_lease(Lock& lock) {
                 "the lease was lost (" + (session ? session->why() : std::string()) + "); registering again");
   }
   changed();
-}
-
-// While the lease lives, an unanswered write of an ended registration could bring its record back, or hit the next
-// record with its ID.
-void RegistryCore::bar_late_writes(Lock& lock) {
-  const auto unsettled = [](const RegistrationPtr& own) { return own->final() && own->uncertain; };
-  if (!session_ || std::ranges::none_of(registrations_, unsettled)) return;
-  lease_lost_ = true;
-  const auto session = session_;
-  lock.unlock();
-  session->lose("it was replaced, because a delayed write could use it", false, LogLevel::kInfo);
-  lock.lock();
 }
 
 // The cluster may still have a lease that the client has given up. Revoking it before its records have moved to the
@@ -357,7 +359,6 @@ void RegistryCore::remove(Lock& lock, const Batch& batch, const std::stop_token&
     end_watch(own);
     set_state(own, RegistrationState::kGone, "removed");
   };
-  const std::uint64_t unanswered = batcher_.unanswered();
   Batch stored;
   for (const auto& own : batch) own->in_cluster&& session_ ? stored.push_back(own) : gone(*own);
   mark_draining(lock, registrations_where(stored, [](const auto& own) { return !own.draining_stored; }), stop);
@@ -366,7 +367,6 @@ void RegistryCore::remove(Lock& lock, const Batch& batch, const std::stop_token&
   for (const auto& own : stored)
     deletes.push_back(op::txn(Txn().when(still_ours(own->key, *session_)).then(op::del(own->key))));
   const auto results = send(lock, deletes, stop);
-  for (const auto& own : batch) own->uncertain = own->uncertain || batcher_.unanswered() != unanswered;
   for (std::size_t i = 0; i < stored.size(); ++i) {
     RegistrationCore& own = *stored[i];
     if (!results[i]) {
