@@ -55,9 +55,8 @@ class [[nodiscard]] Lock {
   //   - lost or already released after kAborted;
   //   - unchanged after any other error, such as an invalid transaction or a timeout before it was sent.
   // During the call, held() is false, and another unlock() or commit_and_unlock() fails with kFailedPrecondition. A
-  // concurrent commit() is applied first or returns kAborted. Takes two transactions if the chosen branch of `txn` has
-  // no put or the other one only deletes, if the user may not read the keys that `txn` writes, or if `txn` puts the
-  // lock's key or is at a size limit.
+  // concurrent commit() is applied first or returns kAborted. Takes two transactions if the user may not read the keys
+  // that `txn` writes, or if `txn` puts the lock's key or is at a size limit.
   Result<TxnResult> commit_and_unlock(const Txn& txn, CallOptions call = {});
 
   // Deletes the key of this very hold. kAborted (nothing happened) if the lock was lost before, so that one who never

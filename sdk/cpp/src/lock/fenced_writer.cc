@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "codec/codec.h"
-#include "lock/removal.h"
+#include "lock/contenders.h"
 #include "once/applied_txn.h"
 #include "once/certain.h"
 
@@ -32,19 +32,6 @@ bool marker_may_cause(const Error& error) {
   return error.outcome != Outcome::kMayHaveHappened &&
          (error.code == Code::kInvalidArgument || error.code == Code::kResourceExhausted) &&
          (cause == ErrorCause::kOther || cause == ErrorCause::kTooManyChanges);
-}
-
-// Operations that apply `deletes` if `txn` takes a branch that puts. Empty if it has none, or if its other branch
-// writes.
-std::vector<Op> along_with_puts(const Txn& txn, const std::vector<Op>& deletes) {
-  const bool first = always_puts(txn.then_ops());
-  const bool second = txn.compares().empty() ? first : always_puts(txn.otherwise_ops());
-  if (first == second) return first ? deletes : std::vector<Op>();
-  if (has_writes(first ? txn.otherwise_ops() : txn.then_ops())) return {};
-  Txn same_branch;
-  for (const Compare& compare : txn.compares()) same_branch.when(compare);
-  for (const Op& op : deletes) first ? same_branch.then(op) : same_branch.otherwise(op);
-  return {op::txn(std::move(same_branch))};
 }
 
 }  // namespace
@@ -82,33 +69,26 @@ Result<FencedWriter::Final> FencedWriter::commit_final(const Txn& txn, const Cal
   if (!session_->held()) return fail(session_->loss());
   Core& core = session_->core();
   const Write write{txn, std::nullopt, deadline_of(call, core.call_timeout()), call.stop};
-  const auto finish = [](Result<TxnResult> result, bool deleted) -> Result<Final> {
-    if (!result) return fail(std::move(result.error()));
-    return Final{std::move(*result), deleted};
+  const auto alone = [&]() -> Result<Final> {
+    return commit(txn, rest_of(write.deadline, write.stop)).map([](TxnResult result) {
+      return Final{std::move(result), false};
+    });
   };
-  const auto alone = [&] { return finish(commit(txn, rest_of(write.deadline, write.stop)), false); };
-  const std::vector<Op> release = along_with_puts(txn, key_removal(key_, marker_key_, created_).then_ops());
-  if (release.empty()) return alone();
-  Txn fenced;
-  fenced.when(compare::create_revision(key_) == created_).then(op::txn(txn));
-  for (const Op& op : release) fenced.then(op);
-  if (core.secrets() != nullptr) {  // only with a password or TLS can there be a user
+  const Txn writes = final_writes(txn);
+  Txn fenced = writes;
+  fenced.when(compare::create_revision(key_) == created_);
+  if (core.secrets() != nullptr && has_writes(txn)) {  // only with a password or TLS can there be a user
     if (core.denials().contains(kUnreadableWrites)) return alone();
     fenced.otherwise(require_readable_writes(txn));
   }
   auto sent = commit_repeatable(core, fenced, write.deadline, write.stop);
-  if (sent && sent->result.succeeded) {
-    auto result = nested_result(sent->result);
-    const bool deleted = !result || always_puts(result->succeeded ? txn.then_ops() : txn.otherwise_ops());
-    if (deleted || !sent->uncertain) return finish(std::move(result), deleted);
-    return finish(release_and_resolve(write, std::move(*result)), true);
-  }
-  if (sent && !sent->uncertain) return fail(key_gone_);
   if (sent) {
-    auto earlier = resolve_final(write);
-    if (!earlier) return fail(std::move(earlier.error()));
-    if (auto& response = *earlier) return Final{std::move(*response), true};
-    return fail(key_gone_);
+    if (!sent->result.succeeded && !sent->uncertain) return fail(key_gone_);
+    auto result = sent->result.succeeded ? nested_result(sent->result)
+                                         : resolve_final({writes, std::nullopt, write.deadline, write.stop});
+    if (!result) return fail(std::move(result.error()));
+    const bool witnessed = !always_puts(result->succeeded ? txn.then_ops() : txn.otherwise_ops());
+    return Final{std::move(*result), !witnessed};
   }
   if (marker_may_cause(sent.error())) return alone();
   if (sent.error().outcome == Outcome::kMayHaveHappened || sent.error().detail.cause != ErrorCause::kRoleLacksAccess)
@@ -120,23 +100,32 @@ Result<FencedWriter::Final> FencedWriter::commit_final(const Txn& txn, const Cal
   return separate;
 }
 
-// The earlier attempt can be applied, with other compare results, for as long as the key exists.
-Result<TxnResult> FencedWriter::release_and_resolve(const Write& write, TxnResult result) const {
-  auto removed =
-      commit_repeatable(session_->core(), key_removal(key_, marker_key_, created_), write.deadline, write.stop);
-  if (!removed) return fail(unresolved(std::move(removed.error())));
-  if (removed->result.succeeded) return result;
-  auto earlier = resolve_final(write);
-  if (!earlier) return fail(std::move(earlier.error()));
-  return std::move(*earlier).value_or(std::move(result));
+Txn FencedWriter::final_writes(const Txn& txn) const {
+  const auto ending = [this](const std::vector<Op>& branch) -> std::optional<Op> {
+    if (!always_puts(branch)) return op::put(marker_key(key_), "", {.lease = session_->lease()});
+    return marker_key_ != key_ ? std::optional(op::del(marker_key_)) : std::nullopt;
+  };
+  Txn writes;
+  writes.then(op::txn(txn), op::del(key_));
+  if (txn.compares().empty() || always_puts(txn.then_ops()) == always_puts(txn.otherwise_ops())) {
+    if (auto last = ending(txn.then_ops())) writes.then(std::move(*last));
+    return writes;
+  }
+  Txn same_branch;  // all compares see the state before the first write
+  for (const Compare& compare : txn.compares()) same_branch.when(compare);
+  if (auto last = ending(txn.then_ops())) same_branch.then(std::move(*last));
+  if (auto last = ending(txn.otherwise_ops())) same_branch.otherwise(std::move(*last));
+  writes.then(op::txn(std::move(same_branch)));
+  return writes;
 }
 
-Result<std::optional<TxnResult>> FencedWriter::resolve_final(const Write& write) const {
+Result<TxnResult> FencedWriter::resolve_final(const Write& write) const {
   auto deleted_at = find_deletion(write);
   if (!deleted_at) return fail(unresolved(std::move(deleted_at.error())));
   auto applied = response_if_applied(session_->core(), write.txn, *deleted_at, write.deadline, write.stop);
   if (!applied) return fail(unresolved(std::move(applied.error())));
-  return applied;
+  if (const auto& response = *applied) return nested_result(*response);
+  return fail(key_gone_);
 }
 
 Result<TxnResult> FencedWriter::without_marker(const Write& write, Effect effect) const {

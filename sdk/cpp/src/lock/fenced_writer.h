@@ -6,8 +6,8 @@
 // markers, or wait for the holder's own if the user may not write those.
 //
 // A final commit deletes the holder's key, so it needs no marker to be applied only once. After a lost response, the
-// revision that deleted the key is its own if that revision also has its puts. Without a put, nothing would tell its
-// deletion from another client's, so the key is then deleted separately.
+// revision that deleted the key is its own if that revision also has its puts. A branch without a put leaves no such
+// proof, so it puts a witness, marker_key() of the holder's key, which the caller deletes afterwards.
 #pragma once
 
 #include <atomic>
@@ -32,9 +32,9 @@ class FencedWriter {
 
   struct Final {
     TxnResult result;
-    bool deleted = false;
+    bool deleted = false;  // no key is left, not even a witness
   };
-  // Commits `txn` and deletes the holder's keys in one transaction, or only commits if that is not possible. One
+  // Commits `txn` and deletes the holder's keys in one transaction, or only commits if the server refuses that. One
   // call at a time, and none after an unknown outcome.
   Result<Final> commit_final(const Txn& txn, const CallOptions& call);
 
@@ -57,10 +57,8 @@ class FencedWriter {
   // that was deleted with the holder's.
   Result<std::optional<TxnResult>> resolve(const CommitMarker& marker, const Write& write,
                                            const std::optional<KeyValue>& stored) const;
-  // `result` is that of an attempt that wrote nothing and kept the key, while an earlier one got no response.
-  Result<TxnResult> release_and_resolve(const Write& write, TxnResult result) const;
-  // After the holder's key is gone: the response if an unconfirmed attempt deleted it.
-  Result<std::optional<TxnResult>> resolve_final(const Write& write) const;
+  Txn final_writes(const Txn& txn) const;  // its first result is that of `txn`
+  Result<TxnResult> resolve_final(const Write& write) const;
   Result<Revision> find_deletion(const Write& write) const;  // of the holder's key, which must be gone
   Result<KeyValue> read_before(const std::string& key, Revision revision, const Write& write) const;
 

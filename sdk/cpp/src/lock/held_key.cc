@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "once/applied_txn.h"
+
 namespace conclave::inline v1::internal {
 
 HeldKey::HeldKey(std::shared_ptr<Handle> client, std::unique_ptr<Hold> acquired)
@@ -28,6 +30,7 @@ Result<TxnResult> HeldKey::commit_and_release(const char* released_message, cons
   if (auto begun = begin_release(released_message); !begun) return fail(std::move(begun.error()));
   const TimePoint deadline = deadline_of(call, ownership->session().core().call_timeout());
   ownership->suspend();
+  if (!always_puts({op::txn(txn)})) hold_->expect_witness();
   auto done = writer.commit_final(txn, call);
   if (!done && done.error().outcome != Outcome::kMayHaveHappened) {
     if (done.error().code == Code::kAborted) {  // as in release(), the session's next caller gets its turn

@@ -136,7 +136,7 @@ Status Hold::removed_by_others() {
 }
 
 std::string Hold::marker() const {
-  return kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ? marker_key(name_.key) : name_.key;
+  return witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ? marker_key(name_.key) : name_.key;
 }
 
 Status Hold::remove(const CallOptions& call, const std::vector<Op>& also) {

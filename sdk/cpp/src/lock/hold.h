@@ -66,6 +66,7 @@ class Hold {
   // `also` is applied in the same transaction, if the key still exists.
   Status remove(const CallOptions& call, const std::vector<Op>& also = {});
   void removed_by_commit() { removed_ = true; }
+  void expect_witness() { witness_ = true; }  // of a final commit; the removal then deletes it too
 
   std::stop_token vanished() const { return vanished_.get_token(); }  // fires if KeyAudit finds the key gone
   SessionCore& session() const { return *session_; }
@@ -81,9 +82,10 @@ class Hold {
   const LockName name_;
   const LocalQueue::Ticket ticket_;  // 0: none
   const HoldKind kind_;
-  const std::string value_;    // of the key when it is created
-  bool creating_ = false;      // a request that may create the key is in flight
-  bool unanswered_ = false;    // an attempt of such a request got no response, so it may be applied at any time
+  const std::string value_;  // of the key when it is created
+  bool creating_ = false;    // a request that may create the key is in flight
+  bool unanswered_ = false;  // an attempt of such a request got no response, so it may be applied at any time
+  bool witness_ = false;
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
   std::int64_t verified_ = 0;

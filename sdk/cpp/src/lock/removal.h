@@ -14,7 +14,7 @@ namespace conclave::inline v1::internal {
 struct LockName;
 
 // Deletes `key` only if it has this create revision, so a late copy spares a later key of the same name. A `marker`
-// other than the key itself is unique to one hold, and is deleted in any case.
+// other than the key itself is of no use without that key, and is deleted in any case.
 Txn key_removal(const std::string& key, const std::string& marker, std::int64_t created);
 
 // Repeats key_removal() until it is certain or the session is over, then gives the ticket back. If `created` is zero,

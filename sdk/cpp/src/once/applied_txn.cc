@@ -192,13 +192,12 @@ void add_reads_of_writes(const Txn& txn, Txn& reads) {
 
 }  // namespace
 
-bool has_writes(const Txn& txn) { return has_writes(txn.then_ops()) || has_writes(txn.otherwise_ops()); }
-
-bool has_writes(const std::vector<Op>& ops) {
-  return std::ranges::any_of(ops, [](const Op& op) {
+bool has_writes(const Txn& txn) {
+  const auto writes = [](const Op& op) {
     const auto* nested = std::get_if<std::shared_ptr<const Txn>>(&op.what);
     return nested != nullptr ? has_writes(**nested) : !std::holds_alternative<RangeOptions>(op.what);
-  });
+  };
+  return std::ranges::any_of(txn.then_ops(), writes) || std::ranges::any_of(txn.otherwise_ops(), writes);
 }
 
 bool always_puts(const std::vector<Op>& ops) {
@@ -223,9 +222,7 @@ Result<std::optional<TxnResult>> response_if_applied(Core& core, const Txn& txn,
                                                      const std::stop_token& stop) {
   ResponseBuilder builder(core, revision, false, deadline, stop);
   try {
-    TxnResult result = builder.build(txn);
-    if (!always_puts(result.succeeded ? txn.then_ops() : txn.otherwise_ops())) return std::optional<TxnResult>();
-    return std::optional(std::move(result));
+    return std::optional(builder.build(txn));
   } catch (const Exception& failed) {
     if (builder.write_missing()) return std::optional<TxnResult>();
     return fail(failed.error());

@@ -12,7 +12,6 @@ namespace conclave::inline v1::internal {
 
 // Whether any branch, at any depth, has a put or a delete.
 bool has_writes(const Txn& txn);
-bool has_writes(const std::vector<Op>& ops);
 // Whether `ops` put a key whatever their compares find. Unlike a delete, that always shows in the history.
 bool always_puts(const std::vector<Op>& ops);
 
@@ -21,8 +20,8 @@ bool always_puts(const std::vector<Op>& ops);
 Result<TxnResult> rebuild_response(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
                                    const std::stop_token& stop);
 
-// For a transaction without a marker: its response if it would have put a key at `revision`, and that revision has all
-// its writes; nothing otherwise. Needs permission to read the written keys.
+// For a transaction without a marker: its response if `revision` has all the writes that it would have made there, and
+// nothing otherwise. Needs permission to read the written keys.
 Result<std::optional<TxnResult>> response_if_applied(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
                                                      const std::stop_token& stop);
 

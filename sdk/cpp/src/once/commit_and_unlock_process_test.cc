@@ -189,18 +189,28 @@ TEST_F(CommitAndUnlock, TakesOneRevisionIfTheChosenBranchPuts) {
   EXPECT_EQ(stored("1").version, 4);
 }
 
-TEST_F(CommitAndUnlock, ReportsADelayedAttemptThatPrecedesTheRelease) {
+TEST_F(CommitAndUnlock, DeletesTheLockInTheRevisionOfATransactionWithoutPuts) {
+  for (const auto& take : every_kind(reader)) {
+    for (const Txn& txn : {Txn().then(op::del("orders/job")), Txn().then(op::get("orders/job")), refused_order()}) {
+      Lock lock = take();
+      (void)lock.commit(order("job")).or_throw();
+      lose_response_to(testing::kDeleteOperation);
+      const TxnResult result = lock.commit_and_unlock(txn).or_throw();
+      EXPECT_EQ(result.succeeded, txn.compares().empty());
+      EXPECT_TRUE(root.get(lock.key(), {.revision = Revision{number(result.revision) - 1}}).or_throw());
+      EXPECT_FALSE(root.get(lock.key(), {.revision = result.revision}).or_throw());
+      expect_released(lock);
+    }
+  }
+}
+
+TEST_F(CommitAndUnlock, DeletesItsWitnessIfTheOutcomeIsUnknown) {
   Lock lock = acquire();
-  auto late = delay_request();
-  // The second attempt finds the compares false. In the release that follows, a delete comes right after the token.
-  const std::string release = std::to_string(number(lock.token())) + R"("}],"success":[{"request_delete_range")";
-  (void)delay_request_with(release, [&] {
-    (void)root.put("orders/missing", "").or_throw();
-    late.get()();
-  });
-  EXPECT_TRUE(lock.commit_and_unlock(refused_order()).or_throw().succeeded);
-  EXPECT_EQ(stored("1").version, 1);
-  expect_released(lock);
+  const std::stop_source stop;
+  lose_response([stop] { stop.request_stop(); });
+  const auto result = lock.commit_and_unlock(refused_order(), {.stop = stop.get_token()});
+  EXPECT_EQ(result.error().outcome, Outcome::kMayHaveHappened);
+  EXPECT_TRUE(testing::eventually([&] { return no_leased_keys(); }));
 }
 
 TEST_F(CommitAndUnlock, EndsPromptlyIfTheDeletionWasCompacted) {
