@@ -148,7 +148,7 @@ Result<std::unique_ptr<Hold>> Claim::wait_with(const CallOptions& call, const Ar
   auto hold = spec_.make_hold(*live, 0);
   const AnyStop either{call.stop, session.lost(), hold->vanished()};
   auto arrived = session.group().wait_for_releases(spec_.name, deadline, either.token());
-  if (arrived) arrived = arrive(*hold, deadline, either.token());
+  if (arrived) arrived = arrive(*hold, deadline);
   if (hold->vanished().stop_requested()) arrived = hold->removed_by_others();
   if (!arrived && !is_interruption(arrived.error())) return fail(std::move(arrived.error()));
   if (!arrived || !session.held()) return fail(wait_ended(session, spec_, call.stop));

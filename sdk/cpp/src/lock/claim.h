@@ -30,7 +30,7 @@ class Claim {
   // Null if it would have to wait.
   Result<std::unique_ptr<Hold>> try_now(const CallOptions& call) const;
   // For a recipe with its own protocol: `arrive` creates the key and waits.
-  using Arrive = std::function<Status(Hold& hold, TimePoint deadline, const std::stop_token& stop)>;
+  using Arrive = std::function<Status(Hold& hold, TimePoint deadline)>;
   Result<std::unique_ptr<Hold>> wait_with(const CallOptions& call, const Arrive& arrive) const;
 
   // The keys of the queue, oldest first, read after this client's earlier releases. A `limit` of zero returns all.

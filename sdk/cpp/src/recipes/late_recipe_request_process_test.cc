@@ -134,6 +134,23 @@ TEST_F(LateRecipeRequest, ARoundStartsOnlyAfterThePreviousOneHasEnded) {
   EXPECT_EQ(keys_below(root, "locks/"), 0);
 }
 
+TEST_F(LateRecipeRequest, AStoppedEnterJoinsTheRoundThatHasCountedIt) {
+  const std::stop_source stop;
+  auto stopped = std::async(std::launch::async,
+                            [&] { return DoubleBarrier(session, "locks/d", 2).enter({.stop = stop.get_token()}); });
+  ASSERT_TRUE(keys_become(root, "locks/d/waiters/", 1));
+  std::future<Result<Presence>> other;
+  (void)delay_request_with(kDeleteOperation, [&] {
+    other = enter_async(second);
+    other.wait();
+  });
+  stop.request_stop();
+  const auto presence = stopped.get();
+  ASSERT_TRUE(presence) << to_string(presence.error());
+  EXPECT_TRUE(presence->held());
+  EXPECT_TRUE(other.get());
+}
+
 TEST_F(LateRecipeRequest, ARoundFollowsOneThatWasNotCleared) {
   for (int round = 0; round < 2; ++round) {
     {

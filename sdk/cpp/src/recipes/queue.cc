@@ -6,6 +6,7 @@
 
 #include "client/core.h"
 #include "once/certain.h"
+#include "once/grace.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -17,7 +18,6 @@ namespace {
 constexpr std::size_t kPriorityDigits = 5;
 constexpr std::size_t kSequenceDigits = 16;
 constexpr std::chrono::milliseconds kPushPauseMax{200};  // between two attempts to push with the same priority
-constexpr std::chrono::seconds kPopGrace{2};
 
 std::string padded(std::uint64_t number, std::size_t digits) {
   std::string text = std::to_string(number);
@@ -49,17 +49,13 @@ Seen seen(const RangeResult* range, Revision at) {
   return {.item = range->kvs.front(), .at = at};
 }
 
-// An item whose delete is abandoned is lost, so the deadline and `stop` end a delete only kPopGrace later.
+// An item whose delete is abandoned is lost, so a delete that has started gets extra time.
 Result<internal::Changed> delete_item(const Client& client, const internal::Change& change, TimePoint deadline,
                                       const std::stop_token& stop) {
   if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   if (internal::BootClock::now() >= deadline) return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
-  const std::stop_source later;
-  const std::stop_callback on_stop(stop, [&] {
-    internal::Access::core(client).loop().at(internal::after(kPopGrace), [later] { later.request_stop(); });
-  });
-  return internal::change_once(client, change, deadline == internal::kNever ? deadline : deadline + kPopGrace,
-                               later.get_token());
+  const internal::Grace grace(internal::Access::core(client), deadline, stop);
+  return internal::change_once(client, change, grace.deadline(), grace.stop());
 }
 
 // Somebody who pushes wakes everybody who waits; one of them gets the item, and learns in the same answer what is next.

@@ -1,0 +1,22 @@
+// How a participant enters a round of a double barrier.
+//
+// Each participant creates a key, and the one that completes the count opens the round by putting the ready key. Keys
+// older than that put are inside the round. No key is created while a round is open, so rounds never mix.
+#pragma once
+
+#include <stop_token>
+#include <string>
+
+#include "conclave/client.h"
+#include "lock/hold.h"
+
+namespace conclave::inline v1::internal {
+
+inline std::string ready_key(const LockName& name) { return name.name + "/ready"; }
+
+// Creates the key of `own`, and returns the revision at which its round was opened. If the deadline or `stop` ends the
+// wait after the others have counted that key, it enters the round all the same.
+Result<Revision> enter_round(const Client& client, Hold& own, int count, TimePoint deadline,
+                             const std::stop_token& stop);
+
+}  // namespace conclave::inline v1::internal
