@@ -176,8 +176,9 @@ void WatchCore::on_compacted(std::uint64_t stream, std::int64_t revision) {
     if (end_ || (stream != stream_ && stream != asked_)) return;
     // A stream that reports a compaction was behind, so its own progress notifications were premature.
     if (stream == stream_ && next_ >= revision) next_ = std::max(switched_at_, queued_ + 1);
-    // The previous stream delivered the compacted revisions after this one was requested.
-    if (next_ >= revision) return leave_streams(after);
+    // The previous stream delivered the compacted revisions after this one was requested. That must include `revision`
+    // itself, because etcd drops its deletions.
+    if (next_ > revision) return leave_streams(after);
     gap(after, Revision{revision + 1}, "the history was compacted", false);
   });
 }

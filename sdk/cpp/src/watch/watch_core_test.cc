@@ -67,10 +67,16 @@ TEST_F(WatchCoreSwitch, ReportsNoGapForDeliveredRevisions) {
   EXPECT_EQ(delivered(), "1 2 3 4 synced 4");
 }
 
-TEST_F(WatchCoreSwitch, ReportsNoGapIfTheNextRevisionIsAvailable) {
-  watch_->on_progress(kOld, 6);
+TEST_F(WatchCoreSwitch, ReportsNoGapIfItHasPassedTheCompactedRevision) {
+  watch_->on_progress(kOld, 7);
   watch_->on_compacted(kNew, 7);
-  EXPECT_EQ(delivered(), "1 2 3 4 synced 6");
+  EXPECT_EQ(delivered(), "1 2 3 4 synced 7");
+}
+
+// etcd would omit the deletions of that revision without an error.
+TEST_F(WatchCoreSwitch, DoesNotResumeAtTheCompactedRevision) {
+  watch_->on_compacted(kNew, 5);
+  EXPECT_EQ(delivered(), "1 2 3 4 gap(4,6) synced 5");
 }
 
 TEST_F(WatchCoreSwitch, ReportsAGapForMissingRevisions) {
