@@ -95,6 +95,8 @@ void Connection::unanswered(std::size_t member, TimePoint sent_at) {
 void Connection::probe_if_silent(std::size_t member, TimePoint since) {
   probe_planned_ &= ~endpoint_bit(member);
   if (core_.endpoints().responded_at(member) > since) return;
+  // Behind a load balancer, a new connection may reach another member.
+  if (core_.endpoints().size() == 1) core_.endpoints().member(member)->forget_idle();
   core_.probes().ask(member, core_.tuning().probe,
                      weak_call(&core_, [member, since](Core& core, Probes::Finding finding) {
                        if (finding == Probes::Finding::kSilent || finding == Probes::Finding::kNoLeader)

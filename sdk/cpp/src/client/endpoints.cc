@@ -200,11 +200,9 @@ void Endpoints::bad(std::size_t i, std::string_view cause, TimePoint since) {
 }
 
 void Endpoints::unanswered(std::size_t i, TimePoint sent_at, std::chrono::milliseconds limit) {
-  // Behind a load balancer, a new connection may reach another member.
-  if (size() == 1) return member(i)->forget_idle();
   std::scoped_lock lock(mutex_);
   TimePoint& since = entries_[i].unanswered_since;
-  since = std::min(since, sent_at);
+  since = std::min(since, std::max(sent_at, entries_[i].responded_at));
   const auto now = BootClock::now();
   const std::uint64_t others = active() & ~failing_ & ~endpoint_bit(i);
   if (current_ != i || others == 0 || now - since < limit) return;

@@ -79,6 +79,22 @@ TEST_F(ShortTimeout, IsNoFailureOfTheOnlyMember) {
   EXPECT_EQ(client.state(), ConnectionState::kConnected);
 }
 
+TEST_F(ShortTimeout, KeepsTheIdleConnectionsOfTheOnlyMember) {
+  const Client client = Client::open({.endpoints = {first_.endpoint()}}).or_throw();
+  allow_slow_member(client);
+  Access::core(client).tuning().call_quiet = 60s;
+  first_.swallow(kEncodedKey);
+  const std::stop_source stop;
+  auto put = std::async(std::launch::async, [&] { return client.put("k", "v", {.call = {.stop = stop.get_token()}}); });
+  ASSERT_TRUE(eventually([&] { return first_.swallowed() > 0; }));
+  (void)client.status({.timeout = 30s}).or_throw();  // leaves an idle connection
+  stop.request_stop();
+  EXPECT_FALSE(put.get());
+  const int connections = first_.connections();
+  (void)client.status({.timeout = 30s}).or_throw();
+  EXPECT_EQ(first_.connections(), connections);
+}
+
 TEST_F(ShortTimeout, StillLeavesAFrozenMember) {
   first_.black_hole(true);
   EXPECT_FALSE(client_.put("k", "v", {.call = {.timeout = 50ms}}));
