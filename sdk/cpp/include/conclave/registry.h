@@ -108,8 +108,8 @@ class [[nodiscard]] Registry {
   Registry& operator=(Registry&&) noexcept;
   ~Registry();  // ends its registrations too
 
-  // Fails only for bad arguments (kInvalidArgument) and when it or its client is closed (kFailedPrecondition); the
-  // cluster may still be down.
+  // Fails only for bad arguments (kInvalidArgument) and when it or its client is closed (kFailedPrecondition), or
+  // if the registry is full or cannot start a thread (kResourceExhausted). The cluster may still be down.
   Result<Registration> add(ServiceOptions options);
 
   // As the destructor, but waits for the answers, and tells. Not confirmed in time: kMayHaveHappened; it goes on in the
