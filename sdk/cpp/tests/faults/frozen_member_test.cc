@@ -87,7 +87,8 @@ class Worker {
   Client open_client() {
     ClientOptions options{.endpoints = endpoints_};
     options.quiet = true;
-    std::ranges::rotate(options.endpoints, options.endpoints.begin() + id_ % std::ssize(endpoints_));
+    std::rotate(options.endpoints.begin(), options.endpoints.begin() + id_ % std::ssize(endpoints_),
+                options.endpoints.end());
     options.on_call = [this](const CallReport& report) {
       if (report.method != "kv/txn") return;
       if (report.error || report.attempts > 1) ++interrupted;
