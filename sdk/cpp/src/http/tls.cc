@@ -23,6 +23,10 @@ using boost::asio::ssl::context;
 
 namespace {
 
+// Precedes each use of OpenSSL. Other threads may still make calls while the program exits, so OpenSSL must not clean
+// up then. The option has no effect if the application has already initialized OpenSSL.
+void keep_openssl_at_exit() { ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr); }
+
 // OpenSSL reads its configuration once per process, and silently goes without it if the file cannot be opened.
 bool descriptor_is_free() {
   const int probe = ::eventfd(0, EFD_CLOEXEC);
@@ -160,6 +164,7 @@ std::string certificate_problem(const SSL* connection, const std::string& name) 
 std::shared_ptr<context> TlsContextCache::get(const std::shared_ptr<const TlsTexts>& texts) {
   const MutexGuard lock(mutex_);
   if (texts == texts_) return context_;
+  keep_openssl_at_exit();
   const auto fresh = std::make_shared<context>(context::tls_client);
   const bool complete = !texts->ca.empty() || trust_system_authorities(*fresh);
   set_up(*fresh, *texts);
@@ -173,9 +178,7 @@ std::shared_ptr<TlsContextCache> make_tls_context_cache() { return std::make_sha
 
 Status check(const TlsTexts& texts) {
   if (!descriptor_is_free()) return fail(Code::kResourceExhausted, "tls: cannot set up OpenSSL: too many open files");
-  // This is the SDK's first use of OpenSSL. Other threads may still make calls while the program exits, so OpenSSL must
-  // not clean up then. The option has no effect if the application has already initialized OpenSSL.
-  ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+  keep_openssl_at_exit();
   try {
     context trial(context::tls_client);
     set_up(trial, texts);
