@@ -13,8 +13,8 @@ namespace conclave::inline v1::internal {
 
 class LineCutter {
  public:
-  // Calls `line` for each complete line. Once an incomplete line exceeds `limit` bytes, calls `oversized` with those
-  // bytes and skips the rest of that line.
+  // Calls `line` for each complete line. Once a line exceeds `limit` bytes, calls `oversized` with its start and skips
+  // the rest of that line.
   template <class Line, class Oversized>
   void add(std::string_view piece, std::size_t limit, Line&& line, Oversized&& oversized) {
     while (true) {
@@ -22,11 +22,9 @@ class LineCutter {
       if (end == std::string_view::npos) break;
       if (skipping_) {
         skipping_ = false;
-      } else if (partial_.empty()) {
-        line(piece.substr(0, end));
       } else {
-        partial_ += piece.substr(0, end);
-        line(std::string_view(partial_));
+        const std::string_view whole = partial_.empty() ? piece.substr(0, end) : partial_ += piece.substr(0, end);
+        whole.size() > limit ? oversized(whole) : line(whole);
         partial_.clear();
       }
       piece.remove_prefix(end + 1);
