@@ -90,9 +90,8 @@ TEST_F(ShortTimeout, KeepsTheIdleConnectionsOfTheOnlyMember) {
   (void)client.status({.timeout = 30s}).or_throw();  // leaves an idle connection
   stop.request_stop();
   EXPECT_FALSE(put.get());
-  const int connections = first_.connections();
   (void)client.status({.timeout = 30s}).or_throw();
-  EXPECT_EQ(first_.connections(), connections);
+  EXPECT_LE(first_.closed(), 1);  // that of the put
 }
 
 TEST_F(ShortTimeout, StillLeavesAFrozenMember) {

@@ -155,6 +155,7 @@ void TestProxy::run() {
       if (fds[1 + 2 * i].revents != 0) open = forward(live[i].client, live[i].server, true);
       if (open && fds[2 + 2 * i].revents != 0) open = forward(live[i].server, live[i].client, false);
       if (open) continue;
+      ++closed_;
       ::close(live[i].client);
       ::close(live[i].server);
       std::erase_if(pairs_, is_this);

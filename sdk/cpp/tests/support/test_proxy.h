@@ -23,6 +23,7 @@ class TestProxy {
   void kill_connections_silently();
   void black_hole(bool on) { black_hole_ = on; }    // new connections are accepted and carry nothing
   int connections() const { return connections_; }  // ever accepted
+  int closed() const { return closed_; }
   int watch_requests() const { return watch_requests_; }
   int batches() const { return batches_; }  // that hold calls
   void stall_connects(bool on);             // new connections are not established until it is turned off
@@ -59,6 +60,7 @@ class TestProxy {
   std::atomic<int> rewritten_{0};
   std::atomic<bool> black_hole_{false};
   std::atomic<int> connections_{0};
+  std::atomic<int> closed_{0};
   std::atomic<int> watch_requests_{0};
   std::atomic<int> batches_{0};
   std::atomic<int> backlog_filler_{-1};  // a connection, while connects are stalled
