@@ -13,9 +13,9 @@ namespace conclave::inline v1::internal {
 class Grace {
  public:
   Grace(Core& core, TimePoint deadline, const std::stop_token& stop)
-      : deadline_(deadline == kNever ? kNever : deadline + kPeriod), on_stop_(stop, [&core, later = later_] {
-          core.loop().at(after(kPeriod), [later] { later.request_stop(); });
-        }) {}
+      : deadline_(deadline == kNever ? kNever : deadline + kPeriod),
+        on_stop_(stop, [&core, later = later_] { core.loop().at(after(kPeriod), [later] { later.request_stop(); }); }) {
+  }
 
   TimePoint deadline() const { return deadline_; }
   std::stop_token stop() const { return later_.get_token(); }

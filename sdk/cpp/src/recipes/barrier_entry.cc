@@ -39,7 +39,9 @@ class BarrierEntry {
     std::ptrdiff_t created_before(std::int64_t revision) const {
       return std::ranges::count_if(keys.kvs, [=](const KeyValue& kv) { return number(kv.create_revision) < revision; });
     }
-    bool has(const std::string& key) const { return std::ranges::find(keys.kvs, key, &KeyValue::key) != keys.kvs.end(); }
+    bool has(const std::string& key) const {
+      return std::ranges::find(keys.kvs, key, &KeyValue::key) != keys.kvs.end();
+    }
   };
 
   Result<Revision> arrive();
