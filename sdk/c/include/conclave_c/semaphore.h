@@ -12,8 +12,8 @@
 extern "C" {
 #endif
 
-// Waits its turn, with timeout -1 without limit; ends early with CONCLAVE_ABORTED when the session is lost, with
-// CONCLAVE_CANCELLED when `stop` (may be NULL) asks for it. One session may hold several permits.
+// Waits its turn, with timeout -1 without limit; ends early with CONCLAVE_ABORTED when the session is lost and has no
+// `reopen`, with CONCLAVE_CANCELLED when `stop` (may be NULL) asks for it. One session may hold several permits.
 // CONCLAVE_FAILED_PRECONDITION: the semaphore is used with another limit.
 CONCLAVE_API conclave_code conclave_semaphore_acquire(conclave_session* session, conclave_str name, int32_t limit,
                                                       int64_t timeout_ms, conclave_stop* stop, conclave_lock** permit,

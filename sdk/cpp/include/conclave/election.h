@@ -73,10 +73,10 @@ class Election {
   Election(const Session& session, std::string name);
   Election(Session&&, std::string) = delete;  // a temporary session would end at once
 
-  // Waits until it is elected, without limit unless `call` sets one; ends early with kAborted when the session is lost,
-  // or its key was removed. A wait that ends removes its key, in the background. Threads of one session queue too,
-  // first come first served; not re-entrant. kFailedPrecondition: another program uses a name below this one (`a` and
-  // `a/b`). A Mutex of the same name takes part in the same queue.
+  // Waits until it is elected, without limit unless `call` sets one; ends early with kAborted when the session is lost
+  // and has no `reopen`, or its key was removed. A wait that ends removes its key, in the background. Threads of one
+  // session queue too, first come first served; not re-entrant. kFailedPrecondition: another program uses a name below
+  // this one (`a` and `a/b`). A Mutex of the same name takes part in the same queue.
   Result<Leadership> campaign(std::string value, CallOptions call = {}) const;
 
   // Who leads now, as the cluster sees it (a linearizable read); nothing: nobody. kFailedPrecondition as above.
