@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -282,18 +283,7 @@ void Call::on_timer(int attempt) {
     timer_ = core_->loop().at(attempt_until_, [self, attempt] { self->on_timer(attempt); });
     if (may_hedge()) return hedge(lock);
     if (exchange_ && !exchange_->sent()) return wait_for_connection(lock);
-    const std::size_t endpoint = endpoint_;
-    const auto limit = core_->tuning().probe + probe_slack();
-    lock.unlock();
-    const auto heard = [self, attempt](Probes::Finding finding) { self->on_finding(attempt, finding); };
-    // A false alarm costs a read nothing, but a write its certainty: for that the member is asked twice.
-    return core_->probes().ask(endpoint, limit, [self, endpoint, heard](Probes::Finding finding) {
-      std::unique_lock lock(self->mutex_);
-      const bool with_member = self->request_.effect == Effect::kOnce && self->exchange_ && self->exchange_->sent();
-      lock.unlock();
-      if (finding != Probes::Finding::kSilent || !with_member) return heard(finding);
-      self->core_->probes().ask(endpoint, 2 * self->core_->tuning().probe, heard);
-    });
+    return probe_member(lock);
   }
   if (now < request_.deadline) {
     const bool with_member = request_.effect == Effect::kOnce && !given_up_unsent();
@@ -306,6 +296,29 @@ void Call::on_timer(int attempt) {
   exchange_ = nullptr;
   core_->connection().unanswered(endpoint_, sent_at_);
   finish(lock, fail(out_of_time(unsent)));
+}
+
+// A false alarm leaves a write's outcome unknown, so a write that was sent gets a second probe. It gets the time of
+// both even if they fail at once, because a stopping member refuses connections while it completes its calls.
+void Call::probe_member(std::unique_lock<std::mutex>& lock) {
+  const auto self = shared_from_this();
+  const std::size_t endpoint = endpoint_;
+  const auto limit = core_->tuning().probe + probe_slack();
+  const auto second_limit = 2 * core_->tuning().probe;
+  const TimePoint due = after(limit + second_limit);
+  const int attempt = attempt_;
+  lock.unlock();
+  const auto confirmed = [self, attempt, due](Probes::Finding finding) {
+    if (finding != Probes::Finding::kSilent) return self->on_finding(attempt, finding);
+    self->core_->loop().at(due, weak_call(self.get(), &Call::on_finding, attempt, finding));
+  };
+  core_->probes().ask(endpoint, limit, [self, attempt, endpoint, second_limit, confirmed](Probes::Finding finding) {
+    std::unique_lock inner(self->mutex_);
+    const bool with_member = self->request_.effect == Effect::kOnce && self->exchange_ && self->exchange_->sent();
+    inner.unlock();
+    if (finding != Probes::Finding::kSilent || !with_member) return self->on_finding(attempt, finding);
+    self->core_->probes().ask(endpoint, second_limit, confirmed);
+  });
 }
 
 // A probe would need a new connection too, so the attempt gets the probe's time instead.

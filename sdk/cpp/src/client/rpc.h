@@ -79,6 +79,7 @@ class Call : public std::enable_shared_from_this<Call> {
   std::chrono::milliseconds probe_slack() const;
   void on_reply(int attempt, HttpReply reply, TimePoint sent_at);
   void on_timer(int attempt);
+  void probe_member(std::unique_lock<std::mutex>& lock);
   void on_finding(int attempt, Probes::Finding finding);
   void wait_on(int attempt);  // mutex_ held
   void wait_for_connection(std::unique_lock<std::mutex>& lock);

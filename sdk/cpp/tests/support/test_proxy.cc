@@ -69,6 +69,12 @@ void TestProxy::stall_connects(bool on) {
   if (const int filler = backlog_filler_.exchange(on ? connect_to(port_) : -1); filler >= 0) ::close(filler);
 }
 
+void TestProxy::stop_listening() {
+  std::scoped_lock lock(mutex_);
+  listening_ = false;
+  if (::shutdown(listener_, SHUT_RDWR) != 0) std::abort();
+}
+
 void TestProxy::intercept(std::string text, std::function<void(const Deliver&)> then) {
   std::scoped_lock lock(mutex_);
   interceptions_.push_back({std::move(text), std::move(then)});
@@ -104,6 +110,7 @@ bool TestProxy::forward(int from, int to, bool request) {
     ++rewritten_;
   }
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
+  if (data.starts_with("POST /v3/kv/put")) ++puts_;
   if (request && data.find(R"({"calls":[{)") != data.npos) ++batches_;
   if (request && !swallowed_text_.empty() && data.find(swallowed_text_) != data.npos) {
     ++swallowed_;
@@ -135,7 +142,7 @@ bool TestProxy::forward(int from, int to, bool request) {
 
 void TestProxy::run() {
   while (!stop_) {
-    std::vector<pollfd> fds{{backlog_filler_ < 0 ? listener_ : -1, POLLIN, 0}};
+    std::vector<pollfd> fds{{listening_ && backlog_filler_ < 0 ? listener_ : -1, POLLIN, 0}};
     std::vector<Pair> live;
     {
       std::scoped_lock lock(mutex_);
@@ -160,7 +167,7 @@ void TestProxy::run() {
       ::close(live[i].server);
       std::erase_if(pairs_, is_this);
     }
-    if (fds[0].revents == 0 || backlog_filler_ >= 0) continue;
+    if (fds[0].revents == 0 || !listening_ || backlog_filler_ >= 0) continue;
     const int client = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
     const int server = connect_to(to_);
     ++connections_;

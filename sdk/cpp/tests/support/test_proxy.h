@@ -25,8 +25,10 @@ class TestProxy {
   int connections() const { return connections_; }  // ever accepted
   int closed() const { return closed_; }
   int watch_requests() const { return watch_requests_; }
+  int puts() const { return puts_; }
   int batches() const { return batches_; }  // that hold calls
   void stall_connects(bool on);             // new connections are not established until it is turned off
+  void stop_listening();                    // new connections are refused, and the open ones keep working
 
   // Takes the next request that contains `text` out of its connection, and closes that once `then` has returned. `then`
   // runs on the proxy's thread. `deliver` sends the request to the server and discards the response; it may be kept.
@@ -59,9 +61,11 @@ class TestProxy {
   std::atomic<int> swallowed_{0};
   std::atomic<int> rewritten_{0};
   std::atomic<bool> black_hole_{false};
+  std::atomic<bool> listening_{true};
   std::atomic<int> connections_{0};
   std::atomic<int> closed_{0};
   std::atomic<int> watch_requests_{0};
+  std::atomic<int> puts_{0};
   std::atomic<int> batches_{0};
   std::atomic<int> backlog_filler_{-1};  // a connection, while connects are stalled
   std::mutex mutex_;
