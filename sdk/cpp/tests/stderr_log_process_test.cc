@@ -1,4 +1,10 @@
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <csignal>
+#include <cstdlib>
 
 #include "client/stderr_log.h"
 #include "conclave/conclave.h"
@@ -31,6 +37,21 @@ TEST(StderrLog, WritesEachWarningOnceAndLimitsTheRate) {
   EXPECT_TRUE(log.format({LogLevel::kWarning, "x"}, now).starts_with("conclave: warning: omitting further"));
   EXPECT_EQ(log.format({LogLevel::kWarning, "y"}, now), "");
   EXPECT_EQ(log.format({LogLevel::kWarning, "y"}, now + StderrLog::kInterval), "conclave: warning: y\n");
+}
+
+// Exits with 0 if the process survives a warning that stderr refuses.
+[[noreturn]] void warn_without_a_reader() {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) != 0 || ::shutdown(ends[0], SHUT_RD) != 0 ||
+      ::dup2(ends[1], STDERR_FILENO) < 0 || std::signal(SIGPIPE, SIG_DFL) == SIG_ERR)
+    std::_Exit(2);
+  StderrLog().write({LogLevel::kWarning, "lost"});
+  std::_Exit(0);
+}
+
+TEST(StderrLog, RaisesNoSigpipe) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(warn_without_a_reader(), ::testing::ExitedWithCode(0), "");
 }
 
 // What a client writes to stderr until it has ended.

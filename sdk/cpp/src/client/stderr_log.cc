@@ -4,15 +4,30 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <tuple>
+#include <cerrno>
+#include <csignal>
 
 #include "conclave/text.h"
+#include "runtime/signal_mask.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
+
 constexpr std::size_t kStderrTextMax = 4000;  // a pipe takes the line in one piece
+
+// Logging runs with the application's signal mask, under which SIGPIPE may end the process.
+void write_without_sigpipe(const std::string& text) {
+  const SignalsBlocked blocked;
+  if (::write(STDERR_FILENO, text.data(), text.size()) >= 0 || errno != EPIPE) return;
+  sigset_t pending{};
+  sigemptyset(&pending);
+  sigaddset(&pending, SIGPIPE);
+  const timespec no_wait{};
+  ::sigtimedwait(&pending, nullptr, &no_wait);
 }
+
+}  // namespace
 
 std::string StderrLog::format(const LogLine& line, TimePoint now) {
   if (line.level == LogLevel::kInfo) return {};
@@ -34,8 +49,7 @@ std::string StderrLog::format(const LogLine& line, TimePoint now) {
 void StderrLog::write(const LogLine& line) {
   const std::string text = format(line, BootClock::now());
   pollfd output{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  if (!text.empty() && ::poll(&output, 1, 0) == 1 && output.revents == POLLOUT)
-    std::ignore = ::write(STDERR_FILENO, text.data(), text.size());
+  if (!text.empty() && ::poll(&output, 1, 0) == 1 && output.revents == POLLOUT) write_without_sigpipe(text);
 }
 
 }  // namespace conclave::inline v1::internal
