@@ -1,4 +1,5 @@
 // Waits until fewer than `limit` older keys are left: semaphores.
+#include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
@@ -86,7 +87,7 @@ Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
   const KeyValue* oldest = nullptr;
   const KeyValue* data = nullptr;
   for (const KeyValue& kv : (*all)->kvs) {
-    if (number(kv.create_revision) >= hold_.revision()) continue;
+    if (number(kv.create_revision) >= hold_.revision() || is_marker_key(kv)) continue;
     if (auto checked = check_not_below(hold_.name(), kv.key); !checked) return fail(std::move(checked.error()));
     older_.insert(kv.key);
     if (is_data_key(kv)) data = &kv;
@@ -117,7 +118,8 @@ Result<bool> PermitWaiter::try_acquire(TimePoint deadline, const std::stop_token
       if (!now) return fail(std::move(now.error()));
       const auto all = range_result(*now, 0);
       if (!all) return fail(all.error());
-      if ((*all)->kvs.size() >= limit_) {
+      const auto holders = std::ranges::count_if((*all)->kvs, [](const KeyValue& kv) { return !is_marker_key(kv); });
+      if (std::cmp_greater_equal(holders, limit_)) {
         for (const KeyValue& kv : (*all)->kvs)
           if (is_data_key(kv)) return fail(blocked_by_data_key(hold_.name().name, kv));
         return false;

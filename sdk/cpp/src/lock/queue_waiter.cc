@@ -30,6 +30,7 @@ class QueueWaiter final : public Waiter {
 
   Op read_oldest() const { return op::range(oldest_key(hold_.name().range)); }
   bool found_stale_key(const TxnResult& result);
+  bool found_stale_marker(const TxnResult& result);
   Txn delete_stale_key() const;
   bool sees_own_key() const { return hold_.key().starts_with(hold_.name().range); }  // false for a read lock
   bool is_contender(const KeyValue& kv) const;
@@ -37,7 +38,7 @@ class QueueWaiter final : public Waiter {
 
   Hold& hold_;
   Step step_ = Step::kEnqueue;
-  std::int64_t stale_revision_ = 0;
+  KeyValue stale_;
   std::int64_t skipped_marker_ = 0;  // its create revision; no older contender is left above it
   std::string awaited_;
   bool next_in_line_ = false;  // no other key is ahead, and the range is watched
@@ -49,14 +50,24 @@ bool QueueWaiter::found_stale_key(const TxnResult& result) {
   if (result.succeeded) return false;
   const auto own = range_result(result, 0);
   if (!own || (*own)->kvs.empty() || hold_.owns((*own)->kvs.front())) return false;
-  stale_revision_ = number((*own)->kvs.front().create_revision);
+  stale_ = (*own)->kvs.front();
   hold_.session().core().log(LogLevel::kWarning, hold_.key() + ": deleting the key, which exists after its release");
+  return true;
+}
+
+// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
+bool QueueWaiter::found_stale_marker(const TxnResult& result) {
+  const auto oldest = range_result(result, 1);
+  if (!oldest || (*oldest)->kvs.empty() || !is_marker_key((*oldest)->kvs.front())) return false;
+  const KeyValue& marker = (*oldest)->kvs.front();
+  if (is_data_key(marker) || !check_not_below(hold_.name(), marker.key)) return false;  // another program's key
+  stale_ = marker;
   return true;
 }
 
 Txn QueueWaiter::delete_stale_key() const {
   Txn txn;
-  txn.when(compare::create_revision(hold_.key()) == stale_revision_).then(op::del(hold_.key()));
+  txn.when(compare::create_revision(stale_.key) == stale_.create_revision).then(op::del(stale_.key));
   return txn;
 }
 
@@ -153,7 +164,7 @@ Result<bool> QueueWaiter::try_acquire(TimePoint deadline, const std::stop_token&
       .then(hold_.put())
       .otherwise(op::get(hold_.key()), read_oldest());
   auto result = hold_.run(txn, deadline, stop);
-  while (result && found_stale_key(*result)) {
+  while (result && (found_stale_key(*result) || found_stale_marker(*result))) {
     result = hold_.run(delete_stale_key(), deadline, stop);
     if (result) result = hold_.run(txn, deadline, stop);
   }

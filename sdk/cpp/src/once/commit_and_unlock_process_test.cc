@@ -213,6 +213,38 @@ TEST_F(CommitAndUnlock, DeletesItsWitnessIfTheOutcomeIsUnknown) {
   EXPECT_TRUE(testing::eventually([&] { return no_leased_keys(); }));
 }
 
+// The holder's process may end before it deletes the witness.
+TEST_F(CommitAndUnlock, AWitnessThatIsLeftBehindHoldsNothing) {
+  const Session rival = Session::open(root, {.ttl = kTtl}).or_throw();
+  const std::vector<std::function<Result<std::optional<Lock>>()>> tries = {
+      [&] { return Mutex(rival, "locks/m").try_lock(); },  //
+      [&] { return SharedMutex(rival, "locks/rw").try_lock_shared(); },
+      [&] { return SharedMutex(rival, "locks/rw").try_lock(); },
+      [&] { return Semaphore(rival, "locks/s", 1).try_acquire(); }};
+  const auto leave_witness = [this](std::size_t kind) {
+    Lock lock = every_kind(reader)[kind]();
+    const Revision at = lock.commit_and_unlock(refused_order()).or_throw().revision;
+    const KeyValue witness = root.get(lock.key() + "--0", {.revision = at}).or_throw().value();
+    (void)root.put(witness.key, witness.value, {.lease = witness.lease}).or_throw();
+  };
+  for (std::size_t kind = 0; kind < tries.size(); ++kind) {
+    leave_witness(kind);
+    ASSERT_TRUE(every_kind(rival)[kind]().unlock()) << kind;
+    auto taken = tries[kind]().or_throw();
+    ASSERT_TRUE(taken) << kind;
+    EXPECT_TRUE(taken->unlock());
+  }
+}
+
+TEST_F(CommitAndUnlock, TheMarkerOfALiveHolderSurvivesATryLock) {
+  Lock lock = SharedMutex(reader, "locks/rw").lock().or_throw();
+  (void)lock.commit(order("1")).or_throw();
+  const Session rival = Session::open(root, {.ttl = kTtl}).or_throw();
+  EXPECT_FALSE(SharedMutex(rival, "locks/rw").try_lock().or_throw());
+  EXPECT_FALSE(SharedMutex(rival, "locks/rw").try_lock_shared().or_throw());
+  EXPECT_TRUE(root.get(lock.key() + "--0").or_throw());
+}
+
 TEST_F(CommitAndUnlock, EndsPromptlyIfTheDeletionWasCompacted) {
   for (const int writes_after : {0, 1}) {
     for (const Txn& txn : {order("1"), Txn().then(op::del("orders/job"))}) {
