@@ -85,7 +85,7 @@ Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metr
       member, world_,
       rpc::Authenticator::Options{
           .io_threads = options_.io_threads, .certificate_users = options_.client_cert_auth, .jwt = jwt_.get()});
-  gate_.emplace(member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics);
+  gate_.emplace(member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics, options_.require_auth);
   // Fewer than the I/O threads, so that a flood of logins cannot take every core.
   workers_.emplace(std::max<size_t>(1, options_.io_threads / 2));
   for (const Exposure* kind : {&kClientWithoutAuthentication, &kClientWithoutTls, &kPeerWithoutAuthentication}) {
@@ -109,5 +109,8 @@ void AccessControl::stop() {
 }
 
 void AccessControl::warn_about_open_listeners(const auth::State& state) const {
+  if (options_.require_auth && !state.enabled()) {
+    log_warn("--require-auth: refusing data requests until authentication is enabled");
+  }
   for (const OpenListener& open : open_listeners(options_, state)) log_warn(open.kind->warning, {{"url", open.url}});
 }

@@ -19,7 +19,8 @@ class AccessControl {
   void add_auth_service(http::Router& router, rpc::Context& context);  // after open_gate()
   void stop();                                                         // before the member stops
 
-  // Logs a warning for each listener that other hosts can use without credentials.
+  // Logs a warning for each listener that other hosts can use without credentials, and if --require-auth refuses
+  // requests.
   void warn_about_open_listeners(const auth::State& state) const;
 
  private:

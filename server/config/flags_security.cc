@@ -125,6 +125,9 @@ std::vector<Flag> security_flags() {
             "Comma-separated TLS 1.2 cipher suites, by their Go names (empty: ECDHE with AES-GCM or ChaCha20).", kList,
             store_list(&Options::cipher_suites)),
 
+      works(kAccess, "require-auth", Kind::kSwitch, "false",
+            "Refuse data requests until authentication is enabled, and refuse to disable it.", kBoolean,
+            store_switch(&Options::require_auth)),
       works(kAccess, "auth-token", Kind::kText, "simple", "Token type and its options: simple, or jwt,KEY=VALUE,...",
             "simple, or jwt with options", store_text(&Options::auth_token, true)),
       works(kAccess, "auth-token-ttl", Kind::kNumber, "300", "Lifetime of a simple token in seconds (0: the default).",

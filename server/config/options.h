@@ -64,6 +64,7 @@ struct Options {
   bool peer_skip_client_san_verification = false;
   bool peer_auto_tls = false;
 
+  bool require_auth = false;
   std::string auth_token = "simple";  // as given
   std::chrono::seconds auth_token_ttl{300};
   uint32_t bcrypt_cost = 10;
@@ -80,7 +81,7 @@ struct Options {
   Status initial_cluster_legal;  // or why it was not; the list then has this member alone
   bool existing = false;  // join a cluster that runs, instead of beginning one; counts while the data folder is empty
   std::string initial_cluster_token = "etcd-cluster";
-  bool force_new_cluster = false;     // the members in the data folder are forgotten, all but this one
+  bool force_new_cluster = false;  // the members in the data folder are forgotten, all but this one
   bool strict_reconfig_check = true;  // changes of the members that could cost the quorum are refused
   bool pre_vote = true;
   uint32_t max_learners = 1;

@@ -63,14 +63,25 @@ AccessPlan administers_permission(const std::string& role, Access access, const 
 
 using Rules = std::map<std::string, AccessRule, std::less<>>;
 
+AccessPlan for_setup(AccessPlan plan) {
+  plan.if_auth_required = IfAuthRequired::kAlways;
+  return plan;
+}
+
 // The rule for a method whose requests are of type `Request`.
 template <class Request, class Plan>
 AccessRule rule_for(Plan /*captureless*/) {
   return {[](const http::Message& request) -> AccessPlan { return Plan()(static_cast<const Request&>(request)); }};
 }
 
+// The same for a method that works before authentication is enabled, even with --require-auth.
+template <class Request, class Plan>
+AccessRule setup_rule_for(Plan /*captureless*/) {
+  return {[](const http::Message& request) { return for_setup(Plan()(static_cast<const Request&>(request))); }};
+}
+
 constexpr AccessRule kPublicRule{};
-constexpr AccessRule kUserRule{[](const http::Message&) { return reads(auth::any_user()); }};
+constexpr AccessRule kStatusRule{[](const http::Message&) { return for_setup(reads(auth::any_user())); }};
 constexpr AccessRule kRootRule{[](const http::Message&) { return administers(); }};
 constexpr AccessRule kRootReadRule{[](const http::Message&) { return AccessPlan{.audited = true, .recheck = true}; }};
 
@@ -121,7 +132,7 @@ void add_coordination_rules(Rules& rules) {
 
 void add_operation_rules(Rules& rules) {
   const std::string cluster = "/etcdserverpb.Cluster/";
-  rules[cluster + "MemberList"] = kUserRule;
+  rules[cluster + "MemberList"] = kStatusRule;
   rules[cluster + "MemberAdd"] = rule_for<pb::MemberAddRequest>(
       [](const auto& r) { return administers(r.peerurls().empty() ? "" : "member at " + r.peerurls(0)); });
   const auto on_member = [](const auto& r) { return administers(member_target(r.id())); };
@@ -130,11 +141,13 @@ void add_operation_rules(Rules& rules) {
   rules[cluster + "MemberPromote"] = rule_for<pb::MemberPromoteRequest>(on_member);
 
   const std::string maintenance = "/etcdserverpb.Maintenance/";
-  rules[maintenance + "Status"] = kUserRule;
+  rules[maintenance + "Status"] = kStatusRule;
   rules[maintenance + "Alarm"] = rule_for<pb::AlarmRequest>([](const auto& r) {
+    const bool lists = r.action() == pb::AlarmRequest::GET;
     return AccessPlan{.demand = auth::demand_of(r),
-                      .audited = r.action() != pb::AlarmRequest::GET,
-                      .target = member_target(r.memberid())};
+                      .audited = !lists,
+                      .target = member_target(r.memberid()),
+                      .if_auth_required = lists ? IfAuthRequired::kAlways : IfAuthRequired::kOnceEnabled};
   });
   rules[maintenance + "MoveLeader"] =
       rule_for<pb::MoveLeaderRequest>([](const auto& r) { return administers(member_target(r.targetid())); });
@@ -148,31 +161,34 @@ void add_operation_rules(Rules& rules) {
 
 void add_auth_rules(Rules& rules) {
   const std::string service = "/etcdserverpb.Auth/";
-  rules[service + "Authenticate"] = rule_for<pb::AuthenticateRequest>(
+  rules[service + "Authenticate"] = setup_rule_for<pb::AuthenticateRequest>(
       [](const auto& r) { return writes({.level = kAnyone}, user_target(r.name())); });
-  rules[service + "AuthStatus"] = kUserRule;
-  rules[service + "AuthEnable"] = rules[service + "AuthDisable"] = kRootRule;
-  rules[service + "UserList"] = rules[service + "RoleList"] = kRootReadRule;
-  rules[service + "UserGet"] = rule_for<pb::AuthUserGetRequest>([](const auto& r) {
+  rules[service + "AuthStatus"] = kStatusRule;
+  rules[service + "AuthEnable"] = {[](const http::Message&) { return for_setup(administers()); }};
+  rules[service + "AuthDisable"] = {
+      [](const http::Message&) { return AccessPlan{.audited = true, .if_auth_required = IfAuthRequired::kNever}; }};
+  rules[service + "UserList"] = rules[service + "RoleList"] = {
+      [](const http::Message& request) { return for_setup(kRootReadRule.plan(request)); }};
+  rules[service + "UserGet"] = setup_rule_for<pb::AuthUserGetRequest>([](const auto& r) {
     return AccessPlan{{.level = Demand::Level::kUser, .user = r.name()}, true, true, user_target(r.name())};
   });
-  rules[service + "RoleGet"] = rule_for<pb::AuthRoleGetRequest>([](const auto& r) {
+  rules[service + "RoleGet"] = setup_rule_for<pb::AuthRoleGetRequest>([](const auto& r) {
     return AccessPlan{{.level = Demand::Level::kUser, .role = r.role()}, true, true, role_target(r.role())};
   });
 
   const auto on_user = [](const auto& r) { return administers(user_target(r.name())); };
-  rules[service + "UserAdd"] = rule_for<pb::AuthUserAddRequest>(on_user);
-  rules[service + "UserDelete"] = rule_for<pb::AuthUserDeleteRequest>(on_user);
-  rules[service + "UserChangePassword"] = rule_for<pb::AuthUserChangePasswordRequest>(on_user);
-  rules[service + "UserGrantRole"] = rule_for<pb::AuthUserGrantRoleRequest>(
+  rules[service + "UserAdd"] = setup_rule_for<pb::AuthUserAddRequest>(on_user);
+  rules[service + "UserDelete"] = setup_rule_for<pb::AuthUserDeleteRequest>(on_user);
+  rules[service + "UserChangePassword"] = setup_rule_for<pb::AuthUserChangePasswordRequest>(on_user);
+  rules[service + "UserGrantRole"] = setup_rule_for<pb::AuthUserGrantRoleRequest>(
       [](const auto& r) { return administers(user_target(r.user()) + ", " + role_target(r.role())); });
-  rules[service + "UserRevokeRole"] = rule_for<pb::AuthUserRevokeRoleRequest>(
+  rules[service + "UserRevokeRole"] = setup_rule_for<pb::AuthUserRevokeRoleRequest>(
       [](const auto& r) { return administers(user_target(r.name()) + ", " + role_target(r.role())); });
   rules[service + "RoleAdd"] =
-      rule_for<pb::AuthRoleAddRequest>([](const auto& r) { return administers(role_target(r.name())); });
+      setup_rule_for<pb::AuthRoleAddRequest>([](const auto& r) { return administers(role_target(r.name())); });
   rules[service + "RoleDelete"] =
-      rule_for<pb::AuthRoleDeleteRequest>([](const auto& r) { return administers(role_target(r.role())); });
-  rules[service + "RoleGrantPermission"] = rule_for<pb::AuthRoleGrantPermissionRequest>([](const auto& r) {
+      setup_rule_for<pb::AuthRoleDeleteRequest>([](const auto& r) { return administers(role_target(r.role())); });
+  rules[service + "RoleGrantPermission"] = setup_rule_for<pb::AuthRoleGrantPermissionRequest>([](const auto& r) {
     const authpb::Permission& granted = r.perm();
     const Access access = granted.permtype() == authpb::Permission::READ ? Access::kRead : Access::kWrite;
     AccessPlan plan = administers_permission(r.name(), access, granted.key(), granted.range_end());
@@ -181,7 +197,7 @@ void add_auth_rules(Rules& rules) {
     }
     return plan;
   });
-  rules[service + "RoleRevokePermission"] = rule_for<pb::AuthRoleRevokePermissionRequest>([](const auto& r) {
+  rules[service + "RoleRevokePermission"] = setup_rule_for<pb::AuthRoleRevokePermissionRequest>([](const auto& r) {
     AccessPlan plan = administers_permission(r.role(), Access::kWrite, r.key(), r.range_end());
     plan.demand.keys.push_back({Access::kRead, r.key(), r.range_end()});
     return plan;

@@ -9,12 +9,20 @@
 
 namespace rpc {
 
+// When a member with --require-auth accepts a request.
+enum class IfAuthRequired : uint8_t {
+  kOnceEnabled,
+  kAlways,  // it sets up authentication, or reports the cluster's status
+  kNever,   // it would disable authentication
+};
+
 // How the gate treats one request.
 struct AccessPlan {
   auth::Demand demand = {};
   bool audited = false;     // recorded even if it is permitted: writes and administration
   bool recheck = false;     // checked again when it responds, because the response reveals newer data
   std::string target = {};  // for the audit log: the user, role, lease or member concerned
+  IfAuthRequired if_auth_required = IfAuthRequired::kOnceEnabled;
 };
 
 struct AccessRule {

@@ -11,6 +11,15 @@
 namespace rpc {
 namespace {
 
+constexpr auth::Refusal kAuthAwaited{
+    Code::kFailedPrecondition,
+    "etcdserver: this member runs with --require-auth and refuses the request until authentication is enabled; add the "
+    "user root and run `conclavectl auth enable`, or restart the member without the flag"};
+constexpr auth::Refusal kAuthMandatory{
+    Code::kFailedPrecondition,
+    "etcdserver: cannot disable authentication, because this member runs with --require-auth; first restart all "
+    "members without the flag"};
+
 int64_t revision_in(const http::Message& response) {
   const auto* field = response.GetDescriptor()->FindFieldByName("header");
   if (field == nullptr) return 0;
@@ -51,7 +60,7 @@ class GuardedReply final : public http::ReplyTarget {
  private:
   void recheck() {
     if (!plan_.recheck || gate_.authority().generation() == verdict_.generation) return;
-    verdict_.status = gate_.authorize(*gate_.authority().state(), verdict_.caller, plan_.demand);
+    verdict_.status = gate_.authorize(*gate_.authority().state(), verdict_.caller, plan_);
     refused_ = !verdict_.status;
   }
 
@@ -87,11 +96,13 @@ struct Gate::Method {
   http::UnaryHandler handler;
 };
 
-Gate::Gate(member::Member& member, Authenticator& authenticator, AuditLog* audit, metrics::Registry& metrics)
+Gate::Gate(member::Member& member, Authenticator& authenticator, AuditLog* audit, metrics::Registry& metrics,
+           bool require_auth)
     : member_(member),
       authority_(member.auth()),
       authenticator_(authenticator),
       audit_(audit),
+      require_auth_(require_auth),
       refusals_(metrics.counter("conclave_auth_refusals_total", "Failed logins and calls refused by access control.")) {
   metrics.gauge("etcd_debugging_auth_revision", "The current revision of auth store.",
                 [&member] { return static_cast<double>(member.auth().state()->revision()); });
@@ -121,7 +132,7 @@ http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open
 
 void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
   AccessPlan plan = method.rule.plan(*call.request);
-  Verdict verdict = decide(call.info, plan.demand);
+  Verdict verdict = decide(call.info, plan);
   if (verdict.doubtful && may_defer) {
     const auto waiting = std::make_shared<http::UnaryCall>(std::move(call));
     const auto resume = [this, &method, waiting] {
@@ -146,7 +157,7 @@ void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
   method.handler(std::move(call));
 }
 
-Gate::Verdict Gate::decide(const http::CallInfo& info, const auth::Demand& demand, const auth::Identity& known) {
+Gate::Verdict Gate::decide(const http::CallInfo& info, const AccessPlan& plan, const auth::Identity& known) {
   Verdict verdict{.generation = authority_.generation()};
   const auth::StatePtr state = authority_.state();
   auto caller = authenticator_.identify(info, *state);
@@ -154,18 +165,24 @@ Gate::Verdict Gate::decide(const http::CallInfo& info, const auth::Demand& deman
     verdict.caller = std::move(*caller);
   } else if (known.revision != 0) {
     verdict.caller = known;
-  } else if (demand.level != auth::Demand::Level::kAnyone) {
+  } else if (plan.demand.level != auth::Demand::Level::kAnyone) {
     verdict.status = ::fail(std::move(caller.error()));
   }
-  if (verdict.status) verdict.status = authorize(*state, verdict.caller, demand);
+  if (verdict.status) verdict.status = authorize(*state, verdict.caller, plan);
   // A token suggests that authentication is enabled, even if this member has not applied that yet.
   verdict.doubtful = !verdict.status || (!state->enabled() && state->in_use() && !info.token.empty());
   return verdict;
 }
 
-Status Gate::authorize(const auth::State& state, const auth::Identity& caller, const auth::Demand& demand) const {
-  return apply::authorize(state, caller, demand, member_.leases());
+Status Gate::authorize(const auth::State& state, const auth::Identity& caller, const AccessPlan& plan) const {
+  TRY(apply::authorize(state, caller, plan.demand, member_.leases()));
+  if (!require_auth_ || plan.if_auth_required == IfAuthRequired::kAlways) return {};
+  if (plan.if_auth_required == IfAuthRequired::kNever) return kAuthMandatory();
+  if (!state.enabled()) return kAuthAwaited();
+  return {};
 }
+
+bool Gate::awaits_auth(const Error& error) { return error.message == kAuthAwaited.message; }
 
 bool Gate::defer(const http::Message& request, std::function<void()> resume) {
   constexpr size_t kCallBytes = 4096;
@@ -180,7 +197,8 @@ bool Gate::defer(const http::Message& request, std::function<void()> resume) {
 }
 
 void Gate::record(const AuditRecord& record) {
-  const bool refused = !record.result && auth::is_access_error(record.result.error());
+  const bool refused =
+      !record.result && (auth::is_access_error(record.result.error()) || awaits_auth(record.result.error()));
   if (refused) refusals_.add();
   if (audit_ != nullptr && (refused || record.plan.audited)) audit_->add(record);
 }

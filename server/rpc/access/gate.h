@@ -22,7 +22,9 @@ class Gate final : public http::Interceptor {
  public:
   static constexpr size_t kDeferredBytesMax = 64 << 20;  // of waiting requests; beyond that, a refusal is not confirmed
 
-  Gate(member::Member& member, Authenticator& authenticator, AuditLog* audit, metrics::Registry& metrics);
+  // `require_auth`: while authentication is disabled, only the calls that set it up or report status are accepted.
+  Gate(member::Member& member, Authenticator& authenticator, AuditLog* audit, metrics::Registry& metrics,
+       bool require_auth = false);
 
   http::UnaryHandler wrap(const std::string& method, http::UnaryHandler handler) override;
   http::StreamOpener wrap(const std::string& method, http::StreamOpener open) override;
@@ -34,13 +36,16 @@ class Gate final : public http::Interceptor {
     uint64_t generation = 0;  // of the state that decided
   };
   // `known` replaces a token that has expired since it was accepted on the same stream.
-  Verdict decide(const http::CallInfo& info, const auth::Demand& demand, const auth::Identity& known = {});
-  Status authorize(const auth::State& state, const auth::Identity& caller, const auth::Demand& demand) const;
+  Verdict decide(const http::CallInfo& info, const AccessPlan& plan, const auth::Identity& known = {});
+  Status authorize(const auth::State& state, const auth::Identity& caller, const AccessPlan& plan) const;
+  // Whether `error` refuses a request only until authentication is enabled.
+  static bool awaits_auth(const Error& error);
   // Calls `resume` once this member has caught up, or has failed to, on any thread. False: it will not be called.
   bool defer(const http::Message& request, std::function<void()> resume);
   // Counts a refusal, and writes the audit record if the call needs one.
   void record(const AuditRecord& record);
   auth::Authority& authority() const { return authority_; }
+  bool requires_auth() const { return require_auth_; }
 
  private:
   struct Method;
@@ -50,6 +55,7 @@ class Gate final : public http::Interceptor {
   auth::Authority& authority_;
   Authenticator& authenticator_;
   AuditLog* const audit_;  // null: disabled
+  const bool require_auth_;
   metrics::Counter& refusals_;
   std::atomic<size_t> deferred_bytes_{0};
 };

@@ -61,7 +61,7 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
     {
       // Held until the watch exists, so that a concurrent auth change either decides here or finds the watch.
       MutexLock lock(mutex_);
-      const Gate::Verdict verdict = gate_.decide(start_.info, plan.demand, caller_);
+      const Gate::Verdict verdict = gate_.decide(start_.info, plan, caller_);
       if (verdict.doubtful && may_defer && defer(*request)) {
         deferred_ = std::move(request);
         return;
@@ -91,16 +91,22 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
   }
 
   void refuse(const Error& error) {
-    if (watches_ != nullptr) return watches_->refuse_watch(error);
+    if (watches_ != nullptr && !Gate::awaits_auth(error)) return watches_->refuse_watch(error);
     refused_ = true;
-    start_.stream->finish(::fail(error));
+    end_stream(error);
+  }
+
+  // On any thread. After kUnavailable, clients reopen the stream, so their watches start once authentication is
+  // enabled.
+  void end_stream(const Error& error) {
+    start_.stream->finish(::fail(Gate::awaits_auth(error) ? Code::kUnavailable : error.code, error.message));
   }
 
   bool still_permitted() EXCLUDES(mutex_) {
     const uint64_t generation = gate_.authority().generation();
     if (refused_ || std::exchange(generation_, generation) == generation) return !refused_;
     MutexLock lock(mutex_);
-    const Status status = gate_.authorize(*gate_.authority().state(), caller_, reading_->demand);
+    const Status status = gate_.authorize(*gate_.authority().state(), caller_, *reading_);
     if (status) return true;
     record(*reading_, status);
     refuse(status.error());
@@ -109,15 +115,19 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
 
   // On the apply thread, before any later event is published.
   void cancel_refused_watches(const auth::State& state) EXCLUDES(mutex_) {
-    if (!state.enabled()) return;
+    if (!state.enabled() && !gate_.requires_auth()) return;
     MutexLock lock(mutex_);
     const auth::Identity caller = caller_;
+    Status awaited;
     watches_->cancel_refused([&](const Bytes& key, const Bytes& range_end) {
       const AccessPlan plan{.demand = auth::on_keys(auth::Access::kRead, key, range_end)};
-      Status status = gate_.authorize(state, caller, plan.demand);
+      Status status = gate_.authorize(state, caller, plan);
       gate_.record({caller.user, start_.info.peer->address, method_, plan, status});
-      return status;
+      if (state.enabled()) return status;
+      awaited = std::move(status);
+      return Status();  // a canceled watch would not be resumed
     });
+    if (!awaited) end_stream(awaited.error());
   }
 
   Gate& gate_;
