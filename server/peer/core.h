@@ -12,6 +12,7 @@
 
 #include "base/thread.h"
 #include "peer/address_check.h"
+#include "peer/duplicate_detector.h"
 #include "peer/hello.h"
 #include "peer/limits.h"
 #include "peer/meters.h"
@@ -71,12 +72,15 @@ struct Core {
   boost::asio::io_context io{1};
   const Options options;
   const Timing timing;
+  // The start time in nanoseconds since boot: two processes of one member practically never share it.
+  const uint64_t process_id = static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count());
   Meters meters;
   Roster roster;
   std::atomic<uint16_t> format_required{kFormatOldest};  // any thread
   Resolver resolver{io};
   AddressCheck address_check{io, resolver};
   LogLimit log_limit;
+  DuplicateDetector duplicates;
   std::minstd_rand jitter;  // so that members do not dial in step; nothing else hangs on it
   Network::Receiver* receiver = nullptr;
   std::set<uint64_t> removed_by;  // peers already reported to on_removed()

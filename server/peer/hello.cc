@@ -16,7 +16,7 @@ constexpr std::string_view kAnswerMagic =
 static_assert(static_cast<uint8_t>(kHelloMagic[0]) == kMagicFirst);
 constexpr size_t kCrcOffset = 12;
 constexpr size_t kHelloBodyBytes = 32;
-constexpr size_t kHelloUrlsBytesMax = kHelloBodyBytesMax - kHelloBodyBytes - sizeof(uint16_t) - sizeof(uint64_t);
+constexpr size_t kHelloUrlsBytesMax = kHelloBodyBytesMax - kHelloBodyBytes - sizeof(uint16_t) - 2 * sizeof(uint64_t);
 constexpr size_t kAnswerBodyBytes = 24;
 constexpr uint8_t kOffersReverse = 1;  // in the flags of a hello
 
@@ -64,6 +64,7 @@ Status parse_rest(BytesView rest, Hello& hello) {
   }
   rest = rest.subspan(size);
   if (rest.size() >= sizeof(uint64_t)) hello.folder_id = load_integer<uint64_t>(rest, 0);
+  if (rest.size() >= 2 * sizeof(uint64_t)) hello.process_id = load_integer<uint64_t>(rest, sizeof(uint64_t));
   return {};
 }
 
@@ -86,6 +87,7 @@ Bytes encode(const Hello& hello) {
   append_integer(body, static_cast<uint16_t>(urls.size()));
   body += urls;
   append_integer(body, hello.folder_id);
+  if (hello.process_id != 0) append_integer(body, hello.process_id);
   return frame(kHelloMagic, hello.format, hello.format_oldest, body);
 }
 

@@ -35,6 +35,7 @@ struct Hello {
   uint16_t format = kFormat;
   uint16_t format_oldest = kFormatOldest;  // the oldest format that the sender accepts in a peer
   bool offers_reverse = false;             // the sender understands FrameType::kReverseRequest
+  uint64_t process_id = 0;                 // differs at each start of the sender; 0: not given
   bool is_question() const { return kind == Kind::kAsk || kind == Kind::kAskLocalView; }
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -97,6 +97,14 @@ TEST(Hello, GoldenBytesOfEachFormat) {
   EXPECT_EQ(Hello{}.format_oldest, 1);
 }
 
+TEST(Hello, GoldenBytesOfAProcessId) {
+  Hello hello = kHello;
+  hello.process_id = 0x0102030405060708;
+  const Bytes bytes = encode(hello);
+  EXPECT_EQ(bytes.substr(kPreambleBytes), encode(kHello).substr(kPreambleBytes) + from_hex("0807060504030201"));
+  EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), hello);
+}
+
 TEST(Hello, GoldenBytesOfAReverseConnection) {
   Hello hello = kHello;
   hello.kind = Hello::Kind::kReverse;
@@ -119,12 +127,13 @@ TEST(Hello, RefusesEveryChangedByte) {
 }
 
 TEST(Hello, LaterVersionIsReadWhenItSaysThatWeCan) {
-  Bytes bytes = encode(kHello) + "what later versions add";
+  Hello later = kHello;
+  later.process_id = 7;
+  Bytes bytes = encode(later) + "what later versions add";
   bytes[4] = 9;  // format
   const auto length = static_cast<uint32_t>(body(bytes).size());
   std::memcpy(bytes.data() + 8, &length, sizeof(length));
   bytes = sealed(bytes);
-  Hello later = kHello;
   later.format = 9;
   EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), later);
   bytes[6] = static_cast<char>(kFormat + 1);  // oldest reader

@@ -156,6 +156,7 @@ void Inbound::judge() {
     parser_.emplace(lane(), core_.limits(lane()).frame_bytes_max);
     in_.resize(kReadBytes);
     core_.roster.note_format(peer(), format());
+    check_for_duplicate();
     door_.let_in(*this);
     return say(encode(answer), /*and_close=*/false);
   }
@@ -198,6 +199,20 @@ Answer Inbound::judge(const Hello& hello) const {
       if (core_.on_stranger(hello)) return answer;
   }
   return refuse(Verdict::kUnknownSender, "the sender is not a known member");
+}
+
+// Without TLS, two processes displace each other's connection, so their handshakes alternate. With TLS, both
+// connections stay open, so their pings alternate.
+void Inbound::check_for_duplicate() {
+  if (lane() != Network::Lane::kControl) return;
+  const TimePoint now = SteadyClock::now();
+  const auto other = core_.duplicates.note(hello_, remote_, now);
+  if (!other) return;
+  meters_->duplicates.add();
+  if (!core_.log_limit.due("duplicate " + hex_text(peer()), now)) return;
+  log_error(
+      "two processes are using one member ID, which can lose acknowledged writes; stop both, then replace the member",
+      {{"peer", hex_text(peer())}, {"from", remote_}, {"other", *other}});
 }
 
 // The answer may come on another thread, and when this connection or the network is gone.
@@ -267,6 +282,7 @@ void Inbound::on_data(Bytes frame) {
 }
 
 void Inbound::on_ping(uint64_t token) {
+  check_for_duplicate();
   pong_ = token;
   write_pending();
 }

@@ -54,6 +54,7 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   Answer own_answer() const;
   void judge();
   Answer judge(const Hello& hello) const;
+  void check_for_duplicate();
   void describe_cluster();
   void say_cluster(Bytes description);
   void say(Bytes words, bool and_close);

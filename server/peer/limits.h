@@ -44,4 +44,10 @@ inline constexpr Milliseconds kLogPeriod{30'000};     // between two messages ab
 inline constexpr Milliseconds kUnknownNormal{5'000};  // "unknown sender" for so long is normal at a start
 inline constexpr Milliseconds kAcceptPause{100};      // after running out of file descriptors
 
+// Two processes with one member ID (duplicate_detector.h).
+inline constexpr size_t kProcessesPerMemberMax = 4;
+inline constexpr int kAlternationsReported = 5;
+inline constexpr Milliseconds kAlternationGapMin{200};     // a backlog that is read at once counts once
+inline constexpr Milliseconds kAlternationGapMax{30'000};  // above the longest ping interval
+
 }  // namespace peer

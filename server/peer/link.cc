@@ -136,7 +136,8 @@ DialOptions Link::dial_options(Hello::Kind kind) const {
                     .urls = core_.options.own_urls,
                     .folder_id = core_.options.folder_id,
                     .format_oldest = core_.format_required,
-                    .offers_reverse = true};
+                    .offers_reverse = true,
+                    .process_id = core_.process_id};
   return {.url = url(), .hello = hello, .timeout = core_.timing.dial, .tls = core_.options.tls};
 }
 

@@ -31,7 +31,10 @@ PeerMeters& Meters::of(uint64_t peer) {
                                       metrics::exponential_buckets(0.0001, 2, 16), to),
               .tls_renewals =
                   registry_.counter("conclave_peer_tls_renewals_total",
-                                    "Connections to a peer that were replaced after TLS files were reloaded.", to)})
+                                    "Connections to a peer that were replaced after TLS files were reloaded.", to),
+              .duplicates =
+                  registry_.counter("conclave_peer_duplicate_id_total",
+                                    "Times that two live processes were seen using this peer's member ID.", from)})
       .first->second;
 }
 

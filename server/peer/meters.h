@@ -18,6 +18,7 @@ struct PeerMeters {
   metrics::Gauge& active;
   metrics::Histogram& round_trip;
   metrics::Counter& tls_renewals;
+  metrics::Counter& duplicates;
 };
 
 class Meters {

@@ -214,6 +214,7 @@ class TcpNetwork final : public Network {
       link->tick(now);
     }
     door_.tick(now);
+    core_.duplicates.expire(now);
   }
 
   void close_all() {
