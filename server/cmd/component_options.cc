@@ -3,6 +3,17 @@
 #include <algorithm>
 #include <limits>
 
+namespace {
+
+// A configured member may drop its --initial-* flags after the bootstrap. A start with nothing but --data-dir differs.
+bool omits_bootstrap_flags(const config::Options& options) {
+  const std::vector<std::string> default_urls = {"http://localhost:2380"};
+  return texts(options.initial_advertise_peer_urls) == default_urls &&
+         texts(options.listen_peer_urls) != default_urls && options.name != config::Options().name;
+}
+
+}  // namespace
+
 std::vector<std::string> texts(const std::vector<config::Url>& urls) {
   std::vector<std::string> out;
   for (const config::Url& url : urls) out.push_back(url.text);
@@ -39,6 +50,8 @@ member::Options member_options(const config::Options& from) {
   to.initial_cluster_legal = from.initial_cluster_legal;
   to.join_existing = from.existing;
   to.force_new_cluster = from.force_new_cluster;
+  to.accept_moved_data_dir = from.accept_moved_data_dir;
+  to.bootstrap_flags_omitted = omits_bootstrap_flags(from);
   to.strict_reconfig_check = from.strict_reconfig_check;
   to.max_learners = from.max_learners;
   to.pre_vote = from.pre_vote;

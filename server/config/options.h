@@ -82,6 +82,7 @@ struct Options {
   bool existing = false;  // join a cluster that runs, instead of beginning one; counts while the data folder is empty
   std::string initial_cluster_token = "etcd-cluster";
   bool force_new_cluster = false;  // the members in the data folder are forgotten, all but this one
+  bool accept_moved_data_dir = false;
   bool strict_reconfig_check = true;  // changes of the members that could cost the quorum are refused
   bool pre_vote = true;
   uint32_t max_learners = 1;

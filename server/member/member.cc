@@ -8,6 +8,7 @@
 #include "member/consensus/raft_messages.h"
 #include "member/data/forced_start.h"
 #include "member/data/log_binding.h"
+#include "member/data/origin.h"
 #include "member/member_of.h"
 
 namespace member {
@@ -83,8 +84,10 @@ Status MemberOf::open() {
   if (folder_.lacks_founding) TRY(log_founding({}));
   TRY_ASSIGN(const auto membership, apply::Members::parse(folder_.store->meta().membership));
   TRY(check_membership(membership));
+  if (!founding) TRY(check_unrecorded_origin(world_.disk, options_, cluster_id(), membership.list()));
   TRY(bind_log(world_.disk, options_));
   TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(), [this] { return go_on_alone(); }));
+  TRY(record_origin(world_.disk, options_));  // only now: a forced copy has durably dropped its peers
   TRY(load_tokens());
   build_stages();
   next_request_ = world_.random.next() | 1;

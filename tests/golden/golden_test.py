@@ -13,6 +13,7 @@ from cluster import EVERYTHING, eventually
 from golden_member import GoldenMember
 from server import b64
 
+ORIGIN = Path(__file__).parent / "origin-1/ORIGIN"
 HASHES_UPDATED = "updated the stored hashes of large values"
 
 
@@ -62,6 +63,7 @@ def check(program, golden, kind, root):
         lacks_hashes = golden.name in ("format-1", "format-2") and kind != "snapshot"
         if lacks_hashes:
             eventually(lambda: HASHES_UPDATED in members[0].log(), 30, "the migration to format 3")
+    assert_equal((members[0].data / "ORIGIN").read_text(), ORIGIN.read_text())
     with running(members, True):
         for member in members:
             assert_equal(member.content(), written)

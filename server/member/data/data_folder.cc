@@ -8,6 +8,7 @@
 #include "member/data/founding.h"
 #include "member/data/generation.h"
 #include "member/data/log_binding.h"
+#include "member/data/origin.h"
 #include "raft/message.h"
 
 namespace member {
@@ -153,7 +154,8 @@ Status check_data_folder(Disk& disk, const Options& options) {
         options.data_dir +
             ": a snapshot restore into this data directory was interrupted; run `conclave snapshot restore` again");
   }
-  return check_log_binding(disk, options);
+  TRY(check_log_binding(disk, options));
+  return check_origin(disk, options);
 }
 
 Result<DataFolder> open_data_folder(World& world, const Options& options,

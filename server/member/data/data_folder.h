@@ -5,6 +5,7 @@
 //   <data-dir>/FOLDER                   one line: a number drawn when the folder was made, and a checksum
 //   <data-dir>/CURRENT                  one line: the generation's folder and a checksum
 //   <data-dir>/LOG_ID                   one line: which Raft log belongs to this directory (log_binding.h)
+//   <data-dir>/ORIGIN                   one line: the cluster token and peer hosts of the last start (origin.h)
 //   <data-dir>/store/<term>-<index>/    one generation of the store
 //   <data-dir>/wal/ (or --wal-dir)      the Raft log
 //

@@ -6,9 +6,11 @@
 
 namespace member {
 
+std::string forced_marker_path(const std::string& data_dir) { return data_dir + "/FORCED"; }
+
 Status apply_force_flag(Disk& disk, const Options& options, uint64_t own_id, const std::vector<apply::Member>& members,
                         const std::function<Status()>& drop_others) {
-  const std::string marker = options.data_dir + "/FORCED";
+  const std::string marker = forced_marker_path(options.data_dir);
   TRY_ASSIGN(const bool was_forced, disk.exists(marker));
   if (!options.force_new_cluster) return was_forced ? disk.remove(marker) : Status();
   const auto has_joined = [own_id](const apply::Member& other) { return other.id != own_id && !other.name.empty(); };

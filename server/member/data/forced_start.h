@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "apply/members.h"
@@ -11,6 +12,8 @@
 #include "member/runtime/options.h"
 
 namespace member {
+
+std::string forced_marker_path(const std::string& data_dir);
 
 // Calls `drop_others` if the flag is set, unless other members have joined since it last took effect.
 Status apply_force_flag(Disk& disk, const Options& options, uint64_t own_id, const std::vector<apply::Member>& members,

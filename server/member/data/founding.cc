@@ -137,6 +137,18 @@ Result<Founding> found(const Options& options, const AskCluster& ask) {
   return founding;
 }
 
+bool bootstrapped_with_other_token(const Options& options, uint64_t cluster_id,
+                                   const std::vector<apply::Member>& members) {
+  std::vector<uint64_t> ids;
+  for (const apply::Member& member : members) ids.push_back(member.id);
+  const auto yields_an_id = [&](const std::vector<std::string>& urls) {
+    return std::ranges::count(ids, member_id_of(urls, options.cluster_token)) > 0;
+  };
+  return cluster_id_of(ids) == cluster_id && !yields_an_id(options.peer_urls) &&
+         std::ranges::none_of(members, yields_an_id, &apply::Member::peer_urls) &&
+         std::ranges::none_of(options.initial_cluster, yields_an_id, &Options::InitialMember::peer_urls);
+}
+
 uint64_t restored_cluster_id(uint64_t cluster_id, Bytes state) {
   append_integer(state, cluster_id);
   return id_of(state);

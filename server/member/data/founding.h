@@ -36,6 +36,12 @@ using AskCluster = std::function<Result<Bytes>(const std::vector<std::string>& u
 // nobody answers, kFailedPrecondition when it was not added before.
 Result<Founding> found(const Options& options, const AskCluster& ask);
 
+// Whether `members` are exactly those that bootstrapped the cluster, and `options` has another token than they had.
+// False if that cannot be told. A member's ID depends on its first peer URLs, so both the stored ones and those in
+// `options` are tried.
+bool bootstrapped_with_other_token(const Options& options, uint64_t cluster_id,
+                                   const std::vector<apply::Member>& members);
+
 // The ID of a cluster that begins with a restored `state`. Clients notice the restore by it, and members that hold
 // another state, or none, cannot connect.
 uint64_t restored_cluster_id(uint64_t cluster_id, Bytes state);

@@ -66,11 +66,11 @@ Status write_line(Disk& disk, const std::string& path, const std::string& line) 
   return disk.sync_directory(path.substr(0, path.rfind('/')));
 }
 
-Result<std::optional<std::string>> read_line(Disk& disk, const std::string& path) {
+Result<std::optional<std::string>> read_line(Disk& disk, const std::string& path, size_t bytes_max) {
   TRY_ASSIGN(const bool there, disk.exists(path));
   if (!there) return std::optional<std::string>{};
   TRY_ASSIGN(auto file, disk.open(path, OpenMode::kRead));
-  std::string text(256, '\0');
+  std::string text(bytes_max, '\0');
   TRY_ASSIGN(const size_t size, file->read(0, std::as_writable_bytes(std::span(text))));
   text.resize(size);
   return text;

@@ -46,7 +46,8 @@ std::string current_line(const std::string& name);  // the content of CURRENT, f
 
 // A small file that is replaced whole and durably, or not at all.
 Status write_line(Disk& disk, const std::string& path, const std::string& line);
-Result<std::optional<std::string>> read_line(Disk& disk, const std::string& path);  // nullopt: there is none
+Result<std::optional<std::string>> read_line(Disk& disk, const std::string& path,
+                                             size_t bytes_max = 256);  // nullopt: there is none
 // Such a file with a hexadecimal number and its checksum. kDataLoss, with `remedy`, if it is corrupt.
 Result<std::optional<uint64_t>> read_number(Disk& disk, const std::string& path, const char* remedy);
 

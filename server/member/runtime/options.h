@@ -39,6 +39,8 @@ struct Options {
   Status initial_cluster_legal;                // why a folder that is new cannot be used
   bool join_existing = false;                  // the others are asked who the cluster is
   bool force_new_cluster = false;              // this member, as the last survivor, goes on alone
+  bool accept_moved_data_dir = false;          // overrides the check in data/origin.h
+  bool bootstrap_flags_omitted = false;        // `peer_urls` is only a default, and does not say where the member runs
   bool strict_reconfig_check = true;
   uint32_t max_learners = 1;
   bool pre_vote = true;
