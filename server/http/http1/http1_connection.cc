@@ -302,15 +302,14 @@ void Http1Connection::send_closing_notice() {
 void Http1Connection::sweep(IoThread::Clock::time_point now) {
   if (now >= write_deadline_ && phase_ != Phase::kStream) return abort();
   if (phase_ == Phase::kStream && head_.needs_leader && io_.leaderless(1)) return cancel_stream(kErrorNoLeader);
+  if (phase_ == Phase::kStream && stream_stalled(now)) return cancel_stream(kErrorStalled);
+  if (phase_ == Phase::kBody && progress_.stalled(io_.shared(), now, body_seen_, /*paused=*/false)) {
+    return fail_connection(408);
+  }
   if (now < deadline_) return;
   switch (phase_) {
     case Phase::kHead:
       return parser_ && !closing_ ? fail_connection(408) : abort();
-    case Phase::kBody:
-      if (body_seen_ < body_seen_before_ + io_.limits().body_progress_bytes) return fail_connection(408);
-      body_seen_before_ = body_seen_;
-      deadline_ = now + io_.limits().body_progress_period;
-      return;
     case Phase::kStream:
       if (out_.empty()) send_heartbeat();
       return;

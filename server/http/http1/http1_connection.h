@@ -16,6 +16,7 @@
 #include "http/http1/body.h"
 #include "http/http1/request.h"
 #include "http/io/connection.h"
+#include "http/io/message_progress.h"
 #include "http/io/response.h"
 #include "http/json/json_parse.h"
 #include "http/router/handler.h"
@@ -113,6 +114,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void open_stream();
   void read_stream(std::string_view& in);
   void deliver();
+  bool stream_stalled(IoThread::Clock::time_point now);
   void half_close();
   void send_on_stream(std::string_view bytes, const std::shared_ptr<const Encoded>* shared);
   void send_heartbeat();
@@ -142,9 +144,9 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   bool keep_alive_ = true;
   std::string body_;
   BodyReader body_reader_;
-  size_t body_seen_ = 0;         // of it, also when it is not kept
-  size_t body_seen_before_ = 0;  // at the last sweep that found progress
-  bool draining_ = false;        // it was refused: its body is dropped
+  size_t body_seen_ = 0;      // of it, also when it is not kept
+  MessageProgress progress_;  // of the body, or of the current message of a stream
+  bool draining_ = false;     // it was refused: its body is dropped
   std::string query_;
   uint64_t call_ = 0;
   std::atomic<uint64_t> wanted_call_{0};   // call_ while it is being handled, for other threads

@@ -21,7 +21,8 @@ void Http1Connection::begin_request() {
   parser_.emplace(head_);
   draining_ = false;
   query_.clear();
-  body_seen_ = body_seen_before_ = 0;
+  body_seen_ = 0;
+  progress_.reset();
   call_deadline_.reset();
   ++call_;
   set_deadline(io_.limits().head_timeout);
@@ -61,7 +62,6 @@ void Http1Connection::on_head() {
   phase_ = Phase::kBody;
   const auto length = parser_->declared_length();
   body_reader_ = parser_->is_chunked() ? BodyReader::of_chunks() : BodyReader::of_length(length.value_or(0));
-  set_deadline(io_.limits().body_progress_period);
   if (head_.expects_other) return fail_connection(417);
   Route route = route_request(io_.shared().router, io_.shared().options, head_, secure());
   if (route.response) return route.response->status == 400 ? fail_connection(400) : refuse_plain(*route.response);
@@ -217,7 +217,9 @@ void Http1Connection::fail_connection(int status) {
   const std::string body = std::to_string(status) + " " + std::string(reason_phrase(status));
   if (!draining_) io_.responses().text(out_.tail(), body, options, head_only());  // else it has had its answer
   parser_.reset();
+  shrink(body_);
   phase_ = Phase::kHead;
+  set_deadline(io_.limits().body_progress_period);  // for the client to read the response
   close_after_output(/*linger=*/true);
 }
 

@@ -46,6 +46,7 @@ void Http1Connection::open_stream() {
   phase_ = Phase::kStream;
   deadline_ = IoThread::Clock::time_point::max();
   scanner_.reset();
+  progress_.reset();
   stream_in_.clear();
   stream_headed_ = half_closed_ = skip_body_ = framing_lost_ = held_back_ = pull_again_ = false;
   stream_ = std::make_shared<Stream>(io_, *this, 0, Codec::kJson);
@@ -99,6 +100,7 @@ void Http1Connection::deliver() {
       break;
     }
     if (found == json::Scanner::Found::kMore) {
+      done += scanner_.skip_space();
       if (body_reader_.done() || framing_lost_) half_close();  // also in the middle of a message, as etcd does
       break;
     }
@@ -124,9 +126,15 @@ void Http1Connection::deliver() {
     StreamSink sink(*this);
     if (!output_full()) handler_->pull(sink);
   }
-  stream_in_.erase(0, done);
-  if (skip_body_) stream_in_.clear();
-  if (stream_in_.empty() && stream_in_.capacity() > kIdleBufferBytes) std::string().swap(stream_in_);
+  if (skip_body_ || half_closed_ || stream_->finishing()) done = stream_in_.size();
+  if (done > 0) progress_.reset();
+  drop_front(stream_in_, done);
+}
+
+// After the end of the body, in_ holds pipelined requests, which wait for the end of the stream.
+bool Http1Connection::stream_stalled(IoThread::Clock::time_point now) {
+  const size_t bytes = stream_in_.size() + in_.size();
+  return bytes > 0 && progress_.stalled(io_.shared(), now, bytes, /*paused=*/held_back_ || half_closed_);
 }
 
 void Http1Connection::half_close() {

@@ -1,7 +1,5 @@
 #include "http/http2/grpc_call.h"
 
-#include <charconv>
-
 #include "base/check.h"
 #include "http/http2/http2_headers.h"
 #include "http/io/stream.h"
@@ -11,15 +9,7 @@
 namespace http {
 namespace {
 
-constexpr std::string_view kGrpcType = "application/grpc";
 constexpr const char* kTooMany = "etcdserver: too many requests";
-
-// An invalid value yields a length that no body has.
-uint64_t parse_content_length(std::string_view text) {
-  uint64_t length = 0;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), length);
-  return error == std::errc() && stop == text.data() + text.size() ? length : UINT64_MAX;
-}
 
 }  // namespace
 
@@ -99,60 +89,29 @@ void GrpcCall::take(Letter& letter) {
 
 // --- The head of the request
 
-bool GrpcCall::add_header(std::string_view name, std::string_view value) {
-  constexpr size_t kOverhead = 32;  // of each, as RFC 9113 counts
-  head_bytes_ += name.size() + value.size() + kOverhead;
-  if (head_bytes_ > kHeadBytesMax) return false;
-  if (name == ":path") {
-    requested_ = io_->shared().router.find_name(value);
-    if (requested_ == nullptr) head_.target = value;
-  } else if (name == ":method") {
-    head_.method = value;
-  } else if (name == ":authority" || (name == "host" && head_.host.empty())) {
-    head_.host = value;
-  } else if (name == "content-length") {
-    content_length_ = parse_content_length(value);
-  } else if (name == "origin") {
-    head_.origin = value;
-  } else if (name == "content-type") {
-    grpc_ = value.starts_with(kGrpcType) &&
-            (value.size() == kGrpcType.size() || value[kGrpcType.size()] == '+' || value[kGrpcType.size()] == ';');
-  } else if (name == "grpc-timeout") {
-    timeout_ = value;
-  } else if (name == "grpc-encoding") {
-    gzip_ = value == "gzip";
-    if (!gzip_ && value != "identity") foreign_encoding_ = value;
-  } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
-    needs_leader_ = value == "true";
-  } else if (name == "token" || name == "grpc-metadata-token" || (name == "authorization" && token_.empty())) {
-    if (value.starts_with("Bearer ")) value.remove_prefix(7);
-    token_ = value;
-  }
-  return true;
-}
-
 void GrpcCall::on_headers() {
   io_->shared().requests.fetch_add(1, std::memory_order_relaxed);
-  if (!grpc_ && requested_ == nullptr && connection_->serves_gateway()) return route();
-  if (head_.method != "POST") return refuse(405);
-  if (!grpc_) return refuse(415);
-  if (timeout_) {
-    const auto timeout = grpc::parse_timeout(*timeout_);
-    if (!timeout) return end(fail(Code::kInternal, "malformed grpc-timeout: " + *timeout_));
+  if (!headers_.is_grpc && headers_.grpc_method == nullptr && connection_->serves_gateway()) return route();
+  if (headers_.route.method != "POST") return refuse(405);
+  if (!headers_.is_grpc) return refuse(415);
+  if (headers_.timeout) {
+    const auto timeout = grpc::parse_timeout(*headers_.timeout);
+    if (!timeout) return end(fail(Code::kInternal, "malformed grpc-timeout: " + *headers_.timeout));
     deadline_ = IoThread::Clock::now() + *timeout;
   }
-  endpoint_ = requested_;
-  if (endpoint_ == nullptr) return end(fail(Code::kUnimplemented, unknown_method(io_->shared().router, head_.target)));
+  endpoint_ = headers_.grpc_method;
+  if (endpoint_ == nullptr)
+    return end(fail(Code::kUnimplemented, unknown_method(io_->shared().router, headers_.route.target)));
   count(kCallStarted);
-  if (!foreign_encoding_.empty()) {
+  if (!headers_.unsupported_encoding.empty()) {
     return end(fail(Code::kUnimplemented,
-                    "grpc: Decompressor is not installed for grpc-encoding \"" + foreign_encoding_ + "\""));
+                    "grpc: Decompressor is not installed for grpc-encoding \"" + headers_.unsupported_encoding + "\""));
   }
   start();
 }
 
 void GrpcCall::route() {
-  json_ = std::make_unique<JsonExchange>(*connection_, *this, head_, content_length_);
+  json_ = std::make_unique<JsonExchange>(*connection_, *this, headers_.route, headers_.content_length);
   Route route = json_->route();
   if (route.response) {
     // Unlike a call, this response does not wait for room in the output, and it may quote a long target or host.
@@ -164,16 +123,16 @@ void GrpcCall::route() {
   endpoint_ = route.endpoint;
   if (endpoint_->plain != nullptr) return;
   count(kCallStarted);
-  if (timeout_ && !timeout_->empty()) {
-    const auto timeout = grpc::parse_timeout(*timeout_);
-    if (!timeout) return end(fail(Code::kInvalidArgument, "invalid grpc-timeout: " + *timeout_));
+  if (headers_.timeout && !headers_.timeout->empty()) {
+    const auto timeout = grpc::parse_timeout(*headers_.timeout);
+    if (!timeout) return end(fail(Code::kInvalidArgument, "invalid grpc-timeout: " + *headers_.timeout));
     deadline_ = IoThread::Clock::now() + *timeout;
   }
   start();
 }
 
 void GrpcCall::start() {
-  if (needs_leader_ && !io_->has_leader()) return end(fail(Code::kUnavailable, kErrorNoLeader));
+  if (headers_.needs_leader && !io_->has_leader()) return end(fail(Code::kUnavailable, kErrorNoLeader));
   set_deadline();
   if (over()) return;
   if (!is_stream()) return wanted_.store(true, std::memory_order_release);
@@ -262,7 +221,7 @@ Result<MessagePtr> GrpcCall::next_message(size_t& end) {
   std::string_view bytes = in.substr(grpc::kPrefixBytes, prefix.length);
   std::string unpacked;
   if (prefix.compressed) {
-    if (!gzip_) return fail(Code::kInternal, "grpc: compressed flag set with identity or empty encoding");
+    if (!headers_.gzip) return fail(Code::kInternal, "grpc: compressed flag set with identity or empty encoding");
     TRY_ASSIGN(unpacked, grpc::gunzip(bytes, limit));
     bytes = unpacked;
   }
@@ -288,16 +247,16 @@ void GrpcCall::read_unary() {
 
 CallInfo GrpcCall::call_info() {
   std::shared_ptr<const Peer> peer = connection_->peer();
-  if (is_from_unlisted_origin(io_->shared().options, head_))
+  if (is_from_unlisted_origin(io_->shared().options, headers_.route))
     peer = std::make_shared<const Peer>(Peer{.address = peer->address});
-  return {std::move(token_), std::move(peer), io_->index(), deadline_};
+  return {std::move(headers_.token), std::move(peer), io_->index(), deadline_};
 }
 
 void GrpcCall::run() {
   if (over()) return;
   running_ = true;
   if (endpoint_->plain != nullptr) {
-    return endpoint_->plain->handler({head_.method, endpoint_->plain->path, json_->take_query()},
+    return endpoint_->plain->handler({headers_.route.method, endpoint_->plain->path, json_->take_query()},
                                      PlainReply(shared_from_this(), 0));
   }
   endpoint_->unary->handler(UnaryCall{std::move(request_), call_info(), Reply(shared_from_this(), 0, deadline_)});
@@ -325,10 +284,10 @@ void GrpcCall::open_stream() {
 // as they are taken.
 void GrpcCall::deliver() {
   size_t taken = 0;
-  bool held_back = false;
+  held_back_ = false;
   while (!half_closed_ && !stream_->finishing()) {
-    held_back = output_full() || !handler_->may_receive();
-    if (held_back) break;
+    held_back_ = output_full() || !handler_->may_receive();
+    if (held_back_) break;
     auto message = next_message(taken);
     if (!message) {
       stream_->finish(fail(message.error()));
@@ -345,11 +304,11 @@ void GrpcCall::deliver() {
     CallSink sink(*this);
     if (!output_full()) handler_->pull(sink);
   }
-  in_.erase(0, taken);
-  if (in_.empty()) shrink(in_);
-  if (stream_->finishing()) in_.clear();
-  if (!held_back || unconsumed_ > in_.size()) {
-    const size_t open = held_back ? unconsumed_ - in_.size() : unconsumed_;
+  if (half_closed_ || stream_->finishing()) taken = in_.size();
+  if (taken > 0) progress_.reset();
+  drop_front(in_, taken);
+  if (!held_back_ || unconsumed_ > in_.size()) {
+    const size_t open = held_back_ ? unconsumed_ - in_.size() : unconsumed_;
     unconsumed_ -= open;
     connection_->consume(id_, open);
   }
@@ -488,8 +447,15 @@ void GrpcCall::on_deadline() {
   end(fail(Code::kDeadlineExceeded, "context deadline exceeded"));
 }
 
-void GrpcCall::sweep(IoThread::Clock::time_point now) {
-  if (json_ && !json_->check_progress(now)) end(fail(Code::kCancelled, "the request body stalled"));
+void GrpcCall::sweep(IoThread::Clock::time_point now, bool paused) {
+  if (json_ && !paused) json_->limit_draining(now);
+  const bool whole_body = json_ && json_->collects_body();
+  if (over() || (whole_body ? ended_ : in_.empty())) return;
+  const uint64_t bytes = whole_body ? json_->received() : in_.size();
+  if (!progress_.stalled(io_->shared(), now, bytes, paused || held_back_)) return;
+  if (whole_body) json_->on_stall();
+  if (handler_) handler_->on_cancel();
+  end(fail(Code::kUnavailable, kErrorStalled));
 }
 
 void GrpcCall::cancel_stream(const char* why) {

@@ -13,9 +13,10 @@
 #include <string_view>
 #include <vector>
 
+#include "http/http2/call_headers.h"
 #include "http/http2/http2_connection.h"
 #include "http/http2/json_exchange.h"
-#include "http/io/routing.h"
+#include "http/io/message_progress.h"
 #include "http/router/handler.h"
 
 namespace http {
@@ -36,8 +37,10 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   void answer_plain(uint64_t call, PlainResponse response) override;
 
   // What the client sends.
-  bool add_header(std::string_view name, std::string_view value);  // false: too many of them
-  void on_headers();                                               // all are there
+  bool add_header(std::string_view name, std::string_view value) {  // false: too many of them
+    return headers_.add(io_->shared().router, name, value);
+  }
+  void on_headers();  // all are there
   void on_data(std::string_view data);
   void on_end();     // the client will send no more
   void on_closed();  // the stream is over, whoever ended it; the connection may be gone after it
@@ -45,10 +48,10 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   void run();  // its handler, if it is unary
   void take(Letter& letter);
   void pump();
-  void sweep(IoThread::Clock::time_point now);
-  void cancel_stream(const char* why);  // Unavailable; a unary call is let finish
+  void sweep(IoThread::Clock::time_point now, bool paused);  // `paused`: the connection is not reading
+  void cancel_stream(const char* why);                       // Unavailable; a unary call is let finish
   // etcd's clients report the end to the application, so a gRPC stream must outlast a split vote. The SDK resumes.
-  bool lost_leader() const { return needs_leader_ && io_->leaderless(json_ ? 1 : 3); }
+  bool lost_leader() const { return headers_.needs_leader && io_->leaderless(json_ ? 1 : 3); }
 
   // The response headers were written, not merely queued.
   void on_response_started() { response_started_ = true; }
@@ -109,17 +112,8 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   std::atomic<bool> wanted_{false};
 
   // The head of the request.
-  size_t head_bytes_ = 0;
-  const Router::Endpoint* requested_ = nullptr;
-  RouteRequest head_;                   // has a target only if that names no gRPC method
+  CallHeaders headers_;
   std::unique_ptr<JsonExchange> json_;  // null for gRPC; set before any handler runs
-  std::optional<uint64_t> content_length_;
-  std::string token_;
-  bool grpc_ = false;  // its content type
-  bool gzip_ = false;
-  bool needs_leader_ = false;
-  std::string foreign_encoding_;
-  std::optional<std::string> timeout_;
   const Router::Endpoint* endpoint_ = nullptr;
   std::optional<IoThread::Clock::time_point> deadline_;
   std::unique_ptr<boost::asio::steady_timer> timer_;
@@ -130,6 +124,8 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   size_t kept_ = 0;           // counted at the connection
   bool ended_ = false;        // by the client
   bool half_closed_ = false;  // told to the handler
+  bool held_back_ = false;    // in_ waits for the handler or the output
+  MessageProgress progress_;
   MessagePtr request_;
   bool running_ = false;  // the handler of a unary call has the message
 

@@ -398,8 +398,8 @@ void Http2Connection::sweep(IoThread::Clock::time_point now) {
     unsettle();
   }
   if (io_.leaderless(1)) cancel_streams(kErrorNoLeader, /*needing_leader=*/true);
-  if (awaits_pass_) return;
-  for (const auto& [id, call] : calls_) call->sweep(now);  // streams close later, when their frames are written
+  // Streams close later, when their frames are written.
+  for (const auto& [id, call] : calls_) call->sweep(now, /*paused=*/awaits_pass_);
 }
 
 }  // namespace http

@@ -11,6 +11,8 @@
 
 namespace http {
 
+inline constexpr std::string_view kGrpcType = "application/grpc";
+
 // Copied by nghttp2 when it is submitted.
 inline nghttp2_nv header(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) { return reinterpret_cast<uint8_t*>(const_cast<char*>(text.data())); };

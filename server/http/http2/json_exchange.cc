@@ -40,7 +40,10 @@ Result<MessagePtr> JsonExchange::next_message(std::string_view in, const Message
   const std::string_view text = in.substr(offset);
   const auto found = scanner_.scan(text);
   if (scanner_.end() > limits().body_bytes_max()) return fail(connection_.too_large(scanner_.end()));
-  if (found == json::Scanner::Found::kMore) return MessagePtr();
+  if (found == json::Scanner::Found::kMore) {
+    offset += scanner_.skip_space();
+    return MessagePtr();
+  }
   MessagePtr message(prototype.New());
   if (found == json::Scanner::Found::kNotObject ||
       !json::parse(text.substr(scanner_.begin(), scanner_.size()), *message)) {
@@ -62,16 +65,15 @@ Status JsonExchange::check_size(const Message& message, size_t json_bytes) const
   return fail(connection_.too_large(message.ByteSizeLong()));
 }
 
-bool JsonExchange::check_progress(IoThread::Clock::time_point now) {
-  if (!awaits_body_ || now < period_start_ + limits().body_progress_period) return true;
-  period_start_ = now;
-  const uint64_t progress = received_ - std::exchange(received_before_period_, received_);
-  stalled_ = !finished_ && !streaming_ && progress < limits().body_progress_bytes;
-  if (finished_ || stalled_) {
-    stop_awaiting_body();
-    connection_.reset_if_answered(call_);
-  }
-  return !stalled_;
+void JsonExchange::on_stall() {
+  stalled_ = true;
+  stop_awaiting_body();
+}
+
+void JsonExchange::limit_draining(IoThread::Clock::time_point now) {
+  if (!awaits_body_ || now < drain_deadline_) return;
+  stop_awaiting_body();
+  connection_.reset_if_answered(call_);
 }
 
 void JsonExchange::stop_awaiting_body() {
@@ -116,8 +118,7 @@ std::string JsonExchange::respond(PlainResponse response) {
 }
 
 std::string JsonExchange::finish(const Status& outcome) {
-  finished_ = true;
-  period_start_ = IoThread::Clock::now();
+  drain_deadline_ = IoThread::Clock::now() + limits().body_progress_period;
   if (stalled_) return respond({.status = 408, .body = "408 Request Timeout"});
   if (outcome) {
     if (status_ == 0) submit_head({});

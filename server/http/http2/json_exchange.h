@@ -26,6 +26,7 @@ class JsonExchange {
   Route route();
   std::string take_query() { return std::move(query_); }
   void on_data(size_t bytes) { received_ += bytes; }
+  uint64_t received() const { return received_; }
   void on_end() { stop_awaiting_body(); }
   // Until a stream begins, the caller collects the body for parse_body(). After that it uses next_message().
   void begin_stream() { streaming_ = true; }
@@ -33,11 +34,11 @@ class JsonExchange {
   Result<MessagePtr> parse_body(std::string_view body, const Message& prototype) const;
   // Parses the message at `offset` and advances past it; null if there is none. An invalid one sets `ended`.
   Result<MessagePtr> next_message(std::string_view in, const Message& prototype, size_t& offset, bool& ended);
-  // Returns false if the body has stalled: the caller ends the call, and finish() responds with 408.
-  bool check_progress(IoThread::Clock::time_point now);
+  void on_stall();  // the caller then ends the call, and finish() responds with 408
   // curl 7.88 loses a response that a reset follows, and hangs on an error that precedes the end of its upload. A body
   // with a Content-Length is therefore read for one more body_progress_period, and an error response waits for it.
   bool drains_body() const { return awaits_body_ && content_length_.has_value(); }
+  void limit_draining(IoThread::Clock::time_point now);  // at each sweep
 
   // The response. These submit its headers, and return the bytes to append to its body.
   void begin_messages() { submit_head({.content_type = kJsonType, .more = kCallHeader}); }
@@ -60,15 +61,13 @@ class JsonExchange {
   std::string query_;
   json::Scanner scanner_;
   uint64_t received_ = 0;
-  uint64_t received_before_period_ = 0;
-  IoThread::Clock::time_point period_start_ = IoThread::Clock::now();
+  IoThread::Clock::time_point drain_deadline_ = IoThread::Clock::time_point::max();  // set by finish()
   bool awaits_body_ = true;
   bool streaming_ = false;
   bool stalled_ = false;
 
   int status_ = 0;    // 0 until the response has headers
   std::string head_;  // in HTTP/1.1 syntax, until it is submitted
-  bool finished_ = false;
   bool truncated_ = false;
 };
 

@@ -38,6 +38,12 @@ void shrink(std::string& text) {
   if (text.capacity() > kIdleBufferBytes) std::string().swap(text);
 }
 
+void drop_front(std::string& text, size_t bytes) {
+  if (bytes == 0) return;
+  text.erase(0, bytes);
+  if (text.capacity() > std::max(kIdleBufferBytes, 4 * text.size())) text.shrink_to_fit();
+}
+
 Connection::Connection(IoThread& io, Socket socket, std::shared_ptr<const Peer> peer, bool tcp)
     : io_(io), inbox_(io.inbox()), peer_(std::move(peer)), tcp_(tcp), socket_(std::move(socket)) {
   if (tcp_) set_tcp_options(socket_->native_handle());

@@ -22,6 +22,8 @@ inline constexpr const char* kErrorNoLeader = "etcdserver: no leader";
 inline constexpr const char* kErrorStopped = "etcdserver: server stopped";
 
 void shrink(std::string& text);  // empties a buffer; an idle connection keeps no more than kIdleBufferBytes of it
+// Removes the first `bytes` of a buffer, and releases its memory if little of it stays in use.
+void drop_front(std::string& text, size_t bytes);
 
 class Connection : public std::enable_shared_from_this<Connection> {
  public:

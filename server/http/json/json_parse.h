@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <string_view>
+#include <utility>
 
 #include "base/result.h"
 
@@ -28,6 +29,8 @@ class Scanner {
   size_t size() const { return at_ - begin_; }
   size_t end() const { return at_; }
   void reset() { *this = Scanner(); }
+  // After kMore. If the text was only white space, returns its size, and the next text starts after it. Otherwise 0.
+  size_t skip_space() { return depth_ == 0 ? std::exchange(at_, 0) : 0; }
 
  private:
   size_t begin_ = 0;

@@ -20,8 +20,8 @@ struct Limits {
   std::chrono::milliseconds head_timeout{30'000};       // from the first byte of a request to its last header line
   std::chrono::milliseconds idle_timeout{300'000};      // between two requests of a connection
   std::chrono::milliseconds write_timeout{60'000};      // a client that takes nothing of its answer for so long is cut
-  std::chrono::milliseconds body_progress_period{30'000};  // a request body must grow in each by ...
-  size_t body_progress_bytes = 1024;  // ... this much. Bodies of streams are exempt: they are open on purpose.
+  std::chrono::milliseconds body_progress_period{30'000};  // a partial message must grow in each by ...
+  size_t body_progress_bytes = 1024;  // ... this much; see MessageProgress. A stream may be idle between messages.
   // Of all connections together, what is kept of requests that are not answered yet. A request that needs more is
   // refused; the first kRequestBytesFree of each are not counted, so that small ones always get through.
   size_t requests_bytes_max = 256 * 1024 * 1024;
