@@ -4,11 +4,11 @@
 
 #include <spdlog/logger.h>
 #include <spdlog/sinks/basic_file_sink.h>
-#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <ctime>
 #include <filesystem>
@@ -18,6 +18,7 @@
 #include "base/json_string.h"
 #include "base/log_files.h"
 #include "base/text.h"
+#include "base/thread.h"
 
 namespace {
 
@@ -26,20 +27,57 @@ constexpr std::array<spdlog::level::level_enum, 6> kSpdlogLevels = {spdlog::leve
                                                                     spdlog::level::warn,     spdlog::level::err,
                                                                     spdlog::level::critical, spdlog::level::critical};
 
-struct LogFile {
-  std::string path;
-  std::shared_ptr<spdlog::sinks::dist_sink_mt> sink = std::make_shared<spdlog::sinks::dist_sink_mt>();
+// One file of the outputs. Lines that it cannot take go to `fallback`, if that is not null.
+class LogFile final : public spdlog::sinks::sink {
+ public:
+  LogFile(std::string path, spdlog::sink_ptr fallback) : path_(std::move(path)), fallback_(std::move(fallback)) {}
 
-  Status open() const {
+  // After a failure, the previous file stays in use.
+  Status open() EXCLUDES(mutex_) {
     try {
-      const auto file = std::make_shared<spdlog::sinks::basic_file_sink_st>(path);
+      auto file = std::make_unique<spdlog::sinks::basic_file_sink_st>(path_);
       file->set_pattern("%v");
-      sink->set_sinks({file});
+      MutexLock lock(mutex_);
+      failing_ = failing_ && file_ != nullptr;  // only a write shows that a full disk has space again
+      file_ = std::move(file);
       return {};
     } catch (const spdlog::spdlog_ex& error) {
-      return fail(Code::kInvalidArgument, "cannot open log output \"" + path + "\": " + error.what());
+      return fail(Code::kInvalidArgument, "cannot open log output \"" + path_ + "\": " + error.what());
     }
   }
+  // Returns whether the file took the line.
+  bool write(const spdlog::details::log_msg& line) EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    if (file_ == nullptr) return false;
+    try {
+      file_->log(line);
+      file_->flush();
+      failing_ = false;
+    } catch (const spdlog::spdlog_ex&) {
+      failing_ = true;
+    }
+    return !failing_;
+  }
+  bool failing() const { return failing_; }
+  // Pipes and devices are not rotated, and opening one can block.
+  bool can_reopen() const {
+    std::error_code ignored;
+    return !std::filesystem::is_other(path_, ignored);
+  }
+
+  void log(const spdlog::details::log_msg& line) override {
+    if (!write(line) && fallback_ != nullptr) fallback_->log(line);
+  }
+  void flush() override {}
+  void set_pattern(const std::string&) override {}
+  void set_formatter(std::unique_ptr<spdlog::formatter>) override {}
+
+ private:
+  const std::string path_;
+  const spdlog::sink_ptr fallback_;
+  std::atomic<bool> failing_{true};
+  Mutex mutex_;
+  std::unique_ptr<spdlog::sinks::basic_file_sink_st> file_ GUARDED_BY(mutex_);
 };
 
 std::vector<std::string> split_outputs(std::string_view rest) {
@@ -49,7 +87,7 @@ std::vector<std::string> split_outputs(std::string_view rest) {
 }
 
 struct Logger {
-  std::vector<LogFile> files;
+  std::vector<std::shared_ptr<LogFile>> files;
   LogLevel level = LogLevel::kWarn;
   bool json = false;
   spdlog::logger sinks{"conclave", std::make_shared<spdlog::sinks::stderr_sink_mt>()};
@@ -136,27 +174,50 @@ std::vector<std::string> log_files(const LogOptions& options) {
 }
 
 void reopen_log_files() {
-  for (const LogFile& file : logger().files) {
-    // Pipes and devices are not rotated, and opening one can block.
-    if (std::error_code ignored; std::filesystem::is_other(file.path, ignored)) continue;
-    if (const Status opened = file.open(); !opened) {
+  for (const auto& file : logger().files) {
+    if (!file->can_reopen()) continue;
+    if (const Status opened = file->open(); !opened) {
       log_error("cannot reopen a log file; the previous one stays in use", {{"error", opened.error().message}});
     }
   }
 }
 
-Status open_log(const LogOptions& options) {
+size_t failing_log_files() { return static_cast<size_t>(std::ranges::count_if(logger().files, &LogFile::failing)); }
+
+void retry_log_files() {
+  for (const auto& file : logger().files) {
+    if (!file->failing()) continue;
+    if (file->can_reopen()) (void)file->open();
+    const std::string line = format(logger().json, LogLevel::kWarn,
+                                    "this log file was not writable; standard error has the missing lines", {});
+    (void)file->write(spdlog::details::log_msg({}, spdlog::level::warn, line));
+  }
+}
+
+Status open_log(const LogOptions& options) { return open_log(options, OnLogFileError::kFail); }
+
+Status open_log(const LogOptions& options, OnLogFileError on_error) {
+  const std::vector<std::string> outputs = split_outputs(options.outputs);
+  spdlog::sink_ptr fallback;
+  if (std::ranges::count(outputs, "stderr") == 0) {
+    fallback = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+    fallback->set_pattern("%v");
+  }
   std::vector<spdlog::sink_ptr> sinks;
-  std::vector<LogFile> files;
-  for (const std::string& output : split_outputs(options.outputs)) {
+  std::vector<std::shared_ptr<LogFile>> files;
+  std::vector<std::string> errors;
+  for (const std::string& output : outputs) {
     if (output == "stderr") {
       sinks.push_back(std::make_shared<spdlog::sinks::stderr_sink_mt>());
     } else if (output == "stdout") {
       sinks.push_back(std::make_shared<spdlog::sinks::stdout_sink_mt>());
     } else {
-      files.push_back({.path = output});
-      TRY(files.back().open());
-      sinks.push_back(files.back().sink);
+      files.push_back(std::make_shared<LogFile>(output, fallback));
+      sinks.push_back(files.back());
+      if (const Status opened = files.back()->open(); !opened) {
+        if (on_error == OnLogFileError::kFail) return opened;
+        errors.push_back(opened.error().message);
+      }
     }
   }
   if (sinks.empty()) return fail(Code::kInvalidArgument, "no log output given");
@@ -166,5 +227,8 @@ Status open_log(const LogOptions& options) {
   current.files = std::move(files);
   current.sinks.sinks() = std::move(sinks);
   current.pass_lines_through();
+  for (const std::string& error : errors) {
+    log_error("cannot open a log file; logging to standard error and retrying", {{"error", error}});
+  }
   return {};
 }

@@ -171,6 +171,14 @@ groups:
           summary: '{{ $labels.instance }} could not write some audit records.'
           action: Check the free space, permissions and latency of the disk of --audit-log.
 
+      - alert: ConclaveLogFileFailing
+        expr: conclave_log_files_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot write a log file, and logs to standard error instead.'
+          action: Check the free space and permissions of the files in --log-outputs. The member retries by itself.
+
       - alert: ConclaveGatewayStale
         expr: conclave_gateway_staleness_seconds > 30
         for: 1m

@@ -235,6 +235,16 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
 
+  - name: ConclaveLogFileFailing
+    interval: 1m
+    input_series:
+      - {series: 'conclave_log_files_failing{job="conclave", instance="bad"}', values: 1x30}
+      - {series: 'conclave_log_files_failing{job="conclave", instance="good"}', values: 0 1 1 0x27}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveLogFileFailing", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
   - name: ConclaveGatewayStale
     interval: 1m
     input_series:

@@ -52,3 +52,8 @@ Status check_directories(Disk& disk, const config::Options& options) {
   }
   return {};
 }
+
+bool is_initialized(const config::Options& options) {
+  std::error_code ignored;
+  return std::filesystem::exists(options.data_dir + "/CURRENT", ignored);
+}

@@ -1,10 +1,10 @@
 // The server: reads its flags and runs (run.h). Exit code 1: wrong flags, or what run() says.
 #include <csignal>
 #include <cstdio>
-#include <filesystem>
 #include <string_view>
 
 #include "base/log.h"
+#include "base/log_files.h"
 #include "cmd/check_command.h"
 #include "cmd/descriptors.h"
 #include "cmd/directory_checks.h"
@@ -22,8 +22,7 @@ namespace {
 
 // What the flags alone do not tell. `conclave check` runs this too, so it must not write.
 Status check_flags(config::Parsed& parsed) {
-  std::error_code ignored;
-  if (!std::filesystem::exists(parsed.options.data_dir + "/CURRENT", ignored)) {
+  if (!is_initialized(parsed.options)) {
     return config::check_first_start(parsed.options, config::addresses_of, parsed.warnings);
   }
   if (const Status& legal = parsed.options.initial_cluster_legal; !legal) {
@@ -63,7 +62,8 @@ int main(int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is told as a full disk
   const sigset_t signals = stop_signals();
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  if (auto opened = open_log(parsed->options.log); !opened) {
+  const auto log_file_error = is_initialized(parsed->options) ? OnLogFileError::kRetry : OnLogFileError::kFail;
+  if (auto opened = open_log(parsed->options.log, log_file_error); !opened) {
     std::fprintf(stderr, "conclave: %s\n", opened.error().message.c_str());
     return 1;
   }

@@ -19,6 +19,7 @@
 #include "cmd/call_metrics.h"
 #include "cmd/component_options.h"
 #include "cmd/data_guard.h"
+#include "cmd/directory_checks.h"
 #include "cmd/disk_metrics.h"
 #include "cmd/request_timer.h"
 #include "cmd/scheduled_backups.h"
@@ -43,6 +44,8 @@ constexpr int kWakeMain = SIGUSR1;  // the member has something to tell; otherwi
 constexpr timespec kReadyPoll{.tv_sec = 0, .tv_nsec = 1'000'000};
 constexpr timespec kServingPoll{.tv_sec = 1, .tv_nsec = 0};
 constexpr auto kDataCheckInterval = std::chrono::milliseconds(500);  // at least
+constexpr auto kSideJobRetryInterval = std::chrono::seconds(1);
+constexpr auto kBackupOpenTimeout = std::chrono::seconds(1);
 
 Error with_advice(Error error, const char* flag) {
   if (error.code == Code::kUnavailable)
@@ -76,6 +79,41 @@ class MemberEnd {
   std::optional<Error> error_ GUARDED_BY(mutex_);
 };
 
+// The listeners of --listen-metrics-urls. A member can serve without them.
+class MetricsPort {
+ public:
+  MetricsPort(http::Server& server, std::vector<std::string> urls) : server_(server), urls_(std::move(urls)) {}
+
+  Status bind() {
+    const Status bound = server_.listen(urls_);
+    if (!bound) return fail(with_advice(bound.error(), "--listen-metrics-urls"));
+    bound_ = true;
+    return {};
+  }
+  // Starts the server if it is not running, and first binds it if that has failed so far.
+  void try_start() {
+    if (started_ || urls_.empty()) return;
+    if (!bound_) {
+      if (!bind()) return;
+      log_info("the metrics listener is now open");
+    }
+    server_.start();
+    started_ = true;
+  }
+  void stop() { server_.stop(std::chrono::milliseconds(0)); }
+
+ private:
+  http::Server& server_;
+  const std::vector<std::string> urls_;
+  bool bound_ = false;
+  bool started_ = false;
+};
+
+// Unlike is_initialized(), still true after a first start that failed before the member ran.
+bool is_unused(const member::Member& member) {
+  return member.state().raft.last_index <= member::kFoundingIndex && member.revision() <= 1;
+}
+
 void log_end(int signal, const MemberEnd& end) {
   if (const auto error = end.error()) {
     log_error("shutting down because the member cannot continue", {{"error", error->message}});
@@ -99,7 +137,7 @@ void hand_over(member::Member& member) {
 
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
-           const std::vector<http::Server*>& other_ports, ScheduledBackups& backups, MemberEnd& end) {
+           http::Server& peers, MetricsPort& metrics_port, ScheduledBackups& backups, MemberEnd& end) {
   const sigset_t signals = stop_signals();
   Clock& clock = real_world().clock;
   const auto begin = clock.monotonic();
@@ -114,13 +152,15 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
     }
   };
   check_data();
-  for (http::Server* port : other_ports) port->start();
+  peers.start();  // the peer network passes it the connections that are not from members
+  metrics_port.try_start();
   member.start();
   context.large->start();
   context.turns->start();
   backups.start();
   int signal = -1;
   bool serving = false;
+  auto retry_at = begin + kSideJobRetryInterval;
   const auto wait = [&](const timespec& timeout) {
     signal = sigtimedwait(&signals, nullptr, &timeout);
     if (signal == SIGHUP) {
@@ -128,6 +168,10 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
       log_info("received SIGHUP, which reopens the log files; send SIGTERM to stop the member");
     }
     check_data();
+    if (clock.monotonic() < retry_at) return;
+    retry_log_files();
+    metrics_port.try_start();
+    retry_at = clock.monotonic() + kSideJobRetryInterval;
   };
   const auto is_over = [&] { return signal == SIGTERM || signal == SIGINT || end.error(); };
   // A diverged member never becomes ready, but stays up so that it can be diagnosed.
@@ -135,6 +179,10 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
     const member::Member::State state = member.state();
     return state.ready || state.integrity.diverged;
   };
+  const auto backups_started = clock.monotonic();
+  while (!is_over() && backups.is_opening() && clock.monotonic() < backups_started + kBackupOpenTimeout)
+    wait(kReadyPoll);
+  if (!is_over() && backups.is_opening()) log_warn("--backup-dir does not respond; backups begin when it does");
   while (!is_over() && !is_started()) {
     wait(kReadyPoll);
     if (!serving && clock.monotonic() > begin + kReadyPatience) {
@@ -157,7 +205,8 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   if (!end.error()) hand_over(member);
   context.turns->stop();
   clients.stop(kStopPatience, [&member] { member.refuse(); });
-  for (http::Server* port : other_ports) port->stop(std::chrono::milliseconds(0));
+  peers.stop(std::chrono::milliseconds(0));
+  metrics_port.stop();
   context.large->stop();
   access.stop();
   member.stop();
@@ -204,8 +253,10 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   http::Server peers(peer_routes, server_options(options, others_max, {}));
   http::Router metrics_routes;
   http::Server metrics_server(metrics_routes, std::move(metrics_port));
-  if (auto bound = metrics_server.listen(texts(options.listen_metrics_urls)); !bound) {
-    return failed(with_advice(bound.error(), "--listen-metrics-urls"));
+  MetricsPort metrics_listeners(metrics_server, texts(options.listen_metrics_urls));
+  if (const Status bound = metrics_listeners.bind(); !bound) {
+    if (!is_initialized(options)) return failed(bound.error());
+    log_error("cannot open the metrics listener; retrying", {{"error", bound.error().message}});
   }
 
   add_tls_metrics(metrics, "client", clients.tls() != nullptr ? clients.tls() : metrics_server.tls());
@@ -239,7 +290,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
        .activity = activity});
   if (!member) return failed(member.error());
   ScheduledBackups backups;
-  if (const Status opened = backups.open(options, real_world(), **member, metrics); !opened) {
+  if (const Status opened = backups.open(options, real_world(), **member, metrics, is_unused(**member)); !opened) {
     return failed(opened.error());
   }
   quarantine.guard(**member);
@@ -280,12 +331,12 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_version(peer_routes);
   rpc::add_peer_info(peer_routes, context);
   add_disk_metrics(metrics, (*member)->options());
+  metrics.gauge("conclave_log_files_failing", "Files of --log-outputs that cannot be opened or written.",
+                [] { return static_cast<double>(failing_log_files()); });
   add_call_metrics(metrics, client_routes, clients);
   rpc::add_health(metrics_routes, context);
   metrics_routes.plain(*client_routes.find_path("/metrics")->plain);
-  std::vector<http::Server*> other_ports = {&peers};  // the member's network hands it what is no member
-  if (!options.listen_metrics_urls.empty()) other_ports.push_back(&metrics_server);
-  serve(**member, context, access, clients, other_ports, backups, end);
+  serve(**member, context, access, clients, peers, metrics_listeners, backups, end);
   const int status = end.error() ? 1 : 0;
   if (!backups.stopped()) std::_Exit(status);
   return status;

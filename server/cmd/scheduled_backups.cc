@@ -9,14 +9,13 @@ constexpr auto kBackupStopTimeout = std::chrono::milliseconds(100);
 }  // namespace
 
 Status ScheduledBackups::open(const config::Options& options, World& world, member::Member& member,
-                              metrics::Registry& metrics) {
+                              metrics::Registry& metrics, bool required) {
+  auto record = member::BackupRecord::open(world.disk, options.data_dir);
   if (options.backup_dir.empty()) return {};
   member::Backups& backups = backups_.emplace(
-      world, member, member::BackupOptions{options.backup_dir, options.backup_interval, options.backup_keep}, metrics);
-  if (const Status opened = backups.open(); !opened) {
-    return fail(opened.error().code, "cannot use --backup-dir " + options.backup_dir + ": " + opened.error().message +
-                                         "; choose a directory that this user can write to");
-  }
+      world, member, member::BackupOptions{options.backup_dir, options.backup_interval, options.backup_keep},
+      std::move(record), metrics);
+  if (required) TRY(backups.open());
   thread_.emplace(backups, world.clock);
   return {};
 }

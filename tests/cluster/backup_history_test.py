@@ -82,6 +82,48 @@ class BackupHistory(unittest.TestCase):
         self.assert_good_ones_are_kept()
         self.assertEqual(self.server.log().count("the data directory is older than its newest backup"), 1)
 
+    def overtake_without_backups(self, path, **request):
+        self.stale.rename(self.data)
+        flags, self.server.flags = self.server.flags, []
+        self.server.start()
+        for _ in range(30):
+            call(self.server, path, **request)
+        self.server.kill(signal.SIGTERM)
+        self.server.flags = flags
+
+    def test_an_older_copy_that_ran_without_backups_keeps_them(self):
+        self.overtake_without_backups("kv/put", key=b64("k"))
+        self.run_backups(3)
+        self.assert_good_ones_are_kept()
+
+    def test_an_older_copy_without_a_record_keeps_those_of_a_higher_revision(self):
+        self.overtake_without_backups("lease/grant", TTL=600)
+        (self.data / "BACKUPS").unlink(missing_ok=True)  # as release 0.3.0 leaves it
+        self.run_backups(3)
+        self.assert_good_ones_are_kept()
+
+    def test_a_start_without_backups_does_not_end_the_history(self):
+        self.stale.rename(self.data)
+        self.run_backups(1)
+        self.server.kill(signal.SIGTERM)
+        self.assertIn(f"{max(self.backups.glob('*.snap')).name}\n", (self.data / "BACKUPS").read_text())
+        self.data.rename(self.stale)
+        self.overtake_without_backups("kv/put", key=b64("k"))
+        self.run_backups(2)
+        self.assert_good_ones_are_kept()
+
+
+class GoldenRecord(unittest.TestCase):
+    def test_its_history_is_continued(self):
+        server = Server(PROGRAM)
+        self.addCleanup(server.__exit__)
+        archive = Path(__file__).parent.parent / "golden/backups-1/member.tar.xz"
+        subprocess.run(["tar", "-xf", archive, "-C", server.folder], check=True)
+        (backup,) = Path(server.folder, "backups").iterdir()
+        server.flags = [f"--backup-dir={backup.parent}", "--backup-interval=1s", "--backup-keep=1"]
+        server.start()
+        eventually(lambda: not backup.exists(), 30, "the backup is replaced")
+
 
 if __name__ == "__main__":
     PROGRAM, CTL = sys.argv.pop(1), sys.argv.pop(1)

@@ -55,27 +55,63 @@ Result<snapshot::Manifest> backup_manifest(Disk& disk, const std::string& path) 
 
 }  // namespace
 
-BackupDirectory::BackupDirectory(Disk& disk, std::string path, uint64_t member_id, uint64_t directory_id)
-    : disk_(disk), path_(std::move(path)), member_id_(member_id), history_((directory_id & ~kRollbackCountMask) + 1) {}
+BackupDirectory::BackupDirectory(Disk& disk, std::string path, uint64_t member_id, uint64_t directory_id,
+                                 BackupRecord record)
+    : disk_(disk),
+      path_(std::move(path)),
+      member_id_(member_id),
+      record_(std::move(record)),
+      history_((directory_id & ~kRollbackCountMask) + 1) {}
 
 Status BackupDirectory::choose_history(uint64_t last_index) {
   TRY(create_folder(disk_, path_));
   TRY_ASSIGN(const auto all, list_all());
-  for (const Entry& entry : all) {
-    if ((entry.history ^ history_) <= kRollbackCountMask) history_ = std::max(history_, entry.history);
+  history_ = latest_history(all);
+  // The store's revision is not known until the log has been replayed.
+  TRY(check_history(last_index, INT64_MAX));
+  if (record_.is_unknown()) {
+    TRY_ASSIGN(auto adopted, names());
+    record_.replace(std::move(adopted));
   }
+  temporary_path_ = path_ + "/backup-" + hex_text(member_id_) + "-" + hex_text(history_) + ".tmp";
+  return {};
+}
+
+uint64_t BackupDirectory::latest_history(const std::vector<Entry>& all) const {
+  uint64_t latest = history_;
+  for (const Entry& entry : all) {
+    if ((entry.history ^ history_) <= kRollbackCountMask) latest = std::max(latest, entry.history);
+  }
+  return latest;
+}
+
+// An older copy can overtake a backup's index and revision, so these only supplement the record: for the backups of
+// release 0.3.0, and for a copy whose files were taken at different times.
+Status BackupDirectory::check_history(uint64_t index, int64_t revision) {
   TRY_ASSIGN(const auto entries, list());
-  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
+  if (entries.empty()) return {};
+  bool continues = record_.is_unknown() || record_.contains(backup_name(entries.back()));
+  for (auto entry = entries.rbegin(); continues && entry != entries.rend(); ++entry) {
     const auto manifest = backup_manifest(disk_, path_of(*entry));
     if (!manifest) continue;
-    if (manifest->index > last_index) {
-      log_error("the data directory is older than its newest backup; restore the backup if writes are missing",
-                {{"file", path_of(*entry)}});
-      ++history_;
-    }
+    continues = manifest->index <= index && manifest->revision <= revision;
     break;
   }
+  if (continues) return {};
+  TRY_ASSIGN(const auto all, list_all());
+  history_ = latest_history(all) + 1;
+  log_error(
+      "the data directory is older than its newest backup, or has no record of it; restore the backup if writes are "
+      "missing",
+      {{"file", path_of(entries.back())}});
   return {};
+}
+
+Result<std::vector<std::string>> BackupDirectory::names() const {
+  TRY_ASSIGN(const auto entries, list());
+  std::vector<std::string> names;
+  for (const Entry& entry : entries) names.push_back(backup_name(entry));
+  return names;
 }
 
 Status BackupDirectory::prepare() {
@@ -88,10 +124,6 @@ Status BackupDirectory::prepare() {
 }
 
 std::string BackupDirectory::path_of(const Entry& entry) const { return path_ + "/" + backup_name(entry); }
-
-std::string BackupDirectory::temporary_path() const {
-  return path_ + "/backup-" + hex_text(member_id_) + "-" + hex_text(history_) + ".tmp";
-}
 
 Result<std::vector<BackupDirectory::Entry>> BackupDirectory::list_all() const {
   TRY_ASSIGN(const auto names, disk_.list(path_));
@@ -127,12 +159,17 @@ int64_t BackupDirectory::highest_other_revision() const {
   return highest;
 }
 
-Result<BackupDirectory::Entry> BackupDirectory::publish(std::chrono::seconds time) {
+Result<BackupDirectory::Entry> BackupDirectory::publish(std::chrono::seconds time, int64_t revision) {
+  TRY(check_history(UINT64_MAX, revision));
   TRY_ASSIGN(const auto entries, list_all());
   Entry entry{.member_id = member_id_, .number = 1, .history = history_, .time = time};
   for (const Entry& earlier : entries) {
     if (earlier.member_id == member_id_) entry.number = earlier.number + 1;
   }
+  // Recorded first, so that a crash cannot leave a backup that the record lacks.
+  TRY_ASSIGN(auto recorded, names());
+  recorded.push_back(backup_name(entry));
+  record_.replace(std::move(recorded));
   TRY(disk_.rename(temporary_path(), path_of(entry)));
   TRY(disk_.sync_directory(path_));
   return entry;

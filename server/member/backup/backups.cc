@@ -19,11 +19,12 @@ std::chrono::seconds whole_seconds(Time time) { return std::chrono::duration_cas
 
 }  // namespace
 
-Backups::Backups(World& world, Member& member, BackupOptions options, metrics::Registry& metrics)
+Backups::Backups(World& world, Member& member, BackupOptions options, BackupRecord record, metrics::Registry& metrics)
     : world_(world),
       member_(member),
       options_(std::move(options)),
-      directory_(world.disk, options_.directory, member.member_id(), member.state().directory_id),
+      last_index_at_start_(member.state().raft.last_index),
+      directory_(world.disk, options_.directory, member.member_id(), member.state().directory_id, std::move(record)),
       other_histories_(directory_, member, metrics),
       last_success_(metrics.level("conclave_backup_last_success_timestamp_seconds",
                                   "Unix time of the last verified backup; 0 if there is none.")),
@@ -37,8 +38,18 @@ Backups::Backups(World& world, Member& member, BackupOptions options, metrics::R
 Backups::~Backups() = default;
 
 Status Backups::open() {
-  TRY(directory_.choose_history(member_.state().raft.last_index));
-  TRY(directory_.prepare());
+  // In this order, so that the metrics describe a directory that is only readable.
+  Status status = continue_schedule();
+  if (status) status = directory_.prepare();
+  opened_ = status.has_value();
+  tried_to_open_ = true;
+  if (opened_) return {};
+  return ::fail(status.error().code, "cannot use --backup-dir " + options_.directory + ": " + status.error().message +
+                                         "; choose a directory that this user can write to");
+}
+
+Status Backups::continue_schedule() {
+  TRY(directory_.choose_history(last_index_at_start_));
   other_histories_.refresh(world_.clock.monotonic());
   TRY_ASSIGN(const auto entries, directory_.list());
   due_ = world_.clock.monotonic();
@@ -71,8 +82,8 @@ Time Backups::step() {
   } else if (phase_ == Phase::kVerifying) {
     status = verify();
   } else if (phase_ == Phase::kIdle && world_.clock.monotonic() >= due_) {
-    if (member_.state().integrity.comparing) return world_.clock.monotonic() + kComparisonPoll;
-    status = begin();
+    if (opened_ && member_.state().integrity.comparing) return world_.clock.monotonic() + kComparisonPoll;
+    status = opened_ ? begin() : open();
   }
   if (!status) failed(status.error());
   if (phase_ == Phase::kIdle) return std::min(due_, other_histories_.due());
@@ -140,7 +151,7 @@ Status Backups::verify() {
 
 Status Backups::finish() {
   TRY(check_trusted());
-  TRY_ASSIGN(const auto entry, directory_.publish(whole_seconds(world_.clock.wall())));
+  TRY_ASSIGN(const auto entry, directory_.publish(whole_seconds(world_.clock.wall()), file_->revision()));
   if (const Status pruned = directory_.prune(options_.keep); !pruned) {
     log_warn("cannot delete old backups", {{"error", pruned.error().message}});
   }

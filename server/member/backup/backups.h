@@ -4,6 +4,7 @@
 // disk that holds the backups. It must outlive Member::stop().
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -27,11 +28,15 @@ struct BackupOptions {
 
 class Backups final : public Stage {
  public:
-  Backups(World& world, Member& member, BackupOptions options, metrics::Registry& metrics);
+  // Construct it before the member starts.
+  Backups(World& world, Member& member, BackupOptions options, BackupRecord record, metrics::Registry& metrics);
   ~Backups() override;
 
-  // Checks the directory and continues the schedule from the newest backup in it.
+  // Checks the directory and continues the schedule from the newest backup in it. Unless the caller has done so,
+  // step() calls this and retries it like a failed backup.
   Status open();
+  // Any thread. True once a call of open() has returned.
+  bool tried_to_open() const { return tried_to_open_; }
   // Removes the unfinished file. Not during a step.
   void abandon();
 
@@ -43,6 +48,7 @@ class Backups final : public Stage {
   // A callback for the member that runs `next` with the response in a later step.
   template <class T>
   std::function<void(Result<T>)> then(Status (Backups::*next)(const Result<T>&));
+  Status continue_schedule();
   Status begin();
   Status take_snapshot(const Status& current);
   Status create_file(const Result<SavedStreamPtr>& snapshot);
@@ -56,6 +62,7 @@ class Backups final : public Stage {
   World& world_;
   Member& member_;
   const BackupOptions options_;
+  const uint64_t last_index_at_start_;
   BackupDirectory directory_;
   OtherHistories other_histories_;
   metrics::Gauge& last_success_;
@@ -64,6 +71,8 @@ class Backups final : public Stage {
   Inbox<std::function<Status()>> responses_;
   std::vector<std::function<Status()>> drained_;
   Phase phase_ = Phase::kIdle;
+  bool opened_ = false;
+  std::atomic<bool> tried_to_open_{false};
   Time due_{};
   Time began_{};
   Time retry_delay_{};

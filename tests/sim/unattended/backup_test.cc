@@ -18,13 +18,18 @@ class ScheduledBackup : public testing::Test {
     leader_ = scenario_.await_leader();
     node_ = scenario_.follower(leader_);
     revision_ = scenario_.must(leader_, command::put("k", std::string(300'000, 'x')));  // more than one piece
+    ASSERT_TRUE(data_disk_.create_directory("data"));
     open();
   }
-  void open() {
+  void construct() {
     backups_.reset();
     metrics_ = std::make_unique<metrics::Registry>();
-    backups_ = std::make_unique<member::Backups>(world_, scenario_.member(node_),
-                                                 member::BackupOptions{"b", kInterval, 1}, *metrics_);
+    backups_ =
+        std::make_unique<member::Backups>(world_, scenario_.member(node_), member::BackupOptions{"b", kInterval, 1},
+                                          member::BackupRecord::open(data_disk_, "data"), *metrics_);
+  }
+  void open() {
+    construct();
     ASSERT_TRUE(backups_->open());
   }
   double last_success() {
@@ -46,7 +51,9 @@ class ScheduledBackup : public testing::Test {
 
   static constexpr const char* kSuccessHelp = "Unix time of the last verified backup; 0 if there is none.";
   static constexpr const char* kFailuresHelp = "Failed attempts to write a backup.";
+  static constexpr const char* kRecord = "data/BACKUPS";
   MemoryDisk disk_;
+  MemoryDisk data_disk_;  // holds only the record
   std::unique_ptr<metrics::Registry> metrics_;
   std::unique_ptr<member::Backups> backups_;  // outlives the members
   Scenario scenario_{{.nodes = 3, .options = [](member::Options& options) {
@@ -101,6 +108,7 @@ TEST_F(ScheduledBackup, AFileFromTheFutureIsRotatedLikeAnyOther) {
   ASSERT_TRUE(attempt());
   const std::string name = "b/" + files().back();
   ASSERT_TRUE(disk_.rename(name, name.substr(0, name.rfind('-')) + "-99990101T000000Z.snap"));
+  data_disk_.put(kRecord, as_bytes(files().back()));
   open();
   EXPECT_EQ(last_success(), 0);
   ASSERT_TRUE(attempt());
@@ -121,6 +129,61 @@ TEST_F(ScheduledBackup, OnlyItsOwnHistoryIsPruned) {
   for (const std::string& name : kept) EXPECT_TRUE(disk_.exists("b/" + name).value()) << name;
   EXPECT_EQ(files().size(), kept.size() + 1);
   EXPECT_EQ(std::ranges::count_if(files(), [&](const auto& name) { return name.starts_with(own + "-000004-"); }), 1);
+}
+
+TEST_F(ScheduledBackup, ABackupThatTheRecordLacksIsKept) {
+  ASSERT_TRUE(attempt());
+  const std::string good = files().back();
+  data_disk_.put(kRecord, {});  // as in a copy from before that backup
+  open();
+  ASSERT_TRUE(attempt() && attempt());
+  ASSERT_EQ(files().size(), 2U);
+  EXPECT_EQ(files().front(), good);
+}
+
+TEST_F(ScheduledBackup, BackupsThatAppearWhileItRunsAreKept) {
+  ASSERT_TRUE(attempt());
+  const std::string good = files().back();
+  ASSERT_TRUE(disk_.create_directory("unmounted") && disk_.rename("b/" + good, "unmounted/" + good));
+  data_disk_.put(kRecord, {});
+  open();
+  ASSERT_TRUE(disk_.rename("unmounted/" + good, "b/" + good));
+  ASSERT_TRUE(attempt() && attempt());
+  ASSERT_EQ(files().size(), 2U);
+  EXPECT_EQ(files().front(), good);
+}
+
+TEST_F(ScheduledBackup, TheHistoryContinuesWithoutARecordAndAfterAFailedRename) {
+  ASSERT_TRUE(attempt());
+  ASSERT_TRUE(data_disk_.remove(kRecord));  // as release 0.3.0 left it
+  open();
+  open();
+  disk_.inject({.operation = Operation::kRename, .path = ".tmp"});
+  EXPECT_FALSE(attempt());
+  data_disk_.crash(scenario_.cluster.random);
+  open();
+  ASSERT_TRUE(attempt());
+  EXPECT_EQ(files().size(), 1U);
+}
+
+TEST_F(ScheduledBackup, AFailingDataDiskDoesNotPreventBackups) {
+  for (int i = 0; i < 2; ++i) {
+    data_disk_.inject({.operation = Operation::kWrite, .path = "BACKUPS"});
+    ASSERT_TRUE(attempt());
+    EXPECT_EQ(files().size(), 1U);
+  }
+}
+
+TEST_F(ScheduledBackup, OpeningIsRetried) {
+  ASSERT_TRUE(attempt());
+  const double first = last_success();
+  construct();
+  disk_.inject({.operation = Operation::kRemove, .path = ".tmp"});
+  EXPECT_FALSE(attempt());
+  EXPECT_EQ(last_success(), first);
+  ASSERT_TRUE(attempt());
+  EXPECT_NEAR(last_success() - first, kInterval.count(), 1);
+  EXPECT_EQ(files().size(), 1U);
 }
 
 TEST_F(ScheduledBackup, StaleOrAlteredDataReplacesNothing) {
