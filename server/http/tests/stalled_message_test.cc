@@ -119,7 +119,7 @@ TEST_F(StalledMessageTest, ATrickleDoesNotKeepScarceMemory) {
 TEST_F(StalledMessageTest, ASlowSenderFinishesWhileMemoryIsPlentiful) {
   start({.limits = {.body_progress_period = 1s}});
   test::GrpcClient client(url_);
-  const std::string message = watch_of(kLarge + 50 * 1024);
+  const std::string message = watch_of(kLarge + size_t{50} * 1024);
   const int32_t call = client.begin(test::kWatch, message.substr(0, kLarge), false);
   for (size_t sent = kLarge; sent < message.size(); sent += 1024) {
     client.send(call, message.substr(sent, 1024));
