@@ -201,6 +201,7 @@ Status Applier::State::commit(Batch& batch) {
     TRY(batch.txn.append_tokens(batch.tokens));
     const int64_t expired_ms = std::max<int64_t>(batch.tokens.back().used_ms, 0) - token_ttl_ms;
     TRY(batch.txn.trim_tokens(expired_ms, auth::Sessions::kCapacity));
+    TRY(batch.txn.set_token_ttl(token_ttl_ms, expired_ms + token_ttl_ms));
   }
   TRY(batch.txn.set_meta(batch.meta));
   return batch.txn.commit();

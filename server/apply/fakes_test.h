@@ -126,6 +126,7 @@ class Store final : public store::Store {
     }
     Status append_tokens(const std::vector<store::TokenRow>&) override { return {}; }
     Status trim_tokens(int64_t, int64_t) override { return {}; }
+    Result<bool> set_token_ttl(int64_t, int64_t) override { return false; }
     Status delete_lease(int64_t id) override {
       TRY(store_.may_write());
       change(content_.leases, id, std::nullopt);

@@ -92,6 +92,30 @@ TEST(Sessions, ExpireWhenUnusedAndCountTheAgeOfTheLogin) {
   EXPECT_EQ(sessions.find(Sessions::digest_of("fresh")), nullptr);
 }
 
+TEST(Sessions, ATokenKeepsTheShorterOfItsIssuersAndTheMembersTtl) {
+  CountingRandom random;
+  for (const auto& [issuer, member] : {std::pair{10s, 3600s}, {3600s, 10s}}) {
+    Sessions sessions(member);
+    const std::string token = Sessions(issuer).issue(random);
+    const std::string replayed = Sessions(issuer).issue(random);
+    sessions.add(Sessions::digest_of(token), {"app", 5}, 100s, 0s);
+    sessions.add(Sessions::digest_of(replayed), {"app", 5}, 100s, 8s);
+    EXPECT_FALSE(sessions.find(replayed)->use(102s));
+    EXPECT_TRUE(sessions.find(token)->use(109s));
+    EXPECT_TRUE(sessions.find(token)->use(118s));
+    EXPECT_EQ(sessions.uses(120s, 1s).at(0).age, 2s);
+    EXPECT_FALSE(sessions.find(token)->use(128s));
+    EXPECT_EQ(sessions.find(token + "0"), nullptr);
+  }
+}
+
+TEST(Sessions, ATokenOfAnEarlierReleaseHasTheMembersTtl) {
+  Sessions sessions(10s);
+  sessions.add(Sessions::digest_of("letters.1"), {"app", 5}, 100s, 0s);
+  EXPECT_TRUE(sessions.find("letters.1")->use(109s));
+  EXPECT_FALSE(sessions.find("letters.1")->use(119s));
+}
+
 TEST(Sessions, AFullTableDropsTheLeastRecentlyUsed) {
   Sessions sessions(1h, 100);
   for (int i = 0; i < 1000; ++i) {

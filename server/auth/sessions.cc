@@ -3,13 +3,34 @@
 #include <openssl/sha.h>
 
 #include <algorithm>
+#include <charconv>
+#include <optional>
 #include <vector>
 
 namespace auth {
+namespace {
+
+// etcd's tokens are letters, a dot and digits. The letters carry 141 random bits.
+std::string token_ending_in(int64_t number, Random& random) {
+  std::string token(30, 'a');
+  for (char& letter : token) letter = static_cast<char>('a' + random.next() % 26);
+  return token + "." + std::to_string(number);
+}
+
+// The digits are the issuer's TTL in milliseconds, or 1. The digest covers them, so a client cannot change them.
+std::optional<std::chrono::milliseconds> stated_ttl(std::string_view token) {
+  const std::string_view digits = token.substr(token.rfind('.') + 1);
+  int64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  if (number <= 1) return std::nullopt;
+  return std::chrono::milliseconds(number);
+}
+
+}  // namespace
 
 bool Session::use(Time now) {
   const Time expires = expiry();
-  if (now >= expires) return false;
+  if (now >= expires - early_by_.load(std::memory_order_relaxed)) return false;
   // Rounded, so that a busy token's cache line is not written on every request.
   if (now + idle_ttl_ > expires + std::chrono::milliseconds(10)) extend(now + idle_ttl_);
   return true;
@@ -21,11 +42,14 @@ void Session::extend(Time until) {
   }
 }
 
-// etcd's shape: letters, a dot and digits. The letters carry 141 random bits.
-std::string Sessions::new_token(Random& random) {
-  std::string token(30, 'a');
-  for (char& letter : token) letter = static_cast<char>('a' + random.next() % 26);
-  return token + ".1";
+void Session::limit_idle_time(Time ttl) {
+  early_by_.store(std::max(idle_ttl_ - ttl, Time::zero()), std::memory_order_relaxed);
+}
+
+std::string Sessions::new_token(Random& random) { return token_ending_in(1, random); }
+
+std::string Sessions::issue(Random& random) const {
+  return token_ending_in(std::chrono::ceil<std::chrono::milliseconds>(ttl_).count(), random);
 }
 
 Bytes Sessions::digest_of(std::string_view token) {
@@ -61,7 +85,9 @@ std::shared_ptr<Session> Sessions::find(std::string_view token) const {
   const Bytes digest = digest_of(token);
   MutexLock lock(mutex_);
   const auto found = sessions_.find(digest);
-  return found == sessions_.end() ? nullptr : found->second.session;
+  if (found == sessions_.end()) return nullptr;
+  if (const auto ttl = stated_ttl(token)) found->second.session->limit_idle_time(*ttl);
+  return found->second.session;
 }
 
 void Sessions::sweep(Session::Time now) {

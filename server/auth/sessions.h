@@ -27,6 +27,8 @@ class Session {
 
   bool use(Time now);       // false if it has expired
   void extend(Time until);  // never shortens it
+  // Makes use() fail once the token has been unused for `ttl`, if that is less than `idle_ttl`. expiry() is unaffected.
+  void limit_idle_time(Time ttl);
   const Identity& identity() const { return identity_; }
   Time expiry() const { return expiry_.load(std::memory_order_relaxed); }
 
@@ -34,13 +36,17 @@ class Session {
   const Identity identity_;
   const Time idle_ttl_;
   std::atomic<Time> expiry_;
+  std::atomic<Time> early_by_{};
 };
 
 class Sessions {
  public:
   static constexpr size_t kCapacity = 200'000;
 
+  // A token that states no TTL, as in releases up to 0.3.0.
   static std::string new_token(Random& random);
+  // A token that states this member's TTL. No member lets it stay unused for longer, whatever its own TTL.
+  std::string issue(Random& random) const;
   static Bytes digest_of(std::string_view token);
 
   explicit Sessions(Session::Time ttl, size_t capacity = kCapacity) : ttl_(ttl), capacity_(capacity) {}

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "auth/change.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "member/member_of.h"
 
@@ -15,6 +16,14 @@ std::string describe_member(const apply::Member& member) {
   return member.name.empty() ? id : id + " (" + member.name + ")";
 }
 
+// Deletes the stored tokens that have expired under the previous start's TTL, which a longer one would revive.
+Status switch_token_ttl(store::Store& store, std::chrono::milliseconds ttl, Time wall) {
+  TRY_ASSIGN(const auto txn, store.begin());
+  TRY_ASSIGN(const bool changed,
+             txn->set_token_ttl(ttl.count(), std::chrono::ceil<std::chrono::milliseconds>(wall).count()));
+  return changed ? txn->commit() : Status();
+}
+
 }  // namespace
 
 // The wall clock only keeps a restart or a replayed log from reviving expired tokens.
@@ -25,11 +34,18 @@ Status MemberOf::load_tokens() {
   const auto add = [this, age_of](const store::TokenRow& token) {
     sessions_.add(token.digest, {token.user, token.auth_revision}, world_.clock.monotonic(), age_of(token));
   };
+  applier_->on_token(options_.auth_token_ttl, add);
+  if (const Status switched = switch_token_ttl(*folder_.store, options_.auth_token_ttl, world_.clock.wall());
+      !switched) {
+    if (switched.error().code != Code::kResourceExhausted) return switched;
+    log_warn("cannot record --auth-token-ttl in the store; clients of this member must log in again",
+             {{"error", switched.error().message}});
+    return {};
+  }
   TRY_ASSIGN(const auto stored, folder_.store->load_tokens());
   for (const store::TokenRow& token : stored) {
     if (age_of(token) > -options_.auth_token_ttl) add(token);  // otherwise the clock was set back
   }
-  applier_->on_token(options_.auth_token_ttl, add);
   return {};
 }
 

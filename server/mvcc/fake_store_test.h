@@ -125,6 +125,7 @@ class FakeStore final : public store::Store {
     Status put_lease(const store::LeaseRow&) override { return {}; }
     Status append_tokens(const std::vector<store::TokenRow>&) override { return {}; }
     Status trim_tokens(int64_t, int64_t) override { return {}; }
+    Result<bool> set_token_ttl(int64_t, int64_t) override { return false; }
     Status delete_lease(int64_t) override { return {}; }
     Status set_meta(const store::Meta& meta) override {
       state_.meta = meta;

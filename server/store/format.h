@@ -25,9 +25,10 @@ inline constexpr uint32_t kFormat = 3;  // the newest that this build reads
 
 // The tables that a store gets with their first row.
 struct OptionalTables {
-  bool auth = false;      // format 2. A release that ignored it would serve the data without authentication
-  bool row_hash = false;  // format 3. Derived data, which any release may ignore
-  bool token = false;     // in any format. A release that ignores it makes clients log in again
+  bool auth = false;       // format 2. A release that ignored it would serve the data without authentication
+  bool row_hash = false;   // format 3. Derived data, which any release may ignore
+  bool token = false;      // in any format. A release that ignores it makes clients log in again
+  bool token_ttl = false;  // in any format. A release that ignores it applies its own TTL to all tokens
 
   constexpr uint32_t user_version() const {
     const uint32_t oldest_reader = auth ? 2 : 1;

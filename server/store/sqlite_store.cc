@@ -47,6 +47,7 @@ Status SqliteStore::load_meta() {
   TRY(writer_->load_blobs(&meta_));
   TRY_ASSIGN(tables_.auth, writer_->has_table("auth"));
   TRY_ASSIGN(tables_.token, writer_->has_table("token"));
+  TRY_ASSIGN(tables_.token_ttl, writer_->has_table("token_ttl"));
   TRY_ASSIGN(tables_.row_hash, writer_->has_table("row_hash"));
   if (tables_.row_hash) TRY(statements_.prepare_for_row_hashes(*writer_));
   const auto counted = statements_.free_pages.step();

@@ -157,6 +157,9 @@ class WriteTxn {
   virtual Status append_tokens(const std::vector<TokenRow>& tokens) = 0;
   // Deletes rows from the front until at most `rows_max` remain and the first was used after `expired_ms`.
   virtual Status trim_tokens(int64_t expired_ms, int64_t rows_max) = 0;
+  // Records the TTL of the stored tokens, and returns whether that changed the store. Before it replaces another TTL,
+  // it deletes the rows that are expired under that one at `now_ms`. Does nothing in a store that never had a token.
+  virtual Result<bool> set_token_ttl(int64_t ttl_ms, int64_t now_ms) = 0;
   virtual Status set_meta(const Meta& meta) = 0;
   virtual Status commit() = 0;
 };

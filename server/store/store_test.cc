@@ -59,6 +59,25 @@ TEST_F(StoreTest, TokensAreTrimmedByAgeAndNumber) {
   EXPECT_EQ(after({}, 0, 0), "");
 }
 
+TEST_F(StoreTest, AnotherTokenTtlDeletesTheTokensThatExpiredUnderTheRecordedOne) {
+  const auto after = [&](const std::vector<TokenRow>& added, int64_t ttl_ms, int64_t now_ms) {
+    const auto store = open();
+    const auto txn = *store->begin();
+    EXPECT_TRUE(added.empty() || txn->append_tokens(added));
+    std::string outcome = *txn->set_token_ttl(ttl_ms, now_ms) ? "changed:" : "same:";
+    EXPECT_TRUE(txn->commit());
+    const auto tokens = store->load_tokens();
+    for (const TokenRow& token : *tokens) outcome += token.digest;
+    return outcome;
+  };
+  EXPECT_EQ(after({}, 10, 0), "same:");
+  EXPECT_EQ(after({{"a", "app", 5, 91}, {"b", "app", 5, 90}, {"c", "app", 5, 110}}, 10, 100), "changed:abc");
+  EXPECT_EQ(after({}, 10, 100), "same:abc");
+  EXPECT_EQ(after({}, 1000, 100), "changed:a");
+  EXPECT_EQ(after({}, 10, 500), "changed:a");
+  EXPECT_EQ(after({}, 1000, 500), "changed:");
+}
+
 TEST_F(StoreTest, TheFileSaysWhatItIs) {
   open();
   const Bytes file = *disk_.content(kDatabase);

@@ -115,6 +115,29 @@ Status SqliteStore::SqliteWriteTxn::trim_tokens(int64_t expired_ms, int64_t rows
   return run(trim.bind(1, expired_ms).bind(2, rows_max).bind(3, INT64_MAX));
 }
 
+Result<bool> SqliteStore::SqliteWriteTxn::set_token_ttl(int64_t ttl_ms, int64_t now_ms) {
+  TRY(state_);
+  if (!tables_.token) return false;
+  Connection& writer = *store_.writer_;
+  if (!tables_.token_ttl) {
+    state_ = create_table("CREATE TABLE token_ttl(id INTEGER PRIMARY KEY CHECK(id=1), ttl_ms INTEGER NOT NULL) STRICT",
+                          &tables_.token_ttl);
+    TRY(state_);
+  } else {
+    TRY_ASSIGN(auto select, writer.prepare("SELECT ttl_ms FROM token_ttl"));
+    TRY_ASSIGN(const bool found, select.step());
+    const int64_t recorded_ms = found ? select.integer(0) : 0;
+    select.reset();
+    if (recorded_ms == ttl_ms) return false;
+    // A use that lies a whole TTL ahead means that the clock was set back, so its age is unknown.
+    TRY_ASSIGN(auto expire, writer.prepare("DELETE FROM token WHERE used_ms <= ?1 OR used_ms >= ?2"));
+    TRY(run(expire.bind(1, now_ms - recorded_ms).bind(2, now_ms + recorded_ms)));
+  }
+  TRY_ASSIGN(auto record, writer.prepare("INSERT OR REPLACE INTO token_ttl VALUES(1, ?1)"));
+  TRY(run(record.bind(1, ttl_ms)));
+  return true;
+}
+
 Status SqliteStore::SqliteWriteTxn::set_meta(const Meta& meta) {
   TRY(run(store_.statements_.set_meta.bind(1, static_cast<int64_t>(meta.applied_index))
               .bind(2, static_cast<int64_t>(meta.applied_term))

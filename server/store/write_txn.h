@@ -16,6 +16,7 @@ class SqliteStore::SqliteWriteTxn final : public WriteTxn {
   Status delete_lease(int64_t id) override;
   Status append_tokens(const std::vector<TokenRow>& tokens) override;
   Status trim_tokens(int64_t expired_ms, int64_t rows_max) override;
+  Result<bool> set_token_ttl(int64_t ttl_ms, int64_t now_ms) override;
   Status set_meta(const Meta& meta) override;
   Status commit() override;
 

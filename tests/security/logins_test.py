@@ -35,6 +35,27 @@ class Logins(SecuredTest):
         self.server.start()
         self.assertEqual(use(self.server, tokens[0]), BAD_TOKEN)
 
+    def restart_with_ttl(self, ttl, stop=signal.SIGKILL):
+        self.server.kill(stop)
+        self.server.flags = [*FAST_HASHES, f"--auth-token-ttl={ttl}"]
+        self.server.start()
+
+    def test_a_longer_ttl_revives_no_token(self):
+        before = log_in(self.server, "root")
+        self.restart_with_ttl(1)
+        tokens = [before, log_in(self.server, "root")]
+        time.sleep(1.1)
+        self.assertEqual([use(self.server, token) for token in tokens], [BAD_TOKEN] * 2)
+        for stop in (signal.SIGKILL, signal.SIGTERM):
+            self.restart_with_ttl(3600, stop)
+            self.assertEqual([use(self.server, token) for token in tokens], [BAD_TOKEN] * 2)
+
+    def test_another_ttl_keeps_unexpired_tokens(self):
+        token = log_in(self.server, "root")
+        for ttl in (3600, 200):
+            self.restart_with_ttl(ttl)
+            self.assertEqual(use(self.server, token), OK)
+
     def test_a_restore_ends_all_tokens(self):
         token, backup = log_in(self.server, "root"), Path(self.server.folder, "backup")
         save(self.server, backup)
