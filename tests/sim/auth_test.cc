@@ -121,6 +121,29 @@ TEST(Auth, TokensSurviveASnapshotAndAPowerFailureOfAllMembers) {
   });
 }
 
+TEST(Auth, ALongerTtlRevivesNoStoredTokenEvenOnAFullDisk) {
+  Scenario scenario({.nodes = 1, .options = [](member::Options& options) { options.auth_token_ttl = seconds(2); }});
+  enable_auth(scenario, scenario.await_leader());
+  issue_token(scenario, "expired");
+  scenario.run_for(seconds(3));
+  scenario.cluster.node(0).options.auth_token_ttl = seconds(3600);
+  for (const bool full : {true, false, false}) {
+    scenario.cluster.kill(0);
+    scenario.disk(0).clear_faults();
+    if (full) {
+      scenario.disk(0).inject({.operation = MemoryDisk::Operation::kWrite,
+                               .code = Code::kResourceExhausted,
+                               .path = "data/store",
+                               .repeat = true});
+    }
+    const Status started = scenario.cluster.start(0);
+    ASSERT_TRUE(started) << started.error().message;
+    EXPECT_EQ(scenario.member(0).sessions().find("expired"), nullptr);
+  }
+  issue_token(scenario, "fresh");
+  EXPECT_NE(scenario.member(0).sessions().find("fresh"), nullptr);
+}
+
 TEST(Auth, ReachesALaggingMemberInASnapshotAndSurvivesItsRestart) {
   for_seeds(20, [](uint64_t seed) {
     Scenario scenario({.seed = seed});
