@@ -65,6 +65,7 @@ kind: StatefulSet
 metadata:
   name: "conclave"
   labels: {app.kubernetes.io/name: "conclave"}
+  annotations: {conclave-pod-hash: "a95da7ab94e58bbb"}  # Shows Helm whether an upgrade restarts pods.
 spec:
   serviceName: conclave-members
   replicas: 3  # Changing this number does not change the cluster's membership.

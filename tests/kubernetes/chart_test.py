@@ -8,6 +8,7 @@ from pathlib import Path
 import kubernetes_validate
 import yaml
 
+from containers import resolve
 from kubernetes_test import KUBERNETES
 from manual import ROOT
 
@@ -52,7 +53,8 @@ class Chart(unittest.TestCase):
 
     def test_single_features_render_valid_pods(self):
         for values in ("tls.clientSecret=a", "tls.peerSecret=a", "auth.rootSecret=a,console.enabled=true",
-                       "gateway.enabled=true,console.enabled=true", "backups.claim=a", "backups.enabled=false,flags=null"):
+                       "gateway.enabled=true,console.enabled=true", "backups.claim=a", "backups.enabled=false,flags=null",
+                       "updateStrategy=OnDelete", "updateStrategy=null"):
             for item in self.render("--set", values, release="no"):  # a Boolean in YAML 1.1
                 if pod := item.get("spec", {}).get("template", {}).get("spec"):
                     with self.subTest(values=values, name=item["metadata"]["name"]):
@@ -74,6 +76,23 @@ class Chart(unittest.TestCase):
                 item["metadata"]["name"], item["metadata"].get("labels", {}).get("app.kubernetes.io/name")) if text}
         self.assertEqual(names("one") & names("two"), set())
 
+    def member(self, *options, release="conclave", namespace="test"):
+        """The first member's flags and variables."""
+        (item,) = (item for item in self.render(*options, release=release) if item["kind"] == "StatefulSet")
+        command, variables = resolve(item["spec"]["template"]["spec"]["containers"][0],
+                                     {"name": f"{release}-0", "namespace": namespace}, {})
+        return dict(word.partition("=")[::2] for word in command[1:]), variables
+
+    def test_a_copied_volume_meets_another_token_and_peer_host(self):
+        original, _ = self.member()
+        for copy, _ in (self.member(namespace="rehearsal"), self.member(release="rehearsal")):
+            for flag in ("--initial-cluster-token", "--initial-advertise-peer-urls"):
+                self.assertNotEqual(copy[flag], original[flag])
+
+    def test_a_root_secret_adds_no_flag_that_older_images_lack(self):
+        flags, variables = self.member()
+        self.assertEqual(self.member("--set", "auth.rootSecret=a"), (flags, variables | {"ETCD_REQUIRE_AUTH": "true"}))
+
     def test_unknown_values_are_refused_by_name(self):
         values = yaml.safe_load((CHART / "values.yaml").read_text())
         unknown = misspell(values)
@@ -86,6 +105,7 @@ class Chart(unittest.TestCase):
     def test_bad_values_are_refused(self):
         for values, message in {
             "members=4": "members",
+            "updateStrategy=Recreate": "updateStrategy",
             "backups.interval=daily": "interval",
             "flags.max-txn-ops=256": "max-txn-ops",
             "image.repository=host:5000/conclave:1": "image.repository takes no",

@@ -7,7 +7,7 @@ from urllib.parse import quote
 import yaml
 
 from cluster import eventually
-from control_plane import fetch
+from control_plane import PORT, fetch
 from manual import ROOT, commands_in
 from release import CHART, EVERYTHING, FAST, IMMUTABLE, WAIT, ReleaseTest, main
 
@@ -60,6 +60,26 @@ class Defaults(ReleaseTest):
 
         account = f"--as=system:serviceaccount:{self.namespace}:conclave-setup"
         self.refused(f"kubectl create configmap other {account}", "forbidden")
+
+
+class Failures(ReleaseTest):
+    def test_a_stuck_setup_job_and_a_pending_member(self):
+        self.secret("root", {"password": PASSWORD})
+        self.node.api_port = 1  # closed
+        self.sh(f"helm install conclave {CHART} {FAST} --set auth.rootSecret=root")
+        self.wait_for_log("conclave-setup", "waiting for the API server")
+        self.wait_for_ready(0, 1, 2)
+        with self.subTest("anonymous writes"):
+            self.refused("kubectl exec conclave-0 -- conclavectl put key anonymous", "--require-auth")
+
+        self.strand("conclave-0")
+        self.node.api_port = PORT
+        pod = self.pod("conclave-2")
+        self.refused(f"helm upgrade conclave {CHART} --reuse-values --set image.repository=mistyped", "not ready: conclave-0.")
+        self.sh(f"helm upgrade conclave {CHART} --reuse-values")  # restarts no member, and repeats the job
+        self.sh(f"kubectl wait --for=condition=Complete job --all --timeout={WAIT}s")
+        self.assertEqual(self.sh(f"kubectl exec conclave-1 -- conclavectl {ROOT_USER} get key"), "")
+        self.assertIs(self.pod("conclave-2"), pod)
 
 
 class Everything(ReleaseTest):

@@ -87,7 +87,7 @@ class Pod(threading.Thread):
         command, variables = resolve(container, self.metadata, config_maps)
         return list(map(localize, command)), {name: localize(value) for name, value in variables.items()} | {
             "PATH": f"{self.node.directory}/bin:{os.environ['PATH']}",
-            "KUBERNETES_SERVICE_HOST": CONTROLLER, "KUBERNETES_SERVICE_PORT": str(PORT)}
+            "KUBERNETES_SERVICE_HOST": CONTROLLER, "KUBERNETES_SERVICE_PORT": str(self.node.api_port)}
 
     def run_container(self, container: Json) -> int:
         command, variables = self.prepare(container)
@@ -136,6 +136,7 @@ class Node(threading.Thread):
         self.path, self.directory = f"/api/v1/namespaces/{namespace}", Path("/run", namespace)
         self.pods: dict[str, Pod] = {}  # the newest of each name
         self.unschedulable: set[str] = set()
+        self.api_port = PORT  # for the pods that start from now on
         self.stopped = threading.Event()
         (self.directory / "bin").mkdir(parents=True)
         for source, name in re.findall(r"COPY (docker/\S+) /usr/local/bin/(\S+)", (ROOT / "Dockerfile").read_text()):

@@ -2,6 +2,8 @@
 import contextlib
 import itertools
 import re
+import shutil
+import subprocess
 import threading
 
 from cluster import eventually
@@ -200,6 +202,99 @@ class Layout(ProcedureTest):
                     self.sh(command)
                 self.settle()
             self.assertEqual(self.state()["layout"], f"3 members, peer TLS {layout}")
+
+
+class Updates(ProcedureTest):
+    UPGRADE = f"helm upgrade conclave {CHART} --reuse-values"
+
+    def running(self):
+        return [self.pod(f"conclave-{number}") for number in range(3)]
+
+    def test_an_upgrade_repairs_the_highest_pod(self):
+        self.deploy(FAST)
+        before = self.running()
+        with self.writing():
+            self.sh(f"{self.UPGRADE} --set image.repository=mistyped")
+            self.wait_for_ready(0, 1)
+            self.assertEqual([self.pod("conclave-0"), self.pod("conclave-1")], before[:2])
+            self.deploy("--reuse-values --set image.repository=conclave,image.tag=repaired")
+
+    def test_on_delete(self):
+        patch, switch, update = commands_in(MANUAL, "Update one member at a time")
+        impatient = update.replace(" ", " --timeout=3 ", 1)
+        self.deploy(FAST)
+        self.refused(update, "set updateStrategy=OnDelete")
+        self.strand("conclave-0")
+        healthy = self.running()[1:]
+        with self.writing():
+            self.refused(f"{self.UPGRADE} --set image.tag=repair", "not ready: conclave-0.")
+            self.sh(patch)
+            self.sh(f"{switch} --set image.tag=repair")
+            self.refused(impatient, "conclave-0 is not ready")
+            self.refused(f"{self.UPGRADE} --set updateStrategy=RollingUpdate", "not ready: conclave-0.")
+            self.assertEqual(self.running()[1:], healthy)
+            self.node.unschedulable = set()
+            self.sh(update)
+            self.assertEqual({pod.container["image"] for pod in self.running()}, {"conclave:repair"})
+
+            # A rollback in the middle of a rollout, where RollingUpdate would delete conclave-2 again.
+            self.sh(f"{self.UPGRADE} --set image.tag=next")
+            self.node.unschedulable = {"conclave-1"}
+            rollout = subprocess.Popen(update.split(), cwd=ROOT)
+            self.addCleanup(rollout.kill)
+            eventually(lambda: self.pod("conclave-1").container["image"] == "conclave:next", WAIT, "the second member")
+            rollout.terminate()
+            rollout.wait()
+            healthy = self.running()[::2]
+            self.sh("helm rollback conclave")
+            self.refused(impatient, "conclave-1 is not ready")
+            self.assertEqual(self.running()[::2], healthy)
+            self.node.unschedulable = set()
+            self.sh(f"{update} -n {self.namespace}")
+            self.assertEqual({pod.container["image"] for pod in self.running()}, {"conclave:repair"})
+            self.assertIs(self.pod("conclave-0"), healthy[0])
+
+        before = self.running()
+        self.deploy("--reuse-values --set updateStrategy=RollingUpdate")
+        self.assertEqual(self.running(), before)
+
+        self.sh(patch)
+        self.sh(f"{switch} --set image.tag=last")
+        self.sh("kubectl scale statefulset conclave --replicas=2")
+        self.refused(impatient, "conclave-2 is not ready")
+        self.assertEqual([self.pod("conclave-0"), self.pod("conclave-1")], before[:2])
+
+        self.node.unschedulable = {"conclave-1", "conclave-2"}
+        self.sh("kubectl scale statefulset conclave --replicas=3")
+        self.sh("kubectl delete pod conclave-1")
+        self.wait_for_ready()
+        self.sh(f"{self.UPGRADE} --set image.tag=no-quorum")
+        self.refused(impatient, "only 0 of 3 members are ready")
+        self.assertIs(self.pod("conclave-0"), before[0])
+
+
+class Rehearsal(ProcedureTest):
+    def test_a_restored_backup_stays_apart(self):
+        self.deploy(f"{FAST} --set backups.interval=2s,backups.keep=1000")
+        self.ctl("put key original")
+        listing, fetch, restore, start = commands_in(MANUAL, "Rehearse a restore")
+        volume = self.node.volume("data-conclave-0")
+
+        def backups():
+            return {name for name in self.sh(listing.replace("/var/lib/conclave", str(volume))).split() if name.endswith(".snap")}
+
+        earlier = backups()
+        eventually(lambda: len(backups() - earlier) >= 2, WAIT, "a backup that began after the write")
+        source, target = fetch.removeprefix("kubectl cp conclave-0:/var/lib/conclave/").split()
+        shutil.copy(volume / source.replace("FILE", max(backups())), self.node.directory / target)
+        subprocess.run(restore.split(), cwd=self.node.directory, check=True, timeout=60)
+        server = subprocess.Popen(start.split(), cwd=self.node.directory)
+        self.addCleanup(server.wait)
+        self.addCleanup(server.terminate)
+        eventually(lambda: "original" in self.sh("conclavectl get key"), 60, "the restored key")
+        self.sh("conclavectl put key rehearsed")
+        self.assertNotIn(self.namespace, self.sh("conclavectl member list"))
+        self.assertIn("original", self.ctl("get key"))
 
 
 class Authentication(ProcedureTest):

@@ -83,6 +83,20 @@ class ReleaseTest(unittest.TestCase):
         for name in self.sh("kubectl get statefulset,deployment -o name").split():
             self.sh(f"kubectl rollout status {name} --timeout={WAIT}s")
 
+    def wait_for_ready(self, *numbers: int) -> None:
+        """Waits until exactly these members are ready, according to the API server."""
+        def ready() -> set[str]:
+            return {name for name, pod in self.node.items("pods").items() if "-setup-" not in name
+                    and any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", []))}
+        eventually(lambda: ready() == {f"conclave-{number}" for number in numbers}, WAIT, f"ready members {numbers}")
+
+    def strand(self, name: str) -> None:
+        """Leaves the member's next pod Pending."""
+        before = self.pod(name)
+        self.node.unschedulable = {name}
+        self.sh(f"kubectl delete pod {name}")
+        eventually(lambda: self.node.pods[name] is not before, WAIT, f"a new {name}")
+
     def pod(self, prefix: str) -> Pod:
         (pod,) = (pod for name, pod in self.node.pods.items() if name.startswith(prefix) and not pod.deleted.is_set())
         return pod

@@ -11,6 +11,10 @@ members: 3
 # needs Kubernetes 1.30 and cluster-wide permissions.
 refuseScaling: false
 
+# RollingUpdate: Kubernetes replaces outdated members, even while another one is down. Only `helm upgrade` checks that.
+# OnDelete: you replace them. Follow "Update one member at a time" in the manual.
+updateStrategy: RollingUpdate
+
 image:
   repository: conclave
   tag: ""  # TAG or TAG@sha256:DIGEST. Empty: the chart's appVersion.
@@ -51,7 +55,8 @@ tls:
 
 auth:
   # A secret with the key "password". Setting it adds the user root and enables authentication; clearing it disables
-  # nothing. To change the password, run `conclavectl user passwd root`, then update the secret.
+  # nothing. Members from 0.4.0 on refuse data requests until the setup job has enabled it.
+  # To change the password, run `conclavectl user passwd root`, then update the secret.
   rootSecret: ""
 
 backups:

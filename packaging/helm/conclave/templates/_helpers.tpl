@@ -15,6 +15,11 @@
 
 {{- define "conclave.peerScheme" }}{{ .Values.tls.peerSwitchTo | default (empty .Values.tls.peerSecret | ternary "http" "https") }}{{ end }}
 
+{{- /* `helm upgrade --reuse-values` from a chart without this value leaves it unset. */}}
+{{- define "conclave.updateStrategy" }}{{ .Values.updateStrategy | default "RollingUpdate" }}{{ end }}
+
+{{- define "conclave.podHash" }}{{ include "conclave.memberPod" . | fromYaml | toJson | sha256sum | trunc 16 }}{{ end }}
+
 {{- /* The values that must agree with the membership stored in the members' volumes. */}}
 {{- define "conclave.layout" }}{{ .Values.members }} members, peer TLS {{ include "conclave.peerTLS" . }}{{ end }}
 {{- define "conclave.defaultLayout" }}3 members, peer TLS off{{ end }}

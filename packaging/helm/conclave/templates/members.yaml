@@ -1,8 +1,5 @@
 {{- $name := include "conclave.name" . }}
-{{- $labels := printf "{app.kubernetes.io/name: %q}" $name }}
-{{- $client := include "conclave.clientScheme" . }}
-{{- $peer := include "conclave.peerScheme" . }}
-{{- $tls := .Values.tls -}}
+{{- $labels := printf "{app.kubernetes.io/name: %q}" $name -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -44,13 +41,24 @@ kind: StatefulSet
 metadata:
   name: {{ quote $name }}
   labels: {{ $labels }}
+  annotations: {conclave-pod-hash: {{ include "conclave.podHash" . | quote }}}  # Shows Helm whether an upgrade restarts pods.
 spec:
   serviceName: {{ $name }}-members
   replicas: {{ .Values.members }}  # Changing this number does not change the cluster's membership.
   podManagementPolicy: Parallel  # No member is ready without a quorum.
+  {{- if eq (include "conclave.updateStrategy" .) "OnDelete" }}
+  updateStrategy: {type: OnDelete}
+  {{- end }}
   selector:
     matchLabels: {{ $labels }}
   template:
+    {{- include "conclave.memberPod" . }}
+{{- define "conclave.memberPod" }}
+{{- $name := include "conclave.name" . }}
+{{- $labels := printf "{app.kubernetes.io/name: %q}" $name }}
+{{- $client := include "conclave.clientScheme" . }}
+{{- $peer := include "conclave.peerScheme" . }}
+{{- $tls := .Values.tls }}
     metadata:
       labels: {{ $labels }}
     spec:
@@ -67,6 +75,10 @@ spec:
             # The setup job creates this ConfigMap after the bootstrap. From then on, empty pods form no new cluster.
             - name: ETCD_INITIAL_CLUSTER_STATE
               valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: state, optional: true}}
+            {{- if .Values.auth.rootSecret }}
+            # Not a flag: images before 0.4.0 would exit on that, but only warn about a variable.
+            - {name: ETCD_REQUIRE_AUTH, value: "true"}
+            {{- end }}
             {{- if $tls.clientSecret }}
             # For `kubectl exec POD -- conclavectl`.
             - {name: ETCDCTL_ENDPOINTS, value: "https://$(POD).$(DOMAIN):2379"}
@@ -146,6 +158,7 @@ spec:
               (list $tls.peerSecret "tls.crt" "peer.crt") (list $tls.peerSecret "tls.key" "peer.key")) | nindent 8 }}
         {{- end }}
       {{- end }}
+{{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
