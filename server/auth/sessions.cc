@@ -46,8 +46,6 @@ void Session::limit_idle_time(Time ttl) {
   early_by_.store(std::max(idle_ttl_ - ttl, Time::zero()), std::memory_order_relaxed);
 }
 
-std::string Sessions::new_token(Random& random) { return token_ending_in(1, random); }
-
 std::string Sessions::issue(Random& random) const {
   return token_ending_in(std::chrono::ceil<std::chrono::milliseconds>(ttl_).count(), random);
 }

@@ -43,8 +43,6 @@ class Sessions {
  public:
   static constexpr size_t kCapacity = 200'000;
 
-  // A token that states no TTL, as in releases up to 0.3.0.
-  static std::string new_token(Random& random);
   // A token that states this member's TTL. No member lets it stay unused for longer, whatever its own TTL.
   std::string issue(Random& random) const;
   static Bytes digest_of(std::string_view token);

@@ -106,6 +106,18 @@ class ThreeMembers(unittest.TestCase):
             restarted.start()
             self.assertEqual([(use(member, busy), use(member, idle)) for member in cluster], [(OK, BAD_TOKEN)] * 3)
 
+    def test_a_member_with_a_longer_ttl_revives_no_token_from_the_log(self):
+        with Cluster(PROGRAM, flags=[*FAST_HASHES, "--auth-token-ttl=1"]) as cluster:
+            leader, (restarted, _) = cluster.leader(), cluster.followers()
+            enable_auth(leader)
+            restarted.kill()
+            token = log_in(leader, "root")
+            time.sleep(1.1)
+            restarted.flags = [*restarted.flags, "--auth-token-ttl=3600"]
+            restarted.start()
+            self.assertEqual(use(restarted, log_in(restarted, "root")), OK)
+            self.assertEqual([use(member, token) for member in cluster], [BAD_TOKEN] * 3)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -18,7 +18,7 @@ std::chrono::seconds Authenticator::unix_now() const {
 void Authenticator::issue(const auth::Identity& identity, std::function<void(Result<std::string>)> done,
                           member::Wanted wanted) {
   if (options_.jwt != nullptr) return done(options_.jwt->sign({identity.user, identity.revision}, unix_now()));
-  const std::string token = auth::Sessions::new_token(world_.random);
+  const std::string token = member_.sessions().issue(world_.random);
   conclavepb::Entry command;
   command.set_user(identity.user);
   command.set_auth_revision(identity.revision);
