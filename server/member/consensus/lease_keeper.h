@@ -44,6 +44,7 @@ class LeaseKeeper {
   void begin_term(uint64_t term, Time now);
   void end_term();  // not the leader any more: everything that waits is refused
   bool active() const { return term_ != 0; }
+  bool knows(int64_t id) const { return deadlines_.remaining(id, {}).has_value(); }  // as of the last applied()
 
   void serve(const LeaseAsk& ask, Time now);
   void keep_alive(int64_t id, Time now, KeptAlive done);

@@ -42,10 +42,11 @@ void LeaseRequests::serve(Time now) {
 // A quorum must confirm the leadership after the requests arrived. One round of heartbeats covers all of them.
 void LeaseRequests::confirm_and_serve(std::vector<LeaseAsk> asks, Time now) {
   confirming_ += asks.size();
-  parts_.reads.begin(now, ReadIndexes::WithoutLeader::kFail, [this, asks = std::move(asks)](const Status& confirmed) {
-    confirming_ -= asks.size();
+  const auto waiting = std::make_shared<std::vector<LeaseAsk>>(std::move(asks));
+  const auto serve_rest = [this, waiting](const Status& confirmed) {
+    confirming_ -= waiting->size();
     const Time then = parts_.clock.monotonic();
-    for (const LeaseAsk& ask : asks) {
+    for (const LeaseAsk& ask : *waiting) {
       if (confirmed) {
         serve_here(with_retry(ask), then);
       } else if (ask.forwarded) {  // this error makes the sender retry, also if this member is stopping
@@ -56,7 +57,23 @@ void LeaseRequests::confirm_and_serve(std::vector<LeaseAsk> asks, Time now) {
         wait_for_leader(ask);
       }
     }
-  });
+  };
+  parts_.reads.begin(now, ReadIndexes::WithoutLeader::kFail, serve_rest,
+                     [this, waiting](uint64_t index, uint64_t applied) { serve_unaffected(*waiting, index, applied); });
+}
+
+// A keepalive need not wait for the entries up to the read index, unless one of them grants or revokes its lease.
+void LeaseRequests::serve_unaffected(std::vector<LeaseAsk>& asks, uint64_t index, uint64_t applied_index) {
+  if (!parts_.keeper.active() || !revocations_.update(parts_.node.log(), applied_index, index)) return;
+  const Time now = parts_.clock.monotonic();
+  for (LeaseAsk& ask : std::exchange(asks, {})) {
+    if (ask.kept_alive && parts_.keeper.knows(ask.id) && !revocations_.contains(ask.id)) {
+      --confirming_;
+      serve_here(with_retry(ask), now);
+    } else {
+      asks.push_back(std::move(ask));
+    }
+  }
 }
 
 void LeaseRequests::serve_here(const LeaseAsk& ask, Time now) {

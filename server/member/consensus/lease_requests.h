@@ -7,6 +7,7 @@
 #include "base/world.h"
 #include "member/consensus/forward.h"
 #include "member/consensus/lease_keeper.h"
+#include "member/consensus/pending_revocations.h"
 #include "member/consensus/read_indexes.h"
 
 namespace member {
@@ -36,6 +37,7 @@ class LeaseRequests {
 
  private:
   void confirm_and_serve(std::vector<LeaseAsk> asks, Time now);
+  void serve_unaffected(std::vector<LeaseAsk>& asks, uint64_t index, uint64_t applied_index);
   void serve_here(const LeaseAsk& ask, Time now);
   void wait_for_leader(const LeaseAsk& ask);
   LeaseAsk with_retry(const LeaseAsk& ask);
@@ -44,6 +46,7 @@ class LeaseRequests {
   std::vector<LeaseAsk> pending_;
   size_t confirming_ = 0;  // requests that wait for the leadership to be confirmed
   std::vector<LeaseAsk> without_leader_;
+  PendingRevocations revocations_;
 };
 
 }  // namespace member

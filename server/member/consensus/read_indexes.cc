@@ -4,9 +4,10 @@
 
 namespace member {
 
-void ReadIndexes::begin(Time now, WithoutLeader without_leader, std::function<void(Status)> done) {
+void ReadIndexes::begin(Time now, WithoutLeader without_leader, std::function<void(Status)> done, Confirmed confirmed) {
   const uint64_t context = next_context_++;
-  reads_.emplace(context, Read{std::nullopt, now + timeout_, without_leader == WithoutLeader::kWait, std::move(done)});
+  reads_.emplace(context, Read{std::nullopt, now + timeout_, without_leader == WithoutLeader::kWait, std::move(done),
+                               std::move(confirmed)});
   request_index(context);
 }
 
@@ -44,7 +45,12 @@ void ReadIndexes::finish(uint64_t applied_index) {
   for (auto it = reads_.begin(); it != reads_.end();) {
     const auto read = it++;
     const std::optional<uint64_t> index = read->second.index;
-    if (index && *index <= applied_index) reads_.extract(read).mapped().done({});
+    if (!index) continue;
+    if (*index <= applied_index) {
+      reads_.extract(read).mapped().done({});
+    } else if (read->second.confirmed) {
+      std::exchange(read->second.confirmed, nullptr)(*index, applied_index);
+    }
   }
 }
 

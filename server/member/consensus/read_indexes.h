@@ -17,7 +17,9 @@ class ReadIndexes {
 
   ReadIndexes(raft::Node& node, Time timeout) : node_(node), timeout_(timeout) {}
 
-  void begin(Time now, WithoutLeader without_leader, std::function<void(Status)> done);
+  // `confirmed` is called before `done`, and only if the index is confirmed but not yet applied.
+  using Confirmed = std::function<void(uint64_t index, uint64_t applied_index)>;
+  void begin(Time now, WithoutLeader without_leader, std::function<void(Status)> done, Confirmed confirmed = {});
   void take(const raft::Ready& ready);  // its confirmed and dropped reads
   void leader_found();
   void finish(uint64_t applied_index);
@@ -30,6 +32,7 @@ class ReadIndexes {
     Time until{};
     bool waits = false;  // for the next leader
     std::function<void(Status)> done;
+    Confirmed confirmed;
   };
   void request_index(uint64_t context);
 

@@ -1,0 +1,53 @@
+#include "member/consensus/pending_revocations.h"
+
+#include <google/protobuf/io/coded_stream.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "api/entry.pb.h"
+
+namespace member {
+namespace {
+
+// Skips over the fields of the entry, because parsing a large one would block the Raft loop.
+bool may_revoke(const Bytes& data) {
+  constexpr uint32_t kVarint = 0;
+  constexpr uint32_t kLengthDelimited = 2;
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(data.data()),
+                                               static_cast<int>(data.size()));
+  while (const uint32_t tag = input.ReadTag()) {
+    const uint32_t type = tag & 7;
+    uint64_t number = 0;
+    if (tag >> 3 == conclavepb::Entry::kLeaseRevokeFieldNumber) return true;
+    if ((type != kVarint && type != kLengthDelimited) || !input.ReadVarint64(&number)) return true;
+    if (type == kLengthDelimited && !input.Skip(static_cast<int>(number))) return true;
+  }
+  return false;
+}
+
+std::optional<int64_t> lease_revoked_by(const LogEntry& entry) {
+  if (entry.type != EntryType::kCommand || !may_revoke(*entry.data)) return std::nullopt;
+  conclavepb::Entry command;
+  if (!command.ParseFromString(*entry.data) || !command.has_lease_revoke()) return std::nullopt;
+  return command.lease_revoke().id();
+}
+
+}  // namespace
+
+bool PendingRevocations::update(const raft::Log& log, uint64_t applied_index, uint64_t committed_index) {
+  for (; !entries_.empty() && entries_.front().first <= applied_index; entries_.pop_front()) {
+    leases_.erase(leases_.find(entries_.front().second));
+  }
+  scanned_index_ = std::max(scanned_index_, applied_index);
+  if (scanned_index_ < log.base_index() || committed_index > log.last_index()) return false;
+  while (scanned_index_ < committed_index) {
+    const auto lease = lease_revoked_by(log.at(++scanned_index_));
+    if (!lease) continue;
+    entries_.emplace_back(scanned_index_, *lease);
+    leases_.insert(*lease);
+  }
+  return true;
+}
+
+}  // namespace member
