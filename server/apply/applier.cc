@@ -156,7 +156,7 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
   for (const LogEntry& entry : entries) {
     CHECK(entry.index == batch.meta.applied_index + 1, entry.index, batch.meta.applied_index);
     CHECK(entry.term >= batch.meta.applied_term, entry.term, batch.meta.applied_term);
-    TRY_ASSIGN(Executed executed, execute(batch, entry, parts.member_id));
+    TRY_ASSIGN(Executed executed, execute(batch, entry, parts.responses));
     parts.executed(executed.operation, executed.reply.response.has_value());
     batch.meta.applied_index = entry.index;
     batch.meta.applied_term = entry.term;
@@ -173,12 +173,14 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
     } else {
       applied.outcomes.push_back(std::move(outcome));
     }
+    ++applied.entries;
+    if (batch.writer.staged_bytes() + batch.read_bytes >= parts.batch_bytes_max) break;
   }
   applied.leases = std::move(batch.lease_changes);
   applied.revocations_refused = std::move(batch.revocations_refused);
   applied.attributes = batch.attributes;
   const auto changes_members = [](const LogEntry& entry) { return entry.type == EntryType::kMembership; };
-  if (batch.attributes || std::ranges::any_of(entries, changes_members)) {
+  if (batch.attributes || std::ranges::any_of(entries.first(applied.entries), changes_members)) {
     batch.meta.membership = batch.members.serialize();
   }
   return applied;
@@ -208,7 +210,7 @@ Status Applier::State::commit(Batch& batch) {
 }
 
 void Applier::State::publish(Batch& batch) {
-  const int64_t compacted_before = parts.mvcc.published().compacted;
+  const mvcc::Published before = parts.mvcc.published();
   parts.leases.commit();
   record_hash(batch.meta);
   {
@@ -226,8 +228,8 @@ void Applier::State::publish(Batch& batch) {
                       .compacted = batch.meta.compacted,
                       .applied_index = batch.meta.applied_index,
                       .applied_term = batch.meta.applied_term});
-  if (!batch.events.empty()) parts.hub.publish(std::move(batch.events), batch.meta.revision);
-  if (batch.meta.compacted != compacted_before) parts.hub.compacted(batch.meta.compacted);
+  if (batch.meta.revision != before.revision) parts.hub.publish(std::move(batch.events), batch.meta.revision);
+  if (batch.meta.compacted != before.compacted) parts.hub.compacted(batch.meta.compacted);
 }
 
 void Applier::replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc) {
@@ -235,7 +237,13 @@ void Applier::replace_store(store::Store& store, lease::Table& leases, const std
   Parts& parts = state.parts;
   const store::Meta& meta = store.meta();
   CHECK(meta.applied_index > parts.store.meta().applied_index, meta.applied_index);
-  Parts rebound{store, parts.mvcc, parts.leases, parts.hub, parts.member_id, std::move(parts.executed)};
+  Parts rebound{store,
+                parts.mvcc,
+                parts.leases,
+                parts.hub,
+                std::move(parts.responses),
+                parts.batch_bytes_max,
+                std::move(parts.executed)};
   std::destroy_at(&parts);
   std::construct_at(&parts, std::move(rebound));  // a reference cannot be assigned
   parts.leases.take(leases);

@@ -38,6 +38,7 @@ struct Outcome {
 };
 
 struct Applied {
+  size_t entries = 0;             // how many of the given ones were applied
   std::vector<Outcome> outcomes;  // in log order; a physical compaction's comes later, from step()
   std::vector<LeaseChange> leases;
   // Leases that the leader of this term found expired, but an alarm (CORRUPT) refuses: they have to come up again.
@@ -59,9 +60,9 @@ class Applier {
     mvcc::Mvcc& mvcc;
     lease::Table& leases;
     watch::Hub& hub;
-    // Of this member: ranges of transactions that others proposed are not read, as nobody here waits for them. 0: all
-    // are.
-    uint64_t member_id = 0;
+    Responses responses = {};
+    // A batch ends after the entry with which it has staged and read this much.
+    int64_t batch_bytes_max = INT64_MAX;
     // Called after each entry, before its batch is committed.
     std::function<void(const char* operation, bool succeeded)> executed = [](const char*, bool) {};
   };
@@ -74,9 +75,9 @@ class Applier {
   // All other members are removed, whatever the cluster decided (--force-new-cluster). Before anything is applied.
   Status leave_alone(uint64_t id);
 
-  // Entries in index order, the first one at meta.applied_index + 1. All or nothing: kResourceExhausted (disk full):
-  // nothing is applied, may be called again with the same entries; any other error: the member must stop.
-  // Publishes (mvcc, then watch hub) before it returns.
+  // Entries in index order, the first one at meta.applied_index + 1. Applies at least one, and fewer than all only
+  // because of batch_bytes_max. kResourceExhausted (disk full): nothing is applied, may be called again with the same
+  // entries; any other error: the member must stop. Publishes (mvcc, then watch hub) before it returns.
   Result<Applied> apply(std::span<const LogEntry> entries);
 
   // Continues from a newer store that was built from a snapshot, and publishes its state in the same order as apply().

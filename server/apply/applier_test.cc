@@ -374,7 +374,7 @@ TEST(Entries, WhatWouldStopTheMemberIsSeenBefore) {
 
 TEST(Entries, RangesThatNobodyHereWaitsForAreNotRead) {
   Machine machine;
-  machine.member_id = 1;
+  machine.responses.awaited = [](uint64_t proposer, uint64_t) { return proposer == 1; };
   machine.open();
   machine.run(put("a", "1"));
   const TxnRequest request = txn({}, {op(put("b")), op(range("a"))});

@@ -46,19 +46,17 @@ bool head_holds(const Compare& compare, const View::Head& head) {
 // A value compare on a key that is absent never holds: an absent value and an empty one look the same on the wire.
 Result<bool> value_holds(View& view, const Compare& compare) {
   std::string_view operand = compare.has_value() ? std::string_view(compare.value()) : std::string_view();
-  if (compare.range_end().empty()) {
-    TRY_ASSIGN(mvcc::KeyValuePtr kv, view.get(compare.key()));
+  const auto key_holds = [&](std::string_view key) -> Result<bool> {
+    TRY_ASSIGN(const mvcc::KeyValuePtr kv, view.get(key));
     return kv != nullptr && holds(compare, std::string_view(kv->value) <=> operand);
-  }
-  etcdserverpb::RangeRequest request;
-  request.set_key(compare.key());
-  request.set_range_end(compare.range_end());
-  etcdserverpb::RangeResponse response;
-  TRY(view.range(request, &response));
-  for (const auto& kv : response.kvs()) {
-    if (!holds(compare, std::string_view(kv.value()) <=> operand)) return false;
-  }
-  return response.kvs_size() > 0;
+  };
+  if (compare.range_end().empty()) return key_holds(compare.key());
+  Result<bool> all = false;
+  TRY(view.heads(compare.key(), compare.range_end(), [&](const View::Head& head) {
+    all = key_holds(head.key);
+    return all.value_or(false);
+  }));
+  return all;
 }
 
 Result<bool> compare_holds(View& view, const Compare& compare) {
@@ -92,24 +90,6 @@ Result<Path> choose_path(View& view, const TxnRequest& request) {
   Path path;
   TRY(append_path(view, request, &path));
   return path;
-}
-
-Status ReaderView::heads(std::string_view key, std::string_view end, const std::function<bool(const Head&)>& visit) {
-  etcdserverpb::RangeRequest request;
-  request.set_key(std::string(key));
-  request.set_range_end(std::string(end));
-  request.set_keys_only(true);
-  etcdserverpb::RangeResponse response;
-  TRY(reader_.range(request, &response));
-  for (const auto& kv : response.kvs()) {
-    Head head{.key = kv.key(),
-              .create_revision = kv.create_revision(),
-              .mod_revision = kv.mod_revision(),
-              .version = kv.version(),
-              .lease = kv.lease()};
-    if (!visit(head)) break;
-  }
-  return {};
 }
 
 }  // namespace apply

@@ -161,7 +161,7 @@ Status check_caller(const Batch& batch, const Entry& entry) {
   return authorize(*batch.auth, {entry.user(), entry.auth_revision()}, auth::demand_of(entry), batch.leases);
 }
 
-Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& entry, bool answer_wanted) {
+Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& entry, Context& context) {
   if (Status permitted = check_caller(batch, entry); !permitted) return refuse(permitted.error());
   if (Status allowed = check_alarms(batch, entry); !allowed) {
     const bool expiry = entry.has_lease_revoke() && entry.lease_revoke().term() == log.term;
@@ -169,7 +169,6 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
     return refuse(allowed.error());
   }
   if (Status fits = check_revision_limit(batch, entry); !fits) return refuse(fits.error());
-  Context context{.writer = batch.writer, .leases = batch.leases, .answer_wanted = answer_wanted};
   switch (entry.command_case()) {
     case Entry::kPut:
       return in_revision(batch, [&] { return put(context, entry.put()); });
@@ -258,7 +257,7 @@ Status check_command(const Bytes& data) {
   return {};
 }
 
-Result<Executed> execute(Batch& batch, const LogEntry& log, uint64_t member_id) {
+Result<Executed> execute(Batch& batch, const LogEntry& log, const Responses& responses) {
   if (log.data->empty()) return Executed{};  // the no-op with which a leader begins its term
   if (log.type == EntryType::kMembership) return execute_membership(batch, log);
   Entry entry;
@@ -269,8 +268,12 @@ Result<Executed> execute(Batch& batch, const LogEntry& log, uint64_t member_id) 
                                                  std::to_string(kEntryVersion) +
                                                  " at most: run a newer release on this data directory");
   }
-  const bool answer_wanted = entry.request_id() != 0 && (member_id == 0 || entry.proposer() == member_id);
-  TRY_ASSIGN(Reply reply, execute_command(batch, log, entry, answer_wanted));
+  Context context{.writer = batch.writer,
+                  .leases = batch.leases,
+                  .answer_wanted = entry.request_id() != 0 && responses.awaited(entry.proposer(), entry.request_id()),
+                  .response = mvcc::ReadBudget::of_request(responses.bytes_max)};
+  TRY_ASSIGN(Reply reply, execute_command(batch, log, entry, context));
+  batch.read_bytes += context.response.read_bytes() + context.compares.read_bytes();
   return Executed{.request_id = entry.request_id(),
                   .proposer = entry.proposer(),
                   .reply = std::move(reply),

@@ -2,6 +2,7 @@
 // thread.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "api/entry.pb.h"
@@ -40,6 +41,14 @@ struct Batch {
   bool attributes = false;  // a member has told of itself
   auth::StatePtr auth = {};
   std::vector<store::TokenRow> tokens = {};
+  int64_t read_bytes = 0;  // for compares and responses, as mvcc::ReadBudget counts them
+};
+
+// Which responses are built. This is local to a member and has no effect on the replicated state.
+struct Responses {
+  // Whether a caller on this member waits for the entry's response.
+  std::function<bool(uint64_t proposer, uint64_t request_id)> awaited = [](uint64_t, uint64_t) { return true; };
+  int64_t bytes_max = mvcc::kResponseBytesDefault;
 };
 
 struct Executed {
@@ -52,10 +61,9 @@ struct Executed {
 inline constexpr const char* kErrorOtherTerm = "etcdserver: decided by a leader of another term";
 inline constexpr const char* kErrorNoCommand = "etcdserver: entry without a command";
 
-// `member_id`: who we are, so that what nobody here waits for need not be read; 0: not known.
 // Errors stop the batch: kFailedPrecondition: of a newer version than this build knows; kDataLoss: not an entry at all,
 // or the store's; kResourceExhausted: the store's disk is full.
-Result<Executed> execute(Batch& batch, const LogEntry& entry, uint64_t member_id);
+Result<Executed> execute(Batch& batch, const LogEntry& entry, const Responses& responses);
 
 // Whether execute() can take this as the data of a command; what it cannot take stops every member. For what others
 // hand in to be proposed. Pure, any thread. kInvalidArgument: not an entry, or one without a command.

@@ -40,8 +40,12 @@ class Machine {
     ASSERT_TRUE(opened) << opened.error().message;
     mvcc = std::move(*opened);
     leases->commit();
-    applier = std::make_unique<Applier>(
-        Applier::Parts{.store = *any_store, .mvcc = *mvcc, .leases = *leases, .hub = hub, .member_id = member_id});
+    applier = std::make_unique<Applier>(Applier::Parts{.store = *any_store,
+                                                       .mvcc = *mvcc,
+                                                       .leases = *leases,
+                                                       .hub = hub,
+                                                       .responses = responses,
+                                                       .batch_bytes_max = batch_bytes_max});
   }
   fake::Store& store() { return static_cast<fake::Store&>(*any_store); }
 
@@ -145,7 +149,8 @@ class Machine {
   Applied last;
   uint64_t index = 0;
   uint64_t term = 3;
-  uint64_t member_id = 0;
+  Responses responses;
+  int64_t batch_bytes_max = INT64_MAX;
 
  private:
   template <class Fill>

@@ -9,8 +9,15 @@
 namespace apply {
 
 // `request` is well formed (check_txn) and is_read_only(). Headers are filled as apply does it: the outer one with the
-// revision only. Errors: kOutOfRange with mvcc's texts; kDataLoss;
+// revision only. Errors: kOutOfRange with mvcc's texts; kDataLoss; that of budget.check();
 // kUnavailable: compactions passed by all the time. Any thread, the one of the reader.
-Status read_txn(mvcc::Reader& reader, const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse* response);
+Status read_txn(mvcc::Reader& reader, const etcdserverpb::TxnRequest& request, mvcc::ReadBudget& budget,
+                etcdserverpb::TxnResponse* response);
+
+// Every member must evaluate the compares of a write, whatever they cost, so costly ones are refused before proposing.
+// False if the shape of `request` already bounds that cost.
+bool compares_may_be_costly(const etcdserverpb::TxnRequest& request);
+// Evaluates the compares on the reader's state, only to charge them to `budget`. Errors as for read_txn().
+Status rehearse_compares(mvcc::Reader& reader, const etcdserverpb::TxnRequest& request, mvcc::ReadBudget& budget);
 
 }  // namespace apply

@@ -80,6 +80,23 @@ Status validate_branch(Context& context, const TxnRequest& request, Path::const_
   return {};
 }
 
+bool builds_response(const Context& context) { return context.answer_wanted && !context.response.exceeded(); }
+
+Status read_for_response(Context& context, const etcdserverpb::RangeRequest& request,
+                         etcdserverpb::RangeResponse* response) {
+  if (!builds_response(context)) return {};
+  Status read = context.writer.range(request, context.response, response);
+  return context.response.exceeded() ? Status() : read;
+}
+
+// The reply to a request that was executed.
+template <class Response>
+Reply reply_with(const Context& context, std::unique_ptr<Response> response) {
+  if (!context.response.exceeded()) return Reply{.response = std::move(response), .when_compacted = -1};
+  if (context.writer.writes_in_revision() == 0) return refuse(context.response.check().error());
+  return refuse(applied_without_response(*response, context.response.cause()));
+}
+
 Status execute_put(Context& context, const PutRequest& request, PutResponse* response) {
   std::string_view value = request.value();
   int64_t lease = request.lease();
@@ -94,24 +111,35 @@ Status execute_put(Context& context, const PutRequest& request, PutResponse* res
     lease_before = lease_of(context.writer, request.key()).value_or(0);
   }
   if (request.ignore_lease()) lease = lease_before;
-  TRY_ASSIGN(auto previous, context.writer.put(request.key(), value, lease, request.prev_kv()));
+  TRY_ASSIGN(auto previous,
+             context.writer.put(request.key(), value, lease, request.prev_kv() && builds_response(context)));
   if (lease != lease_before) {
     if (lease_before != 0) context.leases.detach(lease_before, request.key());
     if (lease != 0) context.leases.attach(lease, request.key());
   }
-  if (request.prev_kv() && previous) mvcc::fill(*previous, response->mutable_prev_kv());
+  if (previous) {
+    const int64_t bytes = std::ssize(previous->key) + std::ssize(previous->value);
+    context.response.read(mvcc::ReadBudget::kStoreRowBytes + bytes);
+    context.response.hold(mvcc::ReadBudget::kHeldKeyBytes + bytes);
+    mvcc::fill(*previous, response->mutable_prev_kv());
+  }
   response->mutable_header()->set_revision(context.writer.revision());
   return {};
 }
 
 Status execute_delete(Context& context, const DeleteRangeRequest& request, DeleteRangeResponse* response) {
-  std::vector<mvcc::KeyValuePtr> previous;
+  if (request.prev_kv()) {
+    etcdserverpb::RangeRequest range;
+    range.set_key(request.key());
+    range.set_range_end(request.range_end());
+    etcdserverpb::RangeResponse previous;
+    TRY(read_for_response(context, range, &previous));
+    response->mutable_prev_kvs()->Swap(previous.mutable_kvs());
+  }
   TRY_ASSIGN(int64_t deleted,
-             context.writer.erase(request.key(), request.range_end(), request.prev_kv() ? &previous : nullptr,
-                                  [&](std::string_view key, int64_t lease) {
-                                    if (lease != 0) context.leases.detach(lease, key);
-                                  }));
-  for (const mvcc::KeyValuePtr& kv : previous) mvcc::fill(*kv, response->add_prev_kvs());
+             context.writer.erase(request.key(), request.range_end(), [&](std::string_view key, int64_t lease) {
+               if (lease != 0) context.leases.detach(lease, key);
+             }));
   response->set_deleted(deleted);
   response->mutable_header()->set_revision(context.writer.revision());
   return {};
@@ -125,7 +153,7 @@ Status execute_branch(Context& context, const TxnRequest& request, Path::const_i
     auto* part = response->add_responses();
     switch (operation.request_case()) {
       case RequestOp::kRequestRange:
-        if (context.answer_wanted) TRY(context.writer.range(operation.request_range(), part->mutable_response_range()));
+        TRY(read_for_response(context, operation.request_range(), part->mutable_response_range()));
         part->mutable_response_range()->mutable_header()->set_revision(context.writer.revision());
         break;
       case RequestOp::kRequestPut:
@@ -160,7 +188,7 @@ Result<Reply> put(Context& context, const PutRequest& request) {
   if (Status fine = validate_put(context, request, &tally); !fine) return refuse(fine.error());
   auto response = std::make_unique<PutResponse>();
   TRY(execute_put(context, request, response.get()));
-  return Reply{.response = std::move(response), .when_compacted = -1};
+  return reply_with(context, std::move(response));
 }
 
 Result<Reply> delete_range(Context& context, const DeleteRangeRequest& request) {
@@ -170,13 +198,13 @@ Result<Reply> delete_range(Context& context, const DeleteRangeRequest& request) 
   if (tally.changes > kChangesMax) return refuse(Code::kInvalidArgument, mvcc::kErrorTooManyChanges);
   auto response = std::make_unique<DeleteRangeResponse>();
   TRY(execute_delete(context, request, response.get()));
-  return Reply{.response = std::move(response), .when_compacted = -1};
+  return reply_with(context, std::move(response));
 }
 
 Result<Reply> txn(Context& context, const TxnRequest& request) {
   // The number of operations is a limit of the proposing server, not one of the state.
   if (Status fine = check_txn(request, std::numeric_limits<int>::max()); !fine) return refuse(fine.error());
-  WriterView view(context.writer);
+  WriterView view(context.writer, context.compares);
   TRY_ASSIGN(const Path path, choose_path(view, request));
   Tally tally;
   auto position = path.begin();
@@ -185,11 +213,11 @@ Result<Reply> txn(Context& context, const TxnRequest& request) {
   position = path.begin();
   TRY(execute_branch(context, request, position, response.get()));
   response->mutable_header()->set_revision(context.writer.revision());
-  return Reply{.response = std::move(response), .when_compacted = -1};
+  return reply_with(context, std::move(response));
 }
 
 Status erase_keys(Context& context, const std::vector<Bytes>& keys) {
-  for (const Bytes& key : keys) TRY(context.writer.erase(key, {}, nullptr, [](std::string_view, int64_t) {}));
+  for (const Bytes& key : keys) TRY(context.writer.erase(key, {}, [](std::string_view, int64_t) {}));
   return {};
 }
 

@@ -19,7 +19,10 @@ inline constexpr const char* kErrorLeaseFull = "etcdserver: a lease can hold 104
 struct Context {
   mvcc::Writer& writer;  // a revision has begun
   lease::Table& leases;
-  bool answer_wanted = true;  // false: nobody here waits for it, so the ranges of a transaction need not be read
+  bool answer_wanted = true;  // false: nobody here waits for it, so ranges and previous values are not read
+  // Limits what is read for the response. Exceeding it drops the response and never changes what is written.
+  mvcc::ReadBudget response = {};
+  mvcc::ReadBudget compares = {};  // only counts
 };
 
 // The requests may be malformed (apply/shape.h): they are refused then. The error of the Result: a fault of the store;

@@ -207,7 +207,8 @@ TEST(Txn, Compares) {
   for (size_t i = 0; i < cases.size(); ++i) {
     EXPECT_EQ(machine.run(txn({cases[i].compare}, {})), cases[i].holds ? "@3 yes []" : "@3 no []") << "case " << i;
     etcdserverpb::TxnResponse read;
-    ASSERT_TRUE(read_txn(*machine.mvcc->reader(), txn({cases[i].compare}, {}), &read));
+    mvcc::ReadBudget budget;
+    ASSERT_TRUE(read_txn(*machine.mvcc->reader(), txn({cases[i].compare}, {}), budget, &read));
     EXPECT_EQ(show(read), cases[i].holds ? "@3 yes []" : "@3 no []") << "read only, case " << i;
   }
   EXPECT_EQ(machine.run(txn({mod_is("a", C::EQUAL, 3), version_is("a", C::EQUAL, 9)}, {})), "@3 no []") << "all";
@@ -239,7 +240,8 @@ TEST(Txn, RangeComparesHoldForEveryKey) {
   for (size_t i = 0; i < cases.size(); ++i) {
     EXPECT_EQ(machine.run(txn({cases[i].compare}, {})), cases[i].holds ? "@4 yes []" : "@4 no []") << "case " << i;
     etcdserverpb::TxnResponse read;
-    ASSERT_TRUE(read_txn(*machine.mvcc->reader(), txn({cases[i].compare}, {}), &read));
+    mvcc::ReadBudget budget;
+    ASSERT_TRUE(read_txn(*machine.mvcc->reader(), txn({cases[i].compare}, {}), budget, &read));
     EXPECT_EQ(show(read), cases[i].holds ? "@4 yes []" : "@4 no []") << "read only, case " << i;
   }
 }
@@ -332,7 +334,8 @@ TEST(Txn, RangeOptions) {
       "range @4 [c= c4 m4 v1, b= c3 m3 v1, a= c2 m2 v1] of 3, range @4 [c=1 c4 m4 v1] of 3 more, range @4 [] of 3]";
   EXPECT_EQ(machine.run(request), expected);
   etcdserverpb::TxnResponse read;
-  ASSERT_TRUE(read_txn(*machine.mvcc->reader(), request, &read));
+  mvcc::ReadBudget budget;
+  ASSERT_TRUE(read_txn(*machine.mvcc->reader(), request, budget, &read));
   EXPECT_EQ(show(read), expected);
 }
 
@@ -407,7 +410,8 @@ TEST(ReadTxn, AnswersAsThroughTheLog) {
   for (const TxnRequest& request : requests) {
     ASSERT_TRUE(is_read_only(request));
     etcdserverpb::TxnResponse response;
-    Status done = read_txn(*machine.mvcc->reader(), request, &response);
+    mvcc::ReadBudget budget;
+    Status done = read_txn(*machine.mvcc->reader(), request, budget, &response);
     EXPECT_EQ(done ? show(response) : show(done.error()), machine.run(request)) << request.ShortDebugString();
   }
 }

@@ -1,4 +1,4 @@
-// What the compares and ranges of a transaction read from: the writer of the batch, or a reader for transactions that
+// What the compares of a transaction read from: the writer of the batch, or a reader for transactions that
 // only read.
 #pragma once
 
@@ -10,46 +10,46 @@
 
 namespace apply {
 
+// Charges what it reads to its budget, and fails as the budget's check() does.
 class View {
  public:
   using Head = mvcc::Writer::Head;
+  using Visit = std::function<bool(const Head&)>;
 
+  explicit View(mvcc::ReadBudget& budget) : budget_(budget) {}
   virtual ~View() = default;
-  virtual int64_t revision() const = 0;  // that a range reads at now
-  virtual Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) = 0;
-  virtual Result<mvcc::KeyValuePtr> get(std::string_view key) = 0;
-  // The latest heads in [key, end) until `visit` returns false.
-  virtual Status heads(std::string_view key, std::string_view end, const std::function<bool(const Head&)>& visit) = 0;
+  Result<mvcc::KeyValuePtr> get(std::string_view key);
+  // The latest heads in [key, end) until `visit` returns false. It may call get().
+  virtual Status heads(std::string_view key, std::string_view end, const Visit& visit) = 0;
+
+ protected:
+  mvcc::ReadBudget& budget() const { return budget_; }
+
+ private:
+  virtual Result<mvcc::KeyValuePtr> load(std::string_view key) = 0;
+
+  mvcc::ReadBudget& budget_;
 };
 
 class WriterView final : public View {
  public:
-  explicit WriterView(mvcc::Writer& writer) : writer_(writer) {}
-  int64_t revision() const override { return writer_.revision(); }
-  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
-    return writer_.range(request, response);
-  }
-  Result<mvcc::KeyValuePtr> get(std::string_view key) override { return writer_.get(key); }
-  Status heads(std::string_view key, std::string_view end, const std::function<bool(const Head&)>& visit) override {
-    writer_.heads(key, end, visit);
-    return {};
-  }
+  WriterView(mvcc::Writer& writer, mvcc::ReadBudget& budget) : View(budget), writer_(writer) {}
+  Status heads(std::string_view key, std::string_view end, const Visit& visit) override;
 
  private:
+  Result<mvcc::KeyValuePtr> load(std::string_view key) override { return writer_.get(key); }
+
   mvcc::Writer& writer_;
 };
 
 class ReaderView final : public View {
  public:
-  explicit ReaderView(mvcc::Reader& reader) : reader_(reader) {}
-  int64_t revision() const override { return reader_.at().revision; }
-  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
-    return reader_.range(request, response);
-  }
-  Result<mvcc::KeyValuePtr> get(std::string_view key) override { return reader_.get(key, 0); }
-  Status heads(std::string_view key, std::string_view end, const std::function<bool(const Head&)>& visit) override;
+  ReaderView(mvcc::Reader& reader, mvcc::ReadBudget& budget) : View(budget), reader_(reader) {}
+  Status heads(std::string_view key, std::string_view end, const Visit& visit) override;
 
  private:
+  Result<mvcc::KeyValuePtr> load(std::string_view key) override { return reader_.get(key, 0); }
+
   mvcc::Reader& reader_;
 };
 

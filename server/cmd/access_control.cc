@@ -87,7 +87,8 @@ Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metr
           .io_threads = options_.io_threads, .certificate_users = options_.client_cert_auth, .jwt = jwt_.get()});
   gate_.emplace(member, *authenticator_, audit_ ? &*audit_ : nullptr, metrics, options_.require_auth);
   // Fewer than the I/O threads, so that a flood of logins cannot take every core.
-  workers_.emplace(std::max<size_t>(1, options_.io_threads / 2));
+  constexpr size_t kLoginsWaitingMax = 1024;
+  workers_.emplace("passwords", std::max<size_t>(1, options_.io_threads / 2), kLoginsWaitingMax);
   for (const Exposure* kind : {&kClientWithoutAuthentication, &kClientWithoutTls, &kPeerWithoutAuthentication}) {
     const auto count = [this, kind, &member] {
       return static_cast<double>(

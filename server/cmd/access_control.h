@@ -31,5 +31,5 @@ class AccessControl {
   std::optional<rpc::Authenticator> authenticator_;
   std::optional<rpc::Gate> gate_;
   auth::PasswordCache passwords_{world_.random};
-  std::optional<rpc::PasswordWorkers> workers_;
+  std::optional<WorkerPool> workers_;
 };

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "raft/wire.h"
+
 namespace {
 
 // A configured member may drop its --initial-* flags after the bootstrap. A start with nothing but --data-dir differs.
@@ -60,6 +62,9 @@ member::Options member_options(const config::Options& from) {
   to.snapshot_count = from.snapshot_count;
   to.quota_bytes = from.quota_backend_bytes < 0 ? std::numeric_limits<int64_t>::max() : from.quota_backend_bytes;
   to.cache_bytes = from.cache_bytes;
+  // A transaction must be able to return a few values of the largest size that can be written.
+  to.response_bytes_max =
+      std::max(from.max_response_bytes, 3 * std::min<int64_t>(from.max_request_bytes, raft::kWireEntryBytesMax));
   to.index_load_threads = 3;  // more would only wait for the thread that builds the index
   to.auth_token_ttl = from.auth_token_ttl;
   to.auto_compaction = {static_cast<member::AutoCompaction::Mode>(from.auto_compaction.mode),

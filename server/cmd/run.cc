@@ -208,6 +208,7 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   peers.stop(std::chrono::milliseconds(0));
   metrics_port.stop();
   context.large->stop();
+  context.write_responses->stop();
   access.stop();
   member.stop();
 }
@@ -302,8 +303,10 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::LargeReads large({.reader = [&member] { return (*member)->reader(); },
                          .damaged = [&member](const Error& error) { (*member)->damaged(error); }});
   rpc::Turns turns(**member, options.max_request_bytes);
-  rpc::Context context{**member, header, readers, counters, {options.max_request_bytes, options.max_txn_ops},
-                       &large,   &turns};
+  rpc::WriteResponses write_responses((*member)->options().response_bytes_max);
+  WorkerPool watch_worker("watch-large", 1, SIZE_MAX);  // the limit on streams bounds its queue
+  rpc::Context context{**member, header, readers,         counters, {options.max_request_bytes, options.max_txn_ops},
+                       &large,   &turns, &write_responses};
   rpc::LearnerAdmission admission(**member);
   const auto gate = access.open_gate(**member, metrics);
   if (!gate) return failed(gate.error());
@@ -317,7 +320,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_kv(client_routes, context);
   rpc::add_batch(client_routes);
   rpc::add_range_stream(client_routes, context);
-  rpc::add_watch(client_routes, (*member)->watches(), header);
+  rpc::add_watch(client_routes, (*member)->watches(), header, watch_worker);
   rpc::add_lease(client_routes, context);
   rpc::add_cluster(client_routes, context);
   rpc::add_maintenance(client_routes, context);

@@ -232,6 +232,9 @@ std::vector<Flag> make_flags_supported() {
       works(kLimits, "max-request-bytes", Kind::kNumber, "1572864",
             "Maximum size of a client request in bytes. Writes are capped at 16 MiB.",
             "whole bytes from 1 to 536870912", store_number(&Options::max_request_bytes, 1, kRequestBytesMax)),
+      works(kLimits, "max-response-bytes", Kind::kNumber, "33554432",
+            "Maximum size in bytes of the response to a transaction, a write, or a range sorted by value.",
+            "whole bytes from 1048576 to 1073741824", store_number(&Options::max_response_bytes, 1 << 20, 1 << 30)),
       works(kLimits, "max-txn-ops", Kind::kNumber, "128", "Maximum number of operations in a transaction.",
             "a whole number from 0 to 2147483647", store_number(&Options::max_txn_ops, 0, kInt32Max)),
 

@@ -92,6 +92,7 @@ struct Options {
   uint64_t snapshot_count = 10'000;                               // applied entries between two snapshots of the log
   int64_t quota_backend_bytes = int64_t{2} * 1024 * 1024 * 1024;  // below zero: no limit
   uint32_t max_request_bytes = 1536 * 1024;
+  int64_t max_response_bytes = int64_t{32} * 1024 * 1024;
   uint32_t max_txn_ops = 128;
   uint32_t max_concurrent_streams = 16'384;  // open calls of one HTTP/2 connection
   AutoCompaction auto_compaction;

@@ -17,6 +17,7 @@ Time MemberOf::housekeeping(Time now) {
     return kWhenWoken;
   }
   if (alarms_->diverged_members_changed()) hash_check_->wake();
+  write_queue_->resume();
   if (failure_.out_of_space()) return now + kHousekeepingEvery;  // proposals would be rejected
   const RaftStatus raft = loop_->status();
   const bool in_term = active_.published().applied_term == raft.term;

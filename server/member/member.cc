@@ -130,12 +130,16 @@ Status MemberOf::open_parts() {
   active_.replace(std::move(loaded));
   hub_ = watch::Hub::make(active_, {.watcher_buffer_bytes = options_.watcher_buffer_bytes,
                                     .progress_interval = options_.watch_progress_interval});
+  const auto awaited = [this](uint64_t proposer, uint64_t request_id) {
+    return proposer == member_id() && waiters_.contains(request_id);
+  };
   applier_ = std::make_unique<apply::Applier>(
       apply::Applier::Parts{.store = *folder_.store,
                             .mvcc = active_,
                             .leases = leases_,
                             .hub = *hub_,
-                            .member_id = member_id(),
+                            .responses = {awaited, options_.response_bytes_max},
+                            .batch_bytes_max = kBytesPerBatchMax,
                             .executed = std::bind_front(&ApplyMeter::entry_executed, &apply_meter_)});
   return {};
 }
@@ -210,6 +214,15 @@ void MemberOf::build_stages() {
   const Propose propose = std::bind_front(&MemberOf::propose_entry, this);
   alarms_.emplace(*applier_, propose);
   quota_.emplace(Quota::Parts{world_.clock, active_, *alarms_, member_id(), options_.quota_bytes}, propose);
+  write_queue_.emplace(WriteQueue::Parts{
+      .clock = world_.clock,
+      .data = active_,
+      .quota = *quota_,
+      .waiters = waiters_,
+      .copied_bytes_max = options_.response_bytes_max,
+      .propose = [this](Command command) { return loop_->propose(std::move(command)); },
+      .defer = [this](std::function<void()> work) { return reads_->push(std::move(work)); },
+  });
   wal_.emplace(
       std::move(folder_.wal), world_.clock, failure_, meters_.registry, around_.activity->wal_sync,
       [this](raft::BatchNumber batch) { loop_->persisted(batch); },

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "member/alarms/quota.h"
+#include "member/alarms/write_queue.h"
 #include "member/consensus/backlog_stage.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/data_folder.h"
@@ -89,7 +90,7 @@ class MemberOf final : public Member, private Network::Receiver {
   void count_received_snapshot(bool succeeded);
   void build_loop();
   void build_hash_check();
-  void submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes = 0);
+  void submit(Command command, Done done, Wanted wanted, WriteGrowth growth = {});
   void propose_entry(conclavepb::Entry command, Done done, Wanted wanted);
 
   // member_auth.cc
@@ -149,6 +150,7 @@ class MemberOf final : public Member, private Network::Receiver {
   Compactor compactor_;
   std::optional<AlarmKeeper> alarms_;
   std::optional<Quota> quota_;
+  std::optional<WriteQueue> write_queue_;
   std::deque<StageThread> threads_;
   std::atomic<uint64_t> next_request_{1};
   uint64_t lease_prefix_ = 0;  // drawn at each start, 15 bits: other members count from somewhere else

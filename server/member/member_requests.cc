@@ -15,13 +15,14 @@ Error disk_full_error(size_t members) {
 
 }  // namespace
 
-void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserved_bytes) {
+void MemberOf::submit(Command command, Done done, Wanted wanted, WriteGrowth growth) {
   const uint64_t id = command.request_id;
+  const auto write = std::make_shared<WriteQueue::Write>(id, std::move(growth));
   waiters_.add({.command = command,
                 .deadline = world_.clock.monotonic() + options_.request_timeout(),
                 .done =
-                    [this, reserved_bytes, done = std::move(done)](Result<apply::Message> response) {
-                      quota_->release(reserved_bytes);
+                    [this, write, done = std::move(done)](Result<apply::Message> response) {
+                      write_queue_->finish(*write);
                       if (!response) failed_.add();
                       done(std::move(response));
                     },
@@ -32,7 +33,7 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, int64_t reserve
   }
   // Checked after add(): if the disk fills up later, the waiter is failed with the others.
   if (failure_.out_of_space()) return waiters_.complete(id, ::fail(disk_full_error(members().size())));
-  if (!loop_->propose(std::move(command))) waiters_.complete(id, overloaded());
+  write_queue_->add(write, std::move(command));
 }
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
@@ -44,15 +45,15 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
 }
 
 void MemberOf::propose_entry(conclavepb::Entry command, Done done, Wanted wanted) {
-  const auto reserved_bytes = quota_->reserve(command);
-  if (!reserved_bytes) return quota_->refuse(std::move(done));
+  WriteGrowth growth = growth_of(command);
+  if (!quota_->admits(growth.bytes)) return quota_->refuse(std::move(done));
   const uint64_t id = next_request_.fetch_add(1, std::memory_order_relaxed);
   command.set_version(apply::version_of(command));
   command.set_request_id(id);
   command.set_proposer(member_id());
   command.set_wall_ms(std::chrono::duration_cast<std::chrono::milliseconds>(world_.clock.wall()).count());
   submit({.request_id = id, .data = std::make_shared<const Bytes>(command.SerializeAsString())}, std::move(done),
-         std::move(wanted), *reserved_bytes);
+         std::move(wanted), std::move(growth));
 }
 
 void MemberOf::change_membership(conclavepb::MembershipChange change, Done done, Wanted wanted) {

@@ -38,7 +38,7 @@ TEST(Compaction, KeepsEveryRowOfTheCompactedRevision) {
   member.put("a", "0");
   member.write([](Writer& writer) {
     EXPECT_TRUE(writer.put("a", "1", 0, false));
-    EXPECT_TRUE(writer.erase("a", "", nullptr, nullptr));
+    EXPECT_TRUE(writer.erase("a", "", nullptr));
     EXPECT_TRUE(writer.put("a", "2", 0, false));
   });
   member.compact_all(3);

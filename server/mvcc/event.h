@@ -25,6 +25,9 @@ struct Event {
   KeyValuePtr kv;  // of a delete: key and mod_revision only
 };
 
+// The memory that an event is counted as.
+inline size_t event_bytes(const Event& event) { return event.kv->key.size() + event.kv->value.size() + 64; }
+
 // All events of one revision, in order of sub.
 struct EventBatch {
   int64_t revision = 0;

@@ -94,7 +94,7 @@ bool KeyIndex::find_at(std::string_view key, int64_t revision, Found* found) con
   return true;
 }
 
-bool KeyIndex::count(const Interval& interval, int64_t revision, int64_t* count) const {
+bool KeyIndex::count(const Interval& interval, int64_t revision, int64_t* count, ReadBudget* budget) const {
   *count = 0;
   if (interval.single) return walk(interval, revision, false, [&](std::string_view, const Found&) { return ++*count; });
   const auto add_unchanged = [&](int64_t live, int64_t changed) {
@@ -102,7 +102,7 @@ bool KeyIndex::count(const Interval& interval, int64_t revision, int64_t* count)
     *count += live;
     return true;
   };
-  return scan(interval, revision, false, add_unchanged, [&](const Entry& entry) {
+  return scan(interval, revision, false, budget, add_unchanged, [&](const Entry& entry) {
     if (entry.at(revision).id != 0) ++*count;
     return true;
   });

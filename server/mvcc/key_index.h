@@ -25,6 +25,7 @@
 #include "base/thread.h"
 #include "mvcc/key_table.h"
 #include "mvcc/key_tree.h"
+#include "mvcc/read_budget.h"
 #include "mvcc/revision.h"
 #include "store/store.h"
 
@@ -136,11 +137,14 @@ class KeyIndex {
   // --- any thread; false: `revision` is below what compaction left (see forget)
   bool find_at(std::string_view key, int64_t revision, Found* found) const EXCLUDES(lock_);
   // The keys alive at `revision`, in either order, until visit(key, found) returns false. It runs under the lock.
+  // Both this and count() charge the entries that they pass to `budget`, and end early once it is exceeded.
   template <class Visit>
-  bool walk(const Interval& interval, int64_t revision, bool descending, Visit&& visit) const EXCLUDES(lock_);
+  bool walk(const Interval& interval, int64_t revision, bool descending, Visit&& visit,
+            ReadBudget* budget = nullptr) const EXCLUDES(lock_);
   // The number of keys alive at `revision`. Takes logarithmic time, plus a leaf for each key that was created or
   // deleted after that revision.
-  bool count(const Interval& interval, int64_t revision, int64_t* count) const EXCLUDES(lock_);
+  bool count(const Interval& interval, int64_t revision, int64_t* count, ReadBudget* budget = nullptr) const
+      EXCLUDES(lock_);
   int64_t live_published() const { return live_published_.load(std::memory_order_relaxed); }
 
   // --- apply thread
@@ -185,8 +189,8 @@ class KeyIndex {
   }
   // KeyTree::scan in slices, each under the lock. The interval is not a single key.
   template <class Skip, class Visit>
-  bool scan(const Interval& interval, int64_t revision, bool descending, Skip&& skip, Visit&& visit) const
-      EXCLUDES(lock_);
+  bool scan(const Interval& interval, int64_t revision, bool descending, ReadBudget* budget, Skip&& skip,
+            Visit&& visit) const EXCLUDES(lock_);
   void stage(Entry* entry, Stamp stamp, const Newest& newest) REQUIRES(lock_);
   void remove(Entry* entry) REQUIRES(lock_);
 
@@ -199,7 +203,8 @@ class KeyIndex {
 };
 
 template <class Skip, class Visit>
-bool KeyIndex::scan(const Interval& interval, int64_t revision, bool descending, Skip&& skip, Visit&& visit) const {
+bool KeyIndex::scan(const Interval& interval, int64_t revision, bool descending, ReadBudget* budget, Skip&& skip,
+                    Visit&& visit) const {
   TreeScan slice = scan_of(interval);
   slice.descending = descending;
   for (std::string boundary;;) {
@@ -207,7 +212,8 @@ bool KeyIndex::scan(const Interval& interval, int64_t revision, bool descending,
     ReadLock lock(lock_);
     if (revision < floor_) return false;
     tree_.scan(&slice, skip, visit);
-    if (!slice.resume) return true;
+    if (budget != nullptr) budget->read((kSliceKeysMax - slice.budget) * ReadBudget::kIndexEntryBytes);
+    if (!slice.resume || (budget != nullptr && budget->exceeded())) return true;
     boundary = std::move(*slice.resume);
     slice.resume.reset();
     if (descending) {
@@ -219,7 +225,8 @@ bool KeyIndex::scan(const Interval& interval, int64_t revision, bool descending,
 }
 
 template <class Visit>
-bool KeyIndex::walk(const Interval& interval, int64_t revision, bool descending, Visit&& visit) const {
+bool KeyIndex::walk(const Interval& interval, int64_t revision, bool descending, Visit&& visit,
+                    ReadBudget* budget) const {
   if (interval.single) {
     Found found;
     if (!find_at(interval.from, revision, &found)) return false;
@@ -227,7 +234,7 @@ bool KeyIndex::walk(const Interval& interval, int64_t revision, bool descending,
     return true;
   }
   const auto all_deleted = [revision](int64_t live, int64_t changed) { return live == 0 && changed <= revision; };
-  return scan(interval, revision, descending, all_deleted, [&](const Entry& entry) {
+  return scan(interval, revision, descending, budget, all_deleted, [&](const Entry& entry) {
     const Found found = entry.at(revision);
     return found.id == 0 || visit(entry.key(), found);
   });

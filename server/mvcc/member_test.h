@@ -19,6 +19,12 @@ inline std::string range_end_of_prefix(std::string prefix) {
   return prefix;
 }
 
+inline Status range_in_batch(Writer& writer, const etcdserverpb::RangeRequest& request,
+                             etcdserverpb::RangeResponse* response) {
+  ReadBudget unlimited;
+  return writer.range(request, unlimited, response);
+}
+
 enum class StoreKind { kFake, kReal };  // the real one over a disk in memory
 
 class Member {
@@ -90,7 +96,7 @@ class Member {
     return write([&](Writer& writer) { EXPECT_TRUE(writer.put(key, value, lease, false)); }).revision;
   }
   int64_t erase(std::string_view key, std::string_view end = {}) {
-    return write([&](Writer& writer) { EXPECT_TRUE(writer.erase(key, end, nullptr, nullptr)); }).revision;
+    return write([&](Writer& writer) { EXPECT_TRUE(writer.erase(key, end, nullptr)); }).revision;
   }
   void publish_compaction(int64_t revision) {
     EXPECT_TRUE(batch([](Writer&) {}, revision));

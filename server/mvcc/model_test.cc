@@ -215,17 +215,14 @@ class RandomWork : public testing::TestWithParam<std::tuple<StoreKind, uint64_t>
     } else {
       const std::string end = end_of(k);
       const std::vector<const KeyValue*> gone = model.list(k, end, main);
-      std::vector<KeyValuePtr> previous;
       std::vector<std::pair<std::string, int64_t>> told;
-      const auto erased = writer.erase(k, end, &previous,
-                                       [&](std::string_view name, int64_t lease) { told.emplace_back(name, lease); });
+      const auto erased =
+          writer.erase(k, end, [&](std::string_view name, int64_t lease) { told.emplace_back(name, lease); });
       ASSERT_TRUE(erased);
       ASSERT_EQ(*erased, static_cast<int64_t>(gone.size()));
-      ASSERT_EQ(previous.size(), gone.size());
       ASSERT_EQ(told.size(), gone.size());
       std::vector<std::string> names;
       for (size_t i = 0; i < gone.size(); ++i) {
-        ASSERT_TRUE(same(previous[i], gone[i]));
         ASSERT_EQ(told[i], std::pair(gone[i]->key, gone[i]->lease));
         names.push_back(gone[i]->key);
       }

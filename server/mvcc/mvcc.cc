@@ -13,7 +13,7 @@ class StoredMvcc final : public Mvcc {
  public:
   StoredMvcc(store::Store& store, const Options& options)
       : parts_(store, options.cache_bytes),
-        writer_(parts_, store.meta().content_hash - auth_hash_of(store.meta().auth.view())),
+        writer_(parts_, options, store.meta().content_hash - auth_hash_of(store.meta().auth.view())),
         compactor_(parts_, options, store.meta().compaction_finished) {}
 
   Status load(const Options& options, const std::function<void(std::string_view key, int64_t lease)>& on_key) {

@@ -14,6 +14,7 @@
 #include "api/rpc.pb.h"
 #include "base/result.h"
 #include "mvcc/event.h"
+#include "mvcc/read_budget.h"
 #include "mvcc/revision.h"
 #include "store/store.h"
 
@@ -45,6 +46,8 @@ struct Options {
   // time.
   int load_threads = 0;
   int64_t load_part_bytes = 4 << 20;
+  // The events of a larger revision are not kept in memory; watchers read them from history.
+  int64_t revision_event_bytes_max = 48 << 20;
 };
 
 // Texts that clients match on.
@@ -56,6 +59,9 @@ inline constexpr const char* kErrorSortOption = "etcdserver: invalid sort option
 
 void fill(const KeyValue& from, mvccpb::KeyValue* to);
 
+// With kUpToLimit, response.count may stop just above the request's limit.
+enum class Count : uint8_t { kExact, kUpToLimit };
+
 // Reads for one io step (or one transaction). Opens its ReadTxn only when something is not in the cache; when a
 // compaction passed its step by then, an asked revision is told as kErrorCompacted, and the latest is read again at the
 // step that is published by then. Not to be kept over an io step.
@@ -65,12 +71,14 @@ class Reader {
   // The step that it reads. May move forward inside a call (see above): read it after the call it belongs to. Who needs
   // several calls at one step (a read-only txn) compares it before and after, and does all of them again if it moved.
   virtual const Published& at() const = 0;
-  // Fills all but the header. Errors: kOutOfRange with the two texts above; kDataLoss.
+  // Fills all but the header. Errors: kOutOfRange with the two texts above; kDataLoss; that of budget.check().
   // header.revision of a range is at().revision, whatever request.revision says.
-  virtual Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) = 0;
-  // As range(), for a caller that does not need response.count, which may then stop just above the limit.
-  virtual Status range_uncounted(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) {
-    return range(request, response);
+  virtual Status read(const etcdserverpb::RangeRequest& request, Count count, ReadBudget& budget,
+                      etcdserverpb::RangeResponse* response) = 0;
+  // As read(), with an exact count and no limits.
+  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) {
+    ReadBudget unlimited;
+    return read(request, Count::kExact, unlimited, response);
   }
   // The key as it was at `revision` (0: latest); null: absent then.
   virtual Result<KeyValuePtr> get(std::string_view key, int64_t revision) = 0;
@@ -88,18 +96,20 @@ class Writer {
   virtual ~Writer() = default;
   // Every write between two calls belongs to the revision that begin_revision() made current: published revision + 1,
   // + 2 .... A revision in which nothing was written is given back by end_revision(), which returns the events (empty:
-  // nothing written, revision unchanged).
+  // nothing written, revision unchanged; or more than Options::revision_event_bytes_max).
   virtual void begin_revision() = 0;
   virtual EventBatch end_revision() = 0;
   virtual int64_t revision() const = 0;            // of the last write, staged ones included
   virtual int64_t writes_in_revision() const = 0;  // staged since begin_revision()
+  virtual int64_t staged_bytes() const = 0;        // of all writes of the batch, as event_bytes() counts them
   // A compaction entry of this batch was accepted: reads of the entries after it must see that, whatever the batch is,
   // or members that cut their batches elsewhere would differ. Forgotten by rollback(); publish() brings the same
   // figure.
   virtual void set_compacted(int64_t revision) = 0;
   virtual int64_t compacted() const = 0;  // staged one included
 
-  virtual Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) = 0;
+  virtual Status range(const etcdserverpb::RangeRequest& request, ReadBudget& budget,
+                       etcdserverpb::RangeResponse* response) = 0;
   virtual Result<KeyValuePtr> get(std::string_view key) = 0;  // latest, staged ones included; null: absent
   // Number of keys in [key, end) now; stops counting beyond `limit`.
   virtual int64_t count(std::string_view key, std::string_view end, int64_t limit) = 0;
@@ -112,9 +122,9 @@ class Writer {
 
   // Returns the previous value if `want_previous` (null: there was none).
   virtual Result<KeyValuePtr> put(std::string_view key, std::string_view value, int64_t lease, bool want_previous) = 0;
-  // Deletes what is in [key, end) (end as in RangeRequest). Returns the number; previous values if wanted. `on_delete`
+  // Deletes what is in [key, end) (end as in RangeRequest). Returns the number. `on_delete`
   // hears every deleted key with the lease it had (0: none), for detaching.
-  virtual Result<int64_t> erase(std::string_view key, std::string_view end, std::vector<KeyValuePtr>* previous,
+  virtual Result<int64_t> erase(std::string_view key, std::string_view end,
                                 const std::function<void(std::string_view key, int64_t lease)>& on_delete) = 0;
 };
 

@@ -57,16 +57,16 @@ TEST(Writer, RefusesMoreWritesThanARevisionHasRoomFor) {
   member.write([&](Writer& writer) {
     for (int64_t i = 0; i < kSubMax; ++i) ASSERT_TRUE(writer.put("k", "", 0, false));
     // One place is left; two keys do not fit, and then neither is gone.
-    const auto two = writer.erase("x", "y", nullptr, [](std::string_view, int64_t) { FAIL(); });
+    const auto two = writer.erase("x", "y", [](std::string_view, int64_t) { FAIL(); });
     ASSERT_FALSE(two);
     EXPECT_EQ(two.error(), (Error{Code::kInvalidArgument, kErrorTooManyChanges}));
     EXPECT_EQ(writer.writes_in_revision(), kSubMax);
     EXPECT_EQ(writer.count("x", "y", 10), 2);
-    EXPECT_EQ(writer.erase("x1", "", nullptr, nullptr).value(), 1);
+    EXPECT_EQ(writer.erase("x1", "", nullptr).value(), 1);
     const auto put = writer.put("k", "", 0, false);
     ASSERT_FALSE(put);
     EXPECT_EQ(put.error(), (Error{Code::kInvalidArgument, kErrorTooManyChanges}));
-    EXPECT_EQ(writer.erase("nothing", "", nullptr, nullptr).value(), 0);
+    EXPECT_EQ(writer.erase("nothing", "", nullptr).value(), 0);
   });
 }
 
@@ -78,7 +78,7 @@ TEST(Writer, FailedRowIsRolledBackWithItsBatch) {
   Writer& writer = member.mvcc().begin(*txn);
   writer.begin_revision();
   member.fake().fail_put_after = 2;
-  const auto erased = writer.erase("a", "z", nullptr, nullptr);
+  const auto erased = writer.erase("a", "z", nullptr);
   ASSERT_FALSE(erased);
   EXPECT_EQ(erased.error().code, Code::kResourceExhausted);
   member.mvcc().rollback();
@@ -114,9 +114,9 @@ TEST(Writer, SeesACompactionOfItsOwnBatch) {
   member.fail_commit = true;
   for (int attempt = 0; attempt < 2; ++attempt) {
     member.batch([&](Writer& writer) {
-      EXPECT_TRUE(writer.range(request, &response)) << "a rollback forgets it";
+      EXPECT_TRUE(range_in_batch(writer, request, &response)) << "a rollback forgets it";
       writer.set_compacted(3);
-      const Status status = writer.range(request, &response);
+      const Status status = range_in_batch(writer, request, &response);
       ASSERT_FALSE(status);
       EXPECT_EQ(status.error(), (Error{Code::kOutOfRange, kErrorCompacted}));
     });
@@ -133,11 +133,11 @@ TEST(Writer, RangeSeesItsOwnRevisionOnlyOnceSomethingIsWritten) {
   request.set_revision(3);
   etcdserverpb::RangeResponse response;
   member.write([&](Writer& writer) {
-    EXPECT_EQ(writer.range(request, &response).error().message, kErrorFutureRevision);
+    EXPECT_EQ(range_in_batch(writer, request, &response).error().message, kErrorFutureRevision);
     EXPECT_EQ(writer.revision(), 2);
     EXPECT_TRUE(writer.put("a", "2", 0, false));
     EXPECT_EQ(writer.revision(), 3);
-    ASSERT_TRUE(writer.range(request, &response));
+    ASSERT_TRUE(range_in_batch(writer, request, &response));
     EXPECT_EQ(response.kvs(0).value(), "2");
   });
 }

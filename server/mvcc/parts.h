@@ -34,7 +34,8 @@ std::unique_ptr<Reader> make_reader(Parts& parts);
 
 class StagingWriter : public Writer {
  public:
-  explicit StagingWriter(Parts& parts, uint64_t content_hash) : parts_(parts), content_hash_(content_hash) {}
+  StagingWriter(Parts& parts, const Options& options, uint64_t content_hash)
+      : parts_(parts), revision_event_bytes_max_(options.revision_event_bytes_max), content_hash_(content_hash) {}
 
   void begin(store::WriteTxn& txn);  // a batch upon what is published
   void publish(const Published& step);
@@ -45,14 +46,16 @@ class StagingWriter : public Writer {
   EventBatch end_revision() override;
   int64_t revision() const override { return writes_ > 0 ? revision_ + 1 : revision_; }
   int64_t writes_in_revision() const override { return writes_; }
+  int64_t staged_bytes() const override { return staged_bytes_; }
   void set_compacted(int64_t revision) override;
   int64_t compacted() const override { return compacted_; }
-  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override;
+  Status range(const etcdserverpb::RangeRequest& request, ReadBudget& budget,
+               etcdserverpb::RangeResponse* response) override;
   Result<KeyValuePtr> get(std::string_view key) override;
   int64_t count(std::string_view key, std::string_view end, int64_t limit) override;
   void heads(std::string_view key, std::string_view end, const std::function<bool(const Head&)>& visit) override;
   Result<KeyValuePtr> put(std::string_view key, std::string_view value, int64_t lease, bool want_previous) override;
-  Result<int64_t> erase(std::string_view key, std::string_view end, std::vector<KeyValuePtr>* previous,
+  Result<int64_t> erase(std::string_view key, std::string_view end,
                         const std::function<void(std::string_view key, int64_t lease)>& on_delete) override;
 
  private:
@@ -60,14 +63,18 @@ class StagingWriter : public Writer {
   store::RowId next_id() const { return row_id({revision_ + 1, writes_}); }
   Result<KeyValuePtr> load_newest(const KeyIndex::Entry& entry);
   Result<uint64_t> hash_of(const KeyIndex::Entry& entry);
+  void count_write(Event event);
 
   Parts& parts_;
+  const int64_t revision_event_bytes_max_;
   store::WriteTxn* txn_ = nullptr;
   int64_t revision_ = 1;  // the last one that is complete
   int64_t compacted_ = -1;
   bool in_revision_ = false;
   int64_t writes_ = 0;  // in the current revision
   std::vector<Event> events_;
+  int64_t staged_bytes_ = 0;
+  int64_t staged_before_revision_ = 0;
   uint64_t content_hash_;  // staged writes included
   uint64_t content_hash_published_ = 0;
 };

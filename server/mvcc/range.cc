@@ -46,11 +46,24 @@ bool limit_cuts_from_the_end(const RangeRequest& request) {
          !has_filters(request);
 }
 
+// Counting is cheap, so a range with far too many keys fails before any of them is visited.
+Status check_key_count(const KeyIndex& index, int64_t revision, const RangeRequest& request, ReadBudget& budget) {
+  const bool stops_early = request.limit() > 0 && (limit_cuts_first(request) || limit_cuts_from_the_end(request));
+  if (request.range_end().empty() || request.count_only() || stops_early) return {};
+  int64_t keys = 0;
+  index.count(Interval::of(request.key(), request.range_end()), revision, &keys, &budget);
+  ReadBudget afterwards = budget;
+  afterwards.read(keys * ReadBudget::kIndexEntryBytes);
+  if (request.limit() <= 0 && !has_filters(request)) afterwards.hold(keys * ReadBudget::kHeldKeyBytes);
+  if (afterwards.exceeded()) budget = afterwards;
+  return budget.check();
+}
+
 // The keys that the response may contain, in ascending order, and the count of all. False: the revision is forgotten.
 bool collect(const KeyIndex& index, int64_t revision, const RangeRequest& request, Count count, bool keep_keys,
-             Collected* out) {
+             ReadBudget& budget, Collected* out) {
   const Interval interval = Interval::of(request.key(), request.range_end());
-  if (request.count_only()) return index.count(interval, revision, &out->count);
+  if (request.count_only()) return index.count(interval, revision, &out->count, &budget);
   const bool backwards = limit_cuts_from_the_end(request);
   const int64_t limit = request.limit() > 0 && (backwards || limit_cuts_first(request)) ? request.limit() : INT64_MAX;
   const auto keep = [&](std::string_view key, const Found& found) {
@@ -59,17 +72,18 @@ bool collect(const KeyIndex& index, int64_t revision, const RangeRequest& reques
       item.key_at = out->keys.size();
       item.key_size = key.size();
       out->keys += key;
+      budget.read(std::ssize(key));
     }
     out->items.push_back(item);
-    return ++out->count <= limit;  // one key beyond the limit shows that there are more
+    return ++out->count <= limit && !budget.exceeded();  // one key beyond the limit shows that there are more
   };
-  if (!index.walk(interval, revision, backwards, keep)) return false;
+  if (!index.walk(interval, revision, backwards, keep, &budget)) return false;
   if (backwards) std::reverse(out->items.begin(), out->items.end());
-  return out->count <= limit || count == Count::kUpToLimit || index.count(interval, revision, &out->count);
+  return out->count <= limit || count == Count::kUpToLimit || index.count(interval, revision, &out->count, &budget);
 }
 
 // Of rows that are not their key's newest the index knows no more than the id.
-Result<bool> complete_heads(const Source& source, int64_t revision, std::vector<Item>* items) {
+Result<bool> complete_heads(const Source& source, int64_t revision, ReadBudget& budget, std::vector<Item>* items) {
   std::vector<std::pair<store::RowId, size_t>> missing;
   for (size_t i = 0; i < items->size(); ++i) {
     Found& found = (*items)[i].found;
@@ -81,12 +95,15 @@ Result<bool> complete_heads(const Source& source, int64_t revision, std::vector<
     }
   }
   if (missing.empty()) return true;
+  budget.read(std::ssize(missing) * ReadBudget::kStoreRowBytes);
+  TRY(budget.check());
   std::sort(missing.begin(), missing.end());
   std::vector<store::RowId> ids;
   ids.reserve(missing.size());
   for (const auto& [id, i] : missing) ids.push_back(id);
   return source.rows.load(revision, ids, true, [&](size_t i, const store::RowView& row) {
     (*items)[missing[i].second].found = {row.id, false, row.create_revision, row.version, row.lease};
+    return true;
   });
 }
 
@@ -128,7 +145,9 @@ void sort_items(const RangeRequest& request, std::vector<Item>* items) {
   }
 }
 
-void fill_keys(const Collected& collected, RangeResponse* response) {
+Status fill_keys(const Collected& collected, ReadBudget& budget, RangeResponse* response) {
+  for (const Item& item : collected.items) budget.hold(ReadBudget::kHeldKeyBytes + static_cast<int64_t>(item.key_size));
+  TRY(budget.check());
   response->mutable_kvs()->Reserve(static_cast<int>(collected.items.size()));
   for (const Item& item : collected.items) {
     const std::string_view key = collected.key(item);
@@ -139,6 +158,7 @@ void fill_keys(const Collected& collected, RangeResponse* response) {
     kv->set_version(item.found.version);
     kv->set_lease(item.found.lease);
   }
+  return {};
 }
 
 void fill_row(const store::RowView& row, mvccpb::KeyValue* to) {
@@ -150,36 +170,94 @@ void fill_row(const store::RowView& row, mvccpb::KeyValue* to) {
   to->set_lease(row.lease);
 }
 
-// From the cache what is there, then the others by ascending row id, which reads the store's pages in order.
-Result<bool> fill_values(const Source& source, int64_t revision, const std::vector<Item>& items,
-                         RangeResponse* response) {
+int64_t bytes_of(const store::RowView& row) { return std::ssize(row.key) + std::ssize(row.value); }
+
+// Calls visit(place, row) for each item: first those in the cache, then the others by ascending row id, which reads the
+// store's pages in order.
+template <class Visit>
+Result<bool> visit_values(const Source& source, int64_t revision, const std::vector<Item>& items, ReadBudget& budget,
+                          const Visit& visit) {
   std::vector<std::pair<store::RowId, uint32_t>> missing;
-  response->mutable_kvs()->Reserve(static_cast<int>(items.size()));
   for (size_t i = 0; i < items.size(); ++i) {
-    mvccpb::KeyValue* to = response->add_kvs();
-    if (const KeyValuePtr kv = source.cache.get(items[i].found.id)) {
-      fill(*kv, to);
+    const store::RowId id = items[i].found.id;
+    if (const KeyValuePtr kv = source.cache.get(id)) {
+      const store::RowView row{id, kv->key, kv->create_revision, kv->version, kv->lease, kv->value};
+      budget.read(ReadBudget::kIndexEntryBytes + bytes_of(row));
+      visit(i, row);
+      TRY(budget.check());
     } else {
-      missing.emplace_back(items[i].found.id, static_cast<uint32_t>(i));
+      missing.emplace_back(id, static_cast<uint32_t>(i));
     }
   }
   if (missing.empty()) return true;
+  budget.read(std::ssize(missing) * ReadBudget::kStoreRowBytes);
+  TRY(budget.check());
   std::sort(missing.begin(), missing.end());
   std::vector<store::RowId> ids;
   ids.reserve(missing.size());
   for (const auto& [id, i] : missing) ids.push_back(id);
   const bool single = items.size() == 1;
   const ValueCache::Sample cached = single ? ValueCache::Sample() : source.cache.sample_of_range();
-  return source.rows.load(revision, ids, false, [&](size_t i, const store::RowView& row) {
+  TRY_ASSIGN(const bool there, source.rows.load(revision, ids, false, [&](size_t i, const store::RowView& row) {
     const uint32_t place = missing[i].second;
-    fill_row(row, response->mutable_kvs(static_cast<int>(place)));
+    budget.read(bytes_of(row));
+    visit(place, row);
     if (items[place].found.newest && cached.includes(i)) source.cache.put(row.id, make_key_value(row), single);
+    return !budget.exceeded();
+  }));
+  TRY(budget.check());
+  return there;
+}
+
+Result<bool> fill_values(const Source& source, int64_t revision, const std::vector<Item>& items, ReadBudget& budget,
+                         RangeResponse* response) {
+  budget.hold(std::ssize(items) * ReadBudget::kHeldKeyBytes);
+  TRY(budget.check());
+  response->mutable_kvs()->Reserve(static_cast<int>(items.size()));
+  for (size_t i = 0; i < items.size(); ++i) response->add_kvs();
+  return visit_values(source, revision, items, budget, [&](size_t place, const store::RowView& row) {
+    budget.hold(bytes_of(row));
+    fill_row(row, response->mutable_kvs(static_cast<int>(place)));
   });
 }
 
-void cut(int64_t limit, RangeResponse* response) {
-  if (limit <= 0 || response->kvs_size() <= limit) return;
-  response->mutable_kvs()->DeleteSubrange(static_cast<int>(limit), response->kvs_size() - static_cast<int>(limit));
+// Reads every value, but holds only those that are within the limit so far. Equal values stay in key order.
+Result<bool> fill_sorted_by_value(const Source& source, int64_t revision, const RangeRequest& request,
+                                  const std::vector<Item>& items, ReadBudget& budget, RangeResponse* response) {
+  struct Candidate {
+    size_t place;
+    mvccpb::KeyValue kv;
+  };
+  const bool descending = request.sort_order() == RangeRequest::DESCEND;
+  const auto precedes = [descending](std::string_view value, size_t place, const Candidate& other) {
+    const int order = value.compare(other.kv.value());
+    return order == 0 ? place < other.place : (order < 0) != descending;
+  };
+  const auto before = [&](const Candidate& a, const Candidate& b) { return precedes(a.kv.value(), a.place, b); };
+  std::vector<Candidate> kept;  // a heap with the last one in front
+  const auto consider = [&](size_t place, const store::RowView& row) {
+    if (request.limit() > 0 && std::ssize(kept) == request.limit()) {
+      if (!precedes(row.value, place, kept.front())) return;
+      std::pop_heap(kept.begin(), kept.end(), before);
+      const mvccpb::KeyValue& last = kept.back().kv;
+      budget.release(ReadBudget::kHeldKeyBytes + std::ssize(last.key()) + std::ssize(last.value()));
+      kept.pop_back();
+    }
+    budget.hold(ReadBudget::kHeldKeyBytes + bytes_of(row));
+    kept.push_back({place, {}});
+    fill_row(row, &kept.back().kv);
+    std::push_heap(kept.begin(), kept.end(), before);
+  };
+  TRY_ASSIGN(const bool there, visit_values(source, revision, items, budget, consider));
+  std::sort_heap(kept.begin(), kept.end(), before);
+  for (Candidate& candidate : kept) {
+    if (request.keys_only()) {
+      budget.release(std::ssize(candidate.kv.value()));
+      std::string().swap(*candidate.kv.mutable_value());
+    }
+    *response->add_kvs() = std::move(candidate.kv);
+  }
+  return there;
 }
 
 }  // namespace
@@ -207,14 +285,17 @@ void fill(const KeyValue& from, mvccpb::KeyValue* to) {
 Result<bool> load_value(const Source& source, int64_t revision, const Found& found, KeyValuePtr* kv) {
   *kv = source.cache.get(found.id);
   if (*kv != nullptr) return true;
-  TRY_ASSIGN(const bool there, source.rows.load(revision, {&found.id, 1}, false,
-                                                [&](size_t, const store::RowView& row) { *kv = make_key_value(row); }));
+  TRY_ASSIGN(const bool there,
+             source.rows.load(revision, {&found.id, 1}, false, [&](size_t, const store::RowView& row) {
+               *kv = make_key_value(row);
+               return true;
+             }));
   if (there && found.newest) source.cache.put(found.id, *kv, true);
   return there;
 }
 
 Result<bool> execute_range(const Source& source, int64_t revision, const RangeRequest& request, Count count,
-                           RangeResponse* response) {
+                           ReadBudget& budget, RangeResponse* response) {
   if (!RangeRequest::SortOrder_IsValid(request.sort_order()) ||
       !RangeRequest::SortTarget_IsValid(request.sort_target())) {
     return fail(Code::kInvalidArgument, kErrorSortOption);
@@ -223,15 +304,17 @@ Result<bool> execute_range(const Source& source, int64_t revision, const RangeRe
   const bool by_value = request.sort_target() == RangeRequest::VALUE;
   const bool answer_from_index = request.keys_only() && !by_value;
 
+  TRY(check_key_count(source.index, revision, request, budget));
   Collected collected;
-  if (!collect(source.index, revision, request, count, answer_from_index, &collected)) return false;
+  if (!collect(source.index, revision, request, count, answer_from_index, budget, &collected)) return false;
+  TRY(budget.check());
   response->set_count(collected.count);
   if (request.count_only()) return true;
 
   std::vector<Item>& items = collected.items;
   if (has_filters(request) || answer_from_index || request.sort_target() == RangeRequest::VERSION ||
       request.sort_target() == RangeRequest::CREATE) {
-    TRY_ASSIGN(const bool there, complete_heads(source, revision, &items));
+    TRY_ASSIGN(const bool there, complete_heads(source, revision, budget, &items));
     if (!there) return false;
   }
   filter(request, &items);
@@ -239,21 +322,9 @@ Result<bool> execute_range(const Source& source, int64_t revision, const RangeRe
   response->set_more(limit > 0 && static_cast<int64_t>(items.size()) > limit);
   if (response->more() && !by_value) items.resize(static_cast<size_t>(limit));
 
-  if (answer_from_index) {
-    fill_keys(collected, response);
-    return true;
-  }
-  TRY_ASSIGN(const bool there, fill_values(source, revision, items, response));
-  if (!there) return false;
-  if (by_value) {
-    sort_by(response->mutable_kvs()->pointer_begin(), response->mutable_kvs()->pointer_end(),
-            request.sort_order() == RangeRequest::DESCEND,
-            [](const mvccpb::KeyValue* kv) { return std::string_view(kv->value()); });
-    cut(limit, response);
-    if (request.keys_only()) {
-      for (mvccpb::KeyValue& kv : *response->mutable_kvs()) kv.clear_value();
-    }
-  }
+  if (by_value) return fill_sorted_by_value(source, revision, request, items, budget, response);
+  if (!answer_from_index) return fill_values(source, revision, items, budget, response);
+  TRY(fill_keys(collected, budget, response));
   return true;
 }
 

@@ -13,8 +13,21 @@ constexpr int64_t kKeyValueBytes = 16;               // an encoded key-value wit
 constexpr int64_t kBlockKeys =
     int64_t{16} * 1024;  // listed at once: some milliseconds, and less than a megabyte of keys
 
+constexpr int64_t kPageBytesMax = int64_t{4} << 20;  // unless the page has one key
+
 // The first key that is larger.
 std::string after(std::string_view key) { return std::string(key) + '\0'; }
+
+// A page that turns out to be too large is read again with a smaller limit.
+Status read_bounded_page(Reader& reader, Count count, etcdserverpb::RangeRequest& page,
+                         etcdserverpb::RangeResponse* part) {
+  while (true) {
+    ReadBudget budget(page.limit() > 1 ? kPageBytesMax : ReadBudget::kUnlimited, ReadBudget::kUnlimited);
+    Status read = reader.read(page, count, budget, part);
+    if (!budget.exceeded()) return read;
+    page.set_limit(std::max<int64_t>(page.limit() / kPageGrowth, 1));
+  }
+}
 
 }  // namespace
 
@@ -51,7 +64,9 @@ Result<bool> RangeRead::begin(mvcc::Reader& reader, int keys_max, Response* part
   const bool is_answer = list.keys_only() == request_->keys_only();
   Response listed;
   Response& read = is_answer ? *part : listed;
-  TRY(reader.range(list, &read));
+  ReadBudget budget(in_one_piece() ? one_piece_bytes_max_ : ReadBudget::kUnlimited, ReadBudget::kUnlimited);
+  TRY(in_key_order() ? read_bounded_page(reader, Count::kExact, list, &read)
+                     : reader.read(list, Count::kExact, budget, &read));
   begun(reader, read);
   part->mutable_header()->set_revision(reader.at().revision);
   if (is_answer) return took(part);
@@ -99,7 +114,7 @@ Status RangeRead::read_page(mvcc::Reader& reader, int keys_max, Response* part) 
   page.set_keys_only(request_->keys_only());
   page.set_revision(revision_);
   page.set_limit(std::min(keys, left_));
-  TRY(reader.range_uncounted(page, part));
+  TRY(read_bounded_page(reader, Count::kUpToLimit, page, part));
   CHECK(part->kvs_size() == page.limit(), "the keys of a revision do not change", part->kvs_size(), page.limit());
   note_page(*part);
   return {};

@@ -21,7 +21,10 @@ namespace mvcc {
 // Of a request that was checked (apply::check_range). One thread at a time.
 class RangeRead {
  public:
-  explicit RangeRead(std::shared_ptr<const etcdserverpb::RangeRequest> request) : request_(std::move(request)) {}
+  // `one_piece_bytes_max` limits the response of a range that is sorted by value.
+  explicit RangeRead(std::shared_ptr<const etcdserverpb::RangeRequest> request,
+                     int64_t one_piece_bytes_max = kResponseBytesDefault)
+      : request_(std::move(request)), one_piece_bytes_max_(one_piece_bytes_max) {}
 
   // Adds the next piece to `part`, which is empty: its fields come after those of the pieces before, as
   // http::PartsEncoder wants it. Of the header the first one brings the revision. True: that was the last one. Errors
@@ -47,6 +50,7 @@ class RangeRead {
   std::string_view key(size_t i) const;
 
   const std::shared_ptr<const Request> request_;
+  const int64_t one_piece_bytes_max_;
   bool begun_ = false;
   int64_t revision_ = 0;  // that all is read at
   int64_t count_ = 0;     // of all keys, whatever the limit

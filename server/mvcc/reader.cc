@@ -26,12 +26,8 @@ class StepReader final : public Reader, private Rows {
   explicit StepReader(Parts& parts) : parts_(parts), at_(parts.published()) {}
 
   const Published& at() const override { return at_; }
-  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
-    return read_range(request, Count::kExact, response);
-  }
-  Status range_uncounted(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
-    return read_range(request, Count::kUpToLimit, response);
-  }
+  Status read(const etcdserverpb::RangeRequest& request, Count count, ReadBudget& budget,
+              etcdserverpb::RangeResponse* response) override;
   Result<KeyValuePtr> get(std::string_view key, int64_t revision) override;
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                  const std::function<bool(EventBatch)>& visit) override;
@@ -47,10 +43,9 @@ class StepReader final : public Reader, private Rows {
 
   template <class Attempt>
   Status attempt_at(int64_t asked, Attempt&& attempt);
-  Status read_range(const etcdserverpb::RangeRequest& request, Count count, etcdserverpb::RangeResponse* response);
   Status open_view();
   Result<bool> load(int64_t revision, std::span<const store::RowId> ids, bool heads_only,
-                    const std::function<void(size_t, const store::RowView&)>& visit) override;
+                    const RowVisitor& visit) override;
   Source source() { return {parts_.index, parts_.cache, *this}; }
 
   Parts& parts_;
@@ -75,11 +70,13 @@ Status StepReader::attempt_at(int64_t asked, Attempt&& attempt) {
   return fail(Code::kUnavailable, "mvcc: every attempt to read was overtaken by a compaction");
 }
 
-Status StepReader::read_range(const etcdserverpb::RangeRequest& request, Count count,
-                              etcdserverpb::RangeResponse* response) {
+Status StepReader::read(const etcdserverpb::RangeRequest& request, Count count, ReadBudget& budget,
+                        etcdserverpb::RangeResponse* response) {
+  const int64_t held_before = budget.held_bytes();
   return attempt_at(request.revision(), [&](int64_t revision) {
     response->clear_kvs();
-    return execute_range(source(), revision, request, count, response);
+    budget.release(budget.held_bytes() - held_before);
+    return execute_range(source(), revision, request, count, budget, response);
   });
 }
 
@@ -102,7 +99,7 @@ Status StepReader::open_view() {
 }
 
 Result<bool> StepReader::load(int64_t revision, std::span<const store::RowId> ids, bool heads_only,
-                              const std::function<void(size_t, const store::RowView&)>& visit) {
+                              const RowVisitor& visit) {
   TRY(open_view());
   if (revision < view_compacted_) return false;
   for (size_t next = 0; next < ids.size();) {
@@ -111,9 +108,9 @@ Result<bool> StepReader::load(int64_t revision, std::span<const store::RowId> id
     TRY(view_->scan(ids[begin], ids.back() + 1, heads_only, [&](const store::RowView& row) {
       if (row.id < ids[next]) return ++skipped < kSkippedRowsMax;
       if (row.id > ids[next]) return false;  // missing: the next scan begins with it and does not find it either
-      visit(next, row);
+      next = visit(next, row) ? next + 1 : ids.size();
       skipped = 0;
-      return ++next < ids.size();
+      return next < ids.size();
     }));
     if (next == begin) {
       return fail(Code::kDataLoss, "mvcc: row " + std::to_string(ids[next]) + " of the key index is not in the store");

@@ -35,7 +35,7 @@ void write(Member& member, std::mt19937_64& random) {
         const std::string pair = std::to_string(random() % kPairs);
         put(writer, "left/" + pair, revision);
         put(writer, "right/" + pair, revision);
-        ASSERT_TRUE(writer.erase("token/", "token0", nullptr, nullptr));
+        ASSERT_TRUE(writer.erase("token/", "token0", nullptr));
         put(writer, "token/" + std::to_string(random() % 10), revision);
         writer.end_revision();
       }

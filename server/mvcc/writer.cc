@@ -13,14 +13,13 @@ namespace {
 class TxnRows final : public Rows {
  public:
   explicit TxnRows(store::WriteTxn& txn) : txn_(txn) {}
-  Result<bool> load(int64_t, std::span<const store::RowId> ids, bool,
-                    const std::function<void(size_t, const store::RowView&)>& visit) override {
+  Result<bool> load(int64_t, std::span<const store::RowId> ids, bool, const RowVisitor& visit) override {
     for (size_t i = 0; i < ids.size(); ++i) {
       TRY_ASSIGN(const std::optional<store::Row> row, txn_.row(ids[i]));
       if (!row) {
         return fail(Code::kDataLoss, "mvcc: row " + std::to_string(ids[i]) + " of the key index is not in the store");
       }
-      visit(i, {row->id, row->key, row->create_revision, row->version, row->lease, row->value});
+      if (!visit(i, {row->id, row->key, row->create_revision, row->version, row->lease, row->value})) break;
     }
     return true;
   }
@@ -42,6 +41,7 @@ void StagingWriter::begin(store::WriteTxn& txn) {
   revision_ = step.revision;
   compacted_ = step.compacted;
   content_hash_published_ = content_hash_;
+  staged_bytes_ = 0;
 }
 
 void StagingWriter::publish(const Published& step) {
@@ -81,6 +81,7 @@ void StagingWriter::begin_revision() {
   CHECK(!in_revision_);
   CHECK(revision_ < kMainMax, revision_);
   in_revision_ = true;
+  staged_before_revision_ = staged_bytes_;
   writes_ = 0;
 }
 
@@ -105,13 +106,15 @@ Status StagingWriter::check_open(int64_t more_writes) const {
   return {};
 }
 
-Status StagingWriter::range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) {
+Status StagingWriter::range(const etcdserverpb::RangeRequest& request, ReadBudget& budget,
+                            etcdserverpb::RangeResponse* response) {
   CHECK(txn_ != nullptr);
   if (request.revision() > revision()) return fail(Code::kOutOfRange, kErrorFutureRevision);
   if (request.revision() > 0 && request.revision() < compacted_) return fail(Code::kOutOfRange, kErrorCompacted);
   TxnRows rows(*txn_);
   const int64_t at = request.revision() > 0 ? request.revision() : revision();
-  TRY_ASSIGN(const bool there, execute_range({parts_.index, parts_.cache, rows}, at, request, Count::kExact, response));
+  TRY_ASSIGN(const bool there,
+             execute_range({parts_.index, parts_.cache, rows}, at, request, Count::kExact, budget, response));
   CHECK(there, at, compacted_);
   return {};
 }
@@ -151,8 +154,10 @@ Result<uint64_t> StagingWriter::hash_of(const KeyIndex::Entry& entry) {
   const store::RowId id = entry.head().id();
   if (const KeyValuePtr kv = parts_.cache.get(id)) return content_hash_of(*kv);
   uint64_t hash = 0;
-  TRY(TxnRows(*txn_).load(revision(), {&id, 1}, false,
-                          [&](size_t, const store::RowView& row) { hash = row_hash_of(row); }));
+  TRY(TxnRows(*txn_).load(revision(), {&id, 1}, false, [&](size_t, const store::RowView& row) {
+    hash = row_hash_of(row);
+    return true;
+  }));
   return hash;
 }
 
@@ -185,12 +190,21 @@ Result<KeyValuePtr> StagingWriter::put(std::string_view key, std::string_view va
   parts_.index.stage_put(kv->key, entry, id, {row.create_revision, row.version, lease, hash});
   parts_.cache.put(id, kv, true);
   content_hash_ += hash - previous_hash;
-  events_.push_back({false, std::move(kv)});
-  ++writes_;
+  count_write({false, std::move(kv)});
   return previous;
 }
 
-Result<int64_t> StagingWriter::erase(std::string_view key, std::string_view end, std::vector<KeyValuePtr>* previous,
+void StagingWriter::count_write(Event event) {
+  ++writes_;
+  staged_bytes_ += static_cast<int64_t>(event_bytes(event));
+  if (staged_bytes_ - staged_before_revision_ <= revision_event_bytes_max_) {
+    events_.push_back(std::move(event));
+  } else {
+    std::vector<Event>().swap(events_);
+  }
+}
+
+Result<int64_t> StagingWriter::erase(std::string_view key, std::string_view end,
                                      const std::function<void(std::string_view key, int64_t lease)>& on_delete) {
   TRY(check_open(0));
   std::vector<KeyIndex::Entry*> entries;  // they stay where they are: only forget() and undo() remove any
@@ -199,12 +213,6 @@ Result<int64_t> StagingWriter::erase(std::string_view key, std::string_view end,
     return entries.size() <= static_cast<size_t>(kSubMax) + 1;
   });
   TRY(check_open(static_cast<int64_t>(entries.size())));
-  if (previous != nullptr) {
-    for (const KeyIndex::Entry* entry : entries) {
-      TRY_ASSIGN(KeyValuePtr kv, load_newest(*entry));
-      previous->push_back(std::move(kv));
-    }
-  }
 
   for (KeyIndex::Entry* entry : entries) {
     TRY_ASSIGN(const uint64_t hash, hash_of(*entry));
@@ -219,8 +227,7 @@ Result<int64_t> StagingWriter::erase(std::string_view key, std::string_view end,
     kv->mod_revision = revision_ + 1;
     parts_.index.stage_erase(*entry, id);
     content_hash_ -= hash;
-    events_.push_back({true, std::move(kv)});
-    ++writes_;
+    count_write({true, std::move(kv)});
   }
   return static_cast<int64_t>(entries.size());
 }

@@ -141,7 +141,7 @@ void HubImpl::serve_chunk(Slice& slice, Effects& effects) {
   std::vector<Group*> touched;
   for (; slice.next_batch < slice.batches.size() && slice.batches[slice.next_batch]->revision <= end;
        slice.next_batch++) {
-    collect(*slice.batches[slice.next_batch], &Group::behind, touched);
+    collect(slice.batches[slice.next_batch], &Group::behind, touched);
   }
   hand_out(touched, &Group::behind, cohorts[0].get(), effects);
   slice.position = cohorts[0]->next = end + 1;

@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <vector>
 
@@ -24,63 +23,57 @@ struct Shape {
   friend bool operator==(const Shape&, const Shape&) = default;
 };
 
-// What an event is counted as in buffers.
-inline size_t event_bytes(const mvcc::Event& event) { return event.kv->key.size() + event.kv->value.size() + 64; }
+using BatchPtr = std::shared_ptr<const mvcc::EventBatch>;
+size_t batch_bytes(const mvcc::EventBatch& batch);
 
-struct Delivery {
-  // In order of revision; unchanged once it is handed out.
-  std::vector<mvcc::Event> events;
+class Delivery {
+ public:
+  // Further events of a revision are not copied but referred to, so that many ranges share a large revision.
+  static constexpr size_t kCopiedPerRevisionMax = 1024;
+
+  // Adds batch->events[index]. `bytes_of_batch`: batch_bytes(*batch).
+  void add(const BatchPtr& batch, size_t index, size_t bytes_of_batch);
+  bool takes_later_revisions() const { return shared_batch_ == nullptr; }
+
+  // The events, in order of revision; unchanged once it is handed out.
+  size_t size() const { return size_; }
+  const mvcc::Event& at(size_t position) const;
+  bool wanted_by(const Shape& shape) const { return (has_put_ && !shape.no_put) || (has_delete_ && !shape.no_delete); }
+  // The part from `revision` on, which is not above `last`.
+  std::shared_ptr<Delivery> from(int64_t revision) const;
+
   int64_t first = 0;  // revisions
   int64_t last = 0;
   size_t bytes = 0;
-  bool has_put = false;
-  bool has_delete = false;
   std::atomic<uint32_t> takers{0};  // watchers that were given it
-
-  void add(const mvcc::Event& event);
-  bool wanted_by(const Shape& shape) const { return (has_put && !shape.no_put) || (has_delete && !shape.no_delete); }
-  // The part from `revision` on.
-  std::shared_ptr<Delivery> from(int64_t revision) const;
 
   // Built responses, for other takers. Held while a response is built, so that it is built once.
   struct Built {
     Shape shape;
-    std::vector<ResponsePtr> responses;
+    ResponsePtr response;
   };
   Mutex built_mutex;
   std::vector<Built> built GUARDED_BY(built_mutex);  // kBuiltMax; more shapes of one delivery are built each time
+  std::atomic<bool> large_with_previous{false};      // with prev_kv it has turned out not to fit in one response
+
+ private:
+  // Consecutive events of shared_batch_.
+  struct Run {
+    size_t offset;  // of its first event among those that are referred to
+    size_t index;   // of that event in the batch
+  };
+  void count(const mvcc::Event& event);
+
+  std::vector<mvcc::Event> copied_;
+  size_t in_last_revision_ = 0;
+  BatchPtr shared_batch_;  // of revision `last`
+  std::vector<Run> runs_;  // follow copied_
+  size_t size_ = 0;
+  bool has_put_ = false;
+  bool has_delete_ = false;
 };
 using DeliveryPtr = std::shared_ptr<Delivery>;
 
 inline constexpr size_t kBuiltMax = 8;
-
-// Makes responses of deliveries. Any thread.
-class ResponseBuilder {
- public:
-  ResponseBuilder(mvcc::Mvcc& mvcc, size_t response_bytes) : mvcc_(mvcc), response_bytes_(response_bytes) {}
-  void set_header(std::function<void(etcdserverpb::ResponseHeader*)> fill) { fill_ = std::move(fill); }
-
-  // At least one response if delivery.wanted_by(shape). Cut between revisions at response_bytes; inside one only into
-  // fragments, for who asked for them.
-  std::vector<ResponsePtr> build(Delivery& delivery, const Shape& shape) const;
-  // An answer that carries no events: header.revision (none if 0) and watch id; `set` adds the rest.
-  template <class Set>
-  ResponsePtr answer(int64_t revision, int64_t watch_id, Set&& set) const {
-    auto response = std::make_shared<Response>();
-    head(&response->message, revision, watch_id);
-    set(&response->message);
-    return response;
-  }
-
- private:
-  struct Cutter;
-  void head(etcdserverpb::WatchResponse* message, int64_t revision, int64_t watch_id) const;
-  std::vector<ResponsePtr> make(const Delivery& delivery, const Shape& shape, bool shared) const;
-  void add_previous(mvcc::Reader& reader, const mvcc::KeyValue& kv, mvccpb::Event* event) const;
-
-  mvcc::Mvcc& mvcc_;
-  const size_t response_bytes_;
-  std::function<void(etcdserverpb::ResponseHeader*)> fill_;
-};
 
 }  // namespace watch

@@ -89,7 +89,10 @@ class FakeMvcc final : public mvcc::Mvcc {
    public:
     FakeReader(FakeMvcc& mvcc, const mvcc::Published& at) : mvcc_(mvcc), at_(at) {}
     const mvcc::Published& at() const override { return at_; }
-    Status range(const etcdserverpb::RangeRequest&, etcdserverpb::RangeResponse*) override { refuse(); }
+    Status read(const etcdserverpb::RangeRequest&, mvcc::Count, mvcc::ReadBudget&,
+                etcdserverpb::RangeResponse*) override {
+      refuse();
+    }
     Result<mvcc::KeyValuePtr> get(std::string_view key, int64_t revision) override {
       MutexLock lock(mvcc_.mutex_);
       if (revision < mvcc_.published_.compacted) return fail(Code::kOutOfRange, mvcc::kErrorCompacted);

@@ -21,13 +21,13 @@ void HubImpl::publish(std::vector<mvcc::EventBatch> batches, int64_t revision) {
     }
     CHECK(last <= revision, last, revision);
     if (gap || last != revision) {
-      // The store was replaced by a snapshot: nobody has heard of what is between.
+      // The store was replaced by a snapshot, or the events of a large revision were not kept.
       all_fall_behind(revision, effects);
     } else {
       std::vector<Group*> touched;
       for (auto& batch : batches) {
         auto shared = std::make_shared<const mvcc::EventBatch>(std::move(batch));
-        collect(*shared, &Group::tip, touched);
+        collect(shared, &Group::tip, touched);
         remember(std::move(shared));
       }
       // Before the hand-out: a watcher that it blocks is behind this revision.
@@ -40,19 +40,21 @@ void HubImpl::publish(std::vector<mvcc::EventBatch> batches, int64_t revision) {
   run(effects);
 }
 
-void HubImpl::collect(const mvcc::EventBatch& batch, List list, std::vector<Group*>& touched) {
-  for (const auto& event : batch.events) {
-    CHECK(event.kv->mod_revision == batch.revision, event.kv->mod_revision, batch.revision);
+void HubImpl::collect(const BatchPtr& batch, List list, std::vector<Group*>& touched) {
+  const size_t bytes = batch_bytes(*batch);
+  for (size_t i = 0; i < batch->events.size(); ++i) {
+    const mvcc::Event& event = batch->events[i];
+    CHECK(event.kv->mod_revision == batch->revision, event.kv->mod_revision, batch->revision);
+    const auto is_full = [&](const Delivery& delivery) {
+      return delivery.last < batch->revision &&
+             (!delivery.takes_later_revisions() || delivery.bytes + event_bytes(event) > options_.response_bytes);
+    };
     index_.match(event.kv->key, [&](Group& group) {
       if ((group.*list).empty()) return true;
-      if (group.pending.empty()) {
-        touched.push_back(&group);
+      if (group.pending.empty()) touched.push_back(&group);
+      if (group.pending.empty() || is_full(*group.pending.back()))
         group.pending.push_back(std::make_shared<Delivery>());
-      } else if (group.pending.back()->last < batch.revision &&
-                 group.pending.back()->bytes + event_bytes(event) > options_.response_bytes) {
-        group.pending.push_back(std::make_shared<Delivery>());
-      }
-      group.pending.back()->add(event);
+      group.pending.back()->add(batch, i, bytes);
       return true;
     });
   }
@@ -83,21 +85,16 @@ bool HubImpl::offer(Watcher& watcher, const std::vector<DeliveryPtr>& deliveries
       return false;
     }
     watcher.quiet = false;
-    stats_.events += part->events.size();
+    stats_.events += part->size();
   }
   return true;
 }
 
 void HubImpl::remember(BatchPtr batch) {
-  auto bytes_of = [](const mvcc::EventBatch& b) {
-    size_t bytes = sizeof(mvcc::EventBatch);
-    for (const auto& event : b.events) bytes += event_bytes(event);
-    return bytes;
-  };
-  ring_bytes_ += bytes_of(*batch);
+  ring_bytes_ += batch_bytes(*batch);
   ring_.push_back(std::move(batch));
   while (!ring_.empty() && (ring_bytes_ > options_.ring_bytes || ring_.size() > options_.ring_revisions)) {
-    ring_bytes_ -= bytes_of(*ring_.front());
+    ring_bytes_ -= batch_bytes(*ring_.front());
     ring_.pop_front();
   }
 }

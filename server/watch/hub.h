@@ -57,6 +57,24 @@ struct Response {
 };
 using ResponsePtr = std::shared_ptr<const Response>;
 
+// The responses to a delivery that takes too long to build on an I/O thread, or too much memory to build at once. Any
+// thread, one at a time; it must not outlive the hub.
+class LargeDelivery {
+ public:
+  virtual ~LargeDelivery() = default;
+  virtual bool done() const = 0;
+  // Requires !done(). Fills the empty `piece` with about Options::response_bytes. True: a response ends with it. False:
+  // the next piece has further events of the same response, and no other field.
+  virtual bool next(etcdserverpb::WatchResponse* piece) = 0;
+  virtual std::unique_ptr<LargeDelivery> clone() const = 0;  // continues from the same position
+};
+
+// At most one of the two is set.
+struct Taken {
+  ResponsePtr response = {};
+  std::unique_ptr<LargeDelivery> large = {};
+};
+
 // The watches of one client stream. Any thread, one at a time for create/cancel/progress/take/close (the io thread's).
 // Not to be called from inside `wake`.
 class Stream {
@@ -74,6 +92,9 @@ class Stream {
   // The next response, nullptr: nothing now (the stream's `wake` will be called). Values before an event's revision
   // (prev_kv) are read here.
   virtual ResponsePtr take() = 0;
+  // As take(), but does little work: it leaves a large delivery to the caller, which sends all of it before it calls
+  // again. Use only one of the two on a stream.
+  virtual Taken take_small() = 0;
   virtual bool crowded() const = 0;  // kAnswersPerStreamMax answers wait for take()
   virtual void close() = 0;          // ends all watches; `wake` is not called any more after it returned
 };
@@ -87,7 +108,8 @@ class Hub {
   virtual void set_header(std::function<void(etcdserverpb::ResponseHeader*)> fill) = 0;
 
   // Apply thread, after mvcc.publish(): the batches in revision order (empty ones left out), and where that leaves us.
-  // Revisions that are missing between the last publish and this one (a snapshot was installed) are read from history.
+  // Revisions that are missing between the last publish and this one (a snapshot was installed, or a revision was too
+  // large to keep) are read from history.
   virtual void publish(std::vector<mvcc::EventBatch> batches, int64_t revision) = 0;
   virtual void compacted(int64_t revision) = 0;
 

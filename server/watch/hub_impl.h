@@ -15,6 +15,7 @@
 #include "watch/delivery.h"
 #include "watch/hub.h"
 #include "watch/range_index.h"
+#include "watch/response_builder.h"
 #include "watch/stream.h"
 #include "watch/watcher.h"
 
@@ -65,7 +66,6 @@ class HubImpl final : public Hub {
 
  private:
   using List = std::vector<Watcher*> Group::*;
-  using BatchPtr = std::shared_ptr<const mvcc::EventBatch>;
   struct Slice;
 
   // Places (hub.cc). A watcher is in its group's list and its cohort only while its place says so.
@@ -81,7 +81,7 @@ class HubImpl final : public Hub {
   static void take_out(std::vector<Watcher*>& list, Watcher& watcher, uint32_t Watcher::*slot);
 
   // Handing out (hand_out.cc).
-  void collect(const mvcc::EventBatch& batch, List list, std::vector<Group*>& touched) REQUIRES(mutex_);
+  void collect(const BatchPtr& batch, List list, std::vector<Group*>& touched) REQUIRES(mutex_);
   void hand_out(std::vector<Group*>& touched, List list, const Cohort* cohort, Effects& effects) REQUIRES(mutex_);
   bool offer(Watcher& watcher, const std::vector<DeliveryPtr>& deliveries, Effects& effects) REQUIRES(mutex_);
   void remember(BatchPtr batch) REQUIRES(mutex_);

@@ -35,7 +35,7 @@ class RealMvcc : public ::testing::Test {
           if (what == 0) {
             EXPECT_TRUE(writer.put(name, std::string(random() % 80, 'v'), 0, false));
           } else if (what == 1) {
-            EXPECT_TRUE(writer.erase(name, "", nullptr, nullptr));
+            EXPECT_TRUE(writer.erase(name, "", nullptr));
           }
         }
         auto events = writer.end_revision();

@@ -28,14 +28,22 @@ void StreamImpl::refuse(const std::string& reason) { hub_.refuse(*this, reason);
 void StreamImpl::cancel_where(const Objection& objection) { hub_.cancel_where(*this, objection); }
 
 ResponsePtr StreamImpl::take() {
-  if (next_part_ < parts_.size()) {
-    auto part = std::move(parts_[next_part_++]);
-    if (next_part_ == parts_.size()) {
-      parts_.clear();
-      next_part_ = 0;
-    }
-    return part;
+  if (large_ == nullptr) {
+    Taken taken = take_small();
+    if (taken.large == nullptr) return std::move(taken.response);
+    large_ = std::move(taken.large);
   }
+  auto response = std::make_shared<Response>();
+  for (bool complete = large_->next(&response->message); !complete;) {
+    etcdserverpb::WatchResponse piece;
+    complete = large_->next(&piece);
+    response->message.MergeFrom(piece);
+  }
+  if (large_->done()) large_.reset();
+  return response;
+}
+
+Taken StreamImpl::take_small() {
   Item item;
   Shape shape;
   bool unblock = false;
@@ -43,7 +51,7 @@ ResponsePtr StreamImpl::take() {
     MutexLock lock(mutex_);
     if (head_ == items_.size()) {
       armed_ = true;
-      return nullptr;
+      return {};
     }
     size_t before = buffered_bytes_;
     item = pop();
@@ -60,15 +68,8 @@ ResponsePtr StreamImpl::take() {
     }
   }
   if (unblock) hub_.unblock(*this);
-  if (item.answer != nullptr) return std::move(item.answer);
-  auto responses = hub_.builder().build(*item.delivery, shape);
-  CHECK(!responses.empty(), shape.id);
-  if (responses.size() > 1) {
-    parts_ = std::move(responses);
-    next_part_ = 1;
-    return std::move(parts_.front());
-  }
-  return std::move(responses.front());
+  if (item.answer != nullptr) return {.response = std::move(item.answer)};
+  return hub_.builder().build(item.delivery, shape);
 }
 
 // Whether a scan for a watcher of this stream is worth it again.
@@ -208,8 +209,7 @@ void StreamImpl::close() {
     wake_ = nullptr;
   }
   hub_.close(*this);
-  parts_.clear();
-  next_part_ = 0;
+  large_.reset();
 }
 
 }  // namespace watch

@@ -35,6 +35,7 @@ class StreamImpl final : public Stream, public std::enable_shared_from_this<Stre
   void refuse(const std::string& reason) override;
   void cancel_where(const Objection& objection) override;
   ResponsePtr take() override;
+  Taken take_small() override;
   bool crowded() const override;
   void close() override;
 
@@ -75,10 +76,8 @@ class StreamImpl final : public Stream, public std::enable_shared_from_this<Stre
   void wake_when_armed(Effects& effects) REQUIRES(mutex_);
 
   HubImpl& hub_;
-  bool closed_ = false;  // the hub may be gone then
-  // Parts of a delivery that became several responses; the reader's own.
-  std::vector<ResponsePtr> parts_;
-  size_t next_part_ = 0;
+  bool closed_ = false;                   // the hub may be gone then
+  std::unique_ptr<LargeDelivery> large_;  // what take() has begun
 
   mutable Mutex mutex_;
   std::vector<Item> items_ GUARDED_BY(mutex_);

@@ -213,7 +213,8 @@ void Clients::read_now(uint64_t ticket, size_t node) {
   const auto reader = cluster_.member(node).reader();
   if (const auto& txn = waiting->second.txn) {
     etcdserverpb::TxnResponse response;
-    if (auto read = apply::read_txn(*reader, *txn, &response); !read) return refused(ticket, read.error());
+    mvcc::ReadBudget budget;
+    if (auto read = apply::read_txn(*reader, *txn, budget, &response); !read) return refused(ticket, read.error());
     return answered(ticket, response);
   }
   const etcdserverpb::RangeRequest request = range_of(record_.operations[waiting->second.operation]);

@@ -270,13 +270,14 @@ class Quota : public testing::Test {
     ASSERT_TRUE(becomes_ready(sim_));
     service_.emplace(sim_);
   }
-  // Exceeds the quota without raising the alarm yet: conditional transactions in flight are not counted together.
+  // Exceeds the quota without raising the alarm yet: a delete is never refused, and its tombstone repeats the key.
   void use_up() {
-    etcdserverpb::TxnRequest fill;
-    fill.add_compare()->set_key("absent");
-    *fill.add_success()->mutable_request_put() = put_of("fill/0", std::string(20'000, 'x'));
-    for (int i = 0; i < 12; ++i) service_->send("/v3/kv/txn", fill);
-    ASSERT_TRUE(service_->call("/v3/kv/txn", fill));
+    const std::string long_key(150'000, 'k');
+    ASSERT_TRUE(service_->call("/v3/kv/put", put_of("fill/0", "x")));
+    ASSERT_TRUE(service_->call("/v3/kv/put", put_of(long_key, "x")));
+    DeleteRangeRequest erase;
+    erase.set_key(long_key);
+    ASSERT_TRUE(service_->call("/v3/kv/deleterange", erase));
     ASSERT_GT(sim_.member().state().store.size_in_use_bytes, sim_.member().options().quota_bytes);
     ASSERT_TRUE(sim_.member().alarms().empty()) << "another seed";
   }

@@ -164,6 +164,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   json::Scanner scanner_;
   std::string stream_in_;
   bool stream_headed_ = false;  // the head of the answer is out
+  bool chunk_open_ = false;     // a message has been sent in part
   bool half_closed_ = false;    // told to the handler
   bool skip_body_ = false;      // the rest of the body cannot be understood
   bool framing_lost_ = false;   // its chunks make no sense

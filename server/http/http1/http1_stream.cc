@@ -168,7 +168,7 @@ void Http1Connection::stream_head(int status, std::string_view type, std::string
 
 // One chunk a message: there are clients that parse chunk by chunk.
 void Http1Connection::send_on_stream(std::string_view bytes, const std::shared_ptr<const Encoded>* shared) {
-  count(kCallSent);
+  if (!chunk_open_) count(kCallSent);
   if (!stream_headed_) {
     stream_head(200, kJsonType, kCallHeader);
     send_heartbeat();  // shows that this server supports them
@@ -180,16 +180,17 @@ void Http1Connection::send_on_stream(std::string_view bytes, const std::shared_p
 void Http1Connection::send_heartbeat() {
   constexpr std::chrono::seconds kInterval{1};
   if (!head_.wants_heartbeats) return;
-  add_chunk("\n", nullptr);
+  if (!chunk_open_) add_chunk("\n", nullptr);
   deadline_ = IoThread::Clock::now() + kInterval;
   unsettle();
 }
 
 void Http1Connection::add_chunk(std::string_view bytes, const std::shared_ptr<const Encoded>* shared) {
   if (bytes.empty()) return;  // would be the end of the body
-  if (http_1_1_) {
+  const size_t to_follow = shared != nullptr ? (*shared)->bytes_to_follow : 0;
+  if (!std::exchange(chunk_open_, to_follow > 0) && http_1_1_) {
     char size[16];
-    char* end = std::to_chars(size, size + sizeof(size), bytes.size(), 16).ptr;
+    char* end = std::to_chars(size, size + sizeof(size), bytes.size() + to_follow, 16).ptr;
     out_.tail().append(size, static_cast<size_t>(end - size)).append("\r\n");
   }
   if (shared != nullptr && bytes.size() >= kSharedBytesMin) {
@@ -197,7 +198,7 @@ void Http1Connection::add_chunk(std::string_view bytes, const std::shared_ptr<co
   } else {
     out_.tail().append(bytes);
   }
-  if (http_1_1_) out_.tail().append("\r\n");
+  if (http_1_1_ && !chunk_open_) out_.tail().append("\r\n");
 }
 
 // Takes the stream apart; the caller tells the handler, if it must be told.
@@ -220,6 +221,10 @@ void Http1Connection::cancel_stream(const char* why) {
 void Http1Connection::end_stream(const Status& outcome) {
   count(handled_as(outcome));
   close_stream();
+  if (std::exchange(chunk_open_, false)) {  // only closing the connection can show that the message is incomplete
+    keep_alive_ = false;
+    return finish_request();
+  }
   if (!outcome) {
     if (!stream_headed_) stream_head(http_status(outcome.error().code), kJsonType, error_headers(outcome.error()));
     send_on_stream(stream_error_line(outcome.error()), nullptr);

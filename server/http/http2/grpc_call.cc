@@ -357,7 +357,8 @@ void GrpcCall::add_body(Piece piece) {
     if (stream_ != nullptr) stream_->finish({});  // end() sets the error
     return;
   }
-  if (is_stream() || !headed_) count(kCallSent);  // a unary response may have several parts
+  // A message may have several parts.
+  if (is_stream() ? !piece.shared || piece.shared->bytes_to_follow == 0 : !headed_) count(kCallSent);
   queue_body(std::move(piece));
   if (headed_) return connection_->resume(*this);
   headed_ = true;
@@ -368,10 +369,7 @@ void GrpcCall::add_body(Piece piece) {
 
 // After what is queued. Without anything queued or sent it is all in one frame.
 void GrpcCall::end(Status outcome) {
-  if (oversized_) {
-    outcome = fail(Code::kResourceExhausted, "grpc: trying to send message larger than max (more than " +
-                                                 std::to_string(kGrpcMessageBytesMax) + ")");
-  }
+  if (oversized_) outcome = fail(grpc_message_too_large());
   outcome_ = std::move(outcome);
   count(handled_as(*outcome_));
   wanted_.store(false, std::memory_order_release);

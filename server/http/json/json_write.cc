@@ -261,9 +261,9 @@ void PartsWriter::close(std::string& out) {
 }
 
 void append_result(std::string& out, const Message& message) {
-  out += "{\"result\":";
+  out += kResultPrefix;
   append(out, message);
-  out += "}\n";
+  out += kResultSuffix;
 }
 
 void append_error(std::string& out, const Error& error) {

@@ -12,6 +12,8 @@
 namespace http::json {
 
 void append(std::string& out, const google::protobuf::Message& message);
+inline constexpr std::string_view kResultPrefix = "{\"result\":";
+inline constexpr std::string_view kResultSuffix = "}\n";
 // {"result":{...}} and a newline: one message of a stream.
 void append_result(std::string& out, const google::protobuf::Message& message);
 // {"code":5,"message":"..."}

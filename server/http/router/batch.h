@@ -20,6 +20,6 @@ struct BatchedCall {
 
 // Call it on an io thread. When all calls have ended, `reply` gets the line {"responses":N} and then one line per call:
 // its response, its error, or {"resend":true} for a read whose response does not fit.
-void run_batch(std::vector<BatchedCall> calls, const CallInfo& info, Reply reply);
+void run_batch(std::vector<BatchedCall> calls, CallInfo info, Reply reply);
 
 }  // namespace http

@@ -70,6 +70,11 @@ void PlainReply::send(PlainResponse response) {
 
 // --- Streams
 
+Error grpc_message_too_large() {
+  return {Code::kResourceExhausted,
+          "grpc: trying to send message larger than max (more than " + std::to_string(kGrpcMessageBytesMax) + ")"};
+}
+
 std::shared_ptr<const Encoded> encode(Codec codec, const Message& response) {
   auto encoded = std::make_shared<Encoded>();
   encoded->codec = codec;

@@ -9,6 +9,7 @@
 
 #include <google/protobuf/message.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -46,6 +47,8 @@ struct CallInfo {
   // The authenticated caller (auth::Identity), set by an Interceptor for unary calls.
   std::string user = {};
   uint64_t auth_revision = 0;
+  // Shared by the calls of one batch, for their handlers to count what they read; otherwise null.
+  std::shared_ptr<std::atomic<int64_t>> batch_read_bytes = {};
 };
 
 enum class Codec : uint8_t { kJson, kGrpc };
@@ -134,11 +137,14 @@ using UnaryHandler = std::function<void(UnaryCall&&)>;
 // --- Streams
 
 inline constexpr size_t kGrpcMessageBytesMax = 0x7fff'ffff;  // that is sent; as grpc-go
+Error grpc_message_too_large();
 
 // A response message in the form one codec puts on the wire, to be sent to many streams.
 struct Encoded {
   Codec codec = Codec::kJson;
-  std::string bytes;  // opaque to everybody but the codec
+  std::string bytes;           // opaque to everybody but the codec
+  size_t bytes_to_follow = 0;  // of the same stream message, in the next ones that are sent (SplitMessage)
+  int64_t revision = 0;        // of a write's response, for the audit log
 };
 std::shared_ptr<const Encoded> encode(Codec codec, const Message& response);
 

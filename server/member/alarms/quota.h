@@ -1,9 +1,6 @@
-// Enforces --quota-backend-bytes: reserves space for writes in flight, raises and clears this member's NOSPACE alarm,
-// and compacts before the quota is reached.
+// Enforces --quota-backend-bytes: refuses writes that do not fit, raises and clears this member's NOSPACE alarm, and
+// compacts before the quota is reached.
 #pragma once
-
-#include <atomic>
-#include <optional>
 
 #include "base/world.h"
 #include "member/alarms/alarm_keeper.h"
@@ -23,10 +20,11 @@ class Quota {
   };
   Quota(Parts parts, Propose propose) : parts_(parts), compactor_(parts.quota_bytes, parts.data, std::move(propose)) {}
 
-  // Any thread. Returns the bytes to release() when the command has finished, or nothing if it must be refused.
-  std::optional<int64_t> reserve(const conclavepb::Entry& command);
-  void release(int64_t bytes) { reserved_bytes_.fetch_sub(bytes); }
-  void refuse(Done done);  // raises the alarm first, because a refused client lists the alarms next
+  // Any thread.
+  int64_t quota_bytes() const { return parts_.quota_bytes; }
+  int64_t free_bytes() const { return parts_.quota_bytes - used_bytes(); }
+  bool admits(int64_t growth_bytes);  // false: call refuse(); the alarm stays until there is room for such a write
+  void refuse(Done done);             // raises the alarm first, because a refused client lists the alarms next
 
   // Call these regularly from one thread.
   void update_alarm(Time now);
@@ -41,7 +39,6 @@ class Quota {
   const Parts parts_;
   QuotaCompactor compactor_;
   SpaceRecovery recovery_{parts_.quota_bytes};
-  std::atomic<int64_t> reserved_bytes_{0};
 };
 
 }  // namespace member

@@ -11,11 +11,9 @@ class PinnedReader final : public mvcc::Reader {
       : store_(std::move(store)), reader_(store_->mvcc->reader()) {}
 
   const mvcc::Published& at() const override { return reader_->at(); }
-  Status range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
-    return reader_->range(request, response);
-  }
-  Status range_uncounted(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse* response) override {
-    return reader_->range_uncounted(request, response);
+  Status read(const etcdserverpb::RangeRequest& request, mvcc::Count count, mvcc::ReadBudget& budget,
+              etcdserverpb::RangeResponse* response) override {
+    return reader_->read(request, count, budget, response);
   }
   Result<mvcc::KeyValuePtr> get(std::string_view key, int64_t revision) override { return reader_->get(key, revision); }
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "mvcc/read_budget.h"
 
 namespace member {
 
@@ -50,6 +51,7 @@ struct Options {
   uint64_t snapshot_count = 10'000;    // entries kept in the log below the store's mark, for members that lag
   int64_t quota_bytes = 2LL << 30;     // of the database, without its free pages
   uint64_t cache_bytes = 64ULL << 20;  // all caches together
+  int64_t response_bytes_max = mvcc::kResponseBytesDefault;
   AutoCompaction auto_compaction;
   bool compact_before_quota = false;
   std::chrono::nanoseconds slow_apply_from = std::chrono::milliseconds(100);
@@ -82,8 +84,8 @@ inline constexpr size_t kCallsWaitingMax = 100'000;  // keepalives and reads in 
 inline constexpr size_t kForwardedBytesMax = 64 << 20;
 inline constexpr size_t kForwardedBytesPerStep = 1 << 20;  // are read (one frame may be larger)
 inline constexpr size_t kEntriesPerBatchMax = 2'000;       // in one store transaction
-inline constexpr size_t kBytesPerBatchMax = 4 << 20;
-inline constexpr size_t kWalBytesPerSyncMax = 8 << 20;  // joined into one append
+inline constexpr size_t kBytesPerBatchMax = 4 << 20;       // of its entries, and of what they stage and read
+inline constexpr size_t kWalBytesPerSyncMax = 8 << 20;     // joined into one append
 inline constexpr std::chrono::milliseconds kSpaceRetry{500};
 
 inline constexpr const char* kErrorTooManyRequests = "etcdserver: too many requests";

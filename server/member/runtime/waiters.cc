@@ -109,6 +109,11 @@ void Waiters::fail_all(const Error& error) {
   fail_waiting(error);
 }
 
+bool Waiters::contains(uint64_t request_id) const {
+  MutexLock lock(mutex_);
+  return waiters_.contains(request_id);
+}
+
 size_t Waiters::size() const {
   MutexLock lock(mutex_);
   return waiters_.size();

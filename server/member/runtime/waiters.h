@@ -60,6 +60,7 @@ class Waiters {
   void applied(uint64_t term);  // call after completing the applied entries
   void fail_waiting(const Error& error);
   void fail_all(const Error& error);  // and everything that comes after
+  bool contains(uint64_t request_id) const;
   size_t size() const;
 
  private:

@@ -108,9 +108,10 @@ Time ApplyStage::apply_batch() {
   parts_.meter.begin();
   auto applied = parts_.applier.apply(batch_);
   parts_.meter.end();
+  for (const size_t done = applied ? applied->entries : 0; batch_.size() > done; batch_.pop_back()) {
+    waiting_.push_front(std::move(batch_.back()));
+  }
   if (!applied) {
-    for (auto it = batch_.rbegin(); it != batch_.rend(); ++it) waiting_.push_front(std::move(*it));
-    batch_.clear();
     if (applied.error().code != Code::kResourceExhausted) {
       parts_.failure.report(applied.error());
       return kWhenWoken;

@@ -41,16 +41,16 @@ class GuardedReply final : public http::ReplyTarget {
   void answer(uint64_t, http::Answer answer) override {
     if (answer) recheck();
     if (!answer && verdict_.status) verdict_.status = ::fail(std::move(answer.error()));
-    if (conclude(answer ? answer->get() : nullptr)) reply_.send(std::move(answer));
+    if (conclude(answer ? audited_revision(**answer) : 0)) reply_.send(std::move(answer));
   }
   void answer_now(uint64_t, const http::Message& response) override {
     recheck();
-    if (conclude(&response)) reply_.send_now(response);
+    if (conclude(audited_revision(response))) reply_.send_now(response);
   }
   // All parts are of one revision, so checking the first is enough.
   void answer_part(uint64_t, std::shared_ptr<const http::Encoded> part, bool last) override {
     if (!std::exchange(started_, true)) recheck();
-    if (last ? conclude(nullptr) : verdict_.status.has_value()) reply_.send_part(std::move(part), last);
+    if (last ? conclude(part->revision) : verdict_.status.has_value()) reply_.send_part(std::move(part), last);
   }
   void mark_wait(bool waiting) override { reply_.mark_wait(waiting); }
   bool wanted(uint64_t) const override { return !refused_ && reply_.wanted(); }
@@ -64,11 +64,12 @@ class GuardedReply final : public http::ReplyTarget {
     refused_ = !verdict_.status;
   }
 
+  int64_t audited_revision(const http::Message& response) const { return plan_.audited ? revision_in(response) : 0; }
+
   // Records the outcome and sends an error. True: the response is to be sent.
-  bool conclude(const http::Message* response) {
-    const bool has_revision = plan_.audited && verdict_.status && response != nullptr;
-    gate_.record({verdict_.caller.user, peer_->address, method_, plan_, verdict_.status,
-                  has_revision ? revision_in(*response) : 0});
+  bool conclude(int64_t revision) {
+    gate_.record(
+        {verdict_.caller.user, peer_->address, method_, plan_, verdict_.status, verdict_.status ? revision : 0});
     if (!verdict_.status) reply_.send(::fail(verdict_.status.error()));
     return verdict_.status.has_value();
   }

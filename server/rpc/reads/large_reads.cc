@@ -255,8 +255,7 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
   // It is sent as a whole, and goes on growing when others have had their turn.
   void grow(WorkPtr work) {
     if (work->encoder.size() <= http::kGrpcMessageBytesMax) return wait_for_turn(std::move(work));
-    work->reply.fail(Code::kResourceExhausted, "grpc: trying to send message larger than max (more than " +
-                                                   std::to_string(http::kGrpcMessageBytesMax) + ")");
+    work->reply.send(::fail(http::grpc_message_too_large()));
     discard(*work);
   }
 

@@ -57,7 +57,8 @@ class LargeReads {
   void start();
   void stop();  // what is not done by then is answered with Unavailable, or cut off
 
-  // Omit `connection` only if a delay would save no memory: the response is tiny, or it already exists.
+  // May refuse with "too many requests", which means "not applied", so never submit the response of a write. Omit
+  // `connection` only if the response is tiny.
   void submit(std::unique_ptr<LargeRead> read, http::Reply reply, ConnectionId connection = nullptr);
   // Sends `response` from the calling thread if the budget allows. Otherwise `read` produces it again later.
   void send_or_submit(const http::Message& response, std::unique_ptr<LargeRead> read, http::Reply reply,

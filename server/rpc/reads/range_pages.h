@@ -11,15 +11,14 @@
 
 namespace rpc {
 
-// Reads of up to so much, and over so many keys at most, are done where they come in: a fraction of a millisecond.
+// About the size of a first page, and of the largest response that is built on an I/O thread.
 inline constexpr int64_t kSmallReadBytes = 256 * 1024;
-inline constexpr int64_t kSmallReadKeys = 8 * 1024;
 
 class RangePages {
  public:
   RangePages(const member::Member& member, const HeaderSource& header,
              std::shared_ptr<const etcdserverpb::RangeRequest> request)
-      : member_(member), header_(header), read_(std::move(request)) {}
+      : member_(member), header_(header), read_(std::move(request), member.options().response_bytes_max) {}
 
   // As RangeRead::next(), with the whole header in the first page.
   Result<bool> next(mvcc::Reader& reader, etcdserverpb::RangeResponse* part) {

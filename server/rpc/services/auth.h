@@ -2,9 +2,9 @@
 #pragma once
 
 #include "auth/password_cache.h"
+#include "base/worker_pool.h"
 #include "base/world.h"
 #include "rpc/access/authenticator.h"
-#include "rpc/access/password_workers.h"
 #include "rpc/services/context.h"
 
 namespace rpc {
@@ -13,7 +13,7 @@ namespace rpc {
 struct AuthService {
   Context& context;
   Authenticator& authenticator;
-  PasswordWorkers& workers;
+  WorkerPool& workers;  // hash passwords, so that logins never stall I/O or the state machine
   auth::PasswordCache& passwords;
   Random& random;
   uint32_t bcrypt_cost = 10;

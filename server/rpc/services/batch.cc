@@ -36,7 +36,7 @@ class KvBatch {
       return call.reply.fail(Code::kInvalidArgument,
                              "call " + std::to_string(calls.size()) + " of the batch has no request");
     }
-    http::run_batch(std::move(calls), call.info, std::move(call.reply));
+    http::run_batch(std::move(calls), std::move(call.info), std::move(call.reply));
   }
 
  private:

@@ -10,6 +10,7 @@
 #include "metrics/registry.h"
 #include "rpc/header.h"
 #include "rpc/reads/large_reads.h"
+#include "rpc/reads/write_responses.h"
 #include "rpc/services/turns.h"
 
 namespace rpc {
@@ -85,8 +86,9 @@ struct Context {
   Readers& readers;
   Counters& counters;
   Limits limits;
-  LargeReads* large = nullptr;  // null: every answer is made where the call is handled
-  Turns* turns = nullptr;       // null: no locks and campaigns
+  LargeReads* large = nullptr;                // null: every answer is made where the call is handled
+  Turns* turns = nullptr;                     // null: no locks and campaigns
+  WriteResponses* write_responses = nullptr;  // null: they are sent without a limit on their memory
 };
 
 // Registers the unary methods of one service.
@@ -122,22 +124,6 @@ void add_info(http::Router& router, Context& context, metrics::Registry& registr
 void add_version(http::Router& router);                                              // /version
 void add_peer_info(http::Router& router, Context& context);                          // /members
 
-// A response that is there already, and too large to be encoded on an io thread.
-class LargeResponse final : public LargeRead {
- public:
-  explicit LargeResponse(apply::Message response) : response_(std::move(response)) {}
-  Result<bool> next(mvcc::Reader&, http::PartsEncoder& to) override {
-    to.add(*response_);
-    response_.reset();
-    return true;
-  }
-  void restart() override {}
-
- private:
-  apply::Message response_;
-};
-inline constexpr size_t kLargeResponseBytes = 256 * 1024;
-
 // For what is proposed in the name of a call; `reply` must be kept by its `done`.
 inline member::Wanted wanted_by(const http::Reply& reply) {
   return [&reply] { return reply.surely_wanted(); };
@@ -150,6 +136,22 @@ void set_caller(Command& command, const Caller& caller) {
   command.set_auth_revision(caller.auth_revision);
 }
 
+template <class Response>
+void send_write_response(Context& context, const ConnectionId& connection, apply::Message message, http::Reply reply) {
+  auto& response = static_cast<Response&>(*message);
+  context.header.fill(response.mutable_header());
+  const size_t bytes = context.write_responses == nullptr ? 0 : response.ByteSizeLong();
+  if (bytes <= WriteResponses::kUncountedBytes) {
+    return reply.send(std::unique_ptr<const google::protobuf::Message>(std::move(message)));
+  }
+  auto claim = context.write_responses->claim(connection, bytes);
+  if (claim == nullptr) {
+    return reply.send(::fail(apply::applied_without_response(response, "too many large responses are unread")));
+  }
+  const int64_t revision = response.header().revision();
+  context.write_responses->send(std::move(claim), std::move(message), revision, std::move(reply));
+}
+
 // Proposes what the call asks for and answers the call with what apply made of it.
 template <class Response>
 void propose(Context& context, conclavepb::Entry command, http::UnaryCall& call) {
@@ -157,15 +159,10 @@ void propose(Context& context, conclavepb::Entry command, http::UnaryCall& call)
   // std::function wants to be copied, a Reply does not.
   auto shared = std::make_shared<http::Reply>(std::move(call.reply));
   shared->mark_wait(true);
-  auto answer = [&context, shared](Result<apply::Message> done) {
+  auto answer = [&context, shared, connection = call.info.peer](Result<apply::Message> done) {
     shared->mark_wait(false);
     if (!done) return shared->send(::fail(std::move(done.error())));
-    auto* response = static_cast<Response*>(done->get());
-    context.header.fill(response->mutable_header());
-    if (context.large != nullptr && response->ByteSizeLong() > kLargeResponseBytes) {
-      return context.large->submit(std::make_unique<LargeResponse>(std::move(*done)), std::move(*shared));
-    }
-    shared->send(std::unique_ptr<const google::protobuf::Message>(std::move(*done)));
+    send_write_response<Response>(context, connection, std::move(*done), std::move(*shared));
   };
   context.member.propose(std::move(command), std::move(answer), wanted_by(*shared));
 }

@@ -4,6 +4,7 @@
 #include "apply/shape.h"
 #include "rpc/services/context.h"
 #include "rpc/services/observe.h"
+#include "rpc/services/serve_read.h"
 #include "rpc/services/turns.h"
 
 namespace rpc {
@@ -94,16 +95,16 @@ void resign(Context& context, http::UnaryCall call) {
 // The leader owns the oldest key below "<name>/".
 void leader(Context& context, http::UnaryCall call) {
   const etcdserverpb::RangeRequest range = first_created(call.take<LeaderRequest>()->name() + "/");
-  with_reader(context, call.info.io_thread, false, std::move(call.reply),
-              [&context, range](mvcc::Reader& reader, http::Reply reply) {
-                etcdserverpb::RangeResponse found;
-                if (auto read = reader.range(range, &found); !read) return reply.send(::fail(read.error()));
-                if (found.kvs_size() == 0) return reply.fail(Code::kUnknown, kErrorNoLeaderElected);
-                LeaderResponse response;
-                context.header.fill_at(reader.at().revision, response.mutable_header());
-                response.mutable_kv()->Swap(found.mutable_kvs(0));
-                reply.send_now(response);
-              });
+  const auto fill = [&context, range](mvcc::Reader& reader, mvcc::ReadBudget& budget,
+                                      LeaderResponse* response) -> Status {
+    etcdserverpb::RangeResponse found;
+    TRY(reader.read(range, mvcc::Count::kExact, budget, &found));
+    if (found.kvs_size() == 0) return ::fail(Code::kUnknown, kErrorNoLeaderElected);
+    context.header.fill_at(reader.at().revision, response->mutable_header());
+    response->mutable_kv()->Swap(found.mutable_kvs(0));
+    return {};
+  };
+  serve_whole_read<LeaderResponse>(context, call.info, false, std::move(call.reply), fill);
 }
 
 }  // namespace

@@ -171,7 +171,7 @@ class Services : public testing::Test {
   Context context{member, header, readers, counters, {}};
   Authenticator authenticator{member, real_world(), {}};
   auth::PasswordCache passwords{real_world().random};
-  PasswordWorkers workers{0};
+  WorkerPool workers{"passwords", 0, 1024};
   LearnerAdmission admission{member};
   http::Router router;
 };

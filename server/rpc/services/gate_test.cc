@@ -9,7 +9,7 @@
 
 #include "auth/change.h"
 #include "auth/changes_test.h"
-#include "rpc/access/password_workers.h"
+#include "base/worker_pool.h"
 #include "rpc/services/fake_member_test.h"
 
 namespace rpc {
@@ -169,10 +169,10 @@ TEST(AuditRecords, ThatDoNotFitTheQueueAreReported) {
   EXPECT_THAT(registry.text(), testing::HasSubstr("\nconclave_audit_records_lost_total 1\n"));
 }
 
-TEST(PasswordWorkers, RefuseJobsBeyondTheQueueLimit) {
+TEST(WorkerPool, RefusesJobsBeyondTheQueueLimit) {
   std::promise<void> running;
   std::promise<void> release;
-  PasswordWorkers workers(1, 1);
+  WorkerPool workers("test", 1, 1);
   ASSERT_TRUE(workers.submit([&] {
     running.set_value();
     release.get_future().wait();

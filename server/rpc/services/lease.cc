@@ -3,6 +3,7 @@
 
 #include "base/thread.h"
 #include "rpc/services/context.h"
+#include "rpc/services/serve_read.h"
 
 namespace rpc {
 namespace {
@@ -19,6 +20,7 @@ using etcdserverpb::LeaseTimeToLiveRequest;
 using etcdserverpb::LeaseTimeToLiveResponse;
 
 constexpr size_t kKeepAlivesInFlightMax = 1'000;  // of one stream; more stay in its socket
+constexpr size_t kInlineListingMax = 1'000;
 
 void grant(Context& context, http::UnaryCall call) {
   const auto request = call.take<LeaseGrantRequest>();
@@ -41,36 +43,53 @@ void revoke(Context& context, http::UnaryCall call) {
   propose<LeaseRevokeResponse>(context, std::move(command), call);
 }
 
+// Sends a response that lists `items` from the lease table. A long list would stall the Raft loop or an I/O thread.
+template <class Response, class Fill>
+void send_listing(Context& context, size_t items, const ConnectionId& connection, http::Reply reply, const Fill& fill) {
+  if (items > kInlineListingMax && context.large != nullptr) {
+    const auto fill_later = [fill](mvcc::Reader&, mvcc::ReadBudget&, Response* response) {
+      fill(response);
+      return Status();
+    };
+    return context.large->submit(std::make_unique<WholeRead<Response, decltype(fill_later)>>(context, fill_later),
+                                 std::move(reply), connection);
+  }
+  auto response = std::make_unique<Response>();
+  fill(response.get());
+  reply.send(std::unique_ptr<const google::protobuf::Message>(std::move(response)));
+}
+
 void time_to_live(Context& context, http::UnaryCall call) {
   const auto request = call.take<LeaseTimeToLiveRequest>();
   const auto reply = std::make_shared<http::Reply>(std::move(call.reply));
   const int64_t id = request->id();
-  context.member.remaining(id, [&context, reply, id, keys = request->keys()](Result<std::optional<member::Time>> time) {
+  context.member.remaining(id, [&context, reply, id, keys = request->keys(),
+                                connection = call.info.peer](Result<std::optional<member::Time>> time) {
     if (!time) return reply->send(::fail(std::move(time.error())));
-    auto response = std::make_unique<LeaseTimeToLiveResponse>();
-    context.header.fill_at(context.member.revision(), response->mutable_header());
-    response->set_id(id);
-    const auto lease = context.member.leases().find(id);
-    if (!*time || !lease) {
-      response->set_ttl(-1);
-    } else {
-      response->set_ttl(std::chrono::duration_cast<std::chrono::seconds>(**time).count());
+    const auto fill = [&context, id, keys, left = *time](LeaseTimeToLiveResponse* response) {
+      context.header.fill_at(context.member.revision(), response->mutable_header());
+      response->set_id(id);
+      const auto lease = context.member.leases().find(id);
+      if (!left || !lease) return response->set_ttl(-1);
+      response->set_ttl(std::chrono::duration_cast<std::chrono::seconds>(*left).count());
       response->set_grantedttl(lease->ttl);
-      if (keys) {
-        for (auto& key : context.member.leases().keys(id)) response->add_keys(std::move(key));
-      }
-    }
-    reply->send(std::unique_ptr<const google::protobuf::Message>(std::move(response)));
+      if (!keys) return;
+      for (auto& key : context.member.leases().keys(id)) response->add_keys(std::move(key));
+    };
+    const size_t items = keys ? context.member.leases().key_count(id) : 0;
+    send_listing<LeaseTimeToLiveResponse>(context, items, connection, std::move(*reply), fill);
   });
 }
 
 void leases(Context& context, http::UnaryCall call) {
+  const auto fill = [&context](LeaseLeasesResponse* response) {
+    context.header.fill_at(context.member.revision(), response->mutable_header());
+    for (const lease::Info& lease : context.member.leases().list()) response->add_leases()->set_id(lease.id);
+  };
   with_reader(context, call.info.io_thread, false, std::move(call.reply),
-              [&context](mvcc::Reader& reader, http::Reply reply) {
-                LeaseLeasesResponse response;
-                context.header.fill_at(reader.at().revision, response.mutable_header());
-                for (const lease::Info& lease : context.member.leases().list()) response.add_leases()->set_id(lease.id);
-                reply.send_now(response);
+              [&context, fill, connection = call.info.peer](mvcc::Reader&, http::Reply reply) {
+                send_listing<LeaseLeasesResponse>(context, context.member.leases().size(), connection, std::move(reply),
+                                                  fill);
               });
 }
 

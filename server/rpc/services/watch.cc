@@ -4,18 +4,19 @@
 
 #include "base/code_name.h"
 #include "rpc/access/guarded_stream.h"
+#include "rpc/services/large_watch_sender.h"
 
 namespace rpc {
 namespace {
 
 using etcdserverpb::WatchRequest;
 
-// Everything happens on the io thread of the connection; only the hub's wake comes from elsewhere, and goes straight to
-// the front end's queue.
+// Everything but building large responses happens on the io thread of the connection; only the hub's wake comes from
+// elsewhere, and goes straight to the front end's queue.
 class WatchHandler final : public http::StreamHandler, public WatchSet {
  public:
-  WatchHandler(watch::Hub& hub, std::shared_ptr<http::ServerStream> stream)
-      : stream_(stream), watches_(hub.open([stream = std::move(stream)] { stream->wake(); })) {}
+  WatchHandler(watch::Hub& hub, WorkerPool& worker, std::shared_ptr<http::ServerStream> stream)
+      : worker_(worker), stream_(stream), watches_(hub.open([stream = std::move(stream)] { stream->wake(); })) {}
   ~WatchHandler() override { watches_->close(); }
 
   bool may_receive() override {
@@ -56,7 +57,16 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
 
   void pull(http::Sink& sink) override {
     while (!sink.full()) {
-      auto response = watches_->take();
+      if (large_ != nullptr) {
+        if (!large_->pull(sink)) break;
+        large_.reset();
+        continue;
+      }
+      auto [response, large] = watches_->take_small();
+      if (large != nullptr) {
+        large_ = std::make_shared<LargeWatchSender>(worker_, stream_, std::move(large));
+        continue;
+      }
       if (response == nullptr) break;
       if (response->shared) {
         sink.send(encoded(*response));
@@ -80,20 +90,22 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
     return std::static_pointer_cast<const http::Encoded>(form);
   }
 
+  WorkerPool& worker_;
   const std::shared_ptr<http::ServerStream> stream_;
   const std::shared_ptr<watch::Stream> watches_;
+  std::shared_ptr<LargeWatchSender> large_;  // goes before everything else
   bool held_back_ = false;
 };
 
 }  // namespace
 
-void add_watch(http::Router& router, watch::Hub& hub, const HeaderSource& header) {
+void add_watch(http::Router& router, watch::Hub& hub, const HeaderSource& header, WorkerPool& worker) {
   hub.set_header([&header](etcdserverpb::ResponseHeader* to) { header.fill(to); });
   router.stream({.name = "/etcdserverpb.Watch/Watch",
                  .paths = {"/v3/watch"},
                  .request = &WatchRequest::default_instance(),
-                 .open = [&hub](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
-                   return std::make_unique<WatchHandler>(hub, std::move(start.stream));
+                 .open = [&hub, &worker](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
+                   return std::make_unique<WatchHandler>(hub, worker, std::move(start.stream));
                  }});
 }
 

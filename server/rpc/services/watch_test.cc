@@ -61,7 +61,7 @@ class WatchService : public watch::Fixture {
 
   void SetUp() override {
     Fixture::SetUp();
-    add_watch(router_, *hub, header_);
+    add_watch(router_, *hub, header_, worker_);
   }
   Call call() {
     Call made;
@@ -71,6 +71,7 @@ class WatchService : public watch::Fixture {
   }
 
   FakeHeader header_;
+  WorkerPool worker_{"test", 1, 16};
   http::Router router_;
 };
 

@@ -1,12 +1,10 @@
-#include "rpc/access/password_workers.h"
+#include "base/worker_pool.h"
 
-namespace rpc {
-
-PasswordWorkers::PasswordWorkers(size_t threads, size_t queue_max) : queue_max_(queue_max) {
+WorkerPool::WorkerPool(const char* name, size_t threads, size_t queue_max) : name_(name), queue_max_(queue_max) {
   for (size_t i = 0; i < threads; ++i) threads_.emplace_back([this] { run(); });
 }
 
-bool PasswordWorkers::submit(std::function<void()> job) {
+bool WorkerPool::submit(std::function<void()> job) {
   MutexLock lock(mutex_);
   if (stopping_ || queue_.size() >= queue_max_) return false;
   queue_.push_back(std::move(job));
@@ -14,7 +12,7 @@ bool PasswordWorkers::submit(std::function<void()> job) {
   return true;
 }
 
-void PasswordWorkers::stop() {
+void WorkerPool::stop() {
   std::deque<std::function<void()>> dropped;
   {
     MutexLock lock(mutex_);
@@ -26,8 +24,8 @@ void PasswordWorkers::stop() {
   threads_.clear();
 }
 
-void PasswordWorkers::run() {
-  begin_thread("passwords");
+void WorkerPool::run() {
+  begin_thread(name_);
   while (true) {
     std::function<void()> job;
     {
@@ -40,5 +38,3 @@ void PasswordWorkers::run() {
     job();
   }
 }
-
-}  // namespace rpc

@@ -1,4 +1,4 @@
-// Threads that hash passwords, so that logins never stall I/O or the state machine. Thread-safe.
+// Threads that run jobs from a bounded queue in order, for work that would stall the caller's thread. Thread-safe.
 #pragma once
 
 #include <deque>
@@ -8,16 +8,13 @@
 
 #include "base/thread.h"
 
-namespace rpc {
-
-class PasswordWorkers {
+class WorkerPool {
  public:
-  static constexpr size_t kQueueMax = 1024;
-
-  explicit PasswordWorkers(size_t threads, size_t queue_max = kQueueMax);
-  ~PasswordWorkers() { stop(); }
-  PasswordWorkers(const PasswordWorkers&) = delete;
-  PasswordWorkers& operator=(const PasswordWorkers&) = delete;
+  // `name` is a literal of at most 15 characters, for the threads.
+  WorkerPool(const char* name, size_t threads, size_t queue_max);
+  ~WorkerPool() { stop(); }
+  WorkerPool(const WorkerPool&) = delete;
+  WorkerPool& operator=(const WorkerPool&) = delete;
 
   bool submit(std::function<void()> job) EXCLUDES(mutex_);  // false if the queue is full or stopped
   void stop() EXCLUDES(mutex_);                             // waits for running jobs and drops the queued ones
@@ -25,6 +22,7 @@ class PasswordWorkers {
  private:
   void run() EXCLUDES(mutex_);
 
+  const char* const name_;
   const size_t queue_max_;
   Mutex mutex_;
   Condition changed_;
@@ -32,5 +30,3 @@ class PasswordWorkers {
   bool stopping_ GUARDED_BY(mutex_) = false;
   std::vector<std::thread> threads_;
 };
-
-}  // namespace rpc

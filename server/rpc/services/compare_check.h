@@ -1,0 +1,16 @@
+// Refuses a write transaction whose compares would read too much. This happens before it is proposed: once it is in the
+// log, every member must evaluate them.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "rpc/services/context.h"
+
+namespace rpc {
+
+// Either fails the call, or passes it to `proceed`, possibly later and on another thread. The call's request is a
+// well-formed TxnRequest.
+void check_compares(Context& context, http::UnaryCall call, std::function<void(http::UnaryCall&)> proceed);
+
+}  // namespace rpc

@@ -1,0 +1,143 @@
+#include "watch/response_builder.h"
+
+#include "base/check.h"
+#include "base/log.h"
+
+namespace watch {
+namespace {
+
+// About what the fields of a response beside its events take, and the frame of one event.
+constexpr size_t kHeadBytes = 64;
+constexpr size_t kEventFrameBytes = 6;
+
+void add_previous(mvcc::Reader& reader, const mvcc::KeyValue& kv, mvccpb::Event* event) {
+  auto previous = reader.get(kv.key, kv.mod_revision - 1);
+  if (!previous) {
+    // Compacted in the meantime: the event goes out without it, as etcd's.
+    if (previous.error().code != Code::kOutOfRange) {
+      log_error("cannot read the previous value for a watch event", {{"error", previous.error().message}});
+    }
+    return;
+  }
+  if (*previous != nullptr) mvcc::fill(**previous, event->mutable_prev_kv());
+}
+
+}  // namespace
+
+// A response takes whole revisions while it stays below response_bytes. A revision that is larger by itself is split
+// as by etcd's sendFragments: a piece has as many events as stay below the limit, and at least one.
+class ResponseBuilder::Cursor final : public LargeDelivery {
+ public:
+  Cursor(const ResponseBuilder& builder, DeliveryPtr delivery, const Shape& shape)
+      : builder_(builder), delivery_(std::move(delivery)), shape_(shape), position_(first_wanted(0)) {}
+
+  bool done() const override { return position_ == delivery_->size(); }
+  std::unique_ptr<LargeDelivery> clone() const override { return std::make_unique<Cursor>(*this); }
+
+  bool next(etcdserverpb::WatchResponse* piece) override {
+    CHECK(!done(), shape_.id);
+    const bool resumes_revision = splitting_;
+    const int64_t revision = add_events(piece->mutable_events());
+    splitting_ = !done() && revision_at(position_) == revision;
+    if (shape_.fragment || !resumes_revision) builder_.head(piece, revision, shape_.id);
+    if (shape_.fragment) piece->set_fragment(splitting_);
+    return shape_.fragment || !splitting_;
+  }
+
+ private:
+  int64_t revision_at(size_t position) const { return delivery_->at(position).kv->mod_revision; }
+
+  size_t first_wanted(size_t position) const {
+    const auto filtered = [this](const mvcc::Event& event) {
+      return event.is_delete ? shape_.no_delete : shape_.no_put;
+    };
+    while (position < delivery_->size() && filtered(delivery_->at(position))) ++position;
+    return position;
+  }
+
+  // Returns the revision of the last event that it added.
+  int64_t add_events(google::protobuf::RepeatedPtrField<mvccpb::Event>* events) {
+    std::unique_ptr<mvcc::Reader> reader;
+    size_t bytes = kHeadBytes;
+    int64_t revision = revision_at(position_);
+    int complete_events = 0;  // of the revisions before `revision`
+    size_t revision_position = position_;
+    for (; !done(); position_ = first_wanted(position_ + 1)) {
+      if (revision_at(position_) != revision) {
+        if (splitting_ || bytes >= builder_.response_bytes_) break;
+        revision = revision_at(position_);
+        complete_events = events->size();
+        revision_position = position_;
+      }
+      fill_event(delivery_->at(position_), reader, events->Add());
+      bytes += events->rbegin()->ByteSizeLong() + kEventFrameBytes;
+      if (bytes < builder_.response_bytes_ || events->size() == 1) continue;
+      const int kept = complete_events > 0 ? complete_events : events->size() - 1;
+      if (complete_events > 0) position_ = revision_position;
+      events->DeleteSubrange(kept, events->size() - kept);
+      break;
+    }
+    return events->rbegin()->kv().mod_revision();
+  }
+
+  void fill_event(const mvcc::Event& from, std::unique_ptr<mvcc::Reader>& reader, mvccpb::Event* event) const {
+    const mvcc::KeyValue& kv = *from.kv;
+    if (from.is_delete) {
+      event->set_type(mvccpb::Event::DELETE);
+      event->mutable_kv()->set_key(kv.key);
+      event->mutable_kv()->set_mod_revision(kv.mod_revision);
+    } else {
+      mvcc::fill(kv, event->mutable_kv());
+    }
+    const bool created = !from.is_delete && kv.create_revision == kv.mod_revision;
+    if (!shape_.prev_kv || created) return;
+    if (reader == nullptr) reader = builder_.mvcc_.reader();
+    add_previous(*reader, kv, event);
+  }
+
+  const ResponseBuilder& builder_;
+  const DeliveryPtr delivery_;
+  const Shape shape_;
+  size_t position_;         // of the next event that the watcher wants
+  bool splitting_ = false;  // the previous piece ended inside that event's revision
+};
+
+Taken ResponseBuilder::build(const DeliveryPtr& delivery, const Shape& shape) const {
+  if (ResponsePtr response = build_small(delivery, shape)) return {.response = std::move(response)};
+  return {.large = std::make_unique<Cursor>(*this, delivery, shape)};
+}
+
+ResponsePtr ResponseBuilder::build_small(const DeliveryPtr& delivery, const Shape& shape) const {
+  if (delivery->size() > 1 && delivery->bytes > response_bytes_) return nullptr;
+  if (shape.prev_kv && (delivery->size() > kPreviousReadsMax || delivery->large_with_previous)) return nullptr;
+  // One taker, or the first of several that are being given it right now: then it is built twice, which costs time
+  // only.
+  if (delivery->takers.load(std::memory_order_relaxed) <= 1) return make_one(delivery, shape, false);
+  MutexLock lock(delivery->built_mutex);
+  for (const auto& built : delivery->built) {
+    if (built.shape == shape) return built.response;
+  }
+  const bool keep = delivery->built.size() < kBuiltMax;
+  ResponsePtr response = make_one(delivery, shape, keep);
+  if (keep) delivery->built.push_back({shape, response});
+  return response;
+}
+
+// Null: the delivery does not fit in one piece.
+ResponsePtr ResponseBuilder::make_one(const DeliveryPtr& delivery, const Shape& shape, bool shared) const {
+  auto response = std::make_shared<Response>();
+  response->shared = shared;
+  Cursor cursor(*this, delivery, shape);
+  cursor.next(&response->message);
+  if (cursor.done()) return response;
+  if (shape.prev_kv) delivery->large_with_previous = true;
+  return nullptr;
+}
+
+void ResponseBuilder::head(etcdserverpb::WatchResponse* message, int64_t revision, int64_t watch_id) const {
+  if (fill_) fill_(message->mutable_header());
+  message->mutable_header()->set_revision(revision);
+  message->set_watch_id(watch_id);
+}
+
+}  // namespace watch

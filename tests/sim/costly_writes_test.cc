@@ -1,0 +1,86 @@
+// Writes that take long to apply, or grow the store by more than their size.
+#include "member/alarms/write_queue.h"
+#include "sim/scenario.h"
+
+namespace sim {
+namespace {
+
+using std::chrono::milliseconds;
+
+TEST(CostlyWrites, AKeepaliveWaitsOnlyForEntriesThatConcernItsLease) {
+  constexpr int64_t kKept = 1, kRevoked = 2, kGranted = 3, kTtl = 600;
+  Scenario scenario({.options = [](member::Options& options) {
+    options.cache_bytes = 64 << 10;
+    options.checkpoint_from_bytes = 64 << 10;
+  }});
+  const size_t leader = scenario.await_leader();
+  const size_t follower = scenario.follower(leader);
+  scenario.fill(2000, 1000);
+  scenario.must(leader, command::grant(kKept, kTtl));
+  scenario.must(leader, command::grant(kRevoked, kTtl));
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.run_for(milliseconds(1000));
+  scenario.cluster.node(leader).machine->disk_speed.database_read_us = 6000;
+
+  scenario.must(follower, command::erase("fill/", "fill0"));
+  scenario.must(follower, command::put("between", "x"));
+  scenario.must(follower, command::revoke(kRevoked));
+  scenario.must(follower, command::grant(kGranted, kTtl));
+  const auto kept = scenario.keep_alive(follower, kKept);
+  const auto revoked = scenario.keep_alive(follower, kRevoked);
+  const auto granted = scenario.keep_alive(follower, kGranted);
+  ASSERT_TRUE(scenario.until([&] { return kept->has_value(); }));
+  EXPECT_EQ(kept->value().value(), kTtl);
+  EXPECT_LT(scenario.published(leader).applied_index, scenario.published(follower).applied_index);
+
+  ASSERT_TRUE(scenario.until([&] { return revoked->has_value() && granted->has_value(); }));
+  EXPECT_EQ(revoked->value().value(), 0);
+  EXPECT_EQ(granted->value().value(), kTtl);
+}
+
+TEST(CostlyWrites, AllMembersTogetherExceedTheQuotaByAFewWindows) {
+  constexpr int64_t kQuota = 2 << 20;
+  constexpr size_t kValueBytes = 50'000;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    Scenario scenario({.seed = seed, .options = [](member::Options& options) { options.quota_bytes = kQuota; }});
+    scenario.must(scenario.await_leader(), command::put("k", ""));
+    ASSERT_TRUE(scenario.await_equal());
+    conclavepb::Entry copy = command::put("k", "");
+    copy.mutable_put()->set_ignore_value(true);
+    etcdserverpb::TxnRequest conditional;
+    conditional.add_compare()->set_key("absent");
+    *conditional.add_success()->mutable_request_put() = command::put("k", std::string(kValueBytes, 'x')).put();
+    std::vector<Answer<Result<apply::Message>>> answers;
+    answers.reserve(300);
+    for (size_t i = 0; i < 300; ++i)
+      answers.push_back(scenario.ask(i % 3, i % 2 == 0 ? command::txn(conditional) : copy));
+    const auto answered = [](const auto& answer) { return answer->has_value(); };
+    ASSERT_TRUE(scenario.until([&] { return std::ranges::all_of(answers, answered); }));
+    ASSERT_TRUE(scenario.await_equal());
+
+    const int64_t used = scenario.member(0).state().store.size_in_use_bytes;
+    EXPECT_GT(used, kQuota - 2 * kValueBytes) << "writes that fit were refused";
+    EXPECT_LT(used, kQuota + 2 * (member::WriteQueue::kWindowBytesMin + kValueBytes));
+    const auto applied = std::ranges::count_if(answers, [](const auto& answer) { return answer->value().has_value(); });
+    EXPECT_EQ(scenario.member(0).reader()->get("k", 0).value()->version, applied + 1);
+  }
+}
+
+TEST(CostlyWrites, ASmallWriteOvertakesLargeOnesThatWait) {
+  Scenario scenario({.options = [](member::Options& options) { options.quota_bytes = 4 << 20; }});
+  const size_t leader = scenario.await_leader();
+  for (int i = 0; i < 9; ++i) scenario.ask(leader, command::put("large", std::string(200'000, 'x')));
+  bool wanted = true;
+  const auto abandoned =
+      scenario.ask(leader, command::put("abandoned", std::string(200'000, 'x')), [&] { return wanted; });
+  wanted = false;
+  EXPECT_EQ(scenario.must(leader, command::put("small", "x")), 3);
+  ASSERT_TRUE(scenario.until([&] { return abandoned->has_value(); }));
+  ASSERT_TRUE(scenario.await_equal());
+  EXPECT_EQ(scenario.published(leader).revision, 11);
+  EXPECT_EQ(abandoned->value().error().code, Code::kCancelled);
+}
+
+}  // namespace
+}  // namespace sim
