@@ -77,19 +77,19 @@ RotatingFile::~RotatingFile() = default;
 
 Result<std::unique_ptr<RotatingFile>> RotatingFile::open(const std::string& path, uint64_t max_bytes,
                                                          uint32_t max_files) {
+  TRY_ASSIGN(auto file, create(path, max_bytes, max_files));
+  TRY(file->reopen());
+  return file;
+}
+
+Result<std::unique_ptr<RotatingFile>> RotatingFile::create(const std::string& path, uint64_t max_bytes,
+                                                           uint32_t max_files) {
   if (max_bytes == 0) return fail(Code::kInvalidArgument, "cannot open " + path + ": the size limit must be positive");
   if (max_files == 0 || max_files > kRotatedFilesMax) {
     return fail(Code::kInvalidArgument, "cannot open " + path + ": the number of rotated files must be from 1 to " +
                                             std::to_string(kRotatedFilesMax));
   }
-  TRY(prepare_line_file(path));
-  // Rotation must rename the target of a symbolic link, not the link.
-  std::error_code error;
-  const std::filesystem::path target = std::filesystem::canonical(path, error);
-  if (error) return fail(Code::kUnavailable, "cannot open " + path + ": " + error.message());
-  std::unique_ptr<RotatingFile> file(new RotatingFile(target, max_bytes, max_files));
-  TRY(file->reopen());
-  return file;
+  return std::unique_ptr<RotatingFile>(new RotatingFile(path, max_bytes, max_files));
 }
 
 Status RotatingFile::write(std::string_view line) {
@@ -117,6 +117,14 @@ Status RotatingFile::flush() {
 
 Status RotatingFile::reopen() {
   TRY(prepare_line_file(path_));
+  if (!resolved_) {
+    // Rotation must rename the target of a symbolic link, not the link.
+    std::error_code error;
+    const std::filesystem::path target = std::filesystem::canonical(path_, error);
+    if (error) return fail(Code::kUnavailable, "cannot open " + path_ + ": " + error.message());
+    path_ = target;
+    resolved_ = true;
+  }
   try {
     sink_ = std::make_unique<Sink>(path_, max_bytes_, max_files_);
   } catch (const std::exception& error) {

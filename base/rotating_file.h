@@ -15,6 +15,8 @@ class RotatingFile {
   // Appends to the regular file `path`, whose directory must exist, and sets its mode to 0600. `max_files` is the
   // number of rotated files kept beside it. A line longer than `max_bytes` gets a file of its own.
   static Result<std::unique_ptr<RotatingFile>> open(const std::string& path, uint64_t max_bytes, uint32_t max_files);
+  // As open(), but only validates the limits. The file is opened by reopen() or the first write().
+  static Result<std::unique_ptr<RotatingFile>> create(const std::string& path, uint64_t max_bytes, uint32_t max_files);
   ~RotatingFile();
   RotatingFile(const RotatingFile&) = delete;
   RotatingFile& operator=(const RotatingFile&) = delete;
@@ -25,15 +27,17 @@ class RotatingFile {
   Status write(std::string_view line);
   // Passes buffered lines to the operating system, without fsync.
   Status flush();
+  // Opens the file. After a failure, the next write() tries again.
+  Status reopen();
 
  private:
   struct Sink;
 
   RotatingFile(std::string path, uint64_t max_bytes, uint32_t max_files);
-  Status reopen();
   Status close_after(const std::exception& error);
 
-  const std::string path_;
+  std::string path_;
+  bool resolved_ = false;  // path_ is canonical
   const uint64_t max_bytes_;
   const uint32_t max_files_;
   std::unique_ptr<Sink> sink_;  // null after a failure

@@ -75,10 +75,16 @@ Status AccessControl::load_token_keys() {
   return {};
 }
 
-Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metrics::Registry& metrics) {
+Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metrics::Registry& metrics,
+                                                    bool audit_required) {
   if (!options_.audit_log.empty()) {
-    auto file = RotatingFile::open(options_.audit_log, options_.audit_log_max_bytes, options_.audit_log_max_files);
+    auto file = RotatingFile::create(options_.audit_log, options_.audit_log_max_bytes, options_.audit_log_max_files);
     if (!file) return fail(file.error().code, "--audit-log: " + file.error().message);
+    if (const Status opened = (*file)->reopen(); !opened) {
+      if (audit_required) return fail(opened.error().code, "--audit-log: " + opened.error().message);
+      log_error("cannot open --audit-log; records are lost until it can be opened",
+                {{"error", opened.error().message}});
+    }
     audit_.emplace(std::move(*file), world_.clock, metrics);
   }
   authenticator_.emplace(

@@ -14,8 +14,9 @@ class AccessControl {
   AccessControl(const config::Options& options, World& world) : options_(options), world_(world) {}
 
   Status load_token_keys();  // validates --auth-token; call it before the data directory is touched
-  // Returns the interceptor that authenticates, authorizes and audits calls.
-  Result<http::Interceptor*> open_gate(member::Member& member, metrics::Registry& metrics);
+  // Returns the interceptor that authenticates, authorizes and audits calls. Without `audit_required`, an audit log
+  // that cannot be opened is retried at each record.
+  Result<http::Interceptor*> open_gate(member::Member& member, metrics::Registry& metrics, bool audit_required);
   void add_auth_service(http::Router& router, rpc::Context& context);  // after open_gate()
   void stop();                                                         // before the member stops
 

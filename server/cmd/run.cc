@@ -308,7 +308,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::Context context{**member, header, readers,         counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns, &write_responses};
   rpc::LearnerAdmission admission(**member);
-  const auto gate = access.open_gate(**member, metrics);
+  const auto gate = access.open_gate(**member, metrics, is_unused(**member));
   if (!gate) return failed(gate.error());
   client_routes.intercept({
       &admission,   // first: a learner's refusals are neither timed nor audited

@@ -189,6 +189,18 @@ class SideJobs(unittest.TestCase):
         resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
         eventually(lambda: metric(self.server, FAILING_LOGS) == 0, 30, "the file is written")
 
+    def test_an_audit_log_that_cannot_be_opened(self):
+        log = self.directory / "audit.log"
+        self.assert_start_fails("--audit-log: cannot open", f"--audit-log={log}")
+        self.initialize()
+        self.restart_with(f"--audit-log={log}")
+        self.assertIn("cannot open --audit-log", self.server.log())
+        eventually(lambda: metric(self.server, "conclave_audit_records_lost_total") == 1, 10, "the loss is counted")
+        self.directory.mkdir()
+        self.put()
+        self.stop()
+        self.assertRegex(log.read_text(), '(?s)KV/Put.*"records_lost":1')
+
     def test_a_metrics_address_that_is_taken(self):
         port = reserve_port()
         flag = f"--listen-metrics-urls=http://127.0.0.1:{port}"
