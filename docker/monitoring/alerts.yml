@@ -94,6 +94,13 @@ groups:
           summary: The data of {{ $labels.instance }} differs from that of the majority, and it has stopped serving.
           action: Replace the member and check its hardware. See "A diverged member" in docs/operate/monitoring.md.
 
+      - alert: ConclaveDuplicateMember
+        expr: increase(conclave_peer_duplicate_id_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} is connected to two processes that use the member ID {{ $labels.From }}.'
+          action: Stop both processes and replace the member. See "Copy or move a data directory" in docs/operate/cluster.md.
+
       - alert: ConclaveQuotaNearlyFull
         expr: etcd_mvcc_db_total_size_in_use_in_bytes{job=~"conclave.*"} / (etcd_server_quota_backend_bytes > 0) > 0.8
         for: 5m

@@ -235,6 +235,16 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
 
+  - name: ConclaveDuplicateMember
+    interval: 1m
+    input_series:
+      - {series: 'conclave_peer_duplicate_id_total{job="conclave", instance="bad"}', values: 0x15 1+1x14}
+      - {series: 'conclave_peer_duplicate_id_total{job="conclave", instance="good"}', values: 7x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveDuplicateMember", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
   - name: ConclaveLogFileFailing
     interval: 1m
     input_series:
