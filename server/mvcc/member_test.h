@@ -19,10 +19,15 @@ inline std::string range_end_of_prefix(std::string prefix) {
   return prefix;
 }
 
-inline Status range_in_batch(Writer& writer, const etcdserverpb::RangeRequest& request,
-                             etcdserverpb::RangeResponse* response) {
+inline Status unlimited_range(Writer& writer, const etcdserverpb::RangeRequest& request,
+                              etcdserverpb::RangeResponse* response) {
   ReadBudget unlimited;
   return writer.range(request, unlimited, response);
+}
+
+inline Status unlimited_range(Reader& reader, const etcdserverpb::RangeRequest& request,
+                              etcdserverpb::RangeResponse* response) {
+  return reader.range(request, response);
 }
 
 enum class StoreKind { kFake, kReal };  // the real one over a disk in memory

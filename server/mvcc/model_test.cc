@@ -191,7 +191,7 @@ class RandomWork : public testing::TestWithParam<std::tuple<StoreKind, uint64_t>
     RangeResponse expected;
     RangeResponse actual;
     const std::string error = model.range(r, &expected);
-    const Status status = view.range(r, &actual);
+    const Status status = unlimited_range(view, r, &actual);
     ASSERT_EQ(status ? "" : status.error().message, error) << r.DebugString();
     if (!status) return;
     std::string difference;

@@ -114,9 +114,9 @@ TEST(Writer, SeesACompactionOfItsOwnBatch) {
   member.fail_commit = true;
   for (int attempt = 0; attempt < 2; ++attempt) {
     member.batch([&](Writer& writer) {
-      EXPECT_TRUE(range_in_batch(writer, request, &response)) << "a rollback forgets it";
+      EXPECT_TRUE(unlimited_range(writer, request, &response)) << "a rollback forgets it";
       writer.set_compacted(3);
-      const Status status = range_in_batch(writer, request, &response);
+      const Status status = unlimited_range(writer, request, &response);
       ASSERT_FALSE(status);
       EXPECT_EQ(status.error(), (Error{Code::kOutOfRange, kErrorCompacted}));
     });
@@ -133,11 +133,11 @@ TEST(Writer, RangeSeesItsOwnRevisionOnlyOnceSomethingIsWritten) {
   request.set_revision(3);
   etcdserverpb::RangeResponse response;
   member.write([&](Writer& writer) {
-    EXPECT_EQ(range_in_batch(writer, request, &response).error().message, kErrorFutureRevision);
+    EXPECT_EQ(unlimited_range(writer, request, &response).error().message, kErrorFutureRevision);
     EXPECT_EQ(writer.revision(), 2);
     EXPECT_TRUE(writer.put("a", "2", 0, false));
     EXPECT_EQ(writer.revision(), 3);
-    ASSERT_TRUE(range_in_batch(writer, request, &response));
+    ASSERT_TRUE(unlimited_range(writer, request, &response));
     EXPECT_EQ(response.kvs(0).value(), "2");
   });
 }

@@ -61,7 +61,7 @@ TEST_P(RangeOptions, AnswersAsEtcd) {
   RangeResponse staged;
   member_.batch([&](Writer& writer) {
     writer.begin_revision();
-    const Status in_txn = range_in_batch(writer, request, &staged);
+    const Status in_txn = unlimited_range(writer, request, &staged);
     EXPECT_EQ(in_txn ? show(staged) : in_txn.error().message, test.answer) << test.request;
     writer.end_revision();
   });

@@ -50,6 +50,7 @@ SUITES = {
     "slices": ("sim_scenario_tests", "SlowCompaction.*", None),
     "links": ("sim_scenario_tests", "SlowLink*", None),
     "failover": ("sim_scenario_tests", "Failover.*", None),
+    "costly": ("sim_scenario_tests", "CostlyWrites.*", None),
     "exports": ("sim_scenario_tests", "SnapshotExport.*", None),
     "cuts": ("sim_scenario_tests", "CutPoints.OfASnapshotInstall", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),

@@ -266,6 +266,9 @@ TABLE = [
     Mutation("keepalive_unconfirmed", "keepalives are answered without asking whether this member still leads", CLUSTER, [
         ("server/member/consensus/lease_requests.cc", "voters.size() > 1)", "voters.size() > 100)"),
     ]),
+    Mutation("keepalive_before_revocation", "a keepalive overtakes the committed revocation of its lease", ("costly",), [
+        ("server/member/consensus/lease_requests.cc", " && !revocations_.contains(ask.id)", ""),
+    ]),
     Mutation("keepalive_while_revoking", "a lease whose revocation is under way is kept alive", MEMBER, [
         ("server/member/consensus/lease_keeper.cc", "if (deadlines_.revoking(id)) {  // too late, unless the revocation fails",
          "if (deadlines_.revoking(id)) return done(info->ttl);\n  if (deadlines_.revoking(id)) {"),

@@ -118,7 +118,7 @@ class Pieces final : public LargeRead {
 class NoReader final : public mvcc::Reader {
  public:
   const mvcc::Published& at() const override { return at_; }
-  Status range(const etcdserverpb::RangeRequest&, RangeResponse*) override { return {}; }
+  Status read(const etcdserverpb::RangeRequest&, mvcc::Count, mvcc::ReadBudget&, RangeResponse*) override { return {}; }
   Result<mvcc::KeyValuePtr> get(std::string_view, int64_t) override { return mvcc::KeyValuePtr(); }
   Status history(int64_t, int64_t, const std::function<bool(std::string_view)>&,
                  const std::function<bool(mvcc::EventBatch)>&) override {

@@ -145,11 +145,14 @@ class Amplification(unittest.TestCase):
     def test_the_quota_counts_conditional_writes_on_every_member(self):
         members = self.cluster("--quota-backend-bytes", str(QUOTA))
 
-        def create(i):
+        connections = [self.stack.enter_context(closing(members[i % 3].connect(120))) for i in range(150)]
+        for i, connection in enumerate(connections):  # all but the last byte, so that they arrive together
             absent = {"key": b64(f"k{i}"), "target": "CREATE", "create_revision": 0}
-            return call(members[i % 3], "kv/txn", {"compare": [absent], "success": [put(f"k{i}", "v" * MIB)]})
-
-        created = [response for response in in_parallel(create, range(150)) if "code" not in response]
+            body = json.dumps({"compare": [absent], "success": [put(f"k{i}", "v" * MIB)]})
+            connection.request("POST", "/v3/kv/txn", body[:-1], {"Content-Length": len(body)})
+        for connection in connections:
+            connection.send(b"}")
+        created = [connection for connection in connections if connection.getresponse().status == 200]
         self.assertGreaterEqual(len(created), 15)
         self.assertLess(size_in_use(members[0]), QUOTA + 3 * MIB)
 
