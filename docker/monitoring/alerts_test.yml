@@ -129,6 +129,16 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
 
+  - name: ConclaveDuplicateMember
+    interval: 1m
+    input_series:
+      - {series: 'conclave_peer_duplicate_id_total{job="conclave", instance="bad"}', values: 0x15 1+1x14}
+      - {series: 'conclave_peer_duplicate_id_total{job="conclave", instance="good"}', values: 7x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveDuplicateMember", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
   - name: ConclaveQuotaNearlyFull
     interval: 1m
     input_series:
@@ -232,16 +242,6 @@ tests:
       - {series: 'conclave_audit_records_lost_total{job="conclave", instance="good"}', values: 7x30}
     promql_expr_test:
       - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveAuditRecordsLost", alertstate="firing"}[1h]))
-        eval_time: 30m
-        exp_samples: [{labels: '{instance="bad"}', value: 1}]
-
-  - name: ConclaveDuplicateMember
-    interval: 1m
-    input_series:
-      - {series: 'conclave_peer_duplicate_id_total{job="conclave", instance="bad"}', values: 0x15 1+1x14}
-      - {series: 'conclave_peer_duplicate_id_total{job="conclave", instance="good"}', values: 7x30}
-    promql_expr_test:
-      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveDuplicateMember", alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
 

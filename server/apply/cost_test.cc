@@ -112,6 +112,9 @@ TEST_F(Cost, ComparingTheValuesOfARangeHoldsNoneOfThem) {
   EXPECT_TRUE(read(txn({all}, {}), budget));
   budget = mvcc::ReadBudget::of_request(2 * kCostValueBytes);
   EXPECT_FALSE(rehearse_compares(*machine_.mvcc->reader(), txn({all, all}, {op(put("a"))}), budget));
+  budget = mvcc::ReadBudget::of_request(2 * kCostValueBytes);
+  const Compare fails_at_once = value_is("k", Compare::EQUAL, "", "l");
+  EXPECT_FALSE(rehearse_compares(*machine_.mvcc->reader(), txn({fails_at_once}, {op(txn({all}, {}))}), budget));
   EXPECT_TRUE(compares_may_be_costly(txn({}, {}, {op(txn({all}, {}))})));
   EXPECT_FALSE(
       compares_may_be_costly(txn({value_is("k0", Compare::EQUAL, ""), mod_is("k", Compare::LESS, 9, "l")}, {})));

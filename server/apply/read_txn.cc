@@ -75,7 +75,20 @@ bool compares_may_be_costly(const etcdserverpb::TxnRequest& request) {
 
 Status rehearse_compares(mvcc::Reader& reader, const etcdserverpb::TxnRequest& request, mvcc::ReadBudget& budget) {
   ReaderView view(reader, budget);
-  TRY(choose_path(view, request));
+  for (const auto& compare : request.compare()) {
+    Status loaded;
+    TRY(view.heads(compare.key(), compare.range_end(), [&](const View::Head& head) {
+      if (compare.target() != etcdserverpb::Compare::VALUE) return true;
+      if (const auto kv = view.get(head.key); !kv) loaded = ::fail(kv.error());
+      return loaded.has_value();
+    }));
+    TRY(loaded);
+  }
+  for (const auto* branch : {&request.success(), &request.failure()}) {
+    for (const auto& operation : *branch) {
+      if (operation.has_request_txn()) TRY(rehearse_compares(reader, operation.request_txn(), budget));
+    }
+  }
   return {};
 }
 

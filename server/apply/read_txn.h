@@ -17,7 +17,8 @@ Status read_txn(mvcc::Reader& reader, const etcdserverpb::TxnRequest& request, m
 // Every member must evaluate the compares of a write, whatever they cost, so costly ones are refused before proposing.
 // False if the shape of `request` already bounds that cost.
 bool compares_may_be_costly(const etcdserverpb::TxnRequest& request);
-// Evaluates the compares on the reader's state, only to charge them to `budget`. Errors as for read_txn().
+// Charges `budget` for all that the compares of every branch cover in the reader's state. Their results may differ by
+// the time the write is applied, so none is skipped. Errors as for read_txn().
 Status rehearse_compares(mvcc::Reader& reader, const etcdserverpb::TxnRequest& request, mvcc::ReadBudget& budget);
 
 }  // namespace apply

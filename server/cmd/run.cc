@@ -303,7 +303,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::LargeReads large({.reader = [&member] { return (*member)->reader(); },
                          .damaged = [&member](const Error& error) { (*member)->damaged(error); }});
   rpc::Turns turns(**member, options.max_request_bytes);
-  rpc::WriteResponses write_responses((*member)->options().response_bytes_max);
+  rpc::WriteResponses write_responses((*member)->options().response_bytes_max,
+                                      [&member] { return (*member)->reader(); });
   WorkerPool watch_worker("watch-large", 1, SIZE_MAX);  // the limit on streams bounds its queue
   rpc::Context context{**member, header, readers,         counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns, &write_responses};

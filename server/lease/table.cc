@@ -134,6 +134,16 @@ size_t Table::key_count(int64_t id) const {
   return position == leases_.end() ? 0 : position->second.keys.size();
 }
 
+bool Table::keys_exceed(int64_t id, size_t bytes) const {
+  constexpr size_t kKeyOverheadBytes = 16;
+  MutexLock lock(mutex_);
+  const auto position = leases_.find(id);
+  if (position == leases_.end()) return false;
+  size_t sum = 0;
+  return std::ranges::any_of(position->second.keys,
+                             [&](const Bytes& key) { return (sum += key.size() + kKeyOverheadBytes) > bytes; });
+}
+
 bool Table::holds(int64_t id, std::string_view key) const {
   MutexLock lock(mutex_);
   auto position = leases_.find(id);

@@ -50,6 +50,7 @@ class Table {
   std::vector<Bytes> keys(int64_t id) const;                                // sorted
   std::optional<Bytes> first_key(int64_t id, std::string_view from) const;  // the smallest key >= `from`
   size_t key_count(int64_t id) const;                                       // 0 also when there is no such lease
+  bool keys_exceed(int64_t id, size_t bytes) const;  // together; each counts 16 bytes more than its size
   bool holds(int64_t id, std::string_view key) const;
   std::vector<Info> list() const;  // by id
   size_t size() const;

@@ -46,8 +46,8 @@ struct Options {
   // time.
   int load_threads = 0;
   int64_t load_part_bytes = 4 << 20;
-  // The events of a larger revision are not kept in memory; watchers read them from history.
-  int64_t revision_event_bytes_max = 48 << 20;
+  // The events of a revision with more bytes of values are not kept in memory; watchers read them from history.
+  int64_t revision_value_bytes_max = 48 << 20;
 };
 
 // Texts that clients match on.
@@ -96,7 +96,7 @@ class Writer {
   virtual ~Writer() = default;
   // Every write between two calls belongs to the revision that begin_revision() made current: published revision + 1,
   // + 2 .... A revision in which nothing was written is given back by end_revision(), which returns the events (empty:
-  // nothing written, revision unchanged; or more than Options::revision_event_bytes_max).
+  // nothing written, revision unchanged; or more than Options::revision_value_bytes_max).
   virtual void begin_revision() = 0;
   virtual EventBatch end_revision() = 0;
   virtual int64_t revision() const = 0;            // of the last write, staged ones included

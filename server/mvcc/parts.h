@@ -35,7 +35,7 @@ std::unique_ptr<Reader> make_reader(Parts& parts);
 class StagingWriter : public Writer {
  public:
   StagingWriter(Parts& parts, const Options& options, uint64_t content_hash)
-      : parts_(parts), revision_event_bytes_max_(options.revision_event_bytes_max), content_hash_(content_hash) {}
+      : parts_(parts), revision_value_bytes_max_(options.revision_value_bytes_max), content_hash_(content_hash) {}
 
   void begin(store::WriteTxn& txn);  // a batch upon what is published
   void publish(const Published& step);
@@ -66,7 +66,7 @@ class StagingWriter : public Writer {
   void count_write(Event event);
 
   Parts& parts_;
-  const int64_t revision_event_bytes_max_;
+  const int64_t revision_value_bytes_max_;
   store::WriteTxn* txn_ = nullptr;
   int64_t revision_ = 1;  // the last one that is complete
   int64_t compacted_ = -1;
@@ -74,7 +74,7 @@ class StagingWriter : public Writer {
   int64_t writes_ = 0;  // in the current revision
   std::vector<Event> events_;
   int64_t staged_bytes_ = 0;
-  int64_t staged_before_revision_ = 0;
+  int64_t revision_value_bytes_ = 0;
   uint64_t content_hash_;  // staged writes included
   uint64_t content_hash_published_ = 0;
 };

@@ -81,7 +81,7 @@ void StagingWriter::begin_revision() {
   CHECK(!in_revision_);
   CHECK(revision_ < kMainMax, revision_);
   in_revision_ = true;
-  staged_before_revision_ = staged_bytes_;
+  revision_value_bytes_ = 0;
   writes_ = 0;
 }
 
@@ -197,7 +197,8 @@ Result<KeyValuePtr> StagingWriter::put(std::string_view key, std::string_view va
 void StagingWriter::count_write(Event event) {
   ++writes_;
   staged_bytes_ += static_cast<int64_t>(event_bytes(event));
-  if (staged_bytes_ - staged_before_revision_ <= revision_event_bytes_max_) {
+  revision_value_bytes_ += std::ssize(event.kv->value);
+  if (revision_value_bytes_ <= revision_value_bytes_max_) {
     events_.push_back(std::move(event));
   } else {
     std::vector<Event>().swap(events_);

@@ -93,7 +93,13 @@ Status HubImpl::read(Slice& slice) {
   };
   size_t rows = 0;
   size_t bytes = 0;
+  bool large = false;
   auto visit = [&](mvcc::EventBatch batch) {
+    large = batch_bytes(batch) > kSliceBytesMax;
+    if (large) {
+      slice.to = batch.revision;
+      return false;
+    }
     rows += batch.events.size();
     for (const auto& event : batch.events) bytes += event_bytes(event);
     int64_t revision = batch.revision;
@@ -103,11 +109,29 @@ Status HubImpl::read(Slice& slice) {
     return false;
   };
   Status status = reader->history(slice.from, slice.to, wanted, visit);
+  if (status && large) status = add_large_revision(*reader, slice);
   if (!status && status.error().code == Code::kOutOfRange) {
     MutexLock lock(mutex_);
     compacted_ = std::max({compacted_, reader->at().compacted, mvcc_.published().compacted});
   }
   return status;
+}
+
+// Revision slice.to with all its keys, so that watchers that reach it at different times hold one copy.
+Status HubImpl::add_large_revision(mvcc::Reader& reader, Slice& slice) {
+  std::erase_if(large_revisions_, [](const auto& entry) { return entry.second.expired(); });
+  auto& known = large_revisions_[slice.to];
+  BatchPtr shared = known.lock();
+  const auto keep = [&](mvcc::EventBatch batch) {
+    known = shared = std::make_shared<const mvcc::EventBatch>(std::move(batch));
+    return false;
+  };
+  if (shared == nullptr)
+    TRY(reader.history(
+        slice.to, slice.to, [](std::string_view) { return true; }, keep));
+  CHECK(shared != nullptr, "it had events a moment ago", slice.to);
+  slice.batches.push_back(std::move(shared));
+  return {};
 }
 
 void HubImpl::serve(Slice& slice) {

@@ -17,7 +17,9 @@ void Delivery::count(const mvcc::Event& event) {
   const int64_t revision = event.kv->mod_revision;
   CHECK(revision >= last, revision, last);
   if (size_++ == 0) first = revision;
-  in_last_revision_ = revision == last ? in_last_revision_ + 1 : 1;
+  if (revision != last) in_last_revision_ = bytes_in_last_revision_ = 0;
+  ++in_last_revision_;
+  bytes_in_last_revision_ += event_bytes(event);
   last = revision;
   if (shared_batch_ == nullptr) bytes += event_bytes(event);
   (event.is_delete ? has_delete_ : has_put_) = true;
@@ -26,8 +28,10 @@ void Delivery::count(const mvcc::Event& event) {
 void Delivery::add(const BatchPtr& batch, size_t index, size_t bytes_of_batch) {
   CHECK(takes_later_revisions() || batch == shared_batch_, batch->revision, last);
   const size_t offset = size_ - copied_.size();
+  const bool copies = batch->revision != last || (in_last_revision_ < kCopiedPerRevisionMax &&
+                                                  bytes_in_last_revision_ < kCopiedBytesPerRevisionMax);
   count(batch->events[index]);
-  if (in_last_revision_ <= kCopiedPerRevisionMax) return copied_.push_back(batch->events[index]);
+  if (copies) return copied_.push_back(batch->events[index]);
   if (shared_batch_ == nullptr) {
     shared_batch_ = batch;
     bytes += bytes_of_batch;  // it keeps all of them in memory

@@ -30,6 +30,7 @@ class Delivery {
  public:
   // Further events of a revision are not copied but referred to, so that many ranges share a large revision.
   static constexpr size_t kCopiedPerRevisionMax = 1024;
+  static constexpr size_t kCopiedBytesPerRevisionMax = 2 << 20;
 
   // Adds batch->events[index]. `bytes_of_batch`: batch_bytes(*batch).
   void add(const BatchPtr& batch, size_t index, size_t bytes_of_batch);
@@ -50,7 +51,8 @@ class Delivery {
   // Built responses, for other takers. Held while a response is built, so that it is built once.
   struct Built {
     Shape shape;
-    ResponsePtr response;
+    std::weak_ptr<const Response> response;
+    ResponsePtr kept;  // null for a large one, which refers to this delivery
   };
   Mutex built_mutex;
   std::vector<Built> built GUARDED_BY(built_mutex);  // kBuiltMax; more shapes of one delivery are built each time
@@ -66,6 +68,7 @@ class Delivery {
 
   std::vector<mvcc::Event> copied_;
   size_t in_last_revision_ = 0;
+  size_t bytes_in_last_revision_ = 0;
   BatchPtr shared_batch_;  // of revision `last`
   std::vector<Run> runs_;  // follow copied_
   size_t size_ = 0;

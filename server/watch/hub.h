@@ -45,35 +45,31 @@ struct Options {
 // layer above should take no more requests while Stream::crowded().
 inline constexpr size_t kAnswersPerStreamMax = 1024;
 
-// One response message of a stream. Shared by all watchers that get the very same one (same watch id, same events, same
-// options). header.cluster_id, member_id and raft_term are what Hub::set_header() filled in when it was built.
-struct Response {
-  etcdserverpb::WatchResponse message;
-  bool shared = false;  // others may get it, too
-  // What the layer above makes of `message` once for all who share it (its encoded forms); only that layer knows what
-  // is in here. Held by everybody who fills it.
-  mutable Mutex forms_mutex;
-  mutable std::array<std::shared_ptr<const void>, 2> forms GUARDED_BY(forms_mutex);
-};
-using ResponsePtr = std::shared_ptr<const Response>;
-
 // The responses to a delivery that takes too long to build on an I/O thread, or too much memory to build at once. Any
 // thread, one at a time; it must not outlive the hub.
 class LargeDelivery {
  public:
   virtual ~LargeDelivery() = default;
   virtual bool done() const = 0;
-  // Requires !done(). Fills the empty `piece` with about Options::response_bytes. True: a response ends with it. False:
-  // the next piece has further events of the same response, and no other field.
+  virtual size_t position() const = 0;  // among the delivery's events
+  // Requires !done(). Fills the empty `piece` with about Options::response_bytes at most. True: a response ends with
+  // it. False: the next piece has further events of the same response, and no other field.
   virtual bool next(etcdserverpb::WatchResponse* piece) = 0;
   virtual std::unique_ptr<LargeDelivery> clone() const = 0;  // continues from the same position
 };
 
-// At most one of the two is set.
-struct Taken {
-  ResponsePtr response = {};
-  std::unique_ptr<LargeDelivery> large = {};
+// One response message of a stream. Shared by all watchers that get the very same one (same watch id, same events, same
+// options). header.cluster_id, member_id and raft_term are what Hub::set_header() filled in when it was built.
+struct Response {
+  etcdserverpb::WatchResponse message;
+  std::unique_ptr<const LargeDelivery> large;  // only from take_small(), in place of `message`
+  bool shared = false;                         // others may get it, too
+  // What the layer above makes of `message` once for all who share it (its encoded forms); only that layer knows what
+  // is in here. Held by everybody who fills it.
+  mutable Mutex forms_mutex;
+  mutable std::array<std::shared_ptr<const void>, 2> forms GUARDED_BY(forms_mutex);
 };
+using ResponsePtr = std::shared_ptr<const Response>;
 
 // The watches of one client stream. Any thread, one at a time for create/cancel/progress/take/close (the io thread's).
 // Not to be called from inside `wake`.
@@ -94,7 +90,7 @@ class Stream {
   virtual ResponsePtr take() = 0;
   // As take(), but does little work: it leaves a large delivery to the caller, which sends all of it before it calls
   // again. Use only one of the two on a stream.
-  virtual Taken take_small() = 0;
+  virtual ResponsePtr take_small() = 0;
   virtual bool crowded() const = 0;  // kAnswersPerStreamMax answers wait for take()
   virtual void close() = 0;          // ends all watches; `wake` is not called any more after it returned
 };

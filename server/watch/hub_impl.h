@@ -100,6 +100,7 @@ class HubImpl final : public Hub {
   bool end_compacted(Effects& effects) REQUIRES(mutex_);
   bool plan(Slice& slice) REQUIRES(mutex_);
   Status read(Slice& slice) EXCLUDES(mutex_);
+  Status add_large_revision(mvcc::Reader& reader, Slice& slice) EXCLUDES(mutex_);
   void serve(Slice& slice) EXCLUDES(mutex_);
   void serve_chunk(Slice& slice, Effects& effects) REQUIRES(mutex_);
   void join(Slice& slice) EXCLUDES(mutex_);
@@ -113,6 +114,7 @@ class HubImpl final : public Hub {
   ResponseBuilder builder_;
   std::function<void()> on_work_;
   std::atomic<uint64_t> buffered_bytes_{0};
+  std::map<int64_t, std::weak_ptr<const mvcc::EventBatch>> large_revisions_;  // read from history; step()'s own
 
   mutable Mutex mutex_;
   int64_t revision_ GUARDED_BY(mutex_);  // published to us

@@ -26,13 +26,14 @@ TEST_F(LargeDeliveries, PreviousValuesAreReadOnePieceAtATime) {
   client.take();
   write(writes(20, std::nullopt));
 
-  const Taken taken = client.stream->take_small();
-  ASSERT_NE(taken.large, nullptr);
+  const ResponsePtr taken = client.stream->take_small();
+  ASSERT_NE(taken->large, nullptr);
+  const auto large = taken->large->clone();
   etcdserverpb::WatchResponse whole;
-  while (!taken.large->done()) {
+  while (!large->done()) {
     etcdserverpb::WatchResponse piece;
-    const bool complete = taken.large->next(&piece);
-    EXPECT_EQ(complete, taken.large->done());
+    const bool complete = large->next(&piece);
+    EXPECT_EQ(complete, large->done());
     EXPECT_LT(piece.ByteSizeLong(), 1000U);
     EXPECT_EQ(piece.has_header(), whole.events().empty());
     whole.MergeFrom(piece);

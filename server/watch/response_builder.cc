@@ -9,6 +9,8 @@ namespace {
 // About what the fields of a response beside its events take, and the frame of one event.
 constexpr size_t kHeadBytes = 64;
 constexpr size_t kEventFrameBytes = 6;
+// A revision that must stay one message is built in smaller pieces than fragments, because each stream may hold one.
+constexpr size_t kPiecesPerResponseBytes = 8;
 
 void add_previous(mvcc::Reader& reader, const mvcc::KeyValue& kv, mvccpb::Event* event) {
   auto previous = reader.get(kv.key, kv.mod_revision - 1);
@@ -32,13 +34,22 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
       : builder_(builder), delivery_(std::move(delivery)), shape_(shape), position_(first_wanted(0)) {}
 
   bool done() const override { return position_ == delivery_->size(); }
+  size_t position() const override { return position_; }
   std::unique_ptr<LargeDelivery> clone() const override { return std::make_unique<Cursor>(*this); }
 
   bool next(etcdserverpb::WatchResponse* piece) override {
     CHECK(!done(), shape_.id);
     const bool resumes_revision = splitting_;
-    const int64_t revision = add_events(piece->mutable_events());
+    const size_t start = position_;
+    const size_t piece_bytes = builder_.response_bytes_ / (shape_.fragment ? 1 : kPiecesPerResponseBytes);
+    const int64_t revision = add_events(piece->mutable_events(), splitting_ ? piece_bytes : builder_.response_bytes_);
     splitting_ = !done() && revision_at(position_) == revision;
+    if (splitting_ && !resumes_revision && !shape_.fragment) {  // only now known to be split
+      position_ = start;
+      piece->clear_events();
+      add_events(piece->mutable_events(), piece_bytes);
+      splitting_ = !done() && revision_at(position_) == revision;
+    }
     if (shape_.fragment || !resumes_revision) builder_.head(piece, revision, shape_.id);
     if (shape_.fragment) piece->set_fragment(splitting_);
     return shape_.fragment || !splitting_;
@@ -56,7 +67,7 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
   }
 
   // Returns the revision of the last event that it added.
-  int64_t add_events(google::protobuf::RepeatedPtrField<mvccpb::Event>* events) {
+  int64_t add_events(google::protobuf::RepeatedPtrField<mvccpb::Event>* events, size_t bytes_max) {
     std::unique_ptr<mvcc::Reader> reader;
     size_t bytes = kHeadBytes;
     int64_t revision = revision_at(position_);
@@ -64,14 +75,14 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
     size_t revision_position = position_;
     for (; !done(); position_ = first_wanted(position_ + 1)) {
       if (revision_at(position_) != revision) {
-        if (splitting_ || bytes >= builder_.response_bytes_) break;
+        if (splitting_ || bytes >= bytes_max) break;
         revision = revision_at(position_);
         complete_events = events->size();
         revision_position = position_;
       }
       fill_event(delivery_->at(position_), reader, events->Add());
       bytes += events->rbegin()->ByteSizeLong() + kEventFrameBytes;
-      if (bytes < builder_.response_bytes_ || events->size() == 1) continue;
+      if (bytes < bytes_max || events->size() == 1) continue;
       const int kept = complete_events > 0 ? complete_events : events->size() - 1;
       if (complete_events > 0) position_ = revision_position;
       events->DeleteSubrange(kept, events->size() - kept);
@@ -102,36 +113,36 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
   bool splitting_ = false;  // the previous piece ended inside that event's revision
 };
 
-Taken ResponseBuilder::build(const DeliveryPtr& delivery, const Shape& shape) const {
-  if (ResponsePtr response = build_small(delivery, shape)) return {.response = std::move(response)};
-  return {.large = std::make_unique<Cursor>(*this, delivery, shape)};
-}
-
-ResponsePtr ResponseBuilder::build_small(const DeliveryPtr& delivery, const Shape& shape) const {
-  if (delivery->size() > 1 && delivery->bytes > response_bytes_) return nullptr;
-  if (shape.prev_kv && (delivery->size() > kPreviousReadsMax || delivery->large_with_previous)) return nullptr;
+ResponsePtr ResponseBuilder::build(const DeliveryPtr& delivery, const Shape& shape) const {
   // One taker, or the first of several that are being given it right now: then it is built twice, which costs time
   // only.
-  if (delivery->takers.load(std::memory_order_relaxed) <= 1) return make_one(delivery, shape, false);
+  if (delivery->takers.load(std::memory_order_relaxed) <= 1) return make(delivery, shape, false);
   MutexLock lock(delivery->built_mutex);
-  for (const auto& built : delivery->built) {
-    if (built.shape == shape) return built.response;
+  auto& built = delivery->built;
+  std::erase_if(built, [](const Delivery::Built& one) { return one.response.expired(); });
+  for (const auto& one : built) {
+    if (ResponsePtr response = one.shape == shape ? one.response.lock() : nullptr) return response;
   }
-  const bool keep = delivery->built.size() < kBuiltMax;
-  ResponsePtr response = make_one(delivery, shape, keep);
-  if (keep) delivery->built.push_back({shape, response});
+  const bool keep = built.size() < kBuiltMax;
+  ResponsePtr response = make(delivery, shape, keep);
+  if (keep) built.push_back({shape, response, response->large == nullptr ? response : nullptr});
   return response;
 }
 
-// Null: the delivery does not fit in one piece.
-ResponsePtr ResponseBuilder::make_one(const DeliveryPtr& delivery, const Shape& shape, bool shared) const {
+ResponsePtr ResponseBuilder::make(const DeliveryPtr& delivery, const Shape& shape, bool shared) const {
   auto response = std::make_shared<Response>();
   response->shared = shared;
-  Cursor cursor(*this, delivery, shape);
-  cursor.next(&response->message);
-  if (cursor.done()) return response;
-  if (shape.prev_kv) delivery->large_with_previous = true;
-  return nullptr;
+  const bool is_large = (delivery->size() > 1 && delivery->bytes > response_bytes_) ||
+                        (shape.prev_kv && (delivery->size() > kPreviousReadsMax || delivery->large_with_previous));
+  if (!is_large) {
+    Cursor cursor(*this, delivery, shape);
+    cursor.next(&response->message);
+    if (cursor.done()) return response;
+    etcdserverpb::WatchResponse().Swap(&response->message);
+    if (shape.prev_kv) delivery->large_with_previous = true;
+  }
+  response->large = std::make_unique<Cursor>(*this, delivery, shape);
+  return response;
 }
 
 void ResponseBuilder::head(etcdserverpb::WatchResponse* message, int64_t revision, int64_t watch_id) const {

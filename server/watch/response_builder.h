@@ -20,8 +20,9 @@ class ResponseBuilder {
   ResponseBuilder(mvcc::Mvcc& mvcc, size_t response_bytes) : mvcc_(mvcc), response_bytes_(response_bytes) {}
   void set_header(std::function<void(etcdserverpb::ResponseHeader*)> fill) { fill_ = std::move(fill); }
 
-  // Requires delivery->wanted_by(shape). Builds the response if there is only one and it is cheap.
-  Taken build(const DeliveryPtr& delivery, const Shape& shape) const;
+  // Requires delivery->wanted_by(shape). Builds the response if there is only one and it is cheap, and otherwise sets
+  // Response::large.
+  ResponsePtr build(const DeliveryPtr& delivery, const Shape& shape) const;
   // An answer that carries no events: header.revision (none if 0) and watch id; `set` adds the rest.
   template <class Set>
   ResponsePtr answer(int64_t revision, int64_t watch_id, Set&& set) const {
@@ -34,8 +35,7 @@ class ResponseBuilder {
  private:
   class Cursor;
   void head(etcdserverpb::WatchResponse* message, int64_t revision, int64_t watch_id) const;
-  ResponsePtr build_small(const DeliveryPtr& delivery, const Shape& shape) const;
-  ResponsePtr make_one(const DeliveryPtr& delivery, const Shape& shape, bool shared) const;
+  ResponsePtr make(const DeliveryPtr& delivery, const Shape& shape, bool shared) const;
 
   mvcc::Mvcc& mvcc_;
   const size_t response_bytes_;

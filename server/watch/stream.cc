@@ -29,9 +29,9 @@ void StreamImpl::cancel_where(const Objection& objection) { hub_.cancel_where(*t
 
 ResponsePtr StreamImpl::take() {
   if (large_ == nullptr) {
-    Taken taken = take_small();
-    if (taken.large == nullptr) return std::move(taken.response);
-    large_ = std::move(taken.large);
+    ResponsePtr taken = take_small();
+    if (taken == nullptr || taken->large == nullptr) return taken;
+    large_ = taken->large->clone();
   }
   auto response = std::make_shared<Response>();
   for (bool complete = large_->next(&response->message); !complete;) {
@@ -43,7 +43,7 @@ ResponsePtr StreamImpl::take() {
   return response;
 }
 
-Taken StreamImpl::take_small() {
+ResponsePtr StreamImpl::take_small() {
   Item item;
   Shape shape;
   bool unblock = false;
@@ -51,7 +51,7 @@ Taken StreamImpl::take_small() {
     MutexLock lock(mutex_);
     if (head_ == items_.size()) {
       armed_ = true;
-      return {};
+      return nullptr;
     }
     size_t before = buffered_bytes_;
     item = pop();
@@ -68,7 +68,7 @@ Taken StreamImpl::take_small() {
     }
   }
   if (unblock) hub_.unblock(*this);
-  if (item.answer != nullptr) return {.response = std::move(item.answer)};
+  if (item.answer != nullptr) return std::move(item.answer);
   return hub_.builder().build(item.delivery, shape);
 }
 

@@ -35,7 +35,7 @@ class StreamImpl final : public Stream, public std::enable_shared_from_this<Stre
   void refuse(const std::string& reason) override;
   void cancel_where(const Objection& objection) override;
   ResponsePtr take() override;
-  Taken take_small() override;
+  ResponsePtr take_small() override;
   bool crowded() const override;
   void close() override;
 

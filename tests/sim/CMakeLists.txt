@@ -14,7 +14,7 @@ conclave_test(sim_scenario_tests PER_FILE sim_ DEPS sim_cluster LABELS sim
   SOURCES cut_points.cc scenario.cc watch_client.cc ${etcd_record}
           unattended/backup_test.cc unattended/divergence_test.cc unattended/export_test.cc unattended/space_alarm_test.cc
           auth_test.cc cut_points_test.cc failover_test.cc parked_test.cc quorum_test.cc slow_link_test.cc snapshot_switch_test.cc stranger_test.cc
-          costly_writes_test.cc extremes_test.cc unattended/slow_compaction_test.cc unattended/quota_compaction_test.cc)
+          unattended/costly_writes_test.cc extremes_test.cc unattended/slow_compaction_test.cc unattended/quota_compaction_test.cc)
 if(CONCLAVE_TESTS)
   set_tests_properties(sim_cluster_test sim_damage_test PROPERTIES COST 900 LABELS "sim;slow")
   find_package(Python3 REQUIRED COMPONENTS Interpreter)

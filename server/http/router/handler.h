@@ -143,7 +143,7 @@ Error grpc_message_too_large();
 struct Encoded {
   Codec codec = Codec::kJson;
   std::string bytes;           // opaque to everybody but the codec
-  size_t bytes_to_follow = 0;  // of the same stream message, in the next ones that are sent (SplitMessage)
+  size_t bytes_to_follow = 0;  // of the same stream message, in the next ones that are sent (MessagePieces)
   int64_t revision = 0;        // of a write's response, for the audit log
 };
 std::shared_ptr<const Encoded> encode(Codec codec, const Message& response);

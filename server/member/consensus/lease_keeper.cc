@@ -36,6 +36,7 @@ void LeaseKeeper::end_term() {
   term_ = 0;
   deadlines_.clear();
   resets_.clear();
+  uncommitted_resets_.clear();
   for (auto& [id, waiting] : std::exchange(waiting_, {})) waiting.done(::fail(Code::kUnavailable, kErrorNoLeader));
 }
 
@@ -145,6 +146,23 @@ std::vector<conclavepb::Entry> LeaseKeeper::due(Time now) {
     }
   }
   return commands;
+}
+
+void LeaseKeeper::proposed(const std::vector<conclavepb::Entry>& commands, uint64_t first_index) {
+  for (size_t i = 0; i < commands.size(); ++i) {
+    for (const auto& item : commands[i].lease_checkpoint().items()) {
+      if (item.remaining_ttl() == 0) uncommitted_resets_.emplace_back(first_index + i, item.id());
+    }
+  }
+}
+
+void LeaseKeeper::committed(const LogEntry& entry) {
+  if (entry.term != term_) return;
+  while (!uncommitted_resets_.empty() && uncommitted_resets_.front().first <= entry.index) {
+    const int64_t id = uncommitted_resets_.front().second;
+    uncommitted_resets_.pop_front();
+    if (const auto info = table_.find(id)) answer_reset(id, info->ttl);
+  }
 }
 
 void LeaseKeeper::refused(const std::vector<conclavepb::Entry>& commands, Time now) {

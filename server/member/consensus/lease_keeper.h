@@ -59,6 +59,10 @@ class LeaseKeeper {
 
   // Commands to propose now: revocations of what is over, checkpoints, resets. At most a bounded number a call.
   std::vector<conclavepb::Entry> due(Time now);
+  // They were appended to the log, the first one at `first_index`.
+  void proposed(const std::vector<conclavepb::Entry>& commands, uint64_t first_index);
+  // Acknowledges the keepalives whose reset is at or before this entry, without waiting for it to be applied.
+  void committed(const LogEntry& entry);
   // They could not be proposed: they come up again.
   void refused(const std::vector<conclavepb::Entry>& commands, Time now);
   Time next() const;  // when due() may have something, kWhenWoken: unknown
@@ -82,7 +86,8 @@ class LeaseKeeper {
   uint64_t term_ = 0;                                  // 0: not active
   std::unordered_multimap<int64_t, Waiting> waiting_;  // for a revocation's outcome, or a reset's commit
   std::vector<int64_t> resets_;
-  std::deque<LeaseAsk> early_;  // came before this member was active
+  std::deque<std::pair<uint64_t, int64_t>> uncommitted_resets_;  // log index and lease
+  std::deque<LeaseAsk> early_;                                   // came before this member was active
 };
 
 }  // namespace member

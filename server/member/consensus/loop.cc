@@ -260,7 +260,10 @@ void Loop::hand_over() {
       job.messages = std::move(ready->messages_after_sync);
       parts_.persist(std::move(job));
     }
-    if (!ready->committed.empty()) parts_.commit(std::move(ready->committed));
+    if (!ready->committed.empty()) {
+      leases_.committed(ready->committed.back());
+      parts_.commit(std::move(ready->committed));
+    }
     reads_.take(*ready);
     // An older snapshot may not know the member that it is for.
     const uint64_t snapshot_min = std::max(node_.log().base_index(), membership_index_);

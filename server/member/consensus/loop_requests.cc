@@ -130,7 +130,8 @@ void Loop::propose_due(Time now) {
   for (const conclavepb::Entry& command : commands) {
     proposals.push_back({EntryType::kCommand, std::make_shared<const Bytes>(command.SerializeAsString())});
   }
-  if (!node_.propose(proposals)) leases_.refused(commands, now);
+  if (!node_.propose(proposals)) return leases_.refused(commands, now);
+  leases_.proposed(commands, node_.last_index() + 1 - commands.size());
 }
 
 bool Loop::transfer_leadership(uint64_t to, std::function<void(Status)> done) {

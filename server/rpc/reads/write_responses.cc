@@ -1,79 +1,144 @@
 #include "rpc/reads/write_responses.h"
 
+#include <deque>
+#include <optional>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "base/thread.h"
+#include "base/worker_pool.h"
+#include "member/runtime/options.h"
+#include "rpc/reads/stripped_values.h"
 
 namespace rpc {
-namespace {
 
-struct WriteResponse {
-  WriteResponses::Claim claim;
-  std::unique_ptr<http::Message> message;
-  int64_t revision = 0;
-  http::Reply reply;
-
-  void send() {
-    if (!reply.wanted()) return reply.fail(Code::kCancelled, "context canceled");
-    http::PartsEncoder encoder(reply.codec());
-    encoder.add(*message);
-    encoder.close();
-    message.reset();
-    const auto on_drop = [claim = std::move(claim)](const http::Encoded* gone) { delete gone; };
-    reply.send_part(
-        {new http::Encoded{.codec = encoder.codec(), .bytes = encoder.take(), .revision = revision}, on_drop},
-        /*last=*/true);
-  }
-};
-
-}  // namespace
-
-class WriteResponses::Ledger {
+class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
  public:
-  explicit Ledger(size_t response_bytes_max) : response_bytes_max_(response_bytes_max) {}
+  Sender(size_t response_bytes_max, std::function<std::unique_ptr<mvcc::Reader>()> reader)
+      : response_bytes_max_(response_bytes_max), reader_(std::move(reader)) {}
 
-  bool add(const http::Peer* connection, size_t bytes) EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    const auto found = held_.find(connection);
-    const size_t held = found == held_.end() ? 0 : found->second;
-    const bool fits = held + bytes <= kConnectionFactor * response_bytes_max_ &&
-                      total_ + bytes <= kProcessFactor * response_bytes_max_;
-    if (!fits && (held > 0 || bytes > kFirstResponseBytes)) return false;
-    held_[connection] += bytes;
-    total_ += bytes;
-    return true;
+  void send(Response response) EXCLUDES(mutex_) {
+    const auto job = std::make_shared<Job>(Job{std::move(response)});
+    bool fits = false;
+    {
+      MutexLock lock(mutex_);
+      const bool queues_up = job->response.may_wait && waiting_.contains(job->response.connection.get());
+      fits = !queues_up && charge(job->response);
+    }
+    if (!fits) return postpone(job);
+    if (job->response.bytes <= kInlineBytes) return encode(*job);
+    encoder_.submit([this, job] { encode(*job); });
   }
 
-  void remove(const http::Peer* connection, size_t bytes) EXCLUDES(mutex_) {
+  void stop() EXCLUDES(mutex_) {
+    encoder_.stop();
+    Queues dropped;
     MutexLock lock(mutex_);
-    total_ -= bytes;
-    if ((held_[connection] -= bytes) == 0) held_.erase(connection);
+    dropped.swap(waiting_);
+    waiting_count_ = kWaitingMax;  // nothing waits from now on
   }
 
  private:
+  struct Job {
+    Response response;
+    std::optional<StrippedValues> stripped = {};
+  };
+  using JobPtr = std::shared_ptr<Job>;
+  using Queues = std::unordered_map<const http::Peer*, std::deque<JobPtr>>;
+
+  bool charge(const Response& response) REQUIRES(mutex_) {
+    const auto found = held_.find(response.connection.get());
+    const size_t held = found == held_.end() ? 0 : found->second;
+    const bool fits = held + response.bytes <= kConnectionFactor * response_bytes_max_ &&
+                      total_ + response.bytes <= kProcessFactor * response_bytes_max_;
+    if (!fits && (held > 0 || response.bytes > kFirstResponseBytes)) return false;
+    held_[response.connection.get()] += response.bytes;
+    total_ += response.bytes;
+    return true;
+  }
+
+  // On any thread, also in the midst of a connection's work, so nothing is sent here.
+  void release(const http::Peer* connection, size_t bytes) EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    total_ -= bytes;
+    if ((held_[connection] -= bytes) == 0) held_.erase(connection);
+    request_resume();
+  }
+
+  void postpone(const JobPtr& job) EXCLUDES(mutex_) {
+    Response& response = job->response;
+    job->stripped.emplace(*response.message);
+    if (response.may_wait && response.message->ByteSizeLong() <= kUncountedBytes) {
+      MutexLock lock(mutex_);
+      if (waiting_count_ < kWaitingMax) {
+        waiting_[response.connection.get()].push_back(job);
+        ++waiting_count_;
+        return request_resume();
+      }
+    }
+    response.reply.send(::fail(response.dropped(*response.message, "too many large responses are unread")));
+  }
+
+  void request_resume() REQUIRES(mutex_) {
+    if (!waiting_.empty() && !std::exchange(resume_requested_, true)) encoder_.submit([this] { resume(); });
+  }
+
+  // Sends the first waiting response of each connection that has room.
+  void resume() EXCLUDES(mutex_) {
+    std::vector<JobPtr> ready;
+    {
+      MutexLock lock(mutex_);
+      resume_requested_ = false;
+      for (auto& [connection, queue] : waiting_) {
+        if (!charge(queue.front()->response)) continue;
+        ready.push_back(std::move(queue.front()));
+        queue.pop_front();
+        --waiting_count_;
+      }
+      std::erase_if(waiting_, [](const auto& entry) { return entry.second.empty(); });
+      if (!ready.empty()) request_resume();
+    }
+    for (const JobPtr& job : ready) encode(*job);
+  }
+
+  // The response is charged until the socket has taken it, or the client is gone.
+  void encode(Job& job) EXCLUDES(mutex_) {
+    Response& response = job.response;
+    const auto on_drop = [self = shared_from_this(), connection = response.connection,
+                          bytes = response.bytes](const http::Encoded* gone) {
+      delete gone;
+      self->release(connection.get(), bytes);
+    };
+    std::shared_ptr<http::Encoded> encoded(
+        new http::Encoded{.codec = response.reply.codec(), .bytes = {}, .revision = response.revision}, on_drop);
+    if (!response.reply.wanted()) return response.reply.fail(Code::kCancelled, member::kErrorCancelled);
+    if (const Status restored = job.stripped ? job.stripped->restore(*reader_()) : Status(); !restored) {
+      return response.reply.send(::fail(response.dropped(*response.message, restored.error().message)));
+    }
+    http::PartsEncoder encoder(encoded->codec);
+    encoder.add(*response.message);
+    encoder.close();
+    response.message.reset();
+    encoded->bytes = encoder.take();
+    response.reply.send_part(std::move(encoded), /*last=*/true);
+  }
+
   const size_t response_bytes_max_;
+  const std::function<std::unique_ptr<mvcc::Reader>()> reader_;
   Mutex mutex_;
   std::unordered_map<const http::Peer*, size_t> held_ GUARDED_BY(mutex_);
   size_t total_ GUARDED_BY(mutex_) = 0;
+  Queues waiting_ GUARDED_BY(mutex_);  // no queue is empty
+  size_t waiting_count_ GUARDED_BY(mutex_) = 0;
+  bool resume_requested_ GUARDED_BY(mutex_) = false;
+  WorkerPool encoder_{"write-responses", 1, SIZE_MAX};  // the charges limit its queue
 };
 
-// The claims limit the encoder's queue.
-WriteResponses::WriteResponses(int64_t response_bytes_max)
-    : ledger_(std::make_shared<Ledger>(response_bytes_max)), encoder_("write-responses", 1, SIZE_MAX) {}
+WriteResponses::WriteResponses(int64_t response_bytes_max, std::function<std::unique_ptr<mvcc::Reader>()> reader)
+    : sender_(std::make_shared<Sender>(response_bytes_max, std::move(reader))) {}
 
-WriteResponses::Claim WriteResponses::claim(const ConnectionId& connection, size_t bytes) {
-  if (!ledger_->add(connection.get(), bytes)) return nullptr;
-  return {ledger_.get(),
-          [ledger = ledger_, connection, bytes](const void*) { ledger->remove(connection.get(), bytes); }};
-}
-
-void WriteResponses::send(Claim claim, std::unique_ptr<http::Message> response, int64_t revision, http::Reply reply) {
-  const bool is_small = response->ByteSizeLong() <= kInlineBytes;
-  const auto job =
-      std::make_shared<WriteResponse>(WriteResponse{std::move(claim), std::move(response), revision, std::move(reply)});
-  if (is_small) return job->send();
-  encoder_.submit([job] { job->send(); });
-}
+void WriteResponses::send(Response response) { sender_->send(std::move(response)); }
+void WriteResponses::stop() { sender_->stop(); }
 
 }  // namespace rpc

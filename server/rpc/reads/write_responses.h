@@ -1,39 +1,51 @@
-// Sends the larger responses of writes, and bounds the memory that they hold until their clients have read them.
-// Unlike a read, such a response cannot be produced again later, so one that does not fit is dropped. Thread-safe.
+// Sends the larger responses of writes, and bounds the memory that they hold until their clients have read them. One
+// that does not fit waits without its values. If it cannot do that, it is dropped. Thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <string>
 
-#include "base/worker_pool.h"
 #include "http/router/handler.h"
+#include "mvcc/mvcc.h"
 #include "rpc/reads/response_budget.h"
 
 namespace rpc {
 
 class WriteResponses {
  public:
-  static constexpr size_t kUncountedBytes = 4096;         // callers send a response up to this size themselves
+  // Callers send a response up to this size themselves. It is also the most that a waiting response may keep.
+  static constexpr size_t kUncountedBytes = 4096;
   static constexpr size_t kInlineBytes = 64 * 1024;       // encoded on the calling thread
   static constexpr size_t kFirstResponseBytes = 2 << 20;  // always fits if its connection holds no other
+  static constexpr size_t kWaitingMax = 20'000;
   // In multiples of --max-response-bytes.
   static constexpr size_t kConnectionFactor = 2;
   static constexpr size_t kProcessFactor = 3;
 
-  explicit WriteResponses(int64_t response_bytes_max);
-  void stop() { encoder_.stop(); }  // responses that are not yet encoded fail with kUnavailable
+  struct Response {
+    std::unique_ptr<http::Message> message;
+    size_t bytes = 0;
+    int64_t revision = 0;
+    http::Reply reply;
+    ConnectionId connection;
+    bool may_wait = true;  // false in a batch, whose client can read nothing until all of its calls have ended
+    Error (*dropped)(const http::Message& message, const std::string& cause) = nullptr;  // says that it was applied
+  };
 
-  // Counts `bytes` against the connection until the last copy of the result is destroyed. Null: they do not fit.
-  using Claim = std::shared_ptr<const void>;
-  Claim claim(const ConnectionId& connection, size_t bytes);
-  // Keeps the claim until the socket has taken the response, or the client is gone.
-  void send(Claim claim, std::unique_ptr<http::Message> response, int64_t revision, http::Reply reply);
+  WriteResponses(int64_t response_bytes_max, std::function<std::unique_ptr<mvcc::Reader>()> reader);
+  ~WriteResponses() { stop(); }
+  WriteResponses(const WriteResponses&) = delete;
+  WriteResponses& operator=(const WriteResponses&) = delete;
+
+  void send(Response response);
+  void stop();  // responses that are not yet encoded fail with kUnavailable
 
  private:
-  class Ledger;
-  const std::shared_ptr<Ledger> ledger_;  // claims may outlive this object
-  WorkerPool encoder_;
+  class Sender;
+  const std::shared_ptr<Sender> sender_;  // unsent bytes refer to it too
 };
 
 }  // namespace rpc

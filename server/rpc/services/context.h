@@ -137,19 +137,19 @@ void set_caller(Command& command, const Caller& caller) {
 }
 
 template <class Response>
-void send_write_response(Context& context, const ConnectionId& connection, apply::Message message, http::Reply reply) {
+void send_write_response(Context& context, const ConnectionId& connection, bool in_batch, apply::Message message,
+                         http::Reply reply) {
   auto& response = static_cast<Response&>(*message);
   context.header.fill(response.mutable_header());
   const size_t bytes = context.write_responses == nullptr ? 0 : response.ByteSizeLong();
   if (bytes <= WriteResponses::kUncountedBytes) {
     return reply.send(std::unique_ptr<const google::protobuf::Message>(std::move(message)));
   }
-  auto claim = context.write_responses->claim(connection, bytes);
-  if (claim == nullptr) {
-    return reply.send(::fail(apply::applied_without_response(response, "too many large responses are unread")));
-  }
-  const int64_t revision = response.header().revision();
-  context.write_responses->send(std::move(claim), std::move(message), revision, std::move(reply));
+  const auto dropped = [](const http::Message& unsent, const std::string& cause) {
+    return apply::applied_without_response(static_cast<const Response&>(unsent), cause);
+  };
+  context.write_responses->send(
+      {std::move(message), bytes, response.header().revision(), std::move(reply), connection, !in_batch, dropped});
 }
 
 // Proposes what the call asks for and answers the call with what apply made of it.
@@ -159,10 +159,11 @@ void propose(Context& context, conclavepb::Entry command, http::UnaryCall& call)
   // std::function wants to be copied, a Reply does not.
   auto shared = std::make_shared<http::Reply>(std::move(call.reply));
   shared->mark_wait(true);
-  auto answer = [&context, shared, connection = call.info.peer](Result<apply::Message> done) {
+  auto answer = [&context, shared, connection = call.info.peer,
+                 in_batch = call.info.batch_read_bytes != nullptr](Result<apply::Message> done) {
     shared->mark_wait(false);
     if (!done) return shared->send(::fail(std::move(done.error())));
-    send_write_response<Response>(context, connection, std::move(*done), std::move(*shared));
+    send_write_response<Response>(context, connection, in_batch, std::move(*done), std::move(*shared));
   };
   context.member.propose(std::move(command), std::move(answer), wanted_by(*shared));
 }

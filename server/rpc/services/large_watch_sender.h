@@ -1,5 +1,5 @@
-// Sends a watch delivery that is too large for an I/O thread. A worker builds and encodes one piece each time the
-// stream has room for it, so a client that stops reading holds one piece.
+// Sends a watch delivery that is too large for an I/O thread. A worker provides one piece each time the stream has room
+// for it, so a client that stops reading holds one piece.
 #pragma once
 
 #include <memory>
@@ -8,36 +8,30 @@
 #include "base/thread.h"
 #include "base/worker_pool.h"
 #include "http/router/handler.h"
-#include "http/router/split_message.h"
-#include "watch/hub.h"
+#include "rpc/services/encoded_delivery.h"
 
 namespace rpc {
 
 class LargeWatchSender : public std::enable_shared_from_this<LargeWatchSender> {
  public:
+  // `worker` has one thread, the only one that uses `delivery`.
   LargeWatchSender(WorkerPool& worker, std::shared_ptr<http::ServerStream> stream,
-                   std::unique_ptr<watch::LargeDelivery> delivery);
+                   std::shared_ptr<EncodedDelivery> delivery);
 
   // On the stream's I/O thread. True: everything has been sent. Ends the stream on an error.
   bool pull(http::Sink& sink) EXCLUDES(mutex_);
 
  private:
-  using Piece = std::shared_ptr<const http::Encoded>;  // null: this step only measured
-
   void request_step();
-  Result<Piece> step();
 
   WorkerPool& worker_;
   const std::shared_ptr<http::ServerStream> stream_;
-  bool requested_ = false;  // by the I/O thread; until the step's result is taken, the fields below are the worker's
-
-  const std::unique_ptr<watch::LargeDelivery> delivery_;
-  std::optional<http::SplitMessage> split_;          // while a response has several pieces
-  std::unique_ptr<watch::LargeDelivery> measuring_;  // runs ahead to the end of that response
-  std::optional<etcdserverpb::WatchResponse> first_piece_;
+  const std::shared_ptr<EncodedDelivery> delivery_;
+  bool requested_ = false;  // this and sent_ are the I/O thread's
+  size_t sent_ = 0;
 
   Mutex mutex_;
-  std::optional<Result<Piece>> result_ GUARDED_BY(mutex_);
+  std::optional<Result<EncodedDelivery::Step>> result_ GUARDED_BY(mutex_);
 };
 
 }  // namespace rpc

@@ -20,7 +20,8 @@ using etcdserverpb::LeaseTimeToLiveRequest;
 using etcdserverpb::LeaseTimeToLiveResponse;
 
 constexpr size_t kKeepAlivesInFlightMax = 1'000;  // of one stream; more stay in its socket
-constexpr size_t kInlineListingMax = 1'000;
+constexpr size_t kInlineLeasesMax = 1'000;
+constexpr size_t kInlineKeyBytesMax = 16 << 10;
 
 void grant(Context& context, http::UnaryCall call) {
   const auto request = call.take<LeaseGrantRequest>();
@@ -43,10 +44,11 @@ void revoke(Context& context, http::UnaryCall call) {
   propose<LeaseRevokeResponse>(context, std::move(command), call);
 }
 
-// Sends a response that lists `items` from the lease table. A long list would stall the Raft loop or an I/O thread.
+// Sends a response that lists part of the lease table. A long list would stall the Raft loop or an I/O thread, and
+// needs the response budget.
 template <class Response, class Fill>
-void send_listing(Context& context, size_t items, const ConnectionId& connection, http::Reply reply, const Fill& fill) {
-  if (items > kInlineListingMax && context.large != nullptr) {
+void send_listing(Context& context, bool is_long, const ConnectionId& connection, http::Reply reply, const Fill& fill) {
+  if (is_long && context.large != nullptr) {
     const auto fill_later = [fill](mvcc::Reader&, mvcc::ReadBudget&, Response* response) {
       fill(response);
       return Status();
@@ -76,8 +78,8 @@ void time_to_live(Context& context, http::UnaryCall call) {
       if (!keys) return;
       for (auto& key : context.member.leases().keys(id)) response->add_keys(std::move(key));
     };
-    const size_t items = keys ? context.member.leases().key_count(id) : 0;
-    send_listing<LeaseTimeToLiveResponse>(context, items, connection, std::move(*reply), fill);
+    const bool is_long = keys && context.member.leases().keys_exceed(id, kInlineKeyBytesMax);
+    send_listing<LeaseTimeToLiveResponse>(context, is_long, connection, std::move(*reply), fill);
   });
 }
 
@@ -88,8 +90,8 @@ void leases(Context& context, http::UnaryCall call) {
   };
   with_reader(context, call.info.io_thread, false, std::move(call.reply),
               [&context, fill, connection = call.info.peer](mvcc::Reader&, http::Reply reply) {
-                send_listing<LeaseLeasesResponse>(context, context.member.leases().size(), connection, std::move(reply),
-                                                  fill);
+                send_listing<LeaseLeasesResponse>(context, context.member.leases().size() > kInlineLeasesMax,
+                                                  connection, std::move(reply), fill);
               });
 }
 

@@ -15,8 +15,12 @@ using etcdserverpb::WatchRequest;
 // elsewhere, and goes straight to the front end's queue.
 class WatchHandler final : public http::StreamHandler, public WatchSet {
  public:
-  WatchHandler(watch::Hub& hub, WorkerPool& worker, std::shared_ptr<http::ServerStream> stream)
-      : worker_(worker), stream_(stream), watches_(hub.open([stream = std::move(stream)] { stream->wake(); })) {}
+  WatchHandler(watch::Hub& hub, WorkerPool& worker, EncodedDelivery::KeptBytes kept_bytes,
+               std::shared_ptr<http::ServerStream> stream)
+      : kept_bytes_(std::move(kept_bytes)),
+        worker_(worker),
+        stream_(stream),
+        watches_(hub.open([stream = std::move(stream)] { stream->wake(); })) {}
   ~WatchHandler() override { watches_->close(); }
 
   bool may_receive() override {
@@ -62,13 +66,11 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
         large_.reset();
         continue;
       }
-      auto [response, large] = watches_->take_small();
-      if (large != nullptr) {
-        large_ = std::make_shared<LargeWatchSender>(worker_, stream_, std::move(large));
-        continue;
-      }
+      const auto response = watches_->take_small();
       if (response == nullptr) break;
-      if (response->shared) {
+      if (response->large != nullptr) {
+        large_ = std::make_shared<LargeWatchSender>(worker_, stream_, encoded_delivery(response));
+      } else if (response->shared) {
         sink.send(encoded(*response));
       } else {
         sink.send(response->message);
@@ -90,6 +92,16 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
     return std::static_pointer_cast<const http::Encoded>(form);
   }
 
+  // The result keeps `response` alive, so that streams which take it later find the same pieces.
+  std::shared_ptr<EncodedDelivery> encoded_delivery(const watch::ResponsePtr& response) {
+    const http::Codec codec = stream_->codec();
+    MutexLock lock(response->forms_mutex);
+    auto& form = response->forms[static_cast<size_t>(codec)];
+    if (form == nullptr) form = std::make_shared<EncodedDelivery>(*response->large, codec, kept_bytes_);
+    return {response, static_cast<EncodedDelivery*>(const_cast<void*>(form.get()))};
+  }
+
+  const EncodedDelivery::KeptBytes kept_bytes_;
   WorkerPool& worker_;
   const std::shared_ptr<http::ServerStream> stream_;
   const std::shared_ptr<watch::Stream> watches_;
@@ -101,12 +113,14 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
 
 void add_watch(http::Router& router, watch::Hub& hub, const HeaderSource& header, WorkerPool& worker) {
   hub.set_header([&header](etcdserverpb::ResponseHeader* to) { header.fill(to); });
-  router.stream({.name = "/etcdserverpb.Watch/Watch",
-                 .paths = {"/v3/watch"},
-                 .request = &WatchRequest::default_instance(),
-                 .open = [&hub, &worker](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
-                   return std::make_unique<WatchHandler>(hub, worker, std::move(start.stream));
-                 }});
+  const auto kept_bytes = std::make_shared<std::atomic<size_t>>(0);
+  router.stream(
+      {.name = "/etcdserverpb.Watch/Watch",
+       .paths = {"/v3/watch"},
+       .request = &WatchRequest::default_instance(),
+       .open = [&hub, &worker, kept_bytes](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
+         return std::make_unique<WatchHandler>(hub, worker, kept_bytes, std::move(start.stream));
+       }});
 }
 
 }  // namespace rpc

@@ -8,8 +8,8 @@
 
 namespace rpc {
 
-// `worker` builds large responses, with one job per stream at most. All three outlive the router, and the hub outlives
-// the front end's streams. Before the first stream: it tells the hub how headers are filled.
+// `worker` has one thread, and builds large responses, with one job per stream at most. All three outlive the router,
+// and the hub outlives the front end's streams. Before the first stream: it tells the hub how headers are filled.
 void add_watch(http::Router& router, watch::Hub& hub, const HeaderSource& header, WorkerPool& worker);
 
 }  // namespace rpc

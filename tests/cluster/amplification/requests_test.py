@@ -8,7 +8,7 @@ from contextlib import ExitStack, closing
 from amplifiers import (MIB, Bystander, MemoryCap, batch, call, every_value_differs, fill, must, open_watch, outcome,
                         prefix, put, smallest_value, version)
 from cluster import Cluster, eventually
-from http2 import DATA, HEADERS, Http2, field
+from http2 import DATA, SETTINGS, WINDOW_MAX, Http2, field, frame
 from server import Server, b64
 
 QUOTA = 16 * MIB
@@ -62,11 +62,21 @@ class Amplification(unittest.TestCase):
         txn = field(2, field(2, field(1, b"marker"))) + field(2, field(1, field(1, b"big/") + field(2, b"big0")))
         with closing(Http2(server.port, window=0)) as unread:
             unread.send(b"".join(unread.request("KV/Txn", txn) for _ in range(60)))
-            for _ in range(60):
-                unread.read(HEADERS)
-            self.assertEqual(version(server, "marker"), 60)
+            eventually(lambda: version(server, "marker") == 60, 60, "all are applied")
+            fill(server, "big", 16, 1)
             response = must(server, "kv/put", {"key": b64("big/000000"), "prev_kv": True})
-            self.assertEqual(response["prev_kv"]["value"], b64("v" * MIB))
+            self.assertEqual(response["prev_kv"]["value"], b64("v"))
+            unread.send(frame(SETTINGS, 0, 0, b"\0\4" + WINDOW_MAX.to_bytes(4, "big")))  # opens every stream's window
+            self.assertGreater(min(unread.response_sizes(60)), 16 * MIB)
+
+    def test_unread_lists_of_a_lease_s_keys_are_limited(self):
+        server = self.server()
+        must(server, "lease/grant", {"TTL": 600, "ID": 1})
+        for first in range(0, 900, 50):
+            must(server, "kv/txn", {"success": [put(f"{i:020000}", lease=1) for i in range(first, first + 50)]})
+        with closing(Http2(server.port)) as client:
+            client.send(b"".join(client.request("Lease/LeaseTimeToLive", bytes([8, 1, 16, 1])) for _ in range(40)))
+            self.assertGreater(min(client.response_sizes(40)), 900 * 20_000)
 
     def test_a_batch_returns_previous_values_up_to_the_limit(self):
         server = self.server()
@@ -179,9 +189,24 @@ class Amplification(unittest.TestCase):
         events = json.loads(unread[0].fp.read(size))["result"]["events"]
         self.assertEqual([event["prev_kv"]["key"] for event in events], [b64(f"d/{i:06}") for i in range(keys)])
 
+    def test_watchers_share_a_large_revision(self):
+        server = self.server()
+        fill(server, "d", 50_000, 1)
+        watches = [self.stack.enter_context(open_watch(server, **prefix("d"))) for _ in range(100)]
+        must(server, "kv/deleterange", prefix("d"))
+        self.assertEqual({watch.readline().count(b"DELETE") for watch in watches}, {50_000})
+
+    def test_unread_watches_share_a_large_revision_from_history(self):
+        server = self.server()
+        fill(server, "big", 30, MIB)
+        copied = must(server, "kv/txn", {"success": [put(f"big/{i:06}", ignore_value=True) for i in range(30)]})
+        for _ in range(20):
+            watch = open_watch(server, **prefix("big"), start_revision=copied["header"]["revision"])
+            self.assertEqual(self.stack.enter_context(watch).read(1), b"{")
+
     def test_a_compaction_during_a_large_watch_message_ends_the_stream(self):
         server = self.server()
-        fill(server, "d", 30, MIB)
+        fill(server, "d", 60, MIB)  # more than a member keeps in memory
         with open_watch(server, **prefix("d"), prev_kv=True) as watch:
             revision = must(server, "kv/deleterange", prefix("d"))["header"]["revision"]
             watch.read(1)
@@ -189,7 +214,7 @@ class Amplification(unittest.TestCase):
             with self.assertRaisesRegex(Exception, "IncompleteRead"):
                 watch.read()
         with open_watch(server, **prefix("d"), prev_kv=True, start_revision=revision) as resumed:
-            self.assertEqual(len(json.loads(resumed.readline())["result"]["events"]), 30)
+            self.assertEqual(len(json.loads(resumed.readline())["result"]["events"]), 60)
 
 
 if __name__ == "__main__":

@@ -176,6 +176,7 @@ TEST(EtcdRecord, DeletionAtTheCompactedRevisionIsHeard) {
   for_seeds(10, [](uint64_t seed) {
     Scenario before({.nodes = 1, .seed = seed});
     before.await_leader();
+    for (int round = 0; round < 2; ++round) before.fill(3 * apply::kCompactRowsPerSlice, 1);  // several slices
     for (int i = 0; i < 20; ++i) {
       before.must(0, command::put("short-lived/" + std::to_string(i), "v"));
       before.must(0, command::erase("short-lived/" + std::to_string(i)));

@@ -8,7 +8,7 @@ namespace {
 using std::chrono::milliseconds;
 
 TEST(CostlyWrites, AKeepaliveWaitsOnlyForEntriesThatConcernItsLease) {
-  constexpr int64_t kKept = 1, kRevoked = 2, kGranted = 3, kTtl = 600;
+  constexpr int64_t kKept = 1, kRevoked = 2, kGranted = 3, kCheckpointed = 4, kTtl = 600, kShortTtl = 10;
   Scenario scenario({.options = [](member::Options& options) {
     options.cache_bytes = 64 << 10;
     options.checkpoint_from_bytes = 64 << 10;
@@ -18,8 +18,9 @@ TEST(CostlyWrites, AKeepaliveWaitsOnlyForEntriesThatConcernItsLease) {
   scenario.fill(2000, 1000);
   scenario.must(leader, command::grant(kKept, kTtl));
   scenario.must(leader, command::grant(kRevoked, kTtl));
-  ASSERT_TRUE(scenario.await_equal());
-  scenario.run_for(milliseconds(1000));
+  scenario.must(leader, command::grant(kCheckpointed, kShortTtl));
+  scenario.run_for(milliseconds(4500));
+  ASSERT_NE(scenario.member(leader).leases().find(kCheckpointed).value_or(lease::Info{}).remaining, 0);
   scenario.cluster.node(leader).machine->disk_speed.database_read_us = 6000;
 
   scenario.must(follower, command::erase("fill/", "fill0"));
@@ -29,9 +30,11 @@ TEST(CostlyWrites, AKeepaliveWaitsOnlyForEntriesThatConcernItsLease) {
   const auto kept = scenario.keep_alive(follower, kKept);
   const auto revoked = scenario.keep_alive(follower, kRevoked);
   const auto granted = scenario.keep_alive(follower, kGranted);
-  ASSERT_TRUE(scenario.until([&] { return kept->has_value(); }));
+  const auto checkpointed = scenario.keep_alive(follower, kCheckpointed);
+  ASSERT_TRUE(scenario.until([&] { return kept->has_value() && checkpointed->has_value(); }));
+  EXPECT_EQ(checkpointed->value().value(), kShortTtl);
   EXPECT_EQ(kept->value().value(), kTtl);
-  EXPECT_LT(scenario.published(leader).applied_index, scenario.published(follower).applied_index);
+  EXPECT_EQ(scenario.look(leader, "between"), "");
 
   ASSERT_TRUE(scenario.until([&] { return revoked->has_value() && granted->has_value(); }));
   EXPECT_EQ(revoked->value().value(), 0);
