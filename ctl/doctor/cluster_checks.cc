@@ -64,6 +64,17 @@ Finding unreachable_member(const MemberSurvey& found, bool has_quorum) {
           "Start it. If it runs at another address, add that to --endpoints." + otherwise};
 }
 
+void add_duplicate_ids(const MemberSurvey& found, Findings& findings) {
+  if (!found.metrics) return;
+  for (const auto& sample : found.metrics->samples("conclave_peer_duplicate_id_total")) {
+    if (sample.value == 0) continue;
+    findings.push_back(
+        {Severity::kWarning,
+         found.name() + " has seen two processes with the member ID " + sample.label("From") + " since it started",
+         "Unless that member has been replaced, see \"Copy or move a data directory\" in docs/operate/cluster.md."});
+  }
+}
+
 Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64_t id) {
   const auto owner = std::ranges::find(survey.members, id, [](const MemberSurvey& found) { return found.member.id; });
   const bool is_member = owner != survey.members.end();
@@ -99,6 +110,7 @@ Findings check_quorum(const Survey& survey) {
   Findings findings = {quorum_summary(survey)};
   const bool has_quorum = findings[0].severity != Severity::kCritical;
   for (const MemberSurvey& found : survey.members) {
+    add_duplicate_ids(found, findings);
     if (!found.status) {
       findings.push_back(unreachable_member(found, has_quorum));
     } else if (!found.read_error.empty() && has_quorum) {

@@ -200,6 +200,12 @@ Findings check_access(const Survey& survey) {
       members_by_reason[reason].push_back(found.name());
   }
   Findings findings;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.awaits_auth) continue;
+    findings.push_back({Severity::kCritical,
+                        found.name() + " refuses data requests: it has --require-auth, and authentication is off",
+                        "Add the user root, then run: conclavectl auth enable"});
+  }
   for (const auto& [reason, names] : members_by_reason) {
     const auto problem = problems.contains(reason) ? problems.at(reason) : std::pair{reason, std::string()};
     findings.push_back({Severity::kWarning, join(names, ", ") + ": " + problem.first, problem.second});

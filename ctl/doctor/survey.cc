@@ -36,7 +36,9 @@ EndpointProbe probe_endpoint(MemberConnections& connections, const std::string& 
   } else if (!status->learner) {  // a learner serves no linearizable reads
     // A refusal for lack of permission still shows that the member works.
     const auto read = member->client().get("health");
-    if (!read && read.error().outcome != conclave::Outcome::kNeverWorks) probe.found.read_error = read.error().message;
+    probe.found.awaits_auth = !read && read.error().code == conclave::Code::kFailedPrecondition;
+    if (!read && !probe.found.awaits_auth && read.error().outcome != conclave::Outcome::kNeverWorks)
+      probe.found.read_error = read.error().message;
     if (probe.found.read_error.empty()) {
       if (const auto auth = conclave::AuthAdmin(member->client()).status()) probe.auth_enabled = auth->enabled;
     }

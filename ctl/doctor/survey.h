@@ -22,6 +22,7 @@ struct MemberSurvey {
   std::string error = {};                                       // why the status or the metrics are missing
   std::string read_error = {};                                  // empty if it served a linearizable read
   std::optional<MetricsPage> metrics = std::nullopt;
+  bool awaits_auth = false;  // --require-auth makes it refuse data requests
 
   std::string name() const;
 };

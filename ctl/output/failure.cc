@@ -36,7 +36,9 @@ std::string describe(const conclave::Error& error) {
   if (!detail.retry_note.empty()) text = text.substr(0, text.find(detail.retry_note));
   if (!error.endpoint.empty() && (code == Exit::kBadConnection || code == Exit::kMayHaveHappened))
     text = error.endpoint + ": " + text;
-  if (code == Exit::kMayHaveHappened) text += "; the change may have been applied, so check before repeating it";
+  const bool known_to_be_applied = error.message.starts_with("etcdserver: the request was applied");
+  if (code == Exit::kMayHaveHappened && !known_to_be_applied)
+    text += "; the change may have been applied, so check before repeating it";
   if (detail.cause == ErrorCause::kNoSuchRoute) text += "; this is not a client port, or the server lacks this call";
   if (detail.cause == ErrorCause::kLoginRequired) text += "; authentication is enabled, so log in with --user";
   return text;

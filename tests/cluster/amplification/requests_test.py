@@ -1,5 +1,6 @@
-"""requests_test.py PROGRAM: small requests that cause large work neither kill nor stall a member."""
+"""requests_test.py PROGRAM CONCLAVECTL: small requests that cause large work neither kill nor stall a member."""
 import json
+import subprocess
 import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -49,6 +50,13 @@ class Amplification(unittest.TestCase):
         server.kill()
         server.start()
         self.assertEqual(version(server, "marker"), 1)
+
+    def test_conclavectl_does_not_repeat_a_write_whose_response_was_dropped(self):
+        server = self.server()
+        fill(server, "big", 33, MIB)
+        command = [CTL, f"--endpoints=http://127.0.0.1:{server.port}", "del", "big/", "--prefix", "--prev-kv"]
+        result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        self.assertRegex(result.stderr, r"was applied at revision 35, .*\(--max-response-bytes\)$")
 
     def test_the_limit_can_be_raised(self):
         server = self.server("--max-response-bytes", str(40 * MIB))
@@ -218,5 +226,5 @@ class Amplification(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    PROGRAM = sys.argv.pop(1)
+    PROGRAM, CTL = sys.argv.pop(1), sys.argv.pop(1)
     unittest.main()

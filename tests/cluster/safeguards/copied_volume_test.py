@@ -1,4 +1,4 @@
-"""copied_volume_test.py PROGRAM: a copy of a data directory does not join the original cluster unnoticed."""
+"""copied_volume_test.py PROGRAM CONCLAVECTL: a copy of a data directory does not join the original cluster unnoticed."""
 import copy
 import shutil
 import signal
@@ -127,8 +127,12 @@ class CopiedVolume(unittest.TestCase):
                 counts = metrics(witness, "conclave_peer_duplicate_id_total")
                 self.assertEqual([label for label in counts if counts[label]], [f'From="{int(member.member_id):x}"'])
                 twin.kill()
+                if not tls:
+                    doctor = subprocess.run([CTL, f"--endpoints=http://127.0.0.1:{witness.port}", "doctor"],
+                                            capture_output=True, text=True, timeout=WAIT, check=False)
+                    self.assertIn(f"two processes with the member ID {int(member.member_id):x}", doctor.stdout)
 
 
 if __name__ == "__main__":
-    PROGRAM = sys.argv.pop(1)
+    PROGRAM, CTL = sys.argv.pop(1), sys.argv.pop(1)
     unittest.main()

@@ -69,6 +69,13 @@ class RequireAuth(unittest.TestCase):
         self.assertIn("cannot disable authentication", server.post("/v3/auth/disable", {})[1]["message"])
         self.assertTrue(accounts.call(server, "auth/status")["enabled"])
 
+    def test_doctor_names_the_flag_and_finds_the_quorum(self):
+        server = self.enterContext(Server(PROGRAM, FLAGS))
+        doctor = subprocess.run([CTL, f"--endpoints=http://127.0.0.1:{server.port}", "doctor"], capture_output=True,
+                                text=True, timeout=WAIT, check=False)
+        self.assertIn("1 of 1 voting members serve reads", doctor.stdout)
+        self.assertRegex(doctor.stdout, r"critical +access .*--require-auth")
+
     def test_the_setup_jobs_commands_work_and_an_early_watch_resumes(self):
         server = self.enterContext(Server(PROGRAM, FLAGS))
         password = Path(server.folder, "password")
