@@ -119,10 +119,10 @@ ResponsePtr ResponseBuilder::build(const DeliveryPtr& delivery, const Shape& sha
   if (delivery->takers.load(std::memory_order_relaxed) <= 1) return make(delivery, shape, false);
   MutexLock lock(delivery->built_mutex);
   auto& built = delivery->built;
-  std::erase_if(built, [](const Delivery::Built& one) { return one.response.expired(); });
   for (const auto& one : built) {
     if (ResponsePtr response = one.shape == shape ? one.response.lock() : nullptr) return response;
   }
+  std::erase_if(built, [](const Delivery::Built& one) { return one.response.expired(); });
   const bool keep = built.size() < kBuiltMax;
   ResponsePtr response = make(delivery, shape, keep);
   if (keep) built.push_back({shape, response, response->large == nullptr ? response : nullptr});
