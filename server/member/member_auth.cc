@@ -35,8 +35,7 @@ Status MemberOf::load_tokens() {
     sessions_.add(token.digest, {token.user, token.auth_revision}, world_.clock.monotonic(), age_of(token));
   };
   applier_->on_token(options_.auth_token_ttl, add);
-  if (const Status switched = switch_token_ttl(*folder_.store, options_.auth_token_ttl, world_.clock.wall());
-      !switched) {
+  if (Status switched = switch_token_ttl(*folder_.store, options_.auth_token_ttl, world_.clock.wall()); !switched) {
     if (switched.error().code != Code::kResourceExhausted) return switched;
     log_warn("cannot record --auth-token-ttl in the store; clients of this member must log in again",
              {{"error", switched.error().message}});

@@ -15,7 +15,7 @@ class DuplicateDetectorTest : public testing::Test {
     for (const char process : processes) {
       const std::string name(1, process);
       Hello hello{.sender = 2};
-      if (sends_id_) hello.process_id = static_cast<uint64_t>(process);
+      if (sends_id_) hello.process_id = static_cast<unsigned char>(process);
       if (!sends_id_) hello.urls = {name};
       now_ += gap;
       if (auto other = detector_.note(hello, name, now_)) report = std::move(other);

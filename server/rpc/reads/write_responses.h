@@ -18,7 +18,7 @@ class WriteResponses {
  public:
   // Callers send a response up to this size themselves. It is also the most that a waiting response may keep.
   static constexpr size_t kUncountedBytes = 4096;
-  static constexpr size_t kInlineBytes = 64 * 1024;       // encoded on the calling thread
+  static constexpr size_t kInlineBytes = 64 << 10;        // encoded on the calling thread
   static constexpr size_t kFirstResponseBytes = 2 << 20;  // always fits if its connection holds no other
   static constexpr size_t kWaitingMax = 20'000;
   // In multiples of --max-response-bytes.

@@ -5,6 +5,7 @@ import threading
 import time
 from collections.abc import Iterable
 from contextlib import closing
+from typing import Self
 
 from server import Server, b64
 
@@ -84,7 +85,7 @@ class Observer(threading.Thread):
     def __init__(self) -> None:
         super().__init__(daemon=True)
         self.stop = threading.Event()
-        self.error: Exception | None = None
+        self.error: Exception | None = AssertionError("the observer crashed")
 
     def check(self) -> None:
         raise NotImplementedError
@@ -94,10 +95,11 @@ class Observer(threading.Thread):
             while not self.stop.wait(self.period):
                 self.check()
             self.check()
-        except Exception as error:
+            self.error = None
+        except (AssertionError, OSError, ValueError, http.client.HTTPException) as error:
             self.error = error
 
-    def __enter__(self) -> "Observer":
+    def __enter__(self) -> Self:
         self.start()
         return self
 

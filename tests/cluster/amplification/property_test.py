@@ -5,8 +5,23 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
-from amplifiers import (MIB, Bystander, MemoryCap, batch, call, every_value_differs, fill, must, open_watch, outcome,
-                        prefix, put, smallest_value, version)
+from amplifiers import (
+    MIB,
+    Bystander,
+    MemoryCap,
+    batch,
+    call,
+    every_value_differs,
+    fill,
+    must,
+    open_watch,
+    outcome,
+    prefix,
+    put,
+    smallest_value,
+    version,
+)
+
 from cluster import Cluster, eventually
 from server import b64
 

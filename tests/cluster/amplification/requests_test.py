@@ -6,8 +6,23 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 
-from amplifiers import (MIB, Bystander, MemoryCap, batch, call, every_value_differs, fill, must, open_watch, outcome,
-                        prefix, put, smallest_value, version)
+from amplifiers import (
+    MIB,
+    Bystander,
+    MemoryCap,
+    batch,
+    call,
+    every_value_differs,
+    fill,
+    must,
+    open_watch,
+    outcome,
+    prefix,
+    put,
+    smallest_value,
+    version,
+)
+
 from cluster import Cluster, eventually
 from http2 import DATA, SETTINGS, WINDOW_MAX, Http2, field, frame
 from server import Server, b64
