@@ -253,7 +253,8 @@ TABLE = [
     ]),
     Mutation("compare_ignored", "a transaction's compares on the value always hold", CLUSTER, [
         ("server/apply/compare.cc",
-         "return kv != nullptr && holds(compare, std::string_view(kv->value) <=> operand);", "return kv != nullptr;"),
+         "return kv != nullptr && holds(compare, std::string_view(kv->value) <=> operand);",
+         "(void)operand;\n    return kv != nullptr;"),
     ]),
     # --- Leases
     Mutation("revoked_in_another_term", "what was decided on leases in an earlier term counts in a later one", CLUSTER, [
