@@ -48,10 +48,13 @@ class Service(ClusterTest):
         process = self.register("term", "--id=a", "--drain-time=100ms", "--", "sh", "-c", script, "sh", *self.ctl.command)
         read_until(process.stdout.fileno(), b"up\n")
         read_until(process.stderr.fileno(), b"term: registered")
-        revision = self.ctl.json("get", "x")["header"]["revision"]
+        (registered,) = self.ctl.json("get", "/services/term/a")["kvs"]
+        watch = self.ctl.start(self, "watch", "/services/term/a", "--rev", registered["mod_revision"] + 1)
+        self.ctl("put", "unrelated", "")  # the expiring leases of other cases also advance the revision
         process.terminate()
         self.assertEqual((process.communicate(timeout=TIMEOUT)[0], process.returncode), (b"stopped\n", 0))
-        record = self.ctl("get", "/services/term/a", "--print-value-only", "--rev", revision + 1)
+        first, _, record, second, *_ = read_until(watch.stdout.fileno(), b"DELETE\n").decode().splitlines()
+        self.assertEqual((first, second), ("PUT", "DELETE"))
         self.assertTrue(json.loads(record)["draining"])
 
     def test_http_and_tcp_checks(self):
