@@ -1,7 +1,5 @@
 #include "apply/execute.h"
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include <algorithm>
 
 #include "apply/authorize.h"
@@ -15,16 +13,6 @@ namespace apply {
 namespace {
 
 using conclavepb::Entry;
-
-// The usual entry takes the fast way; one that is nested deeper than protobuf's default limit takes the other.
-template <class T>
-bool parse(const Bytes& data, T* message) {
-  if (message->ParseFromString(data)) return true;
-  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(data.data()),
-                                               static_cast<int>(data.size()));
-  input.SetRecursionLimit(kMessageDepthMax);
-  return message->ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
-}
 
 Error cannot_read(const LogEntry& entry) {
   return {Code::kDataLoss, "entry " + std::to_string(entry.index) + " of the log is not a valid command"};
@@ -233,7 +221,7 @@ const char* operation_name(const Entry& entry) {
 
 Result<Executed> execute_membership(Batch& batch, const LogEntry& log) {
   conclavepb::MembershipChange change;
-  if (!parse(*log.data, &change)) return ::fail(cannot_read(log));
+  if (!parse_nested(*log.data, &change)) return ::fail(cannot_read(log));
   Executed executed;
   executed.operation = "MembershipChange";
   executed.request_id = change.request_id();
@@ -248,7 +236,7 @@ Result<Executed> execute_membership(Batch& batch, const LogEntry& log) {
 
 Status check_command(const Bytes& data) {
   Entry entry;
-  if (!parse(data, &entry)) return ::fail(Code::kInvalidArgument, "etcdserver: entry that cannot be read");
+  if (!parse_nested(data, &entry)) return ::fail(Code::kInvalidArgument, "etcdserver: entry that cannot be read");
   if (entry.version() > kEntryVersion) {
     return ::fail(Code::kFailedPrecondition, "etcdserver: entry of version " + std::to_string(entry.version()) +
                                                  ", the leader knows " + std::to_string(kEntryVersion) + " at most");
@@ -261,7 +249,7 @@ Result<Executed> execute(Batch& batch, const LogEntry& log, const Responses& res
   if (log.data->empty()) return Executed{};  // the no-op with which a leader begins its term
   if (log.type == EntryType::kMembership) return execute_membership(batch, log);
   Entry entry;
-  if (!parse(*log.data, &entry)) return ::fail(cannot_read(log));
+  if (!parse_nested(*log.data, &entry)) return ::fail(cannot_read(log));
   if (entry.version() > kEntryVersion) {
     return ::fail(Code::kFailedPrecondition, "entry " + std::to_string(log.index) + " of the log has version " +
                                                  std::to_string(entry.version()) + ", but this release supports " +

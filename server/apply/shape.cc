@@ -1,5 +1,7 @@
 #include "apply/shape.h"
 
+#include <google/protobuf/io/coded_stream.h>
+
 #include <algorithm>
 
 #include "apply/key_set.h"
@@ -100,6 +102,14 @@ bool all_operations(const TxnRequest& request, const Test& test) {
 }
 
 }  // namespace
+
+bool parse_nested(const std::string& data, google::protobuf::Message* message) {
+  if (message->ParseFromString(data)) return true;  // faster, but with protobuf's default limit
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(data.data()),
+                                               static_cast<int>(data.size()));
+  input.SetRecursionLimit(kMessageDepthMax);
+  return message->ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
+}
 
 Status check_range(const etcdserverpb::RangeRequest& request) {
   if (request.key().empty()) return invalid(kErrorEmptyKey);

@@ -27,6 +27,8 @@ inline constexpr size_t kTxnDepthMax = 129;
 // Nested protobuf messages of such a transaction inside an entry: two a level, and the entry and an operation around
 // them. Whoever parses a transaction needs this as the parser's recursion limit (protobuf's own default is 100).
 inline constexpr int kMessageDepthMax = 2 * static_cast<int>(kTxnDepthMax) + 8;
+// Parses a message that may be nested this deeply, such as an entry or the response to a transaction.
+bool parse_nested(const std::string& data, google::protobuf::Message* message);
 
 // All are kInvalidArgument.
 Status check_range(const etcdserverpb::RangeRequest& request);

@@ -1,11 +1,14 @@
 #include "rpc/reads/write_responses.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "apply/shape.h"
+#include "base/check.h"
 #include "base/thread.h"
 #include "base/worker_pool.h"
 #include "member/runtime/options.h"
@@ -24,7 +27,7 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
     {
       MutexLock lock(mutex_);
       const bool queues_up = job->response.may_wait && waiting_.contains(job->response.connection.get());
-      fits = !queues_up && charge(job->response);
+      fits = (!queues_up || always_fits(job->response)) && charge(job->response);
     }
     if (!fits) return postpone(job);
     if (job->response.bytes <= kInlineBytes) return encode(*job);
@@ -42,17 +45,30 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
  private:
   struct Job {
     Response response;
-    std::optional<StrippedValues> stripped = {};
+    std::optional<std::string> stripped = {};  // serialized without its values; response.message is then empty
   };
   using JobPtr = std::shared_ptr<Job>;
-  using Queues = std::unordered_map<const http::Peer*, std::deque<JobPtr>>;
+  struct Queue {
+    std::deque<JobPtr> jobs;
+    uint64_t turn = 0;  // the lowest is served first
+  };
+  using Queues = std::unordered_map<const http::Peer*, Queue>;
+
+  size_t held_by(const Response& response) const REQUIRES(mutex_) {
+    const auto found = held_.find(response.connection.get());
+    return found == held_.end() ? 0 : found->second;
+  }
+
+  bool always_fits(const Response& response) const REQUIRES(mutex_) {
+    return response.bytes <= kFirstResponseBytes && held_by(response) == 0;
+  }
 
   bool charge(const Response& response) REQUIRES(mutex_) {
-    const auto found = held_.find(response.connection.get());
-    const size_t held = found == held_.end() ? 0 : found->second;
+    const size_t held = held_by(response);
+    const size_t total_factor = held > 0 && response.may_wait ? kBacklogFactor : kProcessFactor;
     const bool fits = held + response.bytes <= kConnectionFactor * response_bytes_max_ &&
-                      total_ + response.bytes <= kProcessFactor * response_bytes_max_;
-    if (!fits && (held > 0 || response.bytes > kFirstResponseBytes)) return false;
+                      total_ + response.bytes <= total_factor * response_bytes_max_;
+    if (!fits && !always_fits(response)) return false;
     held_[response.connection.get()] += response.bytes;
     total_ += response.bytes;
     return true;
@@ -68,38 +84,75 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
 
   void postpone(const JobPtr& job) EXCLUDES(mutex_) {
     Response& response = job->response;
-    job->stripped.emplace(*response.message);
-    if (response.may_wait && response.message->ByteSizeLong() <= kUncountedBytes) {
+    strip_values(*response.message);
+    std::unique_ptr<http::Message> message(response.message->New());
+    message.swap(response.message);
+    if (response.may_wait && message->ByteSizeLong() <= kUncountedBytes) {
+      job->stripped = message->SerializeAsString();  // the objects take about ten times as much
       MutexLock lock(mutex_);
       if (waiting_count_ < kWaitingMax) {
-        waiting_[response.connection.get()].push_back(job);
+        Queue& queue = waiting_[response.connection.get()];
+        if (queue.jobs.empty()) queue.turn = ++last_turn_;
+        queue.jobs.push_back(job);
         ++waiting_count_;
         return request_resume();
       }
     }
-    response.reply.send(::fail(response.dropped(*response.message, "too many large responses are unread")));
+    response.reply.send(::fail(response.dropped(*message, "too many large responses are unread")));
   }
 
   void request_resume() REQUIRES(mutex_) {
     if (!waiting_.empty() && !std::exchange(resume_requested_, true)) encoder_.submit([this] { resume(); });
   }
 
-  // Sends the first waiting response of each connection that has room.
   void resume() EXCLUDES(mutex_) {
+    std::vector<JobPtr> canceled;
     std::vector<JobPtr> ready;
     {
       MutexLock lock(mutex_);
       resume_requested_ = false;
-      for (auto& [connection, queue] : waiting_) {
-        if (!charge(queue.front()->response)) continue;
-        ready.push_back(std::move(queue.front()));
-        queue.pop_front();
-        --waiting_count_;
-      }
-      std::erase_if(waiting_, [](const auto& entry) { return entry.second.empty(); });
+      canceled = take_canceled();
+      ready = take_ready();
+      waiting_count_ -= canceled.size() + ready.size();
+      std::erase_if(waiting_, [](const auto& entry) { return entry.second.jobs.empty(); });
       if (!ready.empty()) request_resume();
     }
+    for (const JobPtr& job : canceled) job->response.reply.fail(Code::kCancelled, member::kErrorCancelled);
     for (const JobPtr& job : ready) encode(*job);
+  }
+
+  std::vector<JobPtr> take_canceled() REQUIRES(mutex_) {
+    std::vector<JobPtr> canceled;
+    for (auto& [connection, queue] : waiting_) {
+      for (; !queue.jobs.empty() && !queue.jobs.front()->response.reply.wanted(); queue.jobs.pop_front()) {
+        canceled.push_back(std::move(queue.jobs.front()));
+      }
+    }
+    return canceled;
+  }
+
+  // Charges the first waiting response of each connection that has room. Connections take turns, and memory is saved up
+  // for one that has nothing to read.
+  std::vector<JobPtr> take_ready() REQUIRES(mutex_) {
+    std::vector<Queue*> queues;
+    for (auto& [connection, queue] : waiting_) {
+      if (!queue.jobs.empty()) queues.push_back(&queue);
+    }
+    std::ranges::sort(queues, {}, &Queue::turn);
+    std::vector<JobPtr> ready;
+    bool saving = false;
+    for (Queue* queue : queues) {
+      const Response& response = queue->jobs.front()->response;
+      if (saving && !always_fits(response)) continue;
+      if (!charge(response)) {
+        saving = held_by(response) == 0;
+        continue;
+      }
+      ready.push_back(std::move(queue->jobs.front()));
+      queue->jobs.pop_front();
+      queue->turn = ++last_turn_;
+    }
+    return ready;
   }
 
   // The response is charged until the socket has taken it, or the client is gone.
@@ -113,8 +166,11 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
     std::shared_ptr<http::Encoded> encoded(
         new http::Encoded{.codec = response.reply.codec(), .bytes = {}, .revision = response.revision}, on_drop);
     if (!response.reply.wanted()) return response.reply.fail(Code::kCancelled, member::kErrorCancelled);
-    if (const Status restored = job.stripped ? job.stripped->restore(*reader_()) : Status(); !restored) {
-      return response.reply.send(::fail(response.dropped(*response.message, restored.error().message)));
+    if (job.stripped) {
+      CHECK(apply::parse_nested(*job.stripped, response.message.get()));
+      if (const Status restored = restore_values(*response.message, *reader_()); !restored) {
+        return response.reply.send(::fail(response.dropped(*response.message, restored.error().message)));
+      }
     }
     http::PartsEncoder encoder(encoded->codec);
     encoder.add(*response.message);
@@ -131,6 +187,7 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
   size_t total_ GUARDED_BY(mutex_) = 0;
   Queues waiting_ GUARDED_BY(mutex_);  // no queue is empty
   size_t waiting_count_ GUARDED_BY(mutex_) = 0;
+  uint64_t last_turn_ GUARDED_BY(mutex_) = 0;
   bool resume_requested_ GUARDED_BY(mutex_) = false;
   WorkerPool encoder_{"write-responses", 1, SIZE_MAX};  // the charges limit its queue
 };

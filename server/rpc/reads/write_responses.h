@@ -21,8 +21,10 @@ class WriteResponses {
   static constexpr size_t kInlineBytes = 64 << 10;        // encoded on the calling thread
   static constexpr size_t kFirstResponseBytes = 2 << 20;  // always fits if its connection holds no other
   static constexpr size_t kWaitingMax = 20'000;
-  // In multiples of --max-response-bytes.
+  // In multiples of --max-response-bytes. A response that can wait behind another of its connection does so from
+  // kBacklogFactor on, which leaves the rest for clients that read promptly.
   static constexpr size_t kConnectionFactor = 2;
+  static constexpr size_t kBacklogFactor = 2;
   static constexpr size_t kProcessFactor = 3;
 
   struct Response {
