@@ -44,6 +44,23 @@ TEST_F(LargeDeliveries, PreviousValuesAreReadOnePieceAtATime) {
   EXPECT_EQ(whole.events(19).prev_kv().value().size(), 300U);
 }
 
+TEST_F(LargeDeliveries, APieceThatIsBuiltAgainKeepsItsTerm) {
+  start({.response_bytes = 1000});
+  const auto term = std::make_shared<uint64_t>(9);
+  hub->set_header([term](etcdserverpb::ResponseHeader* header) { header->set_raft_term(*term); });
+  Client client(*hub);
+  client.watch("k", "l");
+  client.take();
+  write(writes(20, std::string(300, 'v')));
+
+  const ResponsePtr taken = client.stream->take_small();
+  ASSERT_NE(taken->large, nullptr);
+  *term = 10;
+  etcdserverpb::WatchResponse piece;
+  taken->large->clone()->next(&piece);
+  EXPECT_EQ(piece.header().raft_term(), 9U);
+}
+
 TEST_F(LargeDeliveries, RangesShareALargeRevision) {
   constexpr size_t kKeys = 3 * Delivery::kCopiedPerRevisionMax;
   Client client(*hub);

@@ -1,5 +1,7 @@
 #include "watch/response_builder.h"
 
+#include <optional>
+
 #include "base/check.h"
 #include "base/log.h"
 
@@ -37,6 +39,13 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
   size_t position() const override { return position_; }
   std::unique_ptr<LargeDelivery> clone() const override { return std::make_unique<Cursor>(*this); }
 
+  // Keeps the current term for all pieces, because one that is built again must have the same length.
+  void pin_term() {
+    etcdserverpb::ResponseHeader header;
+    if (builder_.fill_) builder_.fill_(&header);
+    pinned_term_ = header.raft_term();
+  }
+
   bool next(etcdserverpb::WatchResponse* piece) override {
     CHECK(!done(), shape_.id);
     const bool resumes_revision = splitting_;
@@ -50,7 +59,10 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
       add_events(piece->mutable_events(), piece_bytes);
       splitting_ = !done() && revision_at(position_) == revision;
     }
-    if (shape_.fragment || !resumes_revision) builder_.head(piece, revision, shape_.id);
+    if (shape_.fragment || !resumes_revision) {
+      builder_.head(piece, revision, shape_.id);
+      if (pinned_term_) piece->mutable_header()->set_raft_term(*pinned_term_);
+    }
     if (shape_.fragment) piece->set_fragment(splitting_);
     return shape_.fragment || !splitting_;
   }
@@ -111,6 +123,7 @@ class ResponseBuilder::Cursor final : public LargeDelivery {
   const Shape shape_;
   size_t position_;         // of the next event that the watcher wants
   bool splitting_ = false;  // the previous piece ended inside that event's revision
+  std::optional<uint64_t> pinned_term_;
 };
 
 ResponsePtr ResponseBuilder::build(const DeliveryPtr& delivery, const Shape& shape) const {
@@ -141,7 +154,9 @@ ResponsePtr ResponseBuilder::make(const DeliveryPtr& delivery, const Shape& shap
     etcdserverpb::WatchResponse().Swap(&response->message);
     if (shape.prev_kv) delivery->large_with_previous = true;
   }
-  response->large = std::make_unique<Cursor>(*this, delivery, shape);
+  auto cursor = std::make_unique<Cursor>(*this, delivery, shape);
+  cursor->pin_term();
+  response->large = std::move(cursor);
   return response;
 }
 

@@ -4,10 +4,11 @@
 
 namespace rpc {
 
-EncodedDelivery::EncodedDelivery(const watch::LargeDelivery& delivery, http::Codec codec, KeptBytes kept_by_all)
-    : kept_by_all_(std::move(kept_by_all)), ahead_{delivery.clone(), http::MessagePieces(codec)} {}
+EncodedDelivery::EncodedDelivery(const watch::LargeDelivery& delivery, http::Codec codec,
+                                 std::shared_ptr<PieceCache> cache)
+    : cache_(std::move(cache)), ahead_{delivery.clone(), http::MessagePieces(codec)} {}
 
-EncodedDelivery::~EncodedDelivery() { kept_by_all_->fetch_sub(kept_bytes_); }
+EncodedDelivery::~EncodedDelivery() { cache_->release(this); }
 
 std::shared_ptr<http::Encoded> EncodedDelivery::Position::next() {
   etcdserverpb::WatchResponse piece;
@@ -33,12 +34,8 @@ void EncodedDelivery::explore() {
   Piece& piece = pieces_.emplace_back(Piece{ahead_.clone()});
   piece.built = latest_ = ahead_.next();
   piece.bytes = latest_->bytes.size();
-  if (kept_by_all_->load() + piece.bytes <= kKeptBytesMax) {
-    latest_->bytes.shrink_to_fit();
-    kept_by_all_->fetch_add(piece.bytes);
-    kept_bytes_ += piece.bytes;
-    piece.kept = latest_;
-  }
+  latest_->bytes.shrink_to_fit();
+  cache_->offer(this, latest_);
   if (!ahead_.encoder.at_start()) return;
   size_t bytes_to_follow = 0;
   for (size_t i = pieces_.size(); i-- > sealed_ && status_;) {

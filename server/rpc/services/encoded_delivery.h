@@ -1,14 +1,14 @@
 // A large watch delivery as a sequence of encoded pieces, shared by the streams that get the same responses in the same
-// codec. Pieces are kept while the process has memory for them, and are otherwise built again for each stream.
+// codec. A piece that the cache does not keep is built again for each stream.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <vector>
 
 #include "base/result.h"
 #include "http/router/message_pieces.h"
+#include "rpc/services/piece_cache.h"
 #include "watch/hub.h"
 
 namespace rpc {
@@ -16,10 +16,7 @@ namespace rpc {
 // One thread at a time.
 class EncodedDelivery {
  public:
-  static constexpr size_t kKeptBytesMax = 64 << 20;  // by all deliveries together
-  using KeptBytes = std::shared_ptr<std::atomic<size_t>>;
-
-  EncodedDelivery(const watch::LargeDelivery& delivery, http::Codec codec, KeptBytes kept_by_all);
+  EncodedDelivery(const watch::LargeDelivery& delivery, http::Codec codec, std::shared_ptr<PieceCache> cache);
   ~EncodedDelivery();
   EncodedDelivery(const EncodedDelivery&) = delete;
   EncodedDelivery& operator=(const EncodedDelivery&) = delete;
@@ -43,16 +40,14 @@ class EncodedDelivery {
     Position start;
     size_t bytes = 0;
     size_t bytes_to_follow = 0;
-    std::shared_ptr<http::Encoded> kept = {};
-    std::weak_ptr<http::Encoded> built = {};  // alive while it is kept, or being sent
+    std::weak_ptr<http::Encoded> built = {};  // alive while it is cached, or being sent
   };
 
   void explore();
   Status seal(const Piece& piece, http::Encoded& encoded) const;
   Result<std::shared_ptr<http::Encoded>> rebuild(Piece& piece);
 
-  const KeptBytes kept_by_all_;
-  size_t kept_bytes_ = 0;
+  const std::shared_ptr<PieceCache> cache_;
   Position ahead_;  // after the last of pieces_
   std::vector<Piece> pieces_;
   size_t sealed_ = 0;                      // pieces of complete messages

@@ -15,9 +15,9 @@ using etcdserverpb::WatchRequest;
 // elsewhere, and goes straight to the front end's queue.
 class WatchHandler final : public http::StreamHandler, public WatchSet {
  public:
-  WatchHandler(watch::Hub& hub, WorkerPool& worker, EncodedDelivery::KeptBytes kept_bytes,
+  WatchHandler(watch::Hub& hub, WorkerPool& worker, std::shared_ptr<PieceCache> pieces,
                std::shared_ptr<http::ServerStream> stream)
-      : kept_bytes_(std::move(kept_bytes)),
+      : pieces_(std::move(pieces)),
         worker_(worker),
         stream_(stream),
         watches_(hub.open([stream = std::move(stream)] { stream->wake(); })) {}
@@ -97,11 +97,11 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
     const http::Codec codec = stream_->codec();
     MutexLock lock(response->forms_mutex);
     auto& form = response->forms[static_cast<size_t>(codec)];
-    if (form == nullptr) form = std::make_shared<EncodedDelivery>(*response->large, codec, kept_bytes_);
+    if (form == nullptr) form = std::make_shared<EncodedDelivery>(*response->large, codec, pieces_);
     return {response, static_cast<EncodedDelivery*>(const_cast<void*>(form.get()))};
   }
 
-  const EncodedDelivery::KeptBytes kept_bytes_;
+  const std::shared_ptr<PieceCache> pieces_;
   WorkerPool& worker_;
   const std::shared_ptr<http::ServerStream> stream_;
   const std::shared_ptr<watch::Stream> watches_;
@@ -113,13 +113,13 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
 
 void add_watch(http::Router& router, watch::Hub& hub, const HeaderSource& header, WorkerPool& worker) {
   hub.set_header([&header](etcdserverpb::ResponseHeader* to) { header.fill(to); });
-  const auto kept_bytes = std::make_shared<std::atomic<size_t>>(0);
+  const auto pieces = std::make_shared<PieceCache>();
   router.stream(
       {.name = "/etcdserverpb.Watch/Watch",
        .paths = {"/v3/watch"},
        .request = &WatchRequest::default_instance(),
-       .open = [&hub, &worker, kept_bytes](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
-         return std::make_unique<WatchHandler>(hub, worker, kept_bytes, std::move(start.stream));
+       .open = [&hub, &worker, pieces](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
+         return std::make_unique<WatchHandler>(hub, worker, pieces, std::move(start.stream));
        }});
 }
 
