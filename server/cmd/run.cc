@@ -39,6 +39,7 @@ namespace {
 // With http::Server::kRefusalPatience they let it exit within 1.5 s of SIGTERM.
 constexpr auto kHandOverPatience = std::chrono::milliseconds(400);
 constexpr auto kStopPatience = std::chrono::milliseconds(600);
+constexpr auto kSlowWritesTimeout = std::chrono::seconds(4);  // in addition; within Docker's grace period of 10 s
 constexpr auto kReadyPatience = std::chrono::seconds(3);
 constexpr int kWakeMain = SIGUSR1;  // the member has something to tell; otherwise it means nothing
 constexpr timespec kReadyPoll{.tv_sec = 0, .tv_nsec = 1'000'000};
@@ -135,6 +136,17 @@ void hand_over(member::Member& member) {
   }
 }
 
+// A write that is only slow, for example behind a busy disk, would otherwise end with an unknown outcome.
+void wait_for_slow_writes(const member::Member& member, const MemberEnd& end) {
+  Clock& clock = real_world().clock;
+  const auto deadline = clock.monotonic() + kSlowWritesTimeout;
+  while (clock.monotonic() < deadline && !end.error()) {
+    const member::Member::State state = member.state();
+    if (state.proposals_waiting == 0 || state.raft.leader == raft::kNobody) return;
+    nanosleep(&kReadyPoll, nullptr);
+  }
+}
+
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
            http::Server& peers, MetricsPort& metrics_port, ScheduledBackups& backups, MemberEnd& end) {
@@ -204,7 +216,10 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   backups.request_stop();
   if (!end.error()) hand_over(member);
   context.turns->stop();
-  clients.stop(kStopPatience, [&member] { member.refuse(); });
+  clients.stop(kStopPatience, [&] {
+    wait_for_slow_writes(member, end);
+    member.refuse();
+  });
   peers.stop(std::chrono::milliseconds(0));
   metrics_port.stop();
   context.large->stop();

@@ -4,9 +4,11 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from accounts import FAST_HASHES, act_as, enable_auth, password
 from cluster import Cluster, eventually, spread
+from member_states import metric
 
 
 def client_environment(cluster):
@@ -47,10 +49,25 @@ def check(server, put_worker, stops, secure):
                     act_as("root", member)
             *failures, succeeded = worker.communicate(timeout=60)[0].splitlines()
         print(f"secure={secure}: {succeeded} writes, {len(failures)} failed; {stops} stops took {spread(durations)}")
-        assert worker.returncode == 0 and not failures, collections.Counter(failures)
+        assert worker.returncode == 0 and not failures, (
+            collections.Counter(failures), [member.log()[-2000:] for member in cluster])
         assert applied_writes(cluster) == int(succeeded)
 
 
+def check_slow_write(server):
+    with Cluster(server, flags=["--election-timeout", "5000"]) as cluster, ThreadPoolExecutor(2) as pool:
+        leader, stopping = cluster.leader(), cluster.followers()[0]
+        leader.pause()
+        write = pool.submit(stopping.put, "slow", "v", timeout=30)
+        eventually(lambda: metric(stopping, "etcd_server_proposals_pending"), 5, "the write waits for the leader")
+        exit_code = pool.submit(stopping.kill, signal.SIGTERM)
+        time.sleep(1.2)  # twice what other calls get
+        leader.resume()
+        write.result()
+        assert exit_code.result() == 0, stopping.log()[-2000:]
+
+
 if __name__ == "__main__":
+    check_slow_write(sys.argv[1])
     for with_tls_and_auth in (False, True):
         check(sys.argv[1], sys.argv[2], int(sys.argv[3]), with_tls_and_auth)
