@@ -1,7 +1,7 @@
 #include "rpc/reads/write_responses.h"
 
 #include <algorithm>
-#include <deque>
+#include <map>
 #include <optional>
 #include <unordered_map>
 #include <utility>
@@ -26,8 +26,7 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
     bool fits = false;
     {
       MutexLock lock(mutex_);
-      const bool queues_up = job->response.may_wait && waiting_.contains(job->response.connection.get());
-      fits = (!queues_up || always_fits(job->response)) && charge(job->response);
+      fits = charge(job->response);
     }
     if (!fits) return postpone(job);
     if (job->response.bytes <= kInlineBytes) return encode(*job);
@@ -49,26 +48,18 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
   };
   using JobPtr = std::shared_ptr<Job>;
   struct Queue {
-    std::deque<JobPtr> jobs;
-    uint64_t turn = 0;  // the lowest is served first
+    std::multimap<size_t, JobPtr> jobs;  // by size, so that none waits behind one that does not fit
+    uint64_t turn = 0;                   // the lowest is served first
   };
   using Queues = std::unordered_map<const http::Peer*, Queue>;
 
-  size_t held_by(const Response& response) const REQUIRES(mutex_) {
-    const auto found = held_.find(response.connection.get());
-    return found == held_.end() ? 0 : found->second;
-  }
-
-  bool always_fits(const Response& response) const REQUIRES(mutex_) {
-    return response.bytes <= kFirstResponseBytes && held_by(response) == 0;
-  }
-
   bool charge(const Response& response) REQUIRES(mutex_) {
-    const size_t held = held_by(response);
+    const auto found = held_.find(response.connection.get());
+    const size_t held = found == held_.end() ? 0 : found->second;
     const size_t total_factor = held > 0 && response.may_wait ? kBacklogFactor : kProcessFactor;
     const bool fits = held + response.bytes <= kConnectionFactor * response_bytes_max_ &&
                       total_ + response.bytes <= total_factor * response_bytes_max_;
-    if (!fits && !always_fits(response)) return false;
+    if (!fits && (held > 0 || response.bytes > kFirstResponseBytes)) return false;
     held_[response.connection.get()] += response.bytes;
     total_ += response.bytes;
     return true;
@@ -93,7 +84,7 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
       if (waiting_count_ < kWaitingMax) {
         Queue& queue = waiting_[response.connection.get()];
         if (queue.jobs.empty()) queue.turn = ++last_turn_;
-        queue.jobs.push_back(job);
+        queue.jobs.emplace(response.bytes, job);
         ++waiting_count_;
         return request_resume();
       }
@@ -106,52 +97,28 @@ class WriteResponses::Sender : public std::enable_shared_from_this<Sender> {
   }
 
   void resume() EXCLUDES(mutex_) {
-    std::vector<JobPtr> canceled;
-    std::vector<JobPtr> ready;
-    {
-      MutexLock lock(mutex_);
-      resume_requested_ = false;
-      canceled = take_canceled();
-      ready = take_ready();
-      waiting_count_ -= canceled.size() + ready.size();
-      std::erase_if(waiting_, [](const auto& entry) { return entry.second.jobs.empty(); });
-      if (!ready.empty()) request_resume();
-    }
-    for (const JobPtr& job : canceled) job->response.reply.fail(Code::kCancelled, member::kErrorCancelled);
-    for (const JobPtr& job : ready) encode(*job);
+    for (const JobPtr& job : take_ready()) encode(*job);
   }
 
-  std::vector<JobPtr> take_canceled() REQUIRES(mutex_) {
-    std::vector<JobPtr> canceled;
-    for (auto& [connection, queue] : waiting_) {
-      for (; !queue.jobs.empty() && !queue.jobs.front()->response.reply.wanted(); queue.jobs.pop_front()) {
-        canceled.push_back(std::move(queue.jobs.front()));
-      }
-    }
-    return canceled;
-  }
-
-  // Charges the first waiting response of each connection that has room. Connections take turns, and memory is saved up
-  // for one that has nothing to read.
-  std::vector<JobPtr> take_ready() REQUIRES(mutex_) {
+  // Charges one waiting response of each connection that has room. Connections take turns.
+  std::vector<JobPtr> take_ready() EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    resume_requested_ = false;
     std::vector<Queue*> queues;
-    for (auto& [connection, queue] : waiting_) {
-      if (!queue.jobs.empty()) queues.push_back(&queue);
-    }
+    queues.reserve(waiting_.size());
+    for (auto& [connection, queue] : waiting_) queues.push_back(&queue);
     std::ranges::sort(queues, {}, &Queue::turn);
     std::vector<JobPtr> ready;
-    bool saving = false;
     for (Queue* queue : queues) {
-      const Response& response = queue->jobs.front()->response;
-      if (saving && !always_fits(response)) continue;
-      if (!charge(response)) {
-        saving = held_by(response) == 0;
-        continue;
-      }
-      ready.push_back(std::move(queue->jobs.front()));
-      queue->jobs.pop_front();
+      const auto smallest = queue->jobs.begin();
+      if (!charge(smallest->second->response)) continue;
+      ready.push_back(std::move(smallest->second));
+      queue->jobs.erase(smallest);
       queue->turn = ++last_turn_;
+      --waiting_count_;
     }
+    std::erase_if(waiting_, [](const auto& entry) { return entry.second.jobs.empty(); });
+    if (!ready.empty()) request_resume();
     return ready;
   }
 

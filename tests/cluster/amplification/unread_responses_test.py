@@ -33,12 +33,6 @@ class UnreadResponses(unittest.TestCase):
         eventually(lambda: version(self.server, "marker") == goal, 60, "all are applied")
         return client
 
-    def use_up_the_budget(self):
-        """Two connections each leave six responses of 31.5 MiB unread. Returns the second, which holds only one."""
-        fill(self.server, "big", 63, MIB // 2)
-        self.apply(self.connect(), write_and_read(b"big"), 6)
-        return self.apply(self.connect(), write_and_read(b"big"), 6)
-
     def test_backlogs_leave_room_for_a_prompt_client(self):
         fill(self.server, "one", 1, MIB)
         fill(self.server, "ten", 10, MIB)
@@ -48,7 +42,9 @@ class UnreadResponses(unittest.TestCase):
         self.assertGreater(prompt.response_sizes(1)[0], 10 * MIB)
 
     def test_connections_take_turns(self):
-        slow = self.use_up_the_budget()
+        fill(self.server, "big", 63, MIB // 2)
+        self.apply(self.connect(), write_and_read(b"big"), 6)  # holds two thirds of the budget
+        slow = self.apply(self.connect(), write_and_read(b"big"), 6)
         read = {"request_range": prefix("big")}
         for _ in range(100):  # beyond protobuf's default limit for parsing
             read = {"request_txn": {"success": [read]}}
@@ -60,22 +56,16 @@ class UnreadResponses(unittest.TestCase):
             slow.response_sizes(1)
         self.assertEqual(prompt.getresponse().read().count(b64("v" * (MIB // 2)).encode()), 63)
 
-    def test_a_small_response_does_not_wait_behind_a_large_one(self):
-        fill(self.server, "small", 1, 5000)
-        self.use_up_the_budget()
-        client = self.apply(self.connect(WINDOW_MAX), write_and_read(b"big"))
-        for _ in ("while it waits", "after it was canceled"):
-            self.assertGreater(self.apply(client, write_and_read(b"small")).response_sizes(1)[0], 5000)
-            client.send(cancel(1))
-
-    def test_a_canceled_call_gives_up_its_turn(self):
-        fill(self.server, "three", 3, MIB)
-        fill(self.server, "big", 27, MIB)
-        for _ in range(3):
+    def test_a_response_that_fits_does_not_wait_behind_one_that_does_not(self):
+        for name, keys, value_bytes in (("small", 1, 5000), ("three", 3, MIB), ("big", 27, MIB)):
+            fill(self.server, name, keys, value_bytes)
+        for _ in range(4):  # the fourth waits
             self.apply(self.connect(), write_and_read(b"big"))
         client = self.apply(self.connect(WINDOW_MAX), write_and_read(b"big"))
-        client.send(cancel(client.stream))
-        self.assertGreater(self.apply(client, write_and_read(b"three")).response_sizes(1)[0], 3 * MIB)
+        for _ in ("while the client's large one waits", "after it was canceled"):
+            self.assertGreater(min(self.apply(client, write_and_read(b"small"), 10).response_sizes(10)), 5000)
+            self.assertGreater(min(self.apply(client, write_and_read(b"three"), 3).response_sizes(3)), 3 * MIB)
+            client.send(cancel(1))
 
     def test_waiting_responses_take_little_memory(self):
         fill(self.server, "t", 150, 20)
