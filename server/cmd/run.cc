@@ -136,15 +136,9 @@ void hand_over(member::Member& member) {
   }
 }
 
-// A write that is only slow, for example behind a busy disk, would otherwise end with an unknown outcome.
-void wait_for_slow_writes(const member::Member& member, const MemberEnd& end) {
-  Clock& clock = real_world().clock;
-  const auto deadline = clock.monotonic() + kSlowWritesTimeout;
-  while (clock.monotonic() < deadline && !end.error()) {
-    const member::Member::State state = member.state();
-    if (state.proposals_waiting == 0 || state.raft.leader == raft::kNobody) return;
-    nanosleep(&kReadyPoll, nullptr);
-  }
+bool has_writes_in_progress(const member::Member& member) {
+  const member::Member::State state = member.state();
+  return state.proposals_waiting > 0 && state.raft.leader != raft::kNobody;
 }
 
 // Until a signal asks to stop, or the member has to.
@@ -217,7 +211,9 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   if (!end.error()) hand_over(member);
   context.turns->stop();
   clients.stop(kStopPatience, [&] {
-    wait_for_slow_writes(member, end);
+    // A write that is only slow, for example behind a busy disk, would otherwise end with an unknown outcome.
+    const auto deadline = clock.monotonic() + kSlowWritesTimeout;
+    while (!end.error() && has_writes_in_progress(member) && clock.monotonic() < deadline) wait(kReadyPoll);
     member.refuse();
   });
   peers.stop(std::chrono::milliseconds(0));
