@@ -8,7 +8,6 @@
 #include <exception>
 #include <mutex>
 #include <optional>
-#include <stdexcept>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -103,7 +102,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
       closed_ = true;
       dropped.swap(resolving_);
     }
-    give_up_.cancel();
+    if (!socket_->shut_down()) give_up_.cancel();
     finish();  // cpprestsdk may be waiting for the rest of the body
   }
 
@@ -160,8 +159,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
     request.set_progress_handler(
         [socket = socket_, exchange](web::http::message_direction::direction direction, utility::size64_t) {
           if (direction != web::http::message_direction::upload) return;
-          if (!exchange->leaving())
-            throw std::runtime_error("request abandoned");  // cpprestsdk drops it before the body is written
+          if (!exchange->leaving()) throw AbandonedRequest();
           socket->on_upload();
         });
     const TimePoint began = BootClock::now();
@@ -178,6 +176,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
             return response.content_ready();
           })
           .then([self = shared_from_this(), exchange](pplx::task<web::http::http_response> whole) {
+            self->socket_->after_request();
             try {
               exchange->on_end(whole.get().status_code(), {});
             } catch (const StaleConnection&) {
@@ -191,6 +190,7 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
             }
           });
     } catch (const std::exception& e) {
+      socket_->after_request();
       exchange->on_end(0, e.what());
     }
   }

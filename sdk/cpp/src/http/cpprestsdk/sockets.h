@@ -4,9 +4,10 @@
 // Boost 1.74 uses std::exchange without including its header.
 #include <utility>
 // (This line keeps clang-format from reordering the includes.)
-#include <atomic>
 #include <boost/asio/ip/tcp.hpp>
 #include <stdexcept>
+
+#include "runtime/guarded.h"
 
 namespace conclave::inline v1::internal {
 
@@ -15,19 +16,44 @@ struct StaleConnection : std::runtime_error {
   StaleConnection() : std::runtime_error("the connection was closed while idle") {}
 };
 
-// The socket of one cpprestsdk client that has a single address.
+// Thrown into cpprestsdk to drop a request before its body is written.
+struct AbandonedRequest : std::runtime_error {
+  AbandonedRequest() : std::runtime_error("request abandoned") {}
+};
+
+// The socket of one cpprestsdk client that has a single address. Safe from all threads.
 //
 // Asio must not open it from here: a shared library has its own copy of Asio, which crashes on cpprestsdk's threads.
+//
+// cpprestsdk's cancellation closes the socket from the calling thread, which crashes a pool thread that is starting its
+// next read or write. A connected socket is therefore shut down instead. That needs a duplicate of the descriptor,
+// because cpprestsdk may close its own at any time.
 class ClientSocket {
  public:
+  ClientSocket() = default;
+  ~ClientSocket() { after_request(); }
+  ClientSocket(const ClientSocket&) = delete;
+  ClientSocket& operator=(const ClientSocket&) = delete;
+
   // Takes the native handle that cpprestsdk shows before each request, when a new socket is not open yet. Throws
-  // StaleConnection if the member has closed an open one.
-  void before_request(void* handle, bool tls);
-  // Called while that request is sent. Makes a new socket close-on-exec, which cpprestsdk does not.
-  void on_upload();
+  // StaleConnection if the member has closed an open one, and AbandonedRequest after shut_down().
+  void before_request(void* handle, bool tls) CONCLAVE_EXCLUDES(mutex_);
+  // Called while that request is sent. Throws AbandonedRequest after shut_down().
+  void on_upload() CONCLAVE_EXCLUDES(mutex_);
+  void after_request() CONCLAVE_EXCLUDES(mutex_);
+
+  // Fails the current request and all later ones. Returns false if the current one still needs cpprestsdk's
+  // cancellation, because its socket is not connected yet or no descriptor was free for the duplicate.
+  bool shut_down() CONCLAVE_EXCLUDES(mutex_);
 
  private:
-  std::atomic<boost::asio::ip::tcp::socket*> unopened_ = nullptr;
+  void on_handshake_start() CONCLAVE_EXCLUDES(mutex_);
+  void adopt_new_socket() CONCLAVE_REQUIRES(mutex_);
+
+  AnnotatedMutex mutex_;
+  boost::asio::ip::tcp::socket* unopened_ CONCLAVE_GUARDED_BY(mutex_) = nullptr;
+  int duplicate_ CONCLAVE_GUARDED_BY(mutex_) = -1;
+  bool shut_down_ CONCLAVE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace conclave::inline v1::internal
