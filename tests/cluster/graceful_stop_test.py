@@ -1,5 +1,5 @@
 """graceful_stop_test.py SERVER PUT_WORKER STOPS: SIGTERM to leaders and followers fails no write and repeats none."""
-import collections
+import re
 import signal
 import subprocess
 import sys
@@ -31,6 +31,15 @@ def wait_for_writes(cluster):
     eventually(lambda: applied_writes(cluster) >= goal, 60, "more writes")
 
 
+def failure_report(cluster, failures):
+    """The failed calls, and the log lines that show whether a stop or a slow member caused them."""
+    lines = sorted(failures)[:20]
+    for member in cluster:
+        events = re.findall(r'"ts":"[^T]*T(.*"msg":"(?:stopping|ready|raft state|slow|leadership).*)', member.log())
+        lines += [f"{member.name} on port {member.port}:", *(event[:200] for event in events[-25:])]
+    return "\n".join(lines)
+
+
 def check(server, put_worker, stops, secure):
     with Cluster(server, flags=FAST_HASHES, tls=secure) as cluster:
         if secure:
@@ -49,8 +58,7 @@ def check(server, put_worker, stops, secure):
                     act_as("root", member)
             *failures, succeeded = worker.communicate(timeout=60)[0].splitlines()
         print(f"secure={secure}: {succeeded} writes, {len(failures)} failed; {stops} stops took {spread(durations)}")
-        assert worker.returncode == 0 and not failures, (
-            collections.Counter(failures), [member.log()[-2000:] for member in cluster])
+        assert worker.returncode == 0 and not failures, failure_report(cluster, failures)
         assert applied_writes(cluster) == int(succeeded)
 
 

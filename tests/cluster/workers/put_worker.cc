@@ -1,5 +1,6 @@
 // Writes through busy, mostly idle and new connections until its input ends (graceful_stop_test.py starts it).
-// Prints each failed call, and then the number of successful ones. The environment has the client's settings.
+// Prints each failed call with its start (UTC) and duration, and then the number of successful ones. The environment
+// has the client's settings.
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -9,6 +10,20 @@
 
 #include "conclave/client.h"
 
+namespace {
+
+using Clock = std::chrono::system_clock;
+
+void print_failure(Clock::time_point began, const conclave::Error& error) {
+  const std::chrono::hh_mm_ss time(std::chrono::floor<std::chrono::milliseconds>(began.time_since_epoch()) %
+                                   std::chrono::days(1));
+  std::printf("%02ld:%02ld:%02ld.%03ld, after %.3f s: %s\n", time.hours().count(), time.minutes().count(),
+              time.seconds().count(), time.subseconds().count(),
+              std::chrono::duration<double>(Clock::now() - began).count(), to_string(error).c_str());
+}
+
+}  // namespace
+
 int main() try {
   auto options = conclave::ClientOptions::from_environment().or_throw();
   options.log = [](const conclave::LogLine&) {};
@@ -17,10 +32,11 @@ int main() try {
     while (!stop.stop_requested()) {
       const auto client = conclave::Client::open(options).or_throw();  // starts with a random endpoint
       for (int i = 0; i < calls_per_client && !stop.stop_requested(); ++i) {
+        const auto began = Clock::now();
         if (const auto put = client.put("k", "v")) {
           ++succeeded;
         } else {
-          std::puts(to_string(put.error()).c_str());
+          print_failure(began, put.error());
         }
         std::this_thread::sleep_for(pause);
       }
