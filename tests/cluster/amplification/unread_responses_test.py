@@ -56,6 +56,18 @@ class UnreadResponses(unittest.TestCase):
             slow.response_sizes(1)
         self.assertEqual(prompt.getresponse().read().count(b64("v" * (MIB // 2)).encode()), 63)
 
+    def test_smaller_responses_leave_room_for_a_large_one_that_waits(self):
+        for name, keys in (("one", 1), ("eight", 8), ("big", 27)):
+            fill(self.server, name, keys, MIB)
+        slow = [self.apply(self.connect(), write_and_read(b"eight")) for _ in range(11)]  # 88 of 96 MiB
+        prompt = self.apply(self.connect(WINDOW_MAX), write_and_read(b"big"))
+        self.apply(self.connect(WINDOW_MAX), write_and_read(b"one")).response_sizes(1)  # so the large one waits by now
+        for client in slow:
+            client.send(frame(WINDOW_UPDATE, 0, 1, struct.pack(">I", 32 * MIB)))
+            client.response_sizes(1)
+            self.apply(self.connect(), write_and_read(b"eight"))  # would fit, and is never read
+        self.assertGreater(prompt.response_sizes(1)[0], 27 * MIB)
+
     def test_a_response_that_fits_does_not_wait_behind_one_that_does_not(self):
         for name, keys, value_bytes in (("small", 1, 5000), ("three", 3, MIB), ("big", 27, MIB)):
             fill(self.server, name, keys, value_bytes)
