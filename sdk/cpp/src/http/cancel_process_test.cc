@@ -9,6 +9,7 @@
 #include <iterator>
 #include <memory>
 #include <random>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -30,18 +31,22 @@ int cancellations() {  // per thread
   return text != nullptr ? std::stoi(text) : 100;
 }
 
+// Counts sockets, not their descriptors.
 long open_sockets() {
-  long count = 0;
-  std::error_code closed;
-  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd"))
-    count += entry.is_socket(closed) ? 1 : 0;
-  return count;
+  std::set<std::string> sockets;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
+    std::error_code closed;
+    const std::string target = std::filesystem::read_symlink(entry, closed);
+    if (target.starts_with("socket:")) sockets.insert(target);
+  }
+  return std::ssize(sockets);
 }
 
 class CancelRequest : public ::testing::TestWithParam<std::string> {
  protected:
   // cpprestsdk would spend most of the test parsing the system's CAs.
   static void SetUpTestSuite() { ::setenv("SSL_CERT_FILE", "/dev/null", 1); }
+  static void TearDownTestSuite() { ::unsetenv("SSL_CERT_FILE"); }
 
   std::shared_ptr<Member> new_member() const {
     if (GetParam() == "http") return internal::make_member(server_.endpoint());

@@ -159,8 +159,8 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
     request.set_progress_handler(
         [socket = socket_, exchange](web::http::message_direction::direction direction, utility::size64_t) {
           if (direction != web::http::message_direction::upload) return;
-          if (!exchange->leaving()) throw AbandonedRequest();
           socket->on_upload();
+          if (!exchange->leaving()) throw AbandonedRequest();
         });
     const TimePoint began = BootClock::now();
     send(std::move(request), std::move(exchange));
@@ -176,7 +176,6 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
             return response.content_ready();
           })
           .then([self = shared_from_this(), exchange](pplx::task<web::http::http_response> whole) {
-            self->socket_->after_request();
             try {
               exchange->on_end(whole.get().status_code(), {});
             } catch (const StaleConnection&) {
@@ -190,7 +189,6 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
             }
           });
     } catch (const std::exception& e) {
-      socket_->after_request();
       exchange->on_end(0, e.what());
     }
   }

@@ -2,15 +2,15 @@
 
 #include <fcntl.h>
 #include <openssl/ssl.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <boost/asio/ssl/stream.hpp>
 #include <cerrno>
+#include <system_error>
 
 namespace conclave::inline v1::internal {
-
-using boost::asio::ip::tcp;
 
 namespace {
 
@@ -22,22 +22,29 @@ int client_socket_index() {
 
 }  // namespace
 
+ClientSocket::~ClientSocket() {
+  if (duplicate_ >= 0) ::close(duplicate_);
+}
+
 void ClientSocket::before_request(void* handle, bool tls) {
-  after_request();  // cpprestsdk repeats a GET by itself
-  auto* const stream = tls ? static_cast<boost::asio::ssl::stream<tcp::socket&>*>(handle) : nullptr;
-  tcp::socket& socket = tls ? stream->next_layer() : *static_cast<tcp::socket*>(handle);
+  auto* const stream = tls ? static_cast<boost::asio::ssl::stream<Socket&>*>(handle) : nullptr;
+  Socket& socket = tls ? stream->next_layer() : *static_cast<Socket*>(handle);
   const MutexGuard lock(mutex_);
   if (shut_down_) throw AbandonedRequest();
+  if (duplicate_ < 0) duplicate_ = ::eventfd(0, EFD_CLOEXEC);
+  if (duplicate_ < 0) throw std::system_error(errno, std::generic_category(), "cannot connect");
+  // The client may have pooled several sockets.
+  if (std::exchange(current_, &socket) != &socket || !socket.is_open()) duplicated_ = false;
   if (socket.is_open()) {
     // An idle connection has nothing to read.
     char byte = 0;
     const auto received = ::recv(socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (received >= 0 || (errno != EAGAIN && errno != EWOULDBLOCK)) throw StaleConnection();
-    duplicate_ = ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0);
+    if (!may_continue()) throw AbandonedRequest();
     return;
   }
-  unopened_ = &socket;
-  if (!tls || SSL_set_ex_data(stream->native_handle(), client_socket_index(), this) != 1) return;
+  if (!tls) return;
+  if (SSL_set_ex_data(stream->native_handle(), client_socket_index(), this) != 1) throw AbandonedRequest();
   SSL_set_info_callback(stream->native_handle(), [](const SSL* connection, int event, int /*result*/) {
     if (event == SSL_CB_HANDSHAKE_START)
       static_cast<ClientSocket*>(SSL_get_ex_data(connection, client_socket_index()))->on_handshake_start();
@@ -48,35 +55,28 @@ void ClientSocket::before_request(void* handle, bool tls) {
 // harmless once the first write has failed.
 void ClientSocket::on_handshake_start() {
   const MutexGuard lock(mutex_);
-  if (!shut_down_) return adopt_new_socket();
-  if (unopened_ != nullptr) ::shutdown(unopened_->native_handle(), SHUT_RDWR);
+  if (!duplicated_ && !may_continue()) ::shutdown(current_->native_handle(), SHUT_RDWR);
 }
 
 void ClientSocket::on_upload() {
   const MutexGuard lock(mutex_);
-  if (shut_down_) throw AbandonedRequest();
-  adopt_new_socket();
+  if (!may_continue()) throw AbandonedRequest();
 }
 
-void ClientSocket::adopt_new_socket() {
-  if (unopened_ == nullptr) return;
-  const int descriptor = std::exchange(unopened_, nullptr)->native_handle();
-  ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);  // cpprestsdk does not set it
-  duplicate_ = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
-}
-
-void ClientSocket::after_request() {
-  const MutexGuard lock(mutex_);
-  unopened_ = nullptr;
-  if (duplicate_ >= 0) ::close(std::exchange(duplicate_, -1));
+// Duplicates the connected socket if that is still to be done.
+bool ClientSocket::may_continue() {
+  if (shut_down_) return false;
+  if (duplicated_) return true;
+  ::fcntl(current_->native_handle(), F_SETFD, FD_CLOEXEC);  // cpprestsdk does not set it
+  duplicated_ = ::dup3(current_->native_handle(), duplicate_, O_CLOEXEC) >= 0;
+  return duplicated_;
 }
 
 bool ClientSocket::shut_down() {
   const MutexGuard lock(mutex_);
   shut_down_ = true;
-  if (duplicate_ < 0) return false;
-  ::shutdown(duplicate_, SHUT_RDWR);
-  return true;
+  if (duplicated_) ::shutdown(duplicate_, SHUT_RDWR);
+  return duplicated_;
 }
 
 }  // namespace conclave::inline v1::internal

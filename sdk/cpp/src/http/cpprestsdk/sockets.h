@@ -27,32 +27,36 @@ struct AbandonedRequest : std::runtime_error {
 //
 // cpprestsdk's cancellation closes the socket from the calling thread, which crashes a pool thread that is starting its
 // next read or write. A connected socket is therefore shut down instead. That needs a duplicate of the descriptor,
-// because cpprestsdk may close its own at any time.
+// because cpprestsdk may close its own at any time. It is reserved before the first request, so that it is never
+// missing.
 class ClientSocket {
  public:
   ClientSocket() = default;
-  ~ClientSocket() { after_request(); }
+  ~ClientSocket();
   ClientSocket(const ClientSocket&) = delete;
   ClientSocket& operator=(const ClientSocket&) = delete;
 
   // Takes the native handle that cpprestsdk shows before each request, when a new socket is not open yet. Throws
-  // StaleConnection if the member has closed an open one, and AbandonedRequest after shut_down().
+  // StaleConnection if the member has closed an open one, AbandonedRequest after shut_down(), and std::system_error if
+  // no descriptor is free.
   void before_request(void* handle, bool tls) CONCLAVE_EXCLUDES(mutex_);
-  // Called while that request is sent. Throws AbandonedRequest after shut_down().
+  // Called while that request is sent. Throws AbandonedRequest if it must not continue.
   void on_upload() CONCLAVE_EXCLUDES(mutex_);
-  void after_request() CONCLAVE_EXCLUDES(mutex_);
 
-  // Fails the current request and all later ones. Returns false if the current one still needs cpprestsdk's
-  // cancellation, because its socket is not connected yet or no descriptor was free for the duplicate.
+  // Fails the current request and all later ones. Returns false if the socket is not connected yet: the request then
+  // needs cpprestsdk's cancellation, which is safe at that stage.
   bool shut_down() CONCLAVE_EXCLUDES(mutex_);
 
  private:
+  using Socket = boost::asio::ip::tcp::socket;
+
   void on_handshake_start() CONCLAVE_EXCLUDES(mutex_);
-  void adopt_new_socket() CONCLAVE_REQUIRES(mutex_);
+  bool may_continue() CONCLAVE_REQUIRES(mutex_);
 
   AnnotatedMutex mutex_;
-  boost::asio::ip::tcp::socket* unopened_ CONCLAVE_GUARDED_BY(mutex_) = nullptr;
+  Socket* current_ CONCLAVE_GUARDED_BY(mutex_) = nullptr;  // valid only during its request
   int duplicate_ CONCLAVE_GUARDED_BY(mutex_) = -1;
+  bool duplicated_ CONCLAVE_GUARDED_BY(mutex_) = false;  // duplicate_ refers to current_
   bool shut_down_ CONCLAVE_GUARDED_BY(mutex_) = false;
 };
 
