@@ -51,9 +51,9 @@ class CancelRequest : public ::testing::TestWithParam<std::string> {
   std::shared_ptr<Member> new_member() const {
     if (GetParam() == "http") return internal::make_member(server_.endpoint());
     std::ifstream ca(folder_("ca.pem"));
-    const auto texts =
-        std::make_shared<const internal::TlsTexts>(internal::TlsTexts{.ca = {std::istreambuf_iterator(ca), {}}});
-    return internal::make_member(server_.endpoint(), {.tls = [texts] { return texts; }, .server_name = "etcd.test"});
+    const internal::TlsTexts texts{.ca = {std::istreambuf_iterator(ca), {}}};
+    const auto tls = [texts] { return std::make_shared<const internal::TlsTexts>(texts); };
+    return internal::make_member(server_.endpoint(), {.tls = tls, .server_name = "etcd.test"});
   }
 
   static int status_of_version(Member& member) {
