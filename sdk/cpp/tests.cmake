@@ -48,11 +48,11 @@ find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail 
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases conclave::yaml
   conclave::schema conclave::toml
   SOURCES ${client} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
-          tests/documents/locale_process_test.cc
+          tests/close_process_test.cc tests/documents/locale_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
   CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
-set_property(TEST sdk_security_process_test sdk_batching_process_test APPEND PROPERTY LABELS threads)
+set_property(TEST sdk_security_process_test sdk_batching_process_test sdk_close_process_test APPEND PROPERTY LABELS threads)
 add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
@@ -81,6 +81,7 @@ endforeach()
 conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
 conclave_long_test(long_sdk_cancel env CONCLAVE_TEST_CANCELLATIONS=3000 $<TARGET_FILE:sdk_transport_tests> --gtest_filter=*CancelRequest.*)
+conclave_long_test(long_sdk_close env CONCLAVE_TEST_CLOSES=3000 $<TARGET_FILE:sdk_client_tests> --gtest_filter=ClosingClient.*)
 conclave_long_test(long_sdk_soak sdk_soak_process_test 1000)
 conclave_long_test(long_sdk_leader_kill env CONCLAVE_TEST_KILLS=50 $<TARGET_FILE:sdk_cluster_tests> --gtest_filter=LeaderKill.*)
 conclave_long_test(long_sdk_frozen_member env CONCLAVE_TEST_FREEZES=200 $<TARGET_FILE:sdk_cluster_tests> --gtest_filter=FrozenMember.*)

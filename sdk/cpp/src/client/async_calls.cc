@@ -19,13 +19,15 @@ std::mutex all_mutex;
 // Beside the core, which need not know of them.
 std::shared_ptr<AsyncCalls> AsyncCalls::of(const std::shared_ptr<Core>& core) {
   std::scoped_lock lock(all_mutex);
-  static auto& all = *new std::map<const Core*, std::weak_ptr<AsyncCalls>>;  // as long as any thread may call
-  std::weak_ptr<AsyncCalls>& known = all[core.get()];
+  // Keyed by owner, because a later client can have the same address.
+  using ByClient = std::map<std::weak_ptr<Core>, std::weak_ptr<AsyncCalls>, std::owner_less<>>;
+  static auto& all = *new ByClient;  // as long as any thread may call
+  std::weak_ptr<AsyncCalls>& known = all[core];
   if (auto calls = known.lock()) return calls;
   auto calls = std::make_shared<AsyncCalls>(core->callback_queue("asynchronous call"));
   known = calls;
   std::erase_if(all, [](const auto& entry) { return entry.second.expired(); });
-  core->on_close([calls] { calls->callbacks_->close(); });
+  core->on_close([calls] { calls->callbacks_->close(); }, Core::Closer::kWaitsForApplication);
   return calls;
 }
 
@@ -76,10 +78,11 @@ class AsyncCalls::One : public std::enable_shared_from_this<One> {
     std::unique_lock lock(mutex_);
     stopped_ = stopped_ || code == Code::kCancelled;
     const auto call = call_;
-    const bool running = running_;
+    // Taken under the mutex, so that run() cannot send a request that is reported as unsent.
+    const Done unsent = running_ ? nullptr : std::exchange(done_, nullptr);
     lock.unlock();
-    if (call) return call->cancel(code, why);
-    if (!running) finish(fail(code, why));
+    if (call) call->cancel(code, why);
+    if (unsent) unsent(fail(code, why));
   }
 
   void finish(Result<Reply> reply) {

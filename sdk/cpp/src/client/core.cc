@@ -214,10 +214,12 @@ std::shared_ptr<void> Core::busy() {
           }};
 }
 
-std::uint64_t Core::on_close(std::function<void()> end) {
-  std::scoped_lock lock(mutex_);
-  closers_.emplace(++last_number_, std::move(end));
-  return last_number_;
+std::uint64_t Core::on_close(std::function<void()> end, Closer kind) {
+  std::unique_lock lock(mutex_);
+  if (!closed_) return closers_.try_emplace(++last_number_, kind, std::move(end)).first->first;
+  lock.unlock();
+  end();
+  return 0;
 }
 
 void Core::forget_close(std::uint64_t number) {
@@ -225,7 +227,7 @@ void Core::forget_close(std::uint64_t number) {
   std::scoped_lock lock(mutex_);
   const auto it = closers_.find(number);
   if (it == closers_.end()) return;
-  dropped = std::move(it->second);
+  dropped = std::move(it->second.second);
   closers_.erase(it);
 }
 
@@ -268,13 +270,15 @@ void Core::cancel_calls(bool background_too) {
 Status Core::close(const CallOptions& call) {
   if (forked()) return fail(forked_error());
   if (closed_.exchange(true)) return {};
-  std::map<std::uint64_t, std::function<void()>> closers;
+  decltype(closers_) closers;
   {
     std::scoped_lock lock(mutex_);
     closers.swap(closers_);
   }
   connection_.changed();
-  for (auto& [number, end] : closers) end();
+  for (const Closer kind : {Closer::kImmediate, Closer::kWaitsForApplication})
+    for (const auto& [number, closer] : closers)
+      if (closer.first == kind) closer.second();
   cancel_calls(false);
   if (on_own_thread()) return {};
   if (wait_idle(deadline_of(call, call_timeout_), call.stop)) return {};

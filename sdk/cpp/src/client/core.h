@@ -14,6 +14,7 @@
 #include <mutex>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "client/batching.h"
 #include "client/connection.h"
@@ -114,8 +115,11 @@ class Core : public std::enable_shared_from_this<Core> {
   // While a token is held, close() and the end of the client wait for it (within their limits).
   std::shared_ptr<void> busy();
 
-  // `end` runs in close(), on its thread. Take it back with the number given, when the object ends by itself.
-  std::uint64_t on_close(std::function<void()> end);
+  // A closer that waits for application code runs after the others, because that code may be waiting for their objects.
+  enum class Closer : std::uint8_t { kImmediate, kWaitsForApplication };
+  // `end` runs in close(), or inside this call if the client is already closed. Pass the result to forget_close() when
+  // the object ends by itself.
+  std::uint64_t on_close(std::function<void()> end, Closer kind = Closer::kImmediate);
   void forget_close(std::uint64_t number);
 
   // In a forked child: its threads are not there, and its mutexes may be locked for ever. Whoever takes one on behalf
@@ -171,7 +175,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::condition_variable_any idle_;
   int busy_ = 0;
   std::uint64_t last_number_ = 0;
-  std::map<std::uint64_t, std::function<void()>> closers_;
+  std::map<std::uint64_t, std::pair<Closer, std::function<void()>>> closers_;
   std::unordered_map<Call*, std::weak_ptr<Call>> calls_;
 
   Firing firing_;

@@ -34,6 +34,7 @@ Call::Call(std::shared_ptr<Core> core, Request request, Done done)
 
 void Call::start() {
   std::unique_lock lock(mutex_);
+  if (over_) return;  // a closing client cancels the call as soon as it is registered
   if (core_->closed() && !request_.background) return finish(lock, fail(Core::closed_error()));
   if (BootClock::now() >= request_.deadline)
     return finish(lock, fail(Code::kDeadlineExceeded, "the deadline expired before the request was sent"));

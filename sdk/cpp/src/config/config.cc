@@ -45,6 +45,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
  private:
   Core& core() const { return *handle_->core(); }
   void start();
+  void wake_open();
   void on_change();
   void on_view();
   void on_trouble(const Error& error);
@@ -88,14 +89,15 @@ void Reloader::Impl::start() {
       return releases::selects(selector, reporter->id(), labels);
     };
     source_ = std::make_shared<ReleaseFollower>(handle_->core(), hooks_.prefix, selected, hooks);
-    closer_ = core().on_close([source = source_, reporter = reporter_] {
-      source->end();
-      reporter->end();
-    });
   } else {
     source_ = make_live_source(handle_->core(), hooks_.prefix, hooks);
   }
   applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporter_.get());
+  closer_ = core().on_close([source = source_, reporter = reporter_, wake = weak_call(this, &Impl::wake_open)] {
+    source->end();
+    if (reporter) reporter->end();
+    wake();
+  });
   source_->start();
   schedule_recheck();
 }
@@ -114,11 +116,13 @@ Status Reloader::Impl::open() {
     bool recheck_due = false;
     {
       std::unique_lock lock(mutex_);
-      wait_until(news_came_, lock, until, hooks_.call.stop, [this] { return news_ || recheck_due_; });
+      wait_until(news_came_, lock, until, hooks_.call.stop,
+                 [this] { return news_ || recheck_due_ || core().closed(); });
       has_news = std::exchange(news_, false);
       recheck_due = !has_news && std::exchange(recheck_due_, false);
     }
     if (hooks_.call.stop.stop_requested()) return fail(Code::kCancelled, hooks_.prefix + ": cancelled");
+    if (core().closed()) return fail(core().why_closed());
     if (recheck_due) {
       if (const std::optional<Status> built = recheck(); built && *built) break;
       if (BootClock::now() < until) continue;
@@ -164,6 +168,11 @@ void Reloader::Impl::end() {
     open_ = false;
   }
   queue_->close();
+}
+
+void Reloader::Impl::wake_open() {
+  const std::lock_guard lock(mutex_);
+  news_came_.notify_all();
 }
 
 void Reloader::Impl::on_change() {

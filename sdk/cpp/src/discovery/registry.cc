@@ -105,7 +105,8 @@ class Registry::Impl {
         options(given),
         registry(std::make_shared<internal::RegistryCore>(handle->core(), options.ttl)) {
     if (handle->core()->closed()) return;  // add() tells
-    closer_ = handle->core()->on_close([registry = registry] { registry->end("the client was closed"); });
+    closer_ = handle->core()->on_close([registry = registry] { registry->end("the client was closed"); },
+                                       internal::Core::Closer::kWaitsForApplication);
   }
   ~Impl() {
     if (handle->core()->forked()) return;

@@ -61,6 +61,7 @@ Status RegistryCore::start_threads(bool with_health_checks) {
 }
 
 void RegistryCore::end(const std::string& why) {
+  std::vector<RegistrationPtr> ended;  // destroyed without the mutex, because their callbacks may own the registry
   std::vector<Instance> leaving;
   std::shared_ptr<SessionCore> session;  // null: it never had one
   {
@@ -81,7 +82,7 @@ void RegistryCore::end(const std::string& why) {
       if (registration->in_cluster) leaving.push_back(registration->record);
       if (!registration->final()) set_state(*registration, RegistrationState::kGone, why);
     }
-    registrations_.clear();
+    ended.swap(registrations_);
     stray_guards_.clear();
     changed();
     release_former_lease(lock);
@@ -262,6 +263,7 @@ void RegistryCore::check_health(const std::stop_token& stop) {
       }
     }
     if (!due || wake_at > BootClock::now()) {
+      due = nullptr;  // must not become the last reference while this thread waits
       const auto count = registrations_.size();
       (void)wait(lock, wake_at, stop, [&] { return registrations_.size() != count; });
       continue;

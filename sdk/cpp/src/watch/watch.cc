@@ -89,6 +89,7 @@ class Subscription::Impl : public std::enable_shared_from_this<Impl> {
   void start() {
     (*watch_)->set_listener(internal::weak_call(this, &Impl::post));
     (*watch_)->start();
+    if ((*watch_)->ended()) post();  // the client closed before the listener was set
   }
 
   void end() {

@@ -1,0 +1,218 @@
+// Work that starts or waits while its client closes.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <random>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "client/async_calls.h"
+#include "client/core.h"
+#include "codec/codec.h"
+#include "conclave/async.h"
+#include "conclave/candidate.h"
+#include "conclave/config.h"
+#include "conclave/discovery.h"
+#include "conclave/leader_view.h"
+#include "conclave/queue.h"
+#include "conclave/registry.h"
+#include "runtime/wait_for_stop.h"
+#include "support/test_server.h"
+#include "watch/watch_core.h"
+
+namespace conclave::close_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A wait that closing the client does not end reports kDeadlineExceeded.
+CallOptions wait_long() { return {.timeout = 20s}; }
+
+struct Settings {
+  int workers = 0;
+};
+
+Result<ConfigReloader<Settings>> open_reloader(const Client& client) {
+  Fields<Settings> fields;
+  fields.required("workers", &Settings::workers);
+  return ConfigReloader<Settings>::open(client, {.prefix = "config/", .bind = fields, .call = wait_long()});
+}
+
+template <class Any>
+std::optional<Code> code_of(const Any& result) {
+  return result ? std::nullopt : std::optional(result.error().code);
+}
+
+class ClosingClient : public ::testing::Test {
+ protected:
+  // Closing a client cancels each registered call, including one whose thread has not started it yet.
+  std::vector<std::string> errors_of_call_canceled_before_start(internal::TimePoint deadline) const {
+    std::vector<std::string> errors;
+    const auto call = std::make_shared<internal::Call>(
+        internal::Access::handle(client_)->core(),
+        internal::Request{.path = internal::path::kRange, .body = R"({"key":"YQ=="})", .deadline = deadline},
+        [&errors](const Result<internal::Reply>& reply) { errors.push_back(reply ? "" : reply.error().message); });
+    call->cancel(Code::kCancelled, "canceled");
+    call->start();
+    return errors;
+  }
+
+  testing::TestServer server_;
+  Client client_ = server_.client();
+};
+
+TEST_F(ClosingClient, FinishesACallOnceIfItIsCanceledBeforeItStarts) {
+  const std::vector<std::string> once{"canceled"};
+  EXPECT_EQ(errors_of_call_canceled_before_start(internal::BootClock::now() - 1s), once);
+  client_.close().or_throw();
+  EXPECT_EQ(errors_of_call_canceled_before_start(internal::kNever), once);
+}
+
+// The public functions check that the client is open before they construct their object.
+TEST_F(ClosingClient, EndsAnObjectThatIsConstructedAfterTheCheck) {
+  client_.close().or_throw();
+  internal::OwnedWatch watch(internal::Access::handle(client_), {.key = "key"});
+  watch->start();
+  EXPECT_EQ(code_of(watch->next(internal::after(20s), {})), Code::kFailedPrecondition);
+}
+
+TEST_F(ClosingClient, EndsAWatchThatAnAsynchronousCallbackWaitsFor) {
+  std::promise<void> opened;
+  std::promise<std::optional<Code>> ended;
+  put_async(client_, "other", "value", {}, [&](const Result<PutResult>&) {
+    Watch watch = Watch::open(client_, {.key = "key"}).or_throw();
+    opened.set_value();
+    ended.set_value(code_of(watch.next(wait_long())));
+  });
+  opened.get_future().wait();
+  client_.close(wait_long()).or_throw();
+  EXPECT_EQ(ended.get_future().get(), Code::kFailedPrecondition);
+}
+
+TEST_F(ClosingClient, RunsNoCallbackOfALaterCall) {
+  bool called = false;
+  std::promise<void> drained;
+  ClientOptions options = server_.options();
+  options.callback_threads = 1;
+  Client client = Client::open(options).or_throw();
+  client.close().or_throw();
+  put_async(client, "key", "value", {}, [&called](const Result<PutResult>&) { called = true; });
+  const auto queue = internal::Access::core(client).callback_queue("test");
+  queue->post([&drained] { drained.set_value(); });
+  drained.get_future().wait();
+  EXPECT_FALSE(called);
+}
+
+TEST_F(ClosingClient, EndsTheWaitForAValidConfiguration) {
+  std::promise<void> rejected;
+  Fields<Settings> fields;
+  fields.required("workers", &Settings::workers);
+  const auto closing = std::async(std::launch::async, [&] {
+    rejected.get_future().wait();
+    return client_.close(wait_long());
+  });
+  const auto reloader = ConfigReloader<Settings>::open(
+      client_, {.prefix = "config/",
+                .bind = fields,
+                .on_rejected = [&rejected](Revision, const Error&) { rejected.set_value(); },
+                .call = wait_long()});
+  ASSERT_FALSE(reloader);
+  EXPECT_EQ(reloader.error().message, "client is closed");
+}
+
+TEST_F(ClosingClient, EndsARegistryThatOnlyItsOwnCallbackKeeps) {
+  auto registry = std::make_shared<Registry>(client_);
+  const std::weak_ptr<Registry> kept = registry;
+  {
+    const Registration registration =
+        registry
+            ->add({.service = "orders",
+                   .address = "192.0.2.1",
+                   .port = 8080,
+                   .health = {.check = [registry] { return Health::passing(); }, .every = 60s}})
+            .or_throw();
+    registration.wait_ready(wait_long()).or_throw();
+    server_.pause();  // the registration cannot be removed, so the registry keeps it
+  }
+  registry = nullptr;
+  (void)client_.close({.timeout = 0ms});
+  EXPECT_TRUE(kept.expired());
+  server_.resume();
+}
+
+// A running callback keeps the state of its client's asynchronous calls, and may open the next client.
+TEST_F(ClosingClient, LeavesItsAsynchronousCallsToNoLaterClient) {
+  std::shared_ptr<internal::AsyncCalls> earlier;
+  for (int round = 0; round < 50; ++round) {
+    const Client client = server_.client();
+    const auto calls = internal::AsyncCalls::of(internal::Access::handle(client)->core());
+    ASSERT_NE(calls, std::exchange(earlier, calls));
+  }
+}
+
+// Each of these fails only once the client is closed.
+std::map<std::string, std::function<std::optional<Code>(const Client&)>> operations() {
+  const auto ready = [](const auto& opened) {
+    return opened ? code_of(opened->wait_ready(wait_long())) : code_of(opened);
+  };
+  const auto lead = [](Leadership&, const std::stop_token& stop) { internal::wait_for_stop(stop, internal::kNever); };
+  return {
+      {"get", [](const Client& client) { return code_of(client.get("key", {.call = wait_long()})); }},
+      {"get_async",
+       [](const Client& client) { return code_of(get_async(client, "key", {.call = wait_long()}).get()); }},
+      {"watch", [ready](const Client& client) { return ready(Watch::open(client, {.key = "key"})); }},
+      {"discovery", [ready](const Client& client) { return ready(Discovery::open(client, {.service = "orders"})); }},
+      {"leader view", [ready](const Client& client) { return ready(LeaderView::open(client, {.election = "jobs"})); }},
+      {"candidate",
+       [ready, lead](const Client& client) {
+         return ready(Candidate::open(client, {.election = "jobs", .lead = lead}));
+       }},
+      {"reloader", [](const Client& client) { return code_of(open_reloader(client)); }},
+      {"pop", [](const Client& client) { return code_of(Queue(client, "queue").pop(wait_long())); }},
+      {"registry",
+       [ready](const Client& client) {
+         Registry registry(client);
+         return ready(registry.add({.service = "orders", .address = "192.0.2.1", .port = 8080}));
+       }},
+      {"lock",
+       [](const Client& client) {
+         const auto session = Session::open(client, {.call = wait_long()});
+         if (!session) return code_of(session);
+         return code_of(
+             lock_async(Mutex(*session, "locks/" + std::to_string(number(session->lease()))), wait_long()).get());
+       }},
+  };
+}
+
+TEST_F(ClosingClient, EndsEveryOperationAtAnyMoment) {
+  (void)client_.put("config/workers", "4").or_throw();
+  const char* const setting = std::getenv("CONCLAVE_TEST_CLOSES");
+  const int rounds = setting == nullptr ? 20 : std::stoi(setting);
+  std::mt19937 random(1);
+  for (int round = 0; round < rounds && !HasFailure(); ++round) {
+    Client client = server_.client();
+    std::vector<std::jthread> threads;
+    for (const auto& entry : operations()) {
+      threads.emplace_back([&client, entry] {
+        std::optional<Code> code;
+        while (!code) code = entry.second(client);
+        EXPECT_NE(code, Code::kDeadlineExceeded) << entry.first;
+        EXPECT_EQ(client.state(), ConnectionState::kClosed) << entry.first;
+      });
+    }
+    std::this_thread::sleep_for(std::chrono::microseconds(random() % 10'000));  // chooses the moment
+    EXPECT_TRUE(client.close(wait_long()));
+  }
+}
+
+}  // namespace
+}  // namespace conclave::close_test
