@@ -39,8 +39,9 @@ list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
   SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
          Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
-         Session.EndsQuicklyWithoutAServer)
-conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process})
+         Session.EndsQuicklyWithoutAServer Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst)
+conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
+  SERIAL Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
 target_compile_definitions(sdk_recipe_tests PRIVATE CONCLAVE_GOLDEN_SERVICES="${PROJECT_SOURCE_DIR}/tests/golden/services-1/")
 
 find_package(spdlog REQUIRED)
@@ -57,7 +58,8 @@ add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc tests/faults/frozen_member_test.cc
-  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc)
+  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc
+  SERIAL Clock.EndsASessionAndARegistrationThatSlept)
 
 file(GLOB host CONFIGURE_DEPENDS tests/host/*_test.cc)
 conclave_sdk_process_test(sdk_host_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${host}

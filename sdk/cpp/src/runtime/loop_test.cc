@@ -21,11 +21,13 @@ TEST(Loop, RunsWhatIsDueInOrder) {
   std::promise<void> done;
   Loop loop;
   const auto now = BootClock::now();
-  loop.at(now + 30ms, [&] { order.push_back(3); });
-  loop.at(now + 10ms, [&] { order.push_back(1); });
-  loop.at(now + 10ms, [&] { order.push_back(2); });
-  loop.at(now + 40ms, [&] { done.set_value(); });
-  loop.post([&] { order.push_back(0); });
+  loop.post([&] {  // so that no task runs before all are added
+    loop.at(now + 30ms, [&] { order.push_back(3); });
+    loop.at(now + 10ms, [&] { order.push_back(1); });
+    loop.at(now + 10ms, [&] { order.push_back(2); });
+    loop.at(now + 40ms, [&] { done.set_value(); });
+    loop.post([&] { order.push_back(0); });
+  });
   done.get_future().wait();
   EXPECT_EQ(order, (std::vector{0, 1, 2, 3}));
   EXPECT_GE(BootClock::now(), now + 40ms);
