@@ -1,6 +1,7 @@
 // Work that starts or waits while its client closes.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <functional>
@@ -27,6 +28,7 @@
 #include "conclave/registry.h"
 #include "runtime/wait_for_stop.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 #include "watch/watch_core.h"
 
 namespace conclave::close_test {
@@ -36,6 +38,8 @@ using namespace std::chrono_literals;
 
 // A wait that closing the client does not end reports kDeadlineExceeded.
 CallOptions wait_long() { return {.timeout = 20s}; }
+
+ServiceOptions orders() { return {.service = "orders", .address = "192.0.2.1", .port = 8080}; }
 
 struct Settings {
   int workers = 0;
@@ -98,33 +102,57 @@ TEST_F(ClosingClient, EndsAWatchThatAnAsynchronousCallbackWaitsFor) {
   EXPECT_EQ(ended.get_future().get(), Code::kFailedPrecondition);
 }
 
-TEST_F(ClosingClient, RunsNoCallbackOfALaterCall) {
-  bool called = false;
-  std::promise<void> drained;
+TEST_F(ClosingClient, EndsACallAndARegistrationThatAnAsynchronousCallbackWaitsFor) {
+  std::promise<void> waiting;
+  std::promise<std::vector<std::optional<Code>>> ended;
+  put_async(client_, "other", "value", {}, [&](const Result<PutResult>&) {
+    server_.pause();
+    Registry registry(client_);
+    const Registration registration = registry.add(orders()).or_throw();
+    auto call = get_async(client_, "key", {.call = wait_long()});
+    waiting.set_value();
+    ended.set_value({code_of(registration.wait_ready(wait_long())), code_of(call.get())});
+  });
+  waiting.get_future().wait();
+  (void)client_.close({.timeout = 0ms});
+  EXPECT_EQ(ended.get_future().get(), std::vector<std::optional<Code>>(2, Code::kFailedPrecondition));
+  server_.resume();
+}
+
+TEST_F(ClosingClient, StartsNoCallbackDuringOrAfterClose) {
+  std::atomic<int> callbacks{0};
   ClientOptions options = server_.options();
   options.callback_threads = 1;
   Client client = Client::open(options).or_throw();
+  internal::Core& core = internal::Access::core(client);
+  const auto call_and_drain = [&] {
+    put_async(client, "key", "value", {}, [&callbacks](const Result<PutResult>&) { ++callbacks; });
+    std::promise<void> drained;
+    const auto queue = core.callback_queue("test");
+    queue->post([&drained] { drained.set_value(); });
+    drained.get_future().wait();
+  };
+  (void)get_async(client, "key").get().or_throw();
+  core.on_close(call_and_drain);
   client.close().or_throw();
-  put_async(client, "key", "value", {}, [&called](const Result<PutResult>&) { called = true; });
-  const auto queue = internal::Access::core(client).callback_queue("test");
-  queue->post([&drained] { drained.set_value(); });
-  drained.get_future().wait();
-  EXPECT_FALSE(called);
+  EXPECT_EQ(callbacks, 0);
+  call_and_drain();
+  EXPECT_EQ(callbacks, 0);
 }
 
 TEST_F(ClosingClient, EndsTheWaitForAValidConfiguration) {
-  std::promise<void> rejected;
+  std::atomic<bool> rejected{false};
   Fields<Settings> fields;
   fields.required("workers", &Settings::workers);
-  const auto closing = std::async(std::launch::async, [&] {
-    rejected.get_future().wait();
-    return client_.close(wait_long());
+  const std::jthread closing([&] {
+    EXPECT_TRUE(testing::eventually([&] { return rejected.load(); }));
+    EXPECT_TRUE(client_.close(wait_long()));
   });
-  const auto reloader = ConfigReloader<Settings>::open(
-      client_, {.prefix = "config/",
-                .bind = fields,
-                .on_rejected = [&rejected](Revision, const Error&) { rejected.set_value(); },
-                .call = wait_long()});
+  const auto reloader =
+      ConfigReloader<Settings>::open(client_, {.prefix = "config/",
+                                               .bind = fields,
+                                               .on_rejected = [&rejected](Revision, const Error&) { rejected = true; },
+                                               .call = wait_long()});
   ASSERT_FALSE(reloader);
   EXPECT_EQ(reloader.error().message, "client is closed");
 }
@@ -133,19 +161,15 @@ TEST_F(ClosingClient, EndsARegistryThatOnlyItsOwnCallbackKeeps) {
   auto registry = std::make_shared<Registry>(client_);
   const std::weak_ptr<Registry> kept = registry;
   {
-    const Registration registration =
-        registry
-            ->add({.service = "orders",
-                   .address = "192.0.2.1",
-                   .port = 8080,
-                   .health = {.check = [registry] { return Health::passing(); }, .every = 60s}})
-            .or_throw();
+    ServiceOptions options = orders();
+    options.health = {.check = [registry] { return Health::passing(); }, .every = 60s};
+    const Registration registration = registry->add(std::move(options)).or_throw();
     registration.wait_ready(wait_long()).or_throw();
     server_.pause();  // the registration cannot be removed, so the registry keeps it
   }
   registry = nullptr;
   (void)client_.close({.timeout = 0ms});
-  EXPECT_TRUE(kept.expired());
+  EXPECT_TRUE(testing::eventually([&] { return kept.expired(); }));
   server_.resume();
 }
 
@@ -181,7 +205,7 @@ std::map<std::string, std::function<std::optional<Code>(const Client&)>> operati
       {"registry",
        [ready](const Client& client) {
          Registry registry(client);
-         return ready(registry.add({.service = "orders", .address = "192.0.2.1", .port = 8080}));
+         return ready(registry.add(orders()));
        }},
       {"lock",
        [](const Client& client) {

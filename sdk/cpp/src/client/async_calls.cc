@@ -24,12 +24,15 @@ std::shared_ptr<AsyncCalls> AsyncCalls::of(const std::shared_ptr<Core>& core) {
   static auto& all = *new ByClient;  // as long as any thread may call
   std::weak_ptr<AsyncCalls>& known = all[core];
   if (auto calls = known.lock()) return calls;
-  auto calls = std::make_shared<AsyncCalls>(core->callback_queue("asynchronous call"));
+  auto calls = std::make_shared<AsyncCalls>(*core, "asynchronous call");
   known = calls;
   std::erase_if(all, [](const auto& entry) { return entry.second.expired(); });
-  core->on_close([calls] { calls->callbacks_->close(); }, Core::Closer::kWaitsForApplication);
+  core->on_close([calls] { calls->callbacks_->close(); }, Core::Closer::kWaitsForCallbacks);
   return calls;
 }
+
+AsyncCalls::AsyncCalls(const Core& core, std::string name)
+    : core_(core), callbacks_(core.callback_queue(std::move(name))) {}
 
 class AsyncCalls::One : public std::enable_shared_from_this<One> {
  public:
@@ -168,7 +171,7 @@ void AsyncCalls::run_callback() {
     callback = std::move(ready_.front());
     ready_.pop_front();
   }
-  callback();
+  if (!core_.closed()) callback();
 }
 
 }  // namespace conclave::inline v1::internal

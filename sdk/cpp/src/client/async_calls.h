@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <stop_token>
+#include <string>
 
 #include "client/rpc.h"
 #include "runtime/callbacks.h"
@@ -20,7 +21,7 @@ class AsyncCalls : public std::enable_shared_from_this<AsyncCalls> {
  public:
   // Those of this client; made for its first call, and kept until the client is closed or has ended.
   static std::shared_ptr<AsyncCalls> of(const std::shared_ptr<Core>& core);
-  explicit AsyncCalls(std::unique_ptr<CallbackQueue> callbacks) : callbacks_(std::move(callbacks)) {}
+  AsyncCalls(const Core& core, std::string name);
 
   // `done` runs once, on a thread of the client's or the transport's, or inside this call: it must not block.
   void start(std::shared_ptr<Core> core, Request request, const std::stop_token& stop, Done done);
@@ -35,6 +36,7 @@ class AsyncCalls : public std::enable_shared_from_this<AsyncCalls> {
   void run_callback();
   void post();
 
+  const Core& core_;  // used only on its callback threads, which it outlives
   const std::unique_ptr<CallbackQueue> callbacks_;
   std::mutex mutex_;
   std::deque<std::shared_ptr<One>> waiting_;

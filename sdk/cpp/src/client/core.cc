@@ -276,10 +276,14 @@ Status Core::close(const CallOptions& call) {
     closers.swap(closers_);
   }
   connection_.changed();
-  for (const Closer kind : {Closer::kImmediate, Closer::kWaitsForApplication})
+  const auto run = [&closers](Closer kind) {
     for (const auto& [number, closer] : closers)
       if (closer.first == kind) closer.second();
+  };
+  run(Closer::kImmediate);
   cancel_calls(false);
+  run(Closer::kWaitsForHealthChecks);
+  run(Closer::kWaitsForCallbacks);
   if (on_own_thread()) return {};
   if (wait_idle(deadline_of(call, call_timeout_), call.stop)) return {};
   return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,

@@ -115,8 +115,8 @@ class Core : public std::enable_shared_from_this<Core> {
   // While a token is held, close() and the end of the client wait for it (within their limits).
   std::shared_ptr<void> busy();
 
-  // A closer that waits for application code runs after the others, because that code may be waiting for their objects.
-  enum class Closer : std::uint8_t { kImmediate, kWaitsForApplication };
+  // Closers run in this order, because application code may be waiting for an object or a call that ends earlier.
+  enum class Closer : std::uint8_t { kImmediate, kWaitsForHealthChecks, kWaitsForCallbacks };
   // `end` runs in close(), or inside this call if the client is already closed. Pass the result to forget_close() when
   // the object ends by itself.
   std::uint64_t on_close(std::function<void()> end, Closer kind = Closer::kImmediate);

@@ -106,7 +106,7 @@ class Registry::Impl {
         registry(std::make_shared<internal::RegistryCore>(handle->core(), options.ttl)) {
     if (handle->core()->closed()) return;  // add() tells
     closer_ = handle->core()->on_close([registry = registry] { registry->end("the client was closed"); },
-                                       internal::Core::Closer::kWaitsForApplication);
+                                       internal::Core::Closer::kWaitsForHealthChecks);
   }
   ~Impl() {
     if (handle->core()->forked()) return;

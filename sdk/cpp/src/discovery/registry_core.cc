@@ -98,6 +98,7 @@ void RegistryCore::end(const std::string& why) {
 Status RegistryCore::close(const CallOptions& call) {
   if (core_->closed()) return fail(core_->why_closed());
   const TimePoint deadline = deadline_of(call, core_->call_timeout());
+  const auto self = shared_from_this();  // end() may destroy a callback that owns the registry
   end("the registry was closed");
   std::shared_ptr<SessionCore> session;
   {

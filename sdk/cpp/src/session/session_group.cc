@@ -24,7 +24,7 @@ std::shared_ptr<SessionGroup> SessionGroup::of(const Core& core) {
   return group;
 }
 
-SessionGroup::SessionGroup(const Core& core) : requests_(std::make_shared<AsyncCalls>(core.callback_queue("lock"))) {}
+SessionGroup::SessionGroup(const Core& core) : requests_(std::make_shared<AsyncCalls>(core, "lock")) {}
 
 std::shared_ptr<void> SessionGroup::begin_release(std::optional<std::string> name) {
   const MutexGuard lock(mutex_);
