@@ -124,7 +124,7 @@ void Http1Connection::deliver() {
     count(kCallReceived);
     handler_->on_message(std::move(message));
     StreamSink sink(*this);
-    if (!output_full()) handler_->pull(sink);
+    if (!output_full()) stream_->pull(*handler_, sink);
   }
   if (skip_body_ || half_closed_ || stream_->finishing()) done = stream_in_.size();
   if (done > 0) progress_.reset();
@@ -146,7 +146,7 @@ void Http1Connection::pump(uint64_t) {
   if (phase_ != Phase::kStream || handler_ == nullptr) return;
   deliver();
   StreamSink sink(*this);
-  if (!output_full()) handler_->pull(sink);
+  if (!output_full()) stream_->pull(*handler_, sink);
   pull_again_ = output_full();
   if (stream_->finishing() && !pull_again_) end_stream(stream_->outcome());
   unsettle();

@@ -302,7 +302,7 @@ void GrpcCall::deliver() {
     count(kCallReceived);
     handler_->on_message(std::move(*message));
     CallSink sink(*this);
-    if (!output_full()) handler_->pull(sink);
+    if (!output_full()) stream_->pull(*handler_, sink);
   }
   if (half_closed_ || stream_->finishing()) taken = in_.size();
   if (taken > 0) progress_.reset();
@@ -320,7 +320,7 @@ void GrpcCall::pump() {
   deliver();
   if (over()) return;
   CallSink sink(*this);
-  if (!output_full()) handler_->pull(sink);
+  if (!output_full()) stream_->pull(*handler_, sink);
   pull_again_ = output_full();
   if (stream_->finishing() && !pull_again_) end(stream_->outcome());
 }

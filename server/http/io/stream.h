@@ -21,10 +21,12 @@ class Stream final : public ServerStream, public std::enable_shared_from_this<St
   // Any thread.
   void wake() override;
   void finish(Status status) override EXCLUDES(mutex_);
+  void abort(Error error) override EXCLUDES(mutex_);
   Codec codec() const override { return codec_; }
 
   // Io thread.
-  void pump();  // after wake(): lets the connection deliver, pull and end
+  void pump();                                          // after wake(): lets the connection deliver, pull and end
+  void pull(StreamHandler& handler, Sink& sink) const;  // nothing reaches `sink` after abort()
   bool finishing() const { return finishing_.load(std::memory_order_acquire); }
   Status outcome() EXCLUDES(mutex_);
   void detach() { connection_ = nullptr; }  // the stream is over
@@ -37,6 +39,7 @@ class Stream final : public ServerStream, public std::enable_shared_from_this<St
   const Codec codec_;
   std::atomic<bool> woken_{false};
   std::atomic<bool> finishing_{false};
+  std::atomic<bool> aborted_{false};
   Mutex mutex_;
   std::optional<Status> outcome_ GUARDED_BY(mutex_);
 };

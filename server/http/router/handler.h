@@ -209,6 +209,9 @@ class ServerStream {
   // Ends the stream after what the handler still has to send (it is pulled until a pull leaves the sink not full).
   // Success closes it normally; an error is the stream's last message. Only the first call counts.
   virtual void finish(Status status) = 0;
+  // Ends the stream with `error`, even after finish(), and discards whatever the handler sends from now on. Use it when
+  // the client must get no more data: finish() also delivers what reaches the handler after the call.
+  virtual void abort(Error error) = 0;
   virtual Codec codec() const = 0;
 };
 

@@ -195,4 +195,9 @@ void Service::finish_watches(Status status) {
   for (const auto& queue : watches_) queue->stream->finish(status);
 }
 
+void Service::abort_watches(const Error& error) {
+  std::lock_guard lock(mutex_);
+  for (const auto& queue : watches_) queue->stream->abort(error);
+}
+
 }  // namespace http::test

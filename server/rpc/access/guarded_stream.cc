@@ -93,13 +93,12 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
   void refuse(const Error& error) {
     if (watches_ != nullptr && !Gate::awaits_auth(error)) return watches_->refuse_watch(error);
     refused_ = true;
-    end_stream(error);
+    start_.stream->finish(::fail(stream_error(error)));  // after the responses to permitted requests
   }
 
-  // On any thread. After kUnavailable, clients reopen the stream, so their watches start once authentication is
-  // enabled.
-  void end_stream(const Error& error) {
-    start_.stream->finish(::fail(Gate::awaits_auth(error) ? Code::kUnavailable : error.code, error.message));
+  // After kUnavailable, clients reopen the stream, so their watches start once authentication is enabled.
+  static Error stream_error(const Error& error) {
+    return {Gate::awaits_auth(error) ? Code::kUnavailable : error.code, error.message};
   }
 
   bool still_permitted() EXCLUDES(mutex_) {
@@ -127,7 +126,7 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
       awaited = std::move(status);
       return Status();  // a canceled watch would not be resumed
     });
-    if (!awaited) end_stream(awaited.error());
+    if (!awaited) start_.stream->abort(stream_error(awaited.error()));
   }
 
   Gate& gate_;

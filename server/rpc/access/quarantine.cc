@@ -58,7 +58,7 @@ void Quarantine::end_streams() {
     streams.swap(streams_);
   }
   for (const auto& one : streams) {
-    if (const auto stream = one.lock()) stream->finish(::fail(Code::kUnavailable, member::kErrorDiverged));
+    if (const auto stream = one.lock()) stream->abort({Code::kUnavailable, member::kErrorDiverged});
   }
 }
 

@@ -10,6 +10,7 @@
 #include "auth/change.h"
 #include "auth/changes_test.h"
 #include "base/worker_pool.h"
+#include "rpc/access/quarantine.h"
 #include "rpc/services/fake_member_test.h"
 
 namespace rpc {
@@ -23,6 +24,7 @@ struct EndlessReader final : http::StreamHandler, http::ServerStream, http::Sink
   int received = 0;
   int sent = 0;
   std::optional<Status> outcome;
+  std::optional<Error> aborted;
   void on_message(http::MessagePtr) override { ++received; }
   void on_half_close() override {}
   void pull(http::Sink& sink) override {
@@ -31,6 +33,7 @@ struct EndlessReader final : http::StreamHandler, http::ServerStream, http::Sink
   }
   void wake() override {}
   void finish(Status status) override { outcome = std::move(status); }
+  void abort(Error error) override { aborted = std::move(error); }
   http::Codec codec() const override { return http::Codec::kGrpc; }
   bool full() const override { return false; }
   void send(const http::Message&) override { ++sent; }
@@ -146,6 +149,19 @@ TEST_F(GateTest, AStreamWaitsForItsLoginAndEndsWithItsPermission) {
   stream->pull(*reader);
   EXPECT_EQ(reader->sent, 1);
   EXPECT_EQ(reader->outcome.value().error().code, Code::kPermissionDenied);
+}
+
+TEST_F(GateTest, AQuarantineDiscardsWhatItsStreamsHaveNotSent) {
+  const auto stream = std::make_shared<EndlessReader>();
+  Quarantine quarantine;
+  quarantine.guard(member);
+  opener = quarantine.wrap("/etcdserverpb.Watch/Watch",
+                           [](const http::StreamStart&) -> Result<std::unique_ptr<http::StreamHandler>> {
+                             return std::make_unique<EndlessReader>();
+                           });
+  ASSERT_TRUE(opener({stream, info("")}));
+  quarantine.end_streams();
+  EXPECT_EQ(stream->aborted.value().message, member::kErrorDiverged);
 }
 
 TEST(AuditRecords, EscapeAndLimitUsersText) {

@@ -24,6 +24,7 @@ class Stream final : public http::ServerStream {
     MutexLock lock(mutex_);
     if (!outcome_) outcome_ = std::move(status);
   }
+  void abort(Error error) override { finish(::fail(std::move(error))); }
   http::Codec codec() const override { return http::Codec::kGrpc; }
   std::optional<Status> outcome() const {
     MutexLock lock(mutex_);

@@ -26,6 +26,7 @@ struct FakeStream final : http::ServerStream {
   bool finished = false;
   void wake() override { wakes++; }
   void finish(Status) override { finished = true; }
+  void abort(Error error) override { finish(::fail(std::move(error))); }
   http::Codec codec() const override { return http::Codec::kJson; }
 };
 

@@ -85,7 +85,7 @@ class RequireAuth(unittest.TestCase):
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn("--require-auth", refused.stderr)
         events = Path(server.folder, "events")
-        watch = self.enterContext(subprocess.Popen([*ctl, "watch", "key", "--rev=1"],
+        watch = self.enterContext(subprocess.Popen([*ctl, f"--command-timeout={WAIT}s", "watch", "key", "--rev=1"],
                                                    stdout=self.enterContext(events.open("w"))))
         self.addCleanup(watch.kill)
         new_password = f"--new-user-password-file={password}"
@@ -111,13 +111,21 @@ class RequireAuth(unittest.TestCase):
         strict.start()
         strict.headers = plain.headers
         self.assertEqual(strict.read("key")["count"], "1")
+        slow = self.open_stream(strict, "watch", {"create_request": EVERYTHING})
+        self.assertTrue(json.loads(slow.readline())["result"]["created"])
+        for _ in range(40):  # more than the sockets hold, and less than the member queues for a watch
+            strict.put("backlog", "v" * 20_000)
         watch = self.open_stream(strict, "watch", {"create_request": EVERYTHING})
         self.assertTrue(json.loads(watch.readline())["result"]["created"])
 
         accounts.call(plain, "auth/disable")
-        plain.put("key", "anonymous")
+        revision = int(accounts.call(plain, "kv/put", **KEY, value=b64("anonymous"))["header"]["revision"])
         self.assert_refusal(json.loads(watch.readline()), UNAVAILABLE)
         self.assert_refusal(strict.post("/v3/kv/put", KEY)[1])
+        eventually(lambda: int(strict.status(WAIT)["header"]["revision"]) == revision, WAIT, "the anonymous write")
+        *events, last = slow.read().splitlines()
+        self.assertFalse(any(b64("anonymous").encode() in event for event in events))
+        self.assert_refusal(json.loads(last), UNAVAILABLE)
 
 
 if __name__ == "__main__":
