@@ -136,10 +136,7 @@ void hand_over(member::Member& member) {
   }
 }
 
-bool has_writes_in_progress(const member::Member& member) {
-  const member::Member::State state = member.state();
-  return state.proposals_waiting > 0 && state.raft.leader != raft::kNobody;
-}
+bool has_leader(const member::Member& member) { return member.state().raft.leader != raft::kNobody; }
 
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
@@ -208,12 +205,15 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
   log_end(signal, end);
   notify_service_manager("STOPPING=1");
   backups.request_stop();
+  const bool had_leader = has_leader(member);  // the member knows none during the election that the transfer starts
   if (!end.error()) hand_over(member);
   context.turns->stop();
   clients.stop(kStopPatience, [&] {
     // A write that is only slow, for example behind a busy disk, would otherwise end with an unknown outcome.
     const auto deadline = clock.monotonic() + kSlowWritesTimeout;
-    while (!end.error() && has_writes_in_progress(member) && clock.monotonic() < deadline) wait(kReadyPoll);
+    if (had_leader || has_leader(member)) {
+      while (!end.error() && member.state().proposals_waiting > 0 && clock.monotonic() < deadline) wait(kReadyPoll);
+    }
     member.refuse();
   });
   peers.stop(std::chrono::milliseconds(0));

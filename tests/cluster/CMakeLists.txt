@@ -70,10 +70,11 @@ process_test(lock_killed lock killed ${server} ${worker} 3)
 process_test(lock_quota lock_quota ${server})
 conclave_long_test(long_lock_contend ${python} ${here}/lock_test.py contend ${server} ${worker} 1000)
 
-process_test(graceful_stop graceful_stop ${server} $<TARGET_FILE:put_worker> 4)
+process_test(graceful_stop graceful_stop ${server} $<TARGET_FILE:put_worker> $<TARGET_FILE:stuck_disk> 4)
 # Its TLS handshakes use every core, and no call may miss a default timeout.
 set_tests_properties(process_graceful_stop PROPERTIES RUN_SERIAL ON COST 2000)
-conclave_long_test(long_graceful_stop ${python} ${here}/graceful_stop_test.py ${server} $<TARGET_FILE:put_worker> 30)
+conclave_long_test(long_graceful_stop ${python} ${here}/graceful_stop_test.py ${server} $<TARGET_FILE:put_worker>
+                   $<TARGET_FILE:stuck_disk> 30)
 
 # Cluster faults, as NAME:ROUNDS. The long form uses the script's default number of rounds.
 foreach(case stop:5 kill:5 pause:9 partition:7 lease:4 members:1 disk:1 stuck:1)

@@ -1,4 +1,4 @@
-"""graceful_stop_test.py SERVER PUT_WORKER STOPS: SIGTERM to leaders and followers fails no write and repeats none."""
+"""graceful_stop_test.py SERVER PUT_WORKER STUCK_DISK_LIBRARY STOPS: SIGTERM to a member fails no write and repeats none."""
 import re
 import signal
 import subprocess
@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from accounts import FAST_HASHES, act_as, enable_auth, password
 from cluster import Cluster, eventually, spread
+from cluster_stuck_test import Disk
 from member_states import metric
 
 
@@ -75,7 +76,24 @@ def check_slow_write(server):
         assert exit_code.result() == 0, stopping.log()[-2000:]
 
 
+def check_slow_transfer(server, stuck_disk):
+    """The leader cannot sync its vote, so the cluster has no leader for longer than other calls get."""
+    cluster = Cluster(server, size=2, flags=["--election-timeout", "5000"])
+    disks = {member.name: Disk(member, stuck_disk) for member in cluster}
+    with cluster, ThreadPoolExecutor(2) as pool:
+        leader = cluster.leader()
+        disks[leader.name].hold("syncs")
+        write = pool.submit(leader.put, "slow", "v", timeout=30)
+        eventually(lambda: metric(leader, "etcd_server_proposals_pending"), 5, "the write waits for the disk")
+        exit_code = pool.submit(leader.kill, signal.SIGTERM)
+        time.sleep(1.5)
+        disks[leader.name].go_on()
+        write.result()
+        assert exit_code.result() == 0, leader.log()[-2000:]
+
+
 if __name__ == "__main__":
     check_slow_write(sys.argv[1])
+    check_slow_transfer(sys.argv[1], sys.argv[3])
     for with_tls_and_auth in (False, True):
-        check(sys.argv[1], sys.argv[2], int(sys.argv[3]), with_tls_and_auth)
+        check(sys.argv[1], sys.argv[2], int(sys.argv[4]), with_tls_and_auth)
