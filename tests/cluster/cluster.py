@@ -4,7 +4,7 @@ import http.client, os, random, shutil, signal, tempfile, time
 from certificates import Authority
 from ports import reserve_port
 from proxy import Wires, has_socket, listen_on
-from server import Server, b64
+from server import Server, b64, suspend
 
 HEARTBEAT_MS, ELECTION_MS = 60, 600  # smaller than the defaults: the tests wait for many elections
 ELECTION = ELECTION_MS / 1000
@@ -65,7 +65,7 @@ class Member(Server):
         return super().kill(sig)
 
     def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
+        suspend(self.process)
         self.paused = True
 
     def resume(self):

@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster import Cluster, Member, eventually
 from disk_test import get
-from server import Server, b64
+from server import Server, b64, suspend
 
 QUOTA_FLAGS = ["--quota-backend-bytes", "1000000"]
 MARKED_KEY, GOOD_VALUE, BAD_VALUE = "divergence/key", "the value that was written", "the value that was altered"
@@ -57,13 +57,13 @@ def failing_backups(server: Server, directory: str | Path) -> Iterator[Path]:
     directory = Path(directory)
     moved = directory.with_name(directory.name + ".moved")
     failures = metric(server, "conclave_backup_failures_total")
-    server.process.send_signal(signal.SIGSTOP)  # or it might create the directory again in between
+    suspend(server.process)  # or it might create the directory again in between
     directory.rename(moved)
     directory.touch()
     server.process.send_signal(signal.SIGCONT)
     eventually(lambda: metric(server, "conclave_backup_failures_total") > failures, 30, "a failed backup")
     yield moved
-    server.process.send_signal(signal.SIGSTOP)
+    suspend(server.process)
     directory.unlink()
     moved.rename(directory)
     server.process.send_signal(signal.SIGCONT)

@@ -12,6 +12,13 @@ def unb64(text):
     return base64.b64decode(text).decode()
 
 
+def suspend(process):
+    """Sends SIGSTOP and waits for its effect: threads keep running until one of them has taken the signal."""
+    process.send_signal(signal.SIGSTOP)
+    if process.poll() is None:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 class Server:
     """One member. `flags` are added to the command line."""
 

@@ -149,7 +149,7 @@ class SideJobs(unittest.TestCase):
         shutil.rmtree(Path(self.server.folder, "data"))
         self.assertEqual(restore(self.server, backup).returncode, 0)
         self.initialize(f"--backup-dir={backup}/below-a-file")
-        self.assertGreater(metric(self.server, BACKUP_FAILURES), 0)
+        eventually(lambda: metric(self.server, BACKUP_FAILURES) > 0, 30, "the backup thread counts its failure")
 
     def test_a_backup_directory_that_does_not_respond(self):
         self.initialize(f"--backup-dir={self.directory}")

@@ -5,6 +5,7 @@ import unittest
 
 from cluster import eventually
 from ctl_harness import TIMEOUT, ClusterTest, read_until
+from server import suspend
 
 KRATOS = json.dumps({"id": "a", "name": "shop", "version": "v1", "metadata": None, "endpoints": ["grpc://10.0.0.7:9000"]})
 
@@ -87,7 +88,7 @@ class Records(ClusterTest):
 
     def test_drain_warns_until_the_registrant_has_removed_addr(self):
         process = self.register("stalled", "--id=a")
-        process.send_signal(signal.SIGSTOP)
+        suspend(process)
         self.assertIn("may read /service-overrides/stalled/a", self.ctl.run("service", "drain", "stalled", "a").stderr)
         process.send_signal(signal.SIGCONT)
         eventually(lambda: '"Addr"' not in self.ctl("get", "/services/stalled/a"), TIMEOUT, "Addr is removed")

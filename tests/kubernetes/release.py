@@ -96,6 +96,8 @@ class ReleaseTest(unittest.TestCase):
         self.node.unschedulable = {name}
         self.sh(f"kubectl delete pod {name}")
         eventually(lambda: self.node.pods[name] is not before, WAIT, f"a new {name}")
+        before.join(WAIT)
+        self.wait_for_ready(*(number for number in range(3) if name != f"conclave-{number}"))
 
     def pod(self, prefix: str) -> Pod:
         (pod,) = (pod for name, pod in self.node.pods.items() if name.startswith(prefix) and not pod.deleted.is_set())

@@ -5,6 +5,7 @@ import pytest
 from conclave_sdk import Closed, Put
 
 from cluster import eventually
+from server import suspend
 
 
 def finishes(process, code=0):
@@ -36,7 +37,7 @@ def test_ctrl_c_ends_a_wait(script, other, wait):
 
 
 def test_ctrl_c_ends_a_call_to_a_frozen_member(script, server):
-    server.process.send_signal(signal.SIGSTOP)
+    suspend(server.process)
     process = script("""
         threading.Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
         client.get("k")

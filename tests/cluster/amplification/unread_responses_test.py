@@ -51,6 +51,7 @@ class UnreadResponses(unittest.TestCase):
         prompt = self.enterContext(closing(self.server.connect(PROMPT)))
         prompt.request("POST", "/v3/kv/txn", json.dumps({"success": [put("prompt"), read]}))
         eventually(lambda: version(self.server, "prompt"), 60, "it is applied")
+        must(self.server, "kv/put", {"key": b64("barrier")})  # answered after the earlier write's response is queued
         for stream in (1, 3):
             slow.send(frame(WINDOW_UPDATE, 0, stream, struct.pack(">I", 32 * MIB)))
             slow.response_sizes(1)

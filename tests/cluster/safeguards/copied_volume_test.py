@@ -34,7 +34,7 @@ def restart(member, *flags):
 class CopiedVolume(unittest.TestCase):
     def copy_of(self, member):
         """Stops the member. The copy has the same flags, but listens on other ports."""
-        member.kill()
+        member.kill(signal.SIGTERM)  # after a crash, even a refused start may repair the end of the WAL
         twin = copy.copy(member)
         twin.data, twin.log_path, twin.flags = f"{member.data}-copy", f"{member.log_path}-copy", list(member.flags)
         twin.port, twin.peer_port = reserve_port(), reserve_port()
