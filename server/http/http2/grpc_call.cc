@@ -358,7 +358,8 @@ void GrpcCall::add_body(Piece piece) {
     return;
   }
   // A message may have several parts.
-  if (is_stream() ? !piece.shared || piece.shared->bytes_to_follow == 0 : !headed_) count(kCallSent);
+  within_message_ = piece.shared && piece.shared->bytes_to_follow > 0;
+  if (is_stream() ? !within_message_ : !headed_) count(kCallSent);
   queue_body(std::move(piece));
   if (headed_) return connection_->resume(*this);
   headed_ = true;
@@ -380,7 +381,7 @@ void GrpcCall::end(Status outcome) {
   kept_ = 0;
   connection_->consume(id_, std::exchange(unconsumed_, 0));
   close_stream();
-  if (json_) queue_body({json_->finish(*outcome_), nullptr});
+  if (json_) queue_body({json_->finish(*outcome_, within_message_), nullptr});
   if (json_ || headed_) return connection_->resume(*this);
   headed_ = true;
   if (*outcome_) {

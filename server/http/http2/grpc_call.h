@@ -137,6 +137,7 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   bool headed_ = false;
   bool oversized_ = false;  // a response was too large to encode: nothing may follow it, and the call fails
   bool response_started_ = false;
+  bool within_message_ = false;  // of a stream: more pieces of the last message must follow
   std::vector<Piece> body_;
   size_t body_first_ = 0;   // pieces before it are taken
   size_t body_offset_ = 0;  // taken of body_[body_first_]

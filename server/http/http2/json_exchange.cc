@@ -117,14 +117,14 @@ std::string JsonExchange::respond(PlainResponse response) {
   return request_.method == "HEAD" ? std::string() : std::move(response.body);
 }
 
-std::string JsonExchange::finish(const Status& outcome) {
+std::string JsonExchange::finish(const Status& outcome, bool within_message) {
   drain_deadline_ = IoThread::Clock::now() + limits().body_progress_period;
   if (stalled_) return respond({.status = 408, .body = "408 Request Timeout"});
   if (outcome) {
     if (status_ == 0) submit_head({});
     return {};
   }
-  truncated_ = status_ != 0 && !streaming_;
+  truncated_ = within_message || (status_ != 0 && !streaming_);
   if (truncated_) return {};
   const Error& error = outcome.error();
   const std::string lines = error_headers(error);

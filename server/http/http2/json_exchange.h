@@ -43,8 +43,8 @@ class JsonExchange {
   // The response. These submit its headers, and return the bytes to append to its body.
   void begin_messages() { submit_head({.content_type = kJsonType, .more = kCallHeader}); }
   std::string respond(PlainResponse response);
-  std::string finish(const Status& outcome);
-  bool is_truncated() const { return truncated_; }  // a response in parts failed after the first part
+  std::string finish(const Status& outcome, bool within_message);  // `within_message`: a line is incomplete
+  bool is_truncated() const { return truncated_; }                 // a response in parts failed after the first part
 
  private:
   const Limits& limits() const { return connection_.io().limits(); }

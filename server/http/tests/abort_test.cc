@@ -51,5 +51,19 @@ TEST_F(AbortTest, Grpc) {
   EXPECT_EQ(response.message(), "refused");
 }
 
+TEST_F(AbortTest, JsonOverHttp2IsResetWithinAMessage) {
+  start();
+  test::GrpcClient client(url_);
+  const int32_t call = client.begin("/v3/watch", R"({"create_request":{"key":"YQ=="}})", /*end=*/true,
+                                    {{"content-type", "application/json"}});
+  ASSERT_TRUE(client.wait_until([&] { return !client.answer(call).body.empty(); }));
+  const std::string piece = R"({"result":{"events":[)";
+  service_.publish_piece({.bytes = piece, .bytes_to_follow = 100});
+  ASSERT_TRUE(client.wait_until([&] { return client.answer(call).body.ends_with(piece); }));
+  service_.abort_watches({Code::kUnavailable, "refused"});
+  EXPECT_EQ(client.finish(call).error, NGHTTP2_INTERNAL_ERROR);
+  EXPECT_TRUE(client.answer(call).body.ends_with(piece));
+}
+
 }  // namespace
 }  // namespace http

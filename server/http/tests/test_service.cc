@@ -190,6 +190,15 @@ void Service::publish(const WatchResponse& response) {
   }
 }
 
+void Service::publish_piece(const Encoded& piece) {
+  std::lock_guard lock(mutex_);
+  for (const auto& queue : watches_) {
+    std::lock_guard queue_lock(queue->mutex);
+    queue->waiting.push_back(std::make_shared<const Encoded>(piece));
+    queue->stream->wake();
+  }
+}
+
 void Service::finish_watches(Status status) {
   std::lock_guard lock(mutex_);
   for (const auto& queue : watches_) queue->stream->finish(status);

@@ -60,6 +60,7 @@ class Service {
 
   // To every watch, from the calling thread, encoded once for each wire.
   void publish(const etcdserverpb::WatchResponse& response);
+  void publish_piece(const Encoded& piece);
   void finish_watches(Status status);
   void abort_watches(const Error& error);
 
