@@ -16,6 +16,9 @@ def reset_link(cluster, leader, follower):
     before = follower.log().count(SUSPICION)
 
     def reset():
+        # Only a connected follower can notice, and it keeps its last suspicion until the leader reaches it again.
+        leader.put("link", "up", timeout=20)
+        follower.read("link", timeout=20)
         cluster.cut((leader, follower), (follower, leader))
         cluster.heal(broken=True)
         return follower.log().count(SUSPICION) > before
