@@ -160,7 +160,7 @@ class Comparison(ProgramTest):
         self.assertEqual(self.used, set(DIFFERENCES))
 
     def test_the_manual_states_the_differences(self):
-        page = " ".join((ROOT / "docs/use/gateway.md").read_text().split())
+        page = " ".join((ROOT / "docs/reference/gateway.md").read_text().split())
         self.assertEqual([words for words in DIFFERENCES if words not in page], [])
 
 
