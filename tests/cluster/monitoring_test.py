@@ -33,7 +33,7 @@ class Files(unittest.TestCase):
         self.promtool("test", "rules", "alerts_test.yml")
 
     def test_every_alert_is_documented(self):
-        manual = (STACK.parents[1] / "docs/operate/monitoring.md").read_text()
+        manual = (STACK.parents[1] / "docs/reference/monitoring.md").read_text()
         self.assertEqual(re.findall(r"^\| `(Conclave\w+)`", manual, re.MULTILINE), ALERTS)
 
 
