@@ -21,11 +21,13 @@ A = TypeVar("A", bound="AsyncHold[Any]")
 class Hold(Resource):
     """Serves one `with` block. Leaving the block releases it, and raises LockLost if it was lost before."""
 
+    token: int  #: the fencing token
+    key: str  #: the key that represents it in the cluster
     _KIND: ClassVar[str]  # as in conclave_<kind>_commit
     _END: ClassVar[str]  # the verb of the function that releases it
 
     def __init__(self, pointer: Pointer, client: Resource) -> None:
-        self.token: int = self._function("token")(pointer)
+        self.token = self._function("token")(pointer)
         self.key = to_str(self._function("key")(pointer))
         self._ended = False  # by the program itself
         self._entry = allocate_lock()  # taken by the first `with`, and never released
@@ -103,16 +105,21 @@ class Hold(Resource):
 class AsyncHold(Generic[H]):
     """A Hold for `async with`."""
 
+    token: int  #: the fencing token
+    key: str  #: the key that represents it in the cluster
+
     def __init__(self, hold: H) -> None:
         self._hold = hold
         self.token, self.key = hold.token, hold.key
 
     @property
     def held(self) -> bool:
+        """False once it is lost or released."""
         return self._hold.held
 
     async def commit(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
                      timeout: float | None = None) -> TxnResult:
+        """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise."""
         txn = transaction(when, then, otherwise)
         return await run_async(lambda call: self._hold._commit(txn, call), timeout)
 

@@ -16,9 +16,11 @@ U = TypeVar("U")
 
 @dataclass(frozen=True)
 class Release:
-    number: int  # 0 if the values belong to no release, or without adoption
+    """The configuration release that a Config is using."""
+
+    number: int  #: 0 if the values belong to no release, or without adoption
     canary: bool
-    drift: bool  # the keys were changed directly since that release
+    drift: bool  #: the keys were changed directly since that release
 
 
 def _reason(error: BaseException, with_message: bool) -> str:
@@ -78,6 +80,7 @@ class Config(Resource, Generic[T]):
 
     @property
     def release(self) -> Release:
+        """The release that the current values belong to."""
         canary, drift = ffi.new("int *"), ffi.new("int *")
         number = lib.conclave_config_release(self._use(), canary, drift)
         return Release(number, bool(canary[0]), bool(drift[0]))

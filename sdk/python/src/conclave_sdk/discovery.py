@@ -12,18 +12,22 @@ from .registration import Health
 
 
 class Balancer(IntEnum):
+    """How Discovery.pick chooses an instance. Every strategy respects the weights."""
+
     ROUND_ROBIN = 0
     LEAST_PENDING = 1
     RANDOM = 2
-    CONSISTENT_HASH = 3  # needs a hash_key in each pick
+    CONSISTENT_HASH = 3  #: needs a hash_key in each pick
 
 
 @dataclass(frozen=True)
 class Instance:
+    """A registered instance of a service."""
+
     id: str
     address: str
     port: int
-    host_port: str  # for URLs: "10.0.0.7:8080" or "[fd00::7]:8080"
+    host_port: str  #: for URLs: "10.0.0.7:8080" or "[fd00::7]:8080"
     version: str
     zone: str
     weight: int
@@ -32,7 +36,7 @@ class Instance:
     health: Health
     health_reason: str
     draining: bool
-    usable: bool  # not critical, not draining, and with a weight above 0
+    usable: bool  #: not critical, not draining, and with a weight above 0
 
 
 def _instance(c: Pointer) -> Instance:

@@ -30,11 +30,14 @@ class AsyncLeadership(AsyncHold[Leadership]):
     """A Leadership whose calls do not block the event loop."""
 
     async def proclaim(self, value: Data, *, timeout: float | None = None) -> None:
+        """Changes the value that observers see."""
         await run_async(lambda call: self._hold._proclaim(value, call), timeout)
 
 
 @dataclass(frozen=True)
 class Leader:
+    """The leader of an election: the value that it proclaimed, and the fencing token of its term."""
+
     value: str
     token: int
 
@@ -44,6 +47,7 @@ class LeaderView(Resource):
 
     @property
     def leader(self) -> Leader | None:
+        """The last known leader, or None if there is none. Never blocks."""
         leader = owned("leader", lib.conclave_leader_view_leader(self._use()))
         return Leader(to_str(lib.conclave_leader_value(leader)), lib.conclave_leader_token(leader)) if leader else None
 

@@ -26,13 +26,17 @@ class Code(IntEnum):
 class Outcome(IntEnum):
     """Whether a failed call may be repeated."""
 
-    NOTHING_HAPPENED = 0  # retry after a pause
-    MAY_HAVE_HAPPENED = 1  # check the state first, unless the write is idempotent
-    NEVER_WORKS = 2  # an argument or permission is wrong
+    NOTHING_HAPPENED = 0  #: retry after a pause
+    MAY_HAVE_HAPPENED = 1  #: check the state first, unless the write is idempotent
+    NEVER_WORKS = 2  #: an argument or permission is wrong
 
 
 class Error(Exception):
     """A failed call."""
+
+    message: str  #: the cause, without the code and the outcome
+    code: Code  #: the kind of failure
+    outcome: Outcome  #: whether the call may be repeated
 
     def __init__(self, message: str, code: Code, outcome: Outcome = Outcome.NOTHING_HAPPENED) -> None:
         super().__init__(message)

@@ -10,6 +10,8 @@ from ._resource import Resource
 
 @dataclass(frozen=True)
 class KeyValue:
+    """A key, its value and its metadata. `version` counts the puts since its creation; `lease` is 0 without one."""
+
     key: str
     value: bytes
     create_revision: int
@@ -19,6 +21,7 @@ class KeyValue:
 
     @property
     def text(self) -> str:
+        """The value, decoded as UTF-8."""
         return self.value.decode()
 
 
@@ -33,23 +36,30 @@ class Compare:
 
     @staticmethod
     def missing(key: Data) -> "Compare":
+        """A condition that holds if the key does not exist."""
         return Compare(key, "create_revision", "==", 0)
 
 
 @dataclass(frozen=True)
 class Put:
+    """An operation of a transaction that stores a value."""
+
     key: Data
     value: Data
 
 
 @dataclass(frozen=True)
 class Delete:
+    """An operation of a transaction that deletes a key or, with `prefix`, all keys that start with it."""
+
     key: Data
     prefix: bool = False
 
 
 @dataclass(frozen=True)
 class Get:
+    """An operation of a transaction that reads a key or, with `prefix`, all keys that start with it."""
+
     key: Data
     prefix: bool = False
 

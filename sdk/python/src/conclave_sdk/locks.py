@@ -44,6 +44,7 @@ class AsyncLock(AsyncHold[Lock]):
 
     async def commit_and_unlock(self, *then: Operation, when: Iterable[Compare] = (),
                                 otherwise: Iterable[Operation] = (), timeout: float | None = None) -> TxnResult:
+        """Commits and releases the lock in one transaction, even if the conditions are false."""
         txn = transaction(when, then, otherwise)
         return await run_async(lambda call: self._hold._commit_and_unlock(txn, call), timeout)
 

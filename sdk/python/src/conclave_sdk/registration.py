@@ -11,21 +11,27 @@ from .errors import Error
 
 
 class Health(IntEnum):
+    """The result of a health check. Discovery does not pick a critical instance."""
+
     PASSING = 0
     WARNING = 1
     CRITICAL = 2
 
 
 class RegistrationState(IntEnum):
-    REGISTERING = 0  # not in the cluster, and still trying
+    """The stage that a Registration is in."""
+
+    REGISTERING = 0  #: not in the cluster, and still trying
     REGISTERED = 1
-    DISPLACED = 2  # by a newer instance with the same ID; final
+    DISPLACED = 2  #: by a newer instance with the same ID; final
     DRAINING = 3
     GONE = 4
 
 
 class Registration(Resource):
     """Keeps an instance registered until it or its client is closed, also through outages."""
+
+    id: str  #: the ID of the instance, generated unless the caller chose one
 
     def __init__(self, pointer: Pointer, client: Connection, relay: Relay | None, grace_ms: int) -> None:
         self.id = to_str(lib.conclave_registration_id(pointer))
@@ -34,9 +40,11 @@ class Registration(Resource):
 
     @property
     def state(self) -> RegistrationState:
+        """Whether the instance is currently registered."""
         return RegistrationState(lib.conclave_registration_state(self._use()))
 
     def set_weight(self, weight: int, *, timeout: float | None = None) -> None:
+        """Changes the weight (0 to 65535), and waits until the cluster has stored it. Weight 0 is never picked."""
         run(lambda call: invoke(lib.conclave_registration_set_weight, self._use(), weight, call.timeout_ms), timeout)
 
     def set_metadata(self, metadata: Mapping[str, str], *, timeout: float | None = None) -> None:

@@ -15,10 +15,12 @@ from .kv import KeyValue, key_value
 
 @dataclass(frozen=True)
 class Event:
-    kv: KeyValue  # of a deletion, only the key and mod_revision
+    """A put or a deletion of one key, as a Watch yields it."""
+
+    kv: KeyValue  #: of a deletion, only the key and mod_revision
     deleted: bool
-    previous: KeyValue | None  # with `prev_kv`
-    synthetic: bool  # found by `relist` after a gap
+    previous: KeyValue | None  #: with `prev_kv`
+    synthetic: bool  #: found by `relist` after a gap
 
 
 class Watch(Resource):
