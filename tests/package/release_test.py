@@ -79,14 +79,26 @@ def check_programs(top, links):
             (links / "seen").unlink()
 
 
+def check_reference(archive, top):
+    version = re.search(r"(?m)^CMAKE_PROJECT_VERSION:STATIC=(.+)", (BUILD / "CMakeCache.txt").read_text())[1]
+    assert archive.name == f"conclave-{version}-reference.tar.gz"
+    unpack(archive, top)
+    assert 'href="python/index.html"' in (top / "index.html").read_text()
+    assert 'id="conclave_sdk.Client"' in (top / "python/index.html").read_text()
+    assert "Mutex" in (top / "annotated.html").read_text()
+    assert (top / "LICENSE").is_file() and not any(path.is_symlink() for path in top.rglob("*"))
+
+
 def main():
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory).resolve()
         check_failures(work)
         check_update_warning(work)
-        archive, sums = release("--only", NATIVE, "--build", BUILD, work / "the release")
-        assert set(sums.parent.iterdir()) == {archive, sums}
-        assert run("env", "-C", sums.parent, "LC_ALL=C", "sha256sum", "--check", sums) == f"{archive.name}: OK\n"
+        archive, reference, sums = release("--only", f"{NATIVE},reference", "--build", BUILD, work / "the release")
+        assert set(sums.parent.iterdir()) == {archive, reference, sums}
+        checked = run("env", "-C", sums.parent, "LC_ALL=C", "sha256sum", "--check", sums)
+        assert checked == f"{archive.name}: OK\n{reference.name}: OK\n"
+        check_reference(reference, work / "reference")
         top = unpack(archive, work / "moved: to $HOME")
         check_notices(top)
         check_libraries(top)
