@@ -13,6 +13,7 @@ COPY server server
 COPY sdk sdk
 COPY console console
 COPY gateway gateway
+COPY serve serve
 COPY ctl ctl
 RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCONCLAVE_CONSOLE=ON -DCMAKE_UNITY_BUILD=ON \
  && cmake --build build --target conclave conclavectl --parallel "$(nproc)"

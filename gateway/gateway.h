@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "conclave/client.h"
-#include "ctl/serve/http_server.h"
+#include "serve/http_server.h"
 
 namespace gateway {
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "conclave/client.h"
-#include "ctl/serve/http_server.h"
+#include "serve/http_server.h"
 
 namespace console {
 

@@ -9,7 +9,7 @@
 #include "conclave/client.h"
 #include "console/backend/api.h"
 #include "console/backend/sessions.h"
-#include "ctl/serve/http_server.h"
+#include "serve/http_server.h"
 
 namespace console {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "ctl/cli/arguments.h"
-#include "ctl/serve/http_server.h"
+#include "serve/http_server.h"
 
 namespace ctl {
 

@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "ctl/serve/listener.h"
 #include "gateway/view/catalog.h"
+#include "serve/listener.h"
 
 namespace gateway {
 

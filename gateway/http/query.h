@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "ctl/serve/http_server.h"
 #include "gateway/access/caller.h"
 #include "gateway/view/catalog.h"
+#include "serve/http_server.h"
 
 namespace gateway {
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "ctl/serve/listener.h"
+#include "serve/listener.h"
 
 struct MHD_Daemon;
 

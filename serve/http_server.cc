@@ -1,4 +1,4 @@
-#include "ctl/serve/http_server.h"
+#include "serve/http_server.h"
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>

@@ -1,4 +1,4 @@
-#include "ctl/serve/listener.h"
+#include "serve/listener.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
