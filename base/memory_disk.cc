@@ -32,7 +32,7 @@ const char* name_of(MemoryDisk::Operation operation) {
 }  // namespace
 
 tl::unexpected<Error> MemoryDisk::failed(const Call& call, Code code, const char* text) {
-  return fail(code, call.path + ": " + name_of(call.operation) + ": " + text);
+  return fail(code, call.path + ": " + name_of(call.operation) + ": " + text, Cause::kFileOperation);
 }
 
 void MemoryDisk::inject(Fault fault) {
@@ -119,7 +119,7 @@ std::unique_ptr<MemoryDisk> MemoryDisk::clone() const {
 Result<Bytes> MemoryDisk::content(const std::string& path) const {
   MutexLock lock(mutex_);
   const auto place = state_.find(path);
-  if (!place.node || place.node->directory) return fail(Code::kNotFound, path + ": not a file");
+  if (!place.node || place.node->directory) return fail(Code::kNotFound, path + ": not a file", Cause::kFileOperation);
   return place.node->now;
 }
 

@@ -228,7 +228,8 @@ TEST_F(MemoryDiskTest, TheNthCallOnAMatchingPathFails) {
   disk_.inject({.operation = Operation::kWrite, .nth = 2, .path = "b"});
   EXPECT_TRUE(b->write(0, as_bytes("x")));
   EXPECT_TRUE(a->write(0, as_bytes("x")));
-  EXPECT_EQ(b->write(0, as_bytes("y")).error(), (Error{Code::kDataLoss, "/b: write: Input/output error"}));
+  EXPECT_EQ(b->write(0, as_bytes("y")).error(),
+            (Error{Code::kDataLoss, "/b: write: Input/output error", Cause::kFileOperation}));
   EXPECT_TRUE(b->write(0, as_bytes("z")));
   for (const Operation operation : {Operation::kOpen, Operation::kRead, Operation::kRename, Operation::kRemove}) {
     disk_.inject({.operation = operation});
@@ -251,7 +252,7 @@ TEST_F(MemoryDiskTest, AFailedWriteMayBeDoneInPart) {
   auto file = make("/a");
   disk_.inject({.operation = Operation::kWrite, .code = Code::kResourceExhausted, .partial_bytes = 2});
   EXPECT_EQ(file->write(0, as_bytes("12345")).error(),
-            (Error{Code::kResourceExhausted, "/a: write: No space left on device"}));
+            (Error{Code::kResourceExhausted, "/a: write: No space left on device", Cause::kFileOperation}));
   EXPECT_EQ(content("/a"), "12");
 }
 

@@ -40,7 +40,8 @@ Code code_of(int error) {
 }
 
 tl::unexpected<Error> failed(const char* what, const std::string& path, int error = errno) {
-  return fail(code_of(error), path + ": " + what + ": " + std::generic_category().message(error));
+  return fail(code_of(error), path + ": " + what + ": " + std::generic_category().message(error),
+              Cause::kFileOperation);
 }
 
 // Owns a descriptor; closes it. What close() answers is of no use: everything that matters was synced before.
@@ -269,7 +270,8 @@ class RealDisk : public Disk {
     if (fd < 0) return failed("open", path);
     auto lock = std::make_unique<RealLock>(fd);
     if (uninterrupted([&] { return ::flock(fd, LOCK_EX | LOCK_NB); }) < 0) {
-      if (errno == EWOULDBLOCK) return fail(Code::kUnavailable, path + ": lock: held by another process");
+      if (errno == EWOULDBLOCK)
+        return fail(Code::kUnavailable, path + ": lock: held by another process", Cause::kFileOperation);
       return failed("lock", path);
     }
     return lock;

@@ -87,7 +87,8 @@ TEST_F(RealDiskTest, FullDeviceIsResourceExhausted) {
   ASSERT_TRUE(file);
   const Status written = (*file)->write(0, as_bytes("x"));
   ASSERT_FALSE(written);
-  EXPECT_EQ(written.error(), (Error{Code::kResourceExhausted, "/dev/full: write: No space left on device"}));
+  EXPECT_EQ(written.error(),
+            (Error{Code::kResourceExhausted, "/dev/full: write: No space left on device", Cause::kFileOperation}));
 }
 
 TEST_F(RealDiskTest, ALimitOnTheSizeOfFilesIsResourceExhausted) {
@@ -102,7 +103,8 @@ TEST_F(RealDiskTest, ALimitOnTheSizeOfFilesIsResourceExhausted) {
   ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &before), 0);
   std::signal(SIGXFSZ, handler);
   ASSERT_FALSE(written);
-  EXPECT_EQ(written.error(), (Error{Code::kResourceExhausted, path("a") + ": write: File too large"}));
+  EXPECT_EQ(written.error(),
+            (Error{Code::kResourceExhausted, path("a") + ": write: File too large", Cause::kFileOperation}));
   ASSERT_FALSE(allocated);
   EXPECT_EQ(allocated.error().code, Code::kResourceExhausted);
   EXPECT_TRUE(file->write(0, as_bytes("hello")));
@@ -119,7 +121,8 @@ TEST_F(RealDiskTest, NoFreeDescriptorIsResourceExhausted) {
   const auto locked = disk_.lock(path("lock"));
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
   ASSERT_FALSE(opened);
-  EXPECT_EQ(opened.error(), (Error{Code::kResourceExhausted, path("a") + ": open: Too many open files"}));
+  EXPECT_EQ(opened.error(),
+            (Error{Code::kResourceExhausted, path("a") + ": open: Too many open files", Cause::kFileOperation}));
   EXPECT_EQ(synced.error().code, Code::kResourceExhausted);
   EXPECT_EQ(listed.error().code, Code::kResourceExhausted);
   EXPECT_EQ(locked.error().code, Code::kResourceExhausted);

@@ -28,11 +28,22 @@ enum class Code : uint8_t {
   kUnauthenticated = 16,
 };
 
+// Distinguishes errors that share a Code, for callers that act on the difference. It is not sent to clients or peers.
+enum class Cause : uint8_t {
+  kOther,
+  kNoLeader,       // the request was not taken, and is safe to send to the next leader
+  kCompacted,      // the revision is older than the stored history
+  kUnidentified,   // the user name is missing, or the login failed
+  kAuthAwaited,    // --require-auth refuses the request until authentication is enabled
+  kFileOperation,  // the message starts with the path of the file
+};
+
 // Made once, complete, where the fault is found; layers above pass it on and do not re-word it. `message` is etcd's
 // exact text wherever a client may match on it.
 struct Error {
   Code code = Code::kUnknown;
   std::string message;
+  Cause cause = Cause::kOther;
   friend bool operator==(const Error&, const Error&) = default;
 };
 
@@ -44,8 +55,8 @@ class [[nodiscard]] Result : public tl::expected<T, Error> {
 };
 using Status = Result<void>;
 
-inline tl::unexpected<Error> fail(Code code, std::string message) {
-  return tl::unexpected<Error>(Error{code, std::move(message)});
+inline tl::unexpected<Error> fail(Code code, std::string message, Cause cause = Cause::kOther) {
+  return tl::unexpected<Error>(Error{code, std::move(message), cause});
 }
 inline tl::unexpected<Error> fail(Error error) { return tl::unexpected<Error>(std::move(error)); }
 

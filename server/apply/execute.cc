@@ -71,7 +71,7 @@ Status check_revision_limit(const Batch& batch, const Entry& entry) {
 }
 
 Reply compact(Batch& batch, const etcdserverpb::CompactionRequest& request) {
-  if (request.revision() <= batch.writer.compacted()) return refuse(Code::kOutOfRange, mvcc::kErrorCompacted);
+  if (request.revision() <= batch.writer.compacted()) return refuse(mvcc::compacted_error());
   if (request.revision() > batch.writer.revision()) return refuse(Code::kOutOfRange, mvcc::kErrorFutureRevision);
   batch.meta.compacted = request.revision();
   batch.writer.set_compacted(request.revision());

@@ -178,7 +178,7 @@ Status execute_branch(Context& context, const TxnRequest& request, Path::const_i
 Status check_revision(const etcdserverpb::RangeRequest& request, int64_t revision, int64_t compacted) {
   if (request.revision() == 0) return {};
   if (request.revision() > revision) return ::fail(Code::kOutOfRange, mvcc::kErrorFutureRevision);
-  if (request.revision() < compacted) return ::fail(Code::kOutOfRange, mvcc::kErrorCompacted);
+  if (request.revision() < compacted) return ::fail(mvcc::compacted_error());
   return {};
 }
 

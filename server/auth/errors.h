@@ -9,15 +9,16 @@ namespace auth {
 struct Refusal {
   Code code;
   const char* message;
-  tl::unexpected<Error> operator()() const { return ::fail(code, message); }
+  Cause cause = Cause::kOther;
+  tl::unexpected<Error> operator()() const { return ::fail(code, message, cause); }
 };
 
-inline constexpr Refusal kUserEmpty{Code::kInvalidArgument, "etcdserver: user name is empty"};
+inline constexpr Refusal kUserEmpty{Code::kInvalidArgument, "etcdserver: user name is empty", Cause::kUnidentified};
 inline constexpr Refusal kInvalidToken{Code::kUnauthenticated, "etcdserver: invalid auth token"};
 inline constexpr Refusal kPermissionDenied{Code::kPermissionDenied, "etcdserver: permission denied"};
 inline constexpr Refusal kNotEnabled{Code::kFailedPrecondition, "etcdserver: authentication is not enabled"};
-inline constexpr Refusal kLoginFailed{Code::kInvalidArgument,
-                                      "etcdserver: authentication failed, invalid user ID or password"};
+inline constexpr Refusal kLoginFailed{
+    Code::kInvalidArgument, "etcdserver: authentication failed, invalid user ID or password", Cause::kUnidentified};
 inline constexpr Refusal kNoRootUser{Code::kFailedPrecondition, "etcdserver: root user does not exist"};
 inline constexpr Refusal kNoRootRole{Code::kFailedPrecondition, "etcdserver: root user does not have root role"};
 inline constexpr Refusal kUserExists{Code::kFailedPrecondition, "etcdserver: user name already exists"};
@@ -35,7 +36,7 @@ inline constexpr Refusal kInvalidChange{Code::kInvalidArgument, "etcdserver: inv
 // Whether the error refuses the caller's identity or permissions, as opposed to the request itself.
 inline bool is_access_error(const Error& error) {
   return error.code == Code::kPermissionDenied || error.code == Code::kUnauthenticated ||
-         error.message == kUserEmpty.message || error.message == kLoginFailed.message;
+         error.cause == Cause::kUnidentified;
 }
 
 }  // namespace auth

@@ -26,7 +26,7 @@ auto changed_while_read() {
 
 template <class T>
 Result<T> naming(const std::string& path, Result<T> result) {
-  if (!result && !result.error().message.starts_with(path + ":")) result.error().message.insert(0, path + ": ");
+  if (!result && result.error().cause != Cause::kFileOperation) result.error().message.insert(0, path + ": ");
   return result;
 }
 

@@ -42,7 +42,7 @@ void MemberOf::compact_automatically(Time now) {
   propose(std::move(command), [revision = *revision](Result<apply::Message> done) {
     if (done) {
       log_info("compacted automatically", {{"revision", revision}});
-    } else if (done.error().message != mvcc::kErrorCompacted) {
+    } else if (done.error().cause != Cause::kCompacted) {
       log_warn("automatic compaction failed", {{"revision", revision}, {"error", done.error().message}});
     }
   });

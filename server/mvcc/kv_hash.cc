@@ -23,7 +23,7 @@ void KvHash::add(uint64_t number) {
 
 Status KvHash::begin(Reader& reader) {
   const Published& at = reader.at();
-  if (asked_ > 0 && asked_ < at.compacted) return fail(Code::kOutOfRange, kErrorCompacted);
+  if (asked_ > 0 && asked_ < at.compacted) return fail(compacted_error());
   if (asked_ > at.revision) return fail(Code::kOutOfRange, kErrorFutureRevision);
   begun_ = true;
   hash_ = kEmpty;
@@ -44,7 +44,7 @@ Result<bool> KvHash::next(Reader& reader) {
   if (!begun_) TRY(begin(reader));
   const Status read = live_ ? read_live(reader) : read_history(reader);
   if (!read) {
-    if (read.error().message != kErrorCompacted || restarts_++ >= kRestartsMax) return ::fail(read.error());
+    if (read.error().cause != Cause::kCompacted || restarts_++ >= kRestartsMax) return ::fail(read.error());
     begun_ = false;  // what is compacted now begin() will see
     return false;
   }

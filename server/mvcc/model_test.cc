@@ -337,7 +337,7 @@ class RandomWork : public testing::TestWithParam<std::tuple<StoreKind, uint64_t>
     });
     if (std::max<int64_t>(from, 1) < model_.compacted) {
       ASSERT_FALSE(status);
-      ASSERT_EQ(status.error(), (Error{Code::kOutOfRange, kErrorCompacted}));
+      ASSERT_EQ(status.error(), compacted_error());
       return;
     }
     ASSERT_TRUE(status);

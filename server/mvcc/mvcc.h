@@ -52,6 +52,7 @@ struct Options {
 
 // Texts that clients match on.
 inline constexpr const char* kErrorCompacted = "etcdserver: mvcc: required revision has been compacted";
+inline Error compacted_error() { return {Code::kOutOfRange, kErrorCompacted, Cause::kCompacted}; }
 inline constexpr const char* kErrorFutureRevision = "etcdserver: mvcc: required revision is a future revision";
 inline constexpr const char* kErrorTooManyChanges =
     "etcdserver: one request can change 1048575 keys at most; delete larger ranges in batches";

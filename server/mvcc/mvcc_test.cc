@@ -118,7 +118,7 @@ TEST(Writer, SeesACompactionOfItsOwnBatch) {
       writer.set_compacted(3);
       const Status status = unlimited_range(writer, request, &response);
       ASSERT_FALSE(status);
-      EXPECT_EQ(status.error(), (Error{Code::kOutOfRange, kErrorCompacted}));
+      EXPECT_EQ(status.error(), compacted_error());
     });
     EXPECT_EQ(member.mvcc().published().compacted, attempt == 0 ? -1 : 3);
     member.fail_commit = false;
@@ -235,7 +235,7 @@ TEST(Reader, RangeThatNeedsNoRowIsOvertakenToo) {
   request.set_keys_only(true);
   etcdserverpb::RangeResponse response;
   request.set_revision(3);
-  EXPECT_EQ(reader->range(request, &response).error(), (Error{Code::kOutOfRange, kErrorCompacted}));
+  EXPECT_EQ(reader->range(request, &response).error(), compacted_error());
   request.set_revision(0);
   ASSERT_TRUE(reader->range(request, &response));
   EXPECT_EQ(reader->at().revision, 7);
@@ -258,7 +258,7 @@ TEST(Reader, HistoryBeginsAtTheCompactedRevision) {
     return true;
   };
   const auto reader = member.mvcc().reader();
-  EXPECT_EQ(reader->history(2, 9, all, note).error(), (Error{Code::kOutOfRange, kErrorCompacted}));
+  EXPECT_EQ(reader->history(2, 9, all, note).error(), compacted_error());
   ASSERT_TRUE(reader->history(3, 9, all, note));
   EXPECT_EQ(seen, (std::vector<int64_t>{3, 4}));
 }

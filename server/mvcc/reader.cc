@@ -60,10 +60,10 @@ Status StepReader::attempt_at(int64_t asked, Attempt&& attempt) {
   const ViewScope scope{view_};
   for (int i = 0; i < kStaleRetriesMax; ++i) {
     if (asked > at_.revision) return fail(Code::kOutOfRange, kErrorFutureRevision);
-    if (asked > 0 && asked < at_.compacted) return fail(Code::kOutOfRange, kErrorCompacted);
+    if (asked > 0 && asked < at_.compacted) return fail(compacted_error());
     TRY_ASSIGN(const bool done, attempt(asked > 0 ? asked : at_.revision));
     if (done) return {};
-    if (asked > 0) return fail(Code::kOutOfRange, kErrorCompacted);
+    if (asked > 0) return fail(compacted_error());
     view_.reset();
     at_ = parts_.published();
   }
@@ -124,7 +124,7 @@ Status StepReader::history(int64_t from, int64_t to, const std::function<bool(st
   const ViewScope scope{view_};
   TRY(open_view());
   from = std::max<int64_t>(from, 1);
-  if (from < std::max(at_.compacted, view_compacted_)) return fail(Code::kOutOfRange, kErrorCompacted);
+  if (from < std::max(at_.compacted, view_compacted_)) return fail(compacted_error());
   to = std::min(to, at_.revision);
   if (from > to) return {};
   EventBatch batch;

@@ -110,7 +110,7 @@ Status StagingWriter::range(const etcdserverpb::RangeRequest& request, ReadBudge
                             etcdserverpb::RangeResponse* response) {
   CHECK(txn_ != nullptr);
   if (request.revision() > revision()) return fail(Code::kOutOfRange, kErrorFutureRevision);
-  if (request.revision() > 0 && request.revision() < compacted_) return fail(Code::kOutOfRange, kErrorCompacted);
+  if (request.revision() > 0 && request.revision() < compacted_) return fail(compacted_error());
   TxnRows rows(*txn_);
   const int64_t at = request.revision() > 0 ? request.revision() : revision();
   TRY_ASSIGN(const bool there,

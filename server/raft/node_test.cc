@@ -46,7 +46,8 @@ TEST(Node, TheSoleVoterLeadsOnlyAfterItsVoteIsDurable) {
   ASSERT_TRUE(ready);
   EXPECT_EQ(ready->hard_state, (HardState{1, 1, 0}));
   EXPECT_FALSE(node.take_ready());
-  EXPECT_EQ(node.propose(std::vector{proposal("a")}).error(), (Error{Code::kUnavailable, "etcdserver: no leader"}));
+  EXPECT_EQ(node.propose(std::vector{proposal("a")}).error(),
+            (Error{Code::kUnavailable, "etcdserver: no leader", Cause::kNoLeader}));
   node.persisted(ready->batch);
   EXPECT_EQ(node.role(), Role::kLeader);
   EXPECT_TRUE(node.propose(std::vector{proposal("a")}));

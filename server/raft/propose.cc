@@ -18,11 +18,12 @@ Result<Proposed> Node::propose(std::span<const Proposal> proposals) {
 
 Status Node::check_proposals(std::span<const Proposal> proposals) const {
   if (role_ != Role::kLeader) {
-    if (leader_ == kNobody) return fail(Code::kUnavailable, "etcdserver: no leader");
+    if (leader_ == kNobody) return fail(Code::kUnavailable, "etcdserver: no leader", Cause::kNoLeader);
     return fail(Code::kFailedPrecondition, "raft: this member is not the leader");
   }
   // What is appended now would only delay the successor.
-  if (transfer_to_ != kNobody || removed_at_ > 0) return fail(Code::kUnavailable, "etcdserver: no leader");
+  if (transfer_to_ != kNobody || removed_at_ > 0)
+    return fail(Code::kUnavailable, "etcdserver: no leader", Cause::kNoLeader);
   uint64_t bytes = 0;
   uint64_t memberships = 0;
   for (const Proposal& proposal : proposals) {

@@ -6,7 +6,7 @@
 namespace raft {
 
 Status Node::read_index(uint64_t context) {
-  if (leader_ == kNobody) return fail(Code::kUnavailable, "etcdserver: no leader");
+  if (leader_ == kNobody) return fail(Code::kUnavailable, "etcdserver: no leader", Cause::kNoLeader);
   const bool leads = role_ == Role::kLeader;
   if ((leads ? reads_.size() : forwarded_.size()) >= config_.waiting_reads_max) {
     return fail(Code::kResourceExhausted, "etcdserver: too many requests");

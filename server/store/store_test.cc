@@ -273,7 +273,8 @@ TEST_F(StoreTest, AFullDiskRollsBackAndCommitsGoOnWhenThereIsRoom) {
   disk_.set_capacity(used() + 6000);
   const Status full = commit(*store, 11);
   ASSERT_FALSE(full);
-  EXPECT_EQ(full.error(), (Error{Code::kResourceExhausted, kWal + ": write: No space left on device"}));
+  EXPECT_EQ(full.error(),
+            (Error{Code::kResourceExhausted, kWal + ": write: No space left on device", Cause::kFileOperation}));
   EXPECT_EQ(commit(*store, 11).error().code, Code::kResourceExhausted);
   EXPECT_EQ(*read_all(*store), content_of(10));
   disk_.set_capacity(1 << 30);
@@ -287,7 +288,7 @@ TEST_F(StoreTest, AnyOtherErrorIsFinal) {
   auto read = *store->read();
   disk_.inject({.operation = MemoryDisk::Operation::kWrite});
   const Error error = commit(*store, 6).error();
-  EXPECT_EQ(error, (Error{Code::kDataLoss, kWal + ": write: Input/output error"}));
+  EXPECT_EQ(error, (Error{Code::kDataLoss, kWal + ": write: Input/output error", Cause::kFileOperation}));
   EXPECT_EQ(commit(*store, 6).error(), error);
   EXPECT_EQ(store->read().error(), error);
   EXPECT_EQ(read->row(1).error(), error);

@@ -95,7 +95,7 @@ class FakeMvcc final : public mvcc::Mvcc {
     }
     Result<mvcc::KeyValuePtr> get(std::string_view key, int64_t revision) override {
       MutexLock lock(mvcc_.mutex_);
-      if (revision < mvcc_.published_.compacted) return fail(Code::kOutOfRange, mvcc::kErrorCompacted);
+      if (revision < mvcc_.published_.compacted) return fail(mvcc::compacted_error());
       mvcc::KeyValuePtr found;
       for (const auto& event : mvcc_.keys_[std::string(key)]) {
         if (event.kv->mod_revision <= revision) found = event.is_delete ? nullptr : event.kv;
@@ -108,7 +108,7 @@ class FakeMvcc final : public mvcc::Mvcc {
       {
         MutexLock lock(mvcc_.mutex_);
         if (mvcc_.broken_) return fail(Code::kDataLoss, "page 7 does not match its checksum");
-        if (from < mvcc_.published_.compacted) return fail(Code::kOutOfRange, mvcc::kErrorCompacted);
+        if (from < mvcc_.published_.compacted) return fail(mvcc::compacted_error());
         mvcc_.reads_++;
         // Revision r is at r - 2: an empty store is at 1.
         for (int64_t r = std::max<int64_t>(from, 2); r <= to; r++) batches.push_back(mvcc_.history_.at(r - 2));

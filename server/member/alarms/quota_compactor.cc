@@ -76,7 +76,7 @@ void QuotaCompactor::compact(int64_t revision, int64_t used_bytes) {
 
 // Logs the first failure of a series. Being overtaken by another compaction is not a failure.
 void QuotaCompactor::report(const Error& error) {
-  if (error.message == mvcc::kErrorCompacted || failing_.exchange(true)) return;
+  if (error.cause == Cause::kCompacted || failing_.exchange(true)) return;
   log_warn("cannot compact the oldest history to stay below the quota; retrying", {{"error", error.message}});
 }
 

@@ -7,6 +7,15 @@ namespace member {
 using conclavepb::LeaseCall;
 using conclavepb::PeerCall;
 
+namespace {
+
+// The peer protocol carries only the code and etcd's text of an error, so the cause is restored here.
+Error decode_error(int32_t code, const std::string& text) {
+  return {static_cast<Code>(code), text, text == kErrorNoLeader ? Cause::kNoLeader : Cause::kOther};
+}
+
+}  // namespace
+
 PeerCall& Forward::add_call(uint64_t to, size_t bytes) {
   Gathered& gathered = gathered_[to];
   if (gathered.bytes > 0 && gathered.bytes + bytes > kForwardFrameBytes) send(to);
@@ -20,7 +29,7 @@ void Forward::send(uint64_t to) {
   if (gathered.frame.calls_size() == 0) return;
   gathered.frame.set_version(kPeerFrameVersion);
   if (!parts_.network->send(to, Network::Lane::kForward, gathered.frame.SerializeAsString())) {
-    const Error error{Code::kUnavailable, kErrorNoLeader};
+    const Error error = no_leader_error();
     for (const PeerCall& call : gathered.frame.calls()) {
       if (call.has_proposal()) refused(call.proposal().request_id(), error);
       if (call.has_lease()) {
@@ -54,7 +63,7 @@ void Forward::call_leader(uint64_t leader, LeaseAsk ask, Time now) {
 }
 
 void Forward::refused(uint64_t request_id, const Error& error) {
-  if (error.message == kErrorNoLeader) return untaken_.push_back(request_id);
+  if (error.cause == Cause::kNoLeader) return untaken_.push_back(request_id);
   parts_.waiters.complete(request_id, ::fail(error));
 }
 
@@ -84,7 +93,7 @@ Result<Forward::Asked> Forward::take(uint64_t from, const Bytes& frame) {
         break;
       }
       case PeerCall::kRefusal:
-        refused(call.refusal().request_id(), {static_cast<Code>(call.refusal().code()), call.refusal().message()});
+        refused(call.refusal().request_id(), decode_error(call.refusal().code(), call.refusal().message()));
         break;
       case PeerCall::kLease:
         asked.leases.push_back({from, call.lease()});
@@ -105,7 +114,7 @@ Result<Forward::Asked> Forward::take(uint64_t from, const Bytes& frame) {
 void Forward::take_answer(const conclavepb::LeaseAnswer& answer) {
   const auto waiter = waiting_.extract(answer.call());
   if (!waiter) return;
-  if (answer.code() != 0) return waiter.mapped().refuse({static_cast<Code>(answer.code()), answer.message()});
+  if (answer.code() != 0) return waiter.mapped().refuse(decode_error(answer.code(), answer.message()));
   if (waiter.mapped().kept_alive) return waiter.mapped().kept_alive(answer.ttl());
   if (!answer.found()) return waiter.mapped().remaining(std::optional<Time>());
   waiter.mapped().remaining(std::optional<Time>(Time(answer.remaining_ns())));
@@ -132,7 +141,7 @@ void Forward::answer(const Asked::Lease& asked, const Result<std::optional<Time>
 }
 
 void Forward::leader_changed() {
-  for (const auto& [number, waiter] : std::exchange(waiting_, {})) waiter.refuse({Code::kUnavailable, kErrorNoLeader});
+  for (const auto& [number, waiter] : std::exchange(waiting_, {})) waiter.refuse(no_leader_error());
 }
 
 void Forward::expire(Time now) {

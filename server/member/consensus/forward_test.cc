@@ -95,7 +95,7 @@ TEST(Forward, ProposalsThatNobodyTookAreKnown) {
   follower.forward.flush();
   EXPECT_TRUE(follower.forward.take_untaken().empty());
   const auto asked = other.forward.take(3, follower.wire.sent.at(0).second);
-  other.forward.refuse(asked->proposals.at(0), {Code::kUnavailable, kErrorNoLeader});
+  other.forward.refuse(asked->proposals.at(0), no_leader_error());
   other.forward.flush();
   EXPECT_TRUE(other.forward.take_untaken().empty()) << "it is another member's";
   ASSERT_TRUE(follower.forward.take(7, other.wire.sent.at(0).second));

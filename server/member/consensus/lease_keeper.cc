@@ -37,7 +37,7 @@ void LeaseKeeper::end_term() {
   deadlines_.clear();
   resets_.clear();
   uncommitted_resets_.clear();
-  for (auto& [id, waiting] : std::exchange(waiting_, {})) waiting.done(::fail(Code::kUnavailable, kErrorNoLeader));
+  for (auto& [id, waiting] : std::exchange(waiting_, {})) waiting.done(::fail(no_leader_error()));
 }
 
 void LeaseKeeper::wait_for_term(LeaseAsk ask) {
@@ -120,7 +120,7 @@ std::vector<conclavepb::Entry> LeaseKeeper::due(Time now) {
   while (!early_.empty() && early_.front().until <= now) {
     const LeaseAsk late = std::move(early_.front());
     early_.pop_front();
-    late.refuse({Code::kUnavailable, kErrorNoLeader});
+    late.refuse(no_leader_error());
   }
   std::vector<conclavepb::Entry> commands;
   if (!active()) return commands;

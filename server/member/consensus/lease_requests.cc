@@ -30,7 +30,7 @@ void LeaseRequests::serve(Time now) {
     if (leads) {
       serve_here(ask, now);
     } else if (ask.forwarded) {
-      ask.refuse({Code::kUnavailable, kErrorNoLeader});
+      ask.refuse(no_leader_error());
     } else if (parts_.node.leader() != raft::kNobody && parts_.has_network) {
       parts_.forward.call_leader(parts_.node.leader(), with_retry(ask), now);
     } else {
@@ -50,7 +50,7 @@ void LeaseRequests::confirm_and_serve(std::vector<LeaseAsk> asks, Time now) {
       if (confirmed) {
         serve_here(with_retry(ask), then);
       } else if (ask.forwarded) {  // this error makes the sender retry, also if this member is stopping
-        ask.refuse({Code::kUnavailable, kErrorNoLeader});
+        ask.refuse(no_leader_error());
       } else if (then >= ask.until) {
         ask.refuse(confirmed.error());
       } else {
@@ -77,7 +77,7 @@ void LeaseRequests::serve_unaffected(std::vector<LeaseAsk>& asks, uint64_t index
 }
 
 void LeaseRequests::serve_here(const LeaseAsk& ask, Time now) {
-  if (parts_.node.is_barred(parts_.node.id())) return ask.refuse({Code::kUnavailable, kErrorNoLeader});
+  if (parts_.node.is_barred(parts_.node.id())) return ask.refuse(no_leader_error());
   parts_.keeper.serve(ask, now);
 }
 
@@ -91,7 +91,7 @@ LeaseAsk LeaseRequests::with_retry(const LeaseAsk& ask) {
   if (ask.forwarded) return ask;
   const auto retrying = [&](auto callback) {
     return [this, ask = ask, callback](auto result) {
-      const bool lost = !result && result.error().message == kErrorNoLeader;
+      const bool lost = !result && result.error().cause == Cause::kNoLeader;
       if (lost && parts_.clock.monotonic() < ask.until) return wait_for_leader(ask);
       (ask.*callback)(std::move(result));
     };
@@ -107,7 +107,7 @@ void LeaseRequests::leader_found() {
 void LeaseRequests::expire(Time now) {
   std::erase_if(without_leader_, [now](const LeaseAsk& ask) {
     if (ask.until > now) return false;
-    ask.refuse({Code::kUnavailable, kErrorNoLeader});
+    ask.refuse(no_leader_error());
     return true;
   });
 }

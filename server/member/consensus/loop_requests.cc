@@ -73,7 +73,7 @@ void Loop::take_proposals(Time now) {
       parts_.waiters.forwarded(command.request_id, node_.leader(), node_.term());
       forward_.propose(node_.leader(), command);
     } else {
-      forward_.refuse(command, {Code::kUnavailable, kErrorNoLeader});
+      forward_.refuse(command, no_leader_error());
     }
   }
 }
@@ -106,7 +106,7 @@ void Loop::propose_membership(const Command& command) {
     return forward_.refuse(command, {Code::kInvalidArgument, "cannot decode a membership change"});
   }
   // Until then it can neither tell who is well nor change anything.
-  if (!node_.committed_in_term()) return forward_.refuse(command, {Code::kUnavailable, kErrorNoLeader});
+  if (!node_.committed_in_term()) return forward_.refuse(command, no_leader_error());
   const auto members = parts_.members();
   const auto progress = node_.member_progress();
   const ReconfigView view{.members = members,

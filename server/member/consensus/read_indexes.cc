@@ -32,7 +32,7 @@ void ReadIndexes::take(const raft::Ready& ready) {
     if (dropped->second.waits) {
       request_index(context);
     } else {
-      reads_.extract(dropped).mapped().done(::fail(Code::kUnavailable, kErrorNoLeader));
+      reads_.extract(dropped).mapped().done(::fail(no_leader_error()));
     }
   }
 }

@@ -112,4 +112,6 @@ inline constexpr const char* kErrorDiskFullRejected =
 inline constexpr const char* kErrorDiskFullInFlight =
     "etcdserver: no space left on this member's disk; the request may still be applied";
 
+inline Error no_leader_error() { return {Code::kUnavailable, kErrorNoLeader, Cause::kNoLeader}; }
+
 }  // namespace member

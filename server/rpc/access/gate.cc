@@ -14,7 +14,8 @@ namespace {
 constexpr auth::Refusal kAuthAwaited{
     Code::kFailedPrecondition,
     "etcdserver: this member runs with --require-auth and refuses the request until authentication is enabled; add the "
-    "user root and run `conclavectl auth enable`, or restart the member without the flag"};
+    "user root and run `conclavectl auth enable`, or restart the member without the flag",
+    Cause::kAuthAwaited};
 constexpr auth::Refusal kAuthMandatory{
     Code::kFailedPrecondition,
     "etcdserver: cannot disable authentication, because this member runs with --require-auth; first restart all "
@@ -183,8 +184,6 @@ Status Gate::authorize(const auth::State& state, const auth::Identity& caller, c
   return {};
 }
 
-bool Gate::awaits_auth(const Error& error) { return error.message == kAuthAwaited.message; }
-
 bool Gate::defer(const http::Message& request, std::function<void()> resume) {
   constexpr size_t kCallBytes = 4096;
   const size_t bytes = kCallBytes + request.SpaceUsedLong();
@@ -198,8 +197,8 @@ bool Gate::defer(const http::Message& request, std::function<void()> resume) {
 }
 
 void Gate::record(const AuditRecord& record) {
-  const bool refused =
-      !record.result && (auth::is_access_error(record.result.error()) || awaits_auth(record.result.error()));
+  const bool refused = !record.result && (auth::is_access_error(record.result.error()) ||
+                                          record.result.error().cause == Cause::kAuthAwaited);
   if (refused) refusals_.add();
   if (audit_ != nullptr && (refused || record.plan.audited)) audit_->add(record);
 }

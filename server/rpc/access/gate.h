@@ -38,8 +38,6 @@ class Gate final : public http::Interceptor {
   // `known` replaces a token that has expired since it was accepted on the same stream.
   Verdict decide(const http::CallInfo& info, const AccessPlan& plan, const auth::Identity& known = {});
   Status authorize(const auth::State& state, const auth::Identity& caller, const AccessPlan& plan) const;
-  // Whether `error` refuses a request only until authentication is enabled.
-  static bool awaits_auth(const Error& error);
   // Calls `resume` once this member has caught up, or has failed to, on any thread. False: it will not be called.
   bool defer(const http::Message& request, std::function<void()> resume);
   // Counts a refusal, and writes the audit record if the call needs one.

@@ -91,14 +91,14 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
   }
 
   void refuse(const Error& error) {
-    if (watches_ != nullptr && !Gate::awaits_auth(error)) return watches_->refuse_watch(error);
+    if (watches_ != nullptr && error.cause != Cause::kAuthAwaited) return watches_->refuse_watch(error);
     refused_ = true;
     start_.stream->finish(::fail(stream_error(error)));  // after the responses to permitted requests
   }
 
   // After kUnavailable, clients reopen the stream, so their watches start once authentication is enabled.
   static Error stream_error(const Error& error) {
-    return {Gate::awaits_auth(error) ? Code::kUnavailable : error.code, error.message};
+    return {error.cause == Cause::kAuthAwaited ? Code::kUnavailable : error.code, error.message, error.cause};
   }
 
   bool still_permitted() EXCLUDES(mutex_) {

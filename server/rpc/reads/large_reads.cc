@@ -267,7 +267,7 @@ class LargeReads::Pool : public std::enable_shared_from_this<Pool> {
 
   void failed(WorkPtr work, const Error& error) {
     // A compaction passed after the first piece, or the request asks for what is compacted: then the next try says so.
-    const bool passed = error.message == mvcc::kErrorCompacted && work->encoder.size() > 0;
+    const bool passed = error.cause == Cause::kCompacted && work->encoder.size() > 0;
     discard(*work);
     if (passed && !work->sent_part && work->restarts++ < kRestartsMax) {
       work->read->restart();

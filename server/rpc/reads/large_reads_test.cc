@@ -310,15 +310,15 @@ TEST_F(LargeReadsTest, WholeOnesAreBegunWhileThereIsRoom) {
 
 TEST_F(LargeReadsTest, BeginsAgainWhenACompactionPasses) {
   auto read = std::make_unique<Pieces>(2);
-  read->fails_once_at(1, {Code::kOutOfRange, mvcc::kErrorCompacted});
+  read->fails_once_at(1, mvcc::compacted_error());
   EXPECT_EQ(submit(std::move(read))->take_all(), expected(2));
   auto asked = std::make_unique<Pieces>(2);
-  asked->fails_once_at(0, {Code::kOutOfRange, mvcc::kErrorCompacted});
+  asked->fails_once_at(0, mvcc::compacted_error());
   const auto refused = submit(std::move(asked));
   refused->take_all();
   EXPECT_EQ(refused->error(), mvcc::kErrorCompacted) << "what is compacted at the first piece is so for ever";
   auto sent = std::make_unique<Pieces>(400);
-  sent->fails_once_at(300, {Code::kOutOfRange, mvcc::kErrorCompacted});
+  sent->fails_once_at(300, mvcc::compacted_error());
   const auto cut = submit(std::move(sent));
   cut->take_all();
   EXPECT_EQ(cut->error(), mvcc::kErrorCompacted) << "what is sent cannot be taken back";

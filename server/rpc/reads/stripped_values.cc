@@ -52,8 +52,7 @@ Status restore_values(google::protobuf::Message& response, mvcc::Reader& reader)
   for (mvccpb::KeyValue* kv : RowsWithValues(response)) {
     // A compaction keeps the row that was current at its revision.
     TRY_ASSIGN(const mvcc::KeyValuePtr row, reader.get(kv->key(), std::max(kv->mod_revision(), reader.at().compacted)));
-    if (row == nullptr || row->mod_revision != kv->mod_revision())
-      return fail(Code::kOutOfRange, mvcc::kErrorCompacted);
+    if (row == nullptr || row->mod_revision != kv->mod_revision()) return fail(mvcc::compacted_error());
     kv->set_value(row->value);
   }
   return {};

@@ -100,7 +100,7 @@ TEST(KvHash, RefusesRevisionsThatAreNotThere) {
             (Error{Code::kOutOfRange, "etcdserver: mvcc: required revision is a future revision"}));
   data.compact_all(4);
   EXPECT_EQ(hash_of(data, 3).error(),
-            (Error{Code::kOutOfRange, "etcdserver: mvcc: required revision has been compacted"}));
+            (Error{Code::kOutOfRange, "etcdserver: mvcc: required revision has been compacted", Cause::kCompacted}));
   EXPECT_TRUE(hash_of(data, 4));
   EXPECT_EQ(hash_of(data, -1)->revision, 6) << "as etcd: the latest";
 }

@@ -73,7 +73,7 @@ conclavepb::Entry if_created_at(int64_t revision, const std::string& key, etcdse
 
 // Access errors keep their code, so that clients log in again.
 inline tl::unexpected<Error> unknown(const Error& error) {
-  return ::fail(auth::is_access_error(error) ? error.code : Code::kUnknown, error.message);
+  return ::fail(auth::is_access_error(error) ? error.code : Code::kUnknown, error.message, error.cause);
 }
 
 }  // namespace rpc
