@@ -172,7 +172,7 @@ std::vector<Command> lock_commands() {
            .min_arguments = 1,
            .max_arguments = kAnyNumber,
            .summary = "Hold a lock, or run a command under it",
-           .details = "Without COMMAND, prints the lock's key and holds the lock until it is interrupted.\n\n"
+           .details = "Without COMMAND, prints the lock's key and holds the lock until it is interrupted.\n"
                       "COMMAND gets the fencing token in CONCLAVE_FENCING_TOKEN, and its exit code is passed on. If "
                       "the lock is lost, COMMAND and its descendants get SIGTERM, then SIGKILL. If COMMAND exits after "
                       "a signal, its descendants are ended likewise before the lock is released.",

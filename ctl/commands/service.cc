@@ -133,7 +133,10 @@ void run_service_show(Context& context, const Arguments& arguments) {
 
 void print_instance_event(const Context& context, const std::string& event, const conclave::Instance& instance) {
   if (context.json()) return print_json({{"event", event}, {"instance", instance_json(instance)}});
-  print_line(event + " " + escape(join(instance_row(instance), ", ")));
+  std::vector<std::string> row = instance_row(instance);
+  while (row.back().empty()) row.pop_back();
+  std::ranges::replace(row, "", "-");  // the later fields keep their positions
+  print_line(event + " " + escape(join(row, ", ")));
 }
 
 void run_service_watch(Context& context, const Arguments& arguments) {

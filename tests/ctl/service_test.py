@@ -79,7 +79,7 @@ class Service(ClusterTest):
         def expect(line):
             read_until(watch.stdout.fileno(), line.encode())
 
-        expect("added a, 10.0.0.7:8080, passing, active, 100")
+        expect("added a, 10.0.0.7:8080, passing, active, 100\n")
         for command, state in ((["drain", "steer", "a"], "draining, 100"), (["weight", "steer", "a", 0], "draining, 0"),
                                (["undrain", "steer", "a"], "active, 0"), (["weight", "steer", "a", "reset"], "active, 100")):
             self.assertEqual(self.ctl("service", *command), "OK\n")
@@ -93,6 +93,8 @@ class Service(ClusterTest):
         self.ctl("service", "undrain", "steer", "a")
         self.assertEqual(self.ctl("get", "/service-overrides/steer/", "--prefix"), "")
         self.ctl.fails(128, "service", "weight", "steer", "a", 65536)
+        self.register("steer", "--id=b", "--zone=north")
+        expect("added b, 10.0.0.7:8080, passing, active, 100, -, north\n")
 
     def test_command_starts_during_an_outage_and_is_registered_afterwards(self):
         with Cluster(SERVER, 1) as cluster:

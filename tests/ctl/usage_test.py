@@ -27,6 +27,7 @@ class Help(unittest.TestCase):
             example = text.split("\nExample:\n")[1].split('"conclavectl --help"')[0]
             self.assertRegex(example, r"conclavectl .*" + " ".join(path))
             self.assertIn(" ".join(("conclavectl", *path)), manual)
+            self.assertNotIn("\n\n\n", text)
 
     def test_the_reference_has_all_global_options_variables_and_exit_codes(self):
         text, reference = ctl("help"), MANUAL.read_text()
