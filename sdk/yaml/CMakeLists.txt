@@ -11,5 +11,7 @@ if(CONCLAVE_TESTS)
   # Tests across all formats. They are declared here because sdk/schema and sdk/toml are read before this directory.
   if(TARGET conclave_schema AND TARGET conclave_toml)
     conclave_test(sdk_formats_test SOURCES ../cpp/tests/documents/formats_test.cc DEPS schema toml yaml LABELS cpu)
+    conclave_test(sdk_redaction_test SOURCES ../cpp/tests/documents/redaction_test.cc DEPS schema toml yaml)
+    target_include_directories(sdk_redaction_test PRIVATE ../cpp/src)
   endif()
 endif()

@@ -16,8 +16,8 @@ constexpr std::size_t kDepthMax = 500;
 constexpr std::size_t kAlternativesShownMax = 3;
 constexpr std::size_t kReasonsBytesMax = 1000;  // nested alternatives multiply
 
-std::optional<std::string> wrong_count(std::size_t count, const Value* low, const Value* high, const char* what,
-                                       const Place& place) {
+std::optional<ErrorText> wrong_count(std::size_t count, const Value* low, const Value* high, const char* what,
+                                     const Place& place) {
   if (low != nullptr && count < low->number)
     return fault_at(place, std::to_string(count) + " " + what + ", at least " + shown(*low) + " required");
   if (high != nullptr && count > high->number)
@@ -36,8 +36,7 @@ std::string type_names(const Value& types) {  // one, or a list
   return all;
 }
 
-std::optional<std::string> missing(const Value& names, const Value& object, const std::string& why,
-                                   const Place& place) {
+std::optional<ErrorText> missing(const Value& names, const Value& object, const std::string& why, const Place& place) {
   for (const Value& name : names.items)
     if (object.find(name.text) == nullptr) return fault_at({.above = &place, .name = name.text}, "missing" + why);
   return std::nullopt;
@@ -95,17 +94,18 @@ Checker::Fault Checker::kind(const Value& schema, const Value& value, const Plac
   if (const Value* types = find(schema, "type")) {
     const bool fraction = evaluation_.draft() == Draft::k4 && is_written_as_fraction(value);
     if ((named_types(*types) & (fraction ? kFractionType : type_of(value))) == 0)
-      return fault_at(place, shown(value) + " is not of type " + type_names(*types));
+      return fault_at(place, shown_value(value) + " is not of type " + type_names(*types));
   }
   if (const Value* wanted = find(schema, "const")) {
     if (!spend(work_to_compare(*wanted))) return "";
-    if (!is_allowed({wanted, 1}, value, place)) return fault_at(place, shown(value) + " is not " + shown(*wanted));
+    if (!is_allowed({wanted, 1}, value, place))
+      return fault_at(place, shown_value(value) + " is not " + shown(*wanted));
   }
   const Value* wanted = find(schema, "enum");
   if (wanted == nullptr) return std::nullopt;
   if (!spend(work_to_compare(*wanted))) return "";
   if (!is_allowed(wanted->items, value, place))
-    return fault_at(place, shown(value) + " is not one of " + listed(*wanted));
+    return fault_at(place, shown_value(value) + " is not one of " + listed(*wanted));
   return std::nullopt;
 }
 
@@ -139,7 +139,7 @@ Checker::Fault Checker::number(const Value& schema, const Value& value, const Pl
   if (!read) return std::nullopt;
   const auto against = [&, number = *read](const Value* limit, const char* how, const auto& right) -> Fault {
     if (limit == nullptr || right(number, limit->number)) return std::nullopt;  // NaN is within no limit
-    return fault_at(place, config::printable(trim_value(value.text)) + how + shown(*limit));
+    return fault_at(place, ErrorText::value(config::printable(trim_value(value.text))) + how + shown(*limit));
   };
   const auto exclusive = [&](const char* keyword, const Value* inclusive) {
     const Value* limit = find(schema, keyword);
@@ -167,7 +167,7 @@ Checker::Fault Checker::text(const Value& schema, const Value& value, const Plac
   }
   if (const Value* pattern = find(schema, "pattern");
       pattern != nullptr && !evaluation_.matches(pattern->text, text, place))
-    return fault_at(place, shown(value) + " does not match " + config::printable(pattern->text, 200));
+    return fault_at(place, shown_value(value) + " does not match " + config::printable(pattern->text, 200));
   return std::nullopt;
 }
 
@@ -199,7 +199,7 @@ Checker::Fault Checker::repeated(const Value& list, const Place& place) {
   for (std::size_t i = 1; i < row.size(); ++i)
     if (order(items[row[i - 1]], items[row[i]]) == 0) first = std::min(first, row[i]);
   if (first == items.size()) return std::nullopt;
-  Violation duplicate = fault_at({.above = &place, .index = first}, shown(items[first]) + " is a duplicate");
+  Violation duplicate = fault_at({.above = &place, .index = first}, shown_value(items[first]) + " is a duplicate");
   duplicate.line = items[first].position.line;
   return duplicate;
 }
@@ -288,7 +288,7 @@ Checker::Fault Checker::others(const Value& schema, const Value& value, const Pl
   if (const Value* one = find(schema, "oneOf"))
     if (Fault fault = alternatives(*one, true, value, place)) return fault;
   if (const Value* excluded = find(schema, "not"); excluded != nullptr && holds(*excluded, value, place))
-    return fault_at(place, shown(value) + " is excluded by the schema");
+    return fault_at(place, shown_value(value) + " is excluded by the schema");
   if (const Value* condition = find(schema, "if"))
     if (const Value* then = find(schema, holds(*condition, value, place) ? "then" : "else"))
       return check(*then, value, place);
@@ -298,13 +298,13 @@ Checker::Fault Checker::others(const Value& schema, const Value& value, const Pl
 Checker::Fault Checker::alternatives(const Value& schemas, bool one_only, const Value& value, const Place& place) {
   std::size_t fitting = 0;
   std::size_t refused = 0;
-  std::string why;
+  ErrorText why;
   for (const Value& schema : schemas.items) {
     const Fault fault = check(schema, value, place);
     if (!fault && ++fitting > 1 && one_only) return ambiguous(schemas, value, place);
     if (!fault && !one_only && record_.place != &place) break;
-    if (fault && ++refused <= kAlternativesShownMax && why.size() < kReasonsBytesMax)
-      why += (why.empty() ? "" : "; or ") + fault->message;
+    if (fault && ++refused <= kAlternativesShownMax && why.complete().size() < kReasonsBytesMax)
+      why += (why.complete().empty() ? "" : "; or ") + fault->message;
   }
   return fitting > 0 ? Fault() : Fault(why);
 }
@@ -319,7 +319,7 @@ Checker::Fault Checker::ambiguous(const Value& schemas, const Value& value, cons
     text_mode_ = outer;
     if (fitting == 1) return std::nullopt;
   }
-  return fault_at(place, shown(value) + " matches more than one oneOf alternative");
+  return fault_at(place, shown_value(value) + " matches more than one oneOf alternative");
 }
 
 Checker::Fault Checker::evaluate(const Value& schema, const Value& value, const Place& place) {

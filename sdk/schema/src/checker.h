@@ -28,9 +28,9 @@ class Checker {
 
  private:
   struct Violation {
-    Violation(std::string text) : message(std::move(text)) {}
+    Violation(ErrorText text) : message(std::move(text)) {}
     Violation(const char* text) : message(text) {}
-    std::string message;
+    ErrorText message;
     std::uint32_t line = 0;
   };
   using Fault = std::optional<Violation>;

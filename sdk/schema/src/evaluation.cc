@@ -21,7 +21,7 @@ bool Evaluation::matches(const std::string& pattern, std::string_view text, cons
   if (!spend(kWorkOfSchema + (pattern.size() + text.size()) / kBytesOfUnit)) return false;
   const Pattern::Match match = rules_.patterns.at(pattern).search(text, spent_, kWorkMax);
   if (match == Pattern::Match::kLimitExceeded) {
-    pattern_failure_ = fault_at(place, "matching " + shown(string_value(std::string(text))) + " against " +
+    pattern_failure_ = fault_at(place, "matching " + shown_value(string_value(std::string(text))) + " against " +
                                            config::printable(pattern, 200) + " exceeds the work or memory limit");
     spend(kWorkMax + 1);
   }
@@ -30,8 +30,8 @@ bool Evaluation::matches(const std::string& pattern, std::string_view text, cons
 
 Status Evaluation::status() const {
   if (spent_ <= kWorkMax) return {};
-  return fail(Code::kInvalidArgument,
-              pattern_failure_.value_or("the schema recurses infinitely or exceeds the validation work limit"));
+  return config::invalid(
+      pattern_failure_.value_or("the schema recurses infinitely or exceeds the validation work limit"));
 }
 
 std::size_t work_to_compare(const Value& value) {

@@ -52,7 +52,7 @@ class Evaluation {
  private:
   const SchemaRules& rules_;
   const CheckMode mode_;
-  std::optional<std::string> pattern_failure_;  // which pattern exceeded a limit
+  std::optional<ErrorText> pattern_failure_;  // which pattern exceeded a limit
   std::size_t spent_ = 0;
 };
 

@@ -10,7 +10,7 @@ std::string dotted_name(const Place& place, std::size_t part_bytes_max) {
   return above.empty() ? own : std::move(above) + "." + own;
 }
 
-std::string fault_at(const Place& place, const std::string& what) {
+ErrorText fault_at(const Place& place, const ErrorText& what) {
   const std::string where = dotted_name(place, 80);
   return where.empty() ? what : where + ": " + what;
 }

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "config/redaction.h"
+
 namespace conclave::inline v1::internal {
 
 // A link of the chain up to the document's root, made on the way down: only a fault costs a string.
@@ -16,6 +18,6 @@ struct Place {
 };
 
 std::string dotted_name(const Place& place, std::size_t part_bytes_max);  // "servers.0.host"
-std::string fault_at(const Place& place, const std::string& what);        // "servers.0.host: what"; at the root "what"
+ErrorText fault_at(const Place& place, const ErrorText& what);            // "servers.0.host: what"; at the root "what"
 
 }  // namespace conclave::inline v1::internal

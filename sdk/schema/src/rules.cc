@@ -100,7 +100,7 @@ constexpr Keyword kKeywords[] = {
 constexpr std::string_view kTypes[] = {"array", "boolean", "integer", "null", "number", "object", "string"};
 
 tl::unexpected<Error> bad(const Place& place, const std::string& what) {
-  return fail(Code::kInvalidArgument, fault_at(place, what));
+  return config::invalid(fault_at(place, what));
 }
 tl::unexpected<Error> bad(const Place& place, const Value& value, const char* wanted) {
   return bad(place, shown(value) + " is not " + wanted);

@@ -106,6 +106,8 @@ std::string shown(const Value& value) {
   return config::printable(text, kShownMax);
 }
 
+ErrorText shown_value(const Value& value) { return ErrorText::value(shown(value)); }
+
 std::string listed(const Value& values) {
   std::string all;
   std::size_t count = 0;

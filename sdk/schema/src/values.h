@@ -23,7 +23,8 @@ std::weak_ordering order(const Value& a, const Value& b);  // an arbitrary total
 // The number that a value is, or that its untyped text reads as.
 std::optional<long double> number_of(const Value& value);
 
-std::string shown(const Value& value);    // as JSON, cut to a few words
-std::string listed(const Value& values);  // the first 20 of them
+std::string shown(const Value& value);      // as JSON, cut to a few words
+ErrorText shown_value(const Value& value);  // the same, for a value of the document
+std::string listed(const Value& values);    // the first 20 of them
 
 }  // namespace conclave::inline v1::internal

@@ -83,8 +83,11 @@ Result<Value> convert_toml(std::string_view text, const DocumentLimits& limits, 
   auto words = prescan_toml(text, limits);
   if (!words) return fail(std::move(words.error()));
   const library::parse_result parsed = library::parse(text);
-  if (!parsed)
-    return error_at(start_of(parsed.error().source()), "not TOML: " + printable(parsed.error().description(), 200));
+  if (!parsed) {
+    // The library's description quotes the document.
+    return error_at(start_of(parsed.error().source()),
+                    "not TOML: " + ErrorText::value(printable(parsed.error().description(), 200)));
+  }
   TomlConverter converter(limits, std::move(*words), lenient);
   if (auto added = converter.add(parsed.table()); !added) return fail(std::move(added.error()));
   return converter.take();

@@ -54,7 +54,7 @@ auto bind_document(DocumentReader read, std::string name, Bind bind, DocumentLim
     const std::string* text = set.find(name);
     if (text == nullptr) return fail(Code::kInvalidArgument, name + ": missing");
     const auto document = read(*text, set.revision(), limits);
-    if (!document) return fail(Code::kInvalidArgument, name + ": " + document.error().message);
+    if (!document) return caused_by(name, document.error());
     auto bound = bind(*document);
     if (!bound) bound.error().message.insert(0, name + ": ");
     report_unread(set, name, *document);

@@ -5,6 +5,7 @@
 #include <concepts>
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
@@ -72,12 +73,17 @@ struct ErrorDetail {
   std::string_view retry_note = {};  // if the retry budget was exhausted, the part of the message that says so
 };
 
+namespace internal {
+class ErrorText;
+}  // namespace internal
+
 struct Error {
   Code code = Code::kUnknown;
   Outcome outcome = Outcome::kNothingHappened;
   std::string message = {};   // the server's text where it gave one
   std::string endpoint = {};  // which member said so; empty if none did
   ErrorDetail detail = {};
+  std::shared_ptr<const internal::ErrorText> text = {};  // for the SDK: marks the configuration values in `message`
 
   // Comparisons and structured bindings cover the first four fields.
   friend bool operator==(const Error& a, const Error& b) noexcept {
@@ -120,6 +126,8 @@ class Exception : public std::exception {
 namespace internal {
 // Writes the error's text to stderr and aborts: someone used the value of a Result that holds an error.
 [[noreturn]] void stop_program(const Error& error) noexcept;
+// The kInvalidArgument error "subject: cause", in which the values of `cause` stay marked.
+tl::unexpected<Error> caused_by(const std::string& subject, const Error& cause);
 }  // namespace internal
 
 template <class T>

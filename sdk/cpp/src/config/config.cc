@@ -267,7 +267,7 @@ std::optional<Status> Reloader::Impl::apply_view(const ConfigView& view, bool ag
 
 void Reloader::Impl::rejected(Revision revision, const Error& why) {
   core().log(LogLevel::kWarning, "configuration of revision " + std::to_string(number(revision)) +
-                                     " is not usable: " + config::without_values(why.message));
+                                     " is not usable: " + config::without_values(why));
   if (!hooks_.on_rejected) return;
   if (is_open()) {
     hooks_.on_rejected(revision, why);  // apply() runs on the callback thread

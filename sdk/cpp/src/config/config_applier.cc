@@ -191,7 +191,9 @@ Result<std::shared_ptr<const void>> ConfigApplier::call_build(const ConfigSet& s
     return hooks_.build(set, source, resets);
   } catch (const std::exception& e) {
     if (thrown != nullptr) *thrown = exception_type(e);
-    return fail(Code::kInvalidArgument, std::string("bind or validate threw: ") + e.what());
+    const auto* own = dynamic_cast<const Exception*>(&e);
+    return caused_by("bind or validate threw",
+                     {.message = e.what(), .text = own != nullptr ? own->error().text : nullptr});
   } catch (...) {
     return fail(Code::kInvalidArgument, "bind or validate threw");
   }

@@ -77,7 +77,7 @@ class EnvParser {
     } else {
       const bool inherited = plain_name && !name.empty() && (exported || rest_.empty() || next_is("#\r\n"));
       if (!lenient() || !(inherited || continues || is_shell_word(name)))
-        return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote(name)));
+        return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote_value(name)));
       const std::string_view rest = take_until("\r\n");
       continued_ = (rest.empty() ? name : rest).ends_with('\\');
       return {};

@@ -9,8 +9,8 @@ namespace conclave::inline v1::internal {
 namespace config {
 namespace {
 
-tl::unexpected<Error> field_error(std::uint32_t line, std::string_view name, const std::string& problem) {
-  return fail(Code::kInvalidArgument, line_prefix(line) + printable(name) + ": " + problem);
+tl::unexpected<Error> field_error(std::uint32_t line, std::string_view name, const ErrorText& problem) {
+  return invalid(line_prefix(line) + printable(name) + ": " + problem);
 }
 
 Status check_shape(const FieldSpec& field, const Value& value) {
@@ -75,7 +75,9 @@ Status bind_fields(const ConfigSet& set, const std::vector<FieldSpec>& fields,
     }
     if (const std::string* text = set.find(field.name)) {
       const Status done = read(i, *text);
-      if (!done) return config::field_error(content.line_of(field.name), field.name, done.error().message);
+      if (!done)
+        return caused_by(config::line_prefix(content.line_of(field.name)) + config::printable(field.name),
+                         done.error());
       continue;
     }
     if (content.nested) {

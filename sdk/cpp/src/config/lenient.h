@@ -15,7 +15,7 @@ namespace conclave::inline v1::internal::config {
 class Warnings {
  public:
   bool full() const { return items_.size() == kItemsMax; }
-  void add(Position position, std::string_view problem) {
+  void add(Position position, const ErrorText& problem) {
     if (!full()) items_.push_back(error_at(position, problem).value());
   }
   const std::vector<Error>& items() const { return items_; }

@@ -43,7 +43,7 @@ Result<std::vector<std::string>> split_at_commas(std::string_view list) {
       }
       comma = std::min(text.find(',', at), text.size());
       if (at == text.size() || !trim_value(text.substr(at + 1, comma - at - 1)).empty()) {
-        return fail(Code::kInvalidArgument, quote(list) + ": a quoted part does not end before its comma");
+        return invalid(quote_value(list) + ": a quoted part does not end before its comma");
       }
     } else {
       comma = std::min(text.find(','), text.size());

@@ -73,7 +73,8 @@ class PropertiesParser {
     if (!name) return fail(std::move(name.error()));
     skip_blanks();
     if (!lenient() && (name->empty() || rest_.empty() || next_is("\r\n"))) {
-      return error_at(start, "expected name=value, but found " + (name->empty() ? "no name" : "only " + quote(*name)));
+      return error_at(start,
+                      "expected name=value, but found " + (name->empty() ? "no name" : "only " + quote_value(*name)));
     }
     if (next_is("=:")) rest_.remove_prefix(1);
     skip_blanks();
@@ -103,7 +104,7 @@ class PropertiesParser {
     if (rest_[1] == 'u') return unicode_escapes(out);
     const std::size_t known = kLetters.find(rest_[1]);
     if (known == kLetters.npos && is_alphanumeric(rest_[1])) {
-      const std::string problem = "unknown escape " + quote(rest_.substr(0, 2)) + R"(; write a backslash as \\)";
+      const ErrorText problem = "unknown escape " + quote_value(rest_.substr(0, 2)) + R"(; write a backslash as \\)";
       if (!lenient()) return error_at(position(), problem);
       builder_.lenient()->add(position(), problem);
     }

@@ -1,31 +1,54 @@
 #include "config/redaction.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
-#include "config/text.h"
+namespace conclave::inline v1::internal {
+namespace {
 
-namespace conclave::inline v1::internal::config {
+constexpr std::string_view kValueMask = "<value>";
 
-std::string without_values(std::string message) {
-  constexpr std::string_view kMask = "<value>";
-  // A quoted value may contain further quotes, or be cut with "..." before the closing one. The TOML parser uses both
-  // kinds of quotes.
-  const char* quotes = message.find("not TOML: ") == message.npos ? "\"" : "\"'";
-  if (const std::size_t begin = message.find_first_of(quotes); begin != message.npos) {
-    std::size_t end = message.find_last_of(quotes) + 1;
-    if (const std::size_t cut = message.rfind("..."); cut != message.npos && cut >= end) end = cut + 3;
-    message.replace(begin, end - begin, kMask);
-  }
-  // Not quoted are a number or collection after its name, and a password that YAML takes for an alias or a tag.
-  for (std::size_t space = message.find(' ', 1); space != message.npos; space = message.find(' ', space + 1)) {
-    const std::string word =
-        message.substr(space + 1, std::min(message.find(' ', space + 1), message.size()) - space - 1);
-    if (word.empty() || word.ends_with(':')) continue;
-    const bool is_subject = message[space - 1] == ':' && (is_digit(word[0]) || word.find_first_of("+-.[{") == 0);
-    if (is_subject || (word.size() > 1 && word.find_first_of("*!") == 0))
-      message.replace(space + 1, word.size(), kMask);
-  }
-  return message;
+// A value may contain quotes itself, so everything between the outermost ones is replaced.
+std::string without_quoted(std::string text) {
+  const std::size_t begin = text.find('"');
+  if (begin == text.npos) return text;
+  const bool closed = std::ranges::count(text, '"') % 2 == 0;
+  return text.replace(begin, closed ? text.rfind('"') + 1 - begin : text.npos, kValueMask);
 }
 
-}  // namespace conclave::inline v1::internal::config
+}  // namespace
+
+ErrorText ErrorText::value(std::string_view text) {
+  ErrorText marked(kValueMask);
+  marked.complete_ = text;
+  return marked;
+}
+
+ErrorText& ErrorText::operator+=(const ErrorText& more) {
+  complete_ += more.complete_;
+  redacted_ += more.redacted_;
+  return *this;
+}
+
+tl::unexpected<Error> caused_by(const std::string& subject, const Error& cause) {
+  auto error = fail(Code::kInvalidArgument, subject + ": " + cause.message);
+  error.value().text = cause.text;
+  return error;
+}
+
+tl::unexpected<Error> config::invalid(ErrorText text) {
+  auto error = fail(Code::kInvalidArgument, text.complete());
+  error.value().text = std::make_shared<const ErrorText>(std::move(text));
+  return error;
+}
+
+std::string config::without_values(const Error& error) {
+  const std::string& message = error.message;
+  const std::size_t begin = error.text ? message.find(error.text->complete()) : message.npos;
+  if (begin == message.npos) return without_quoted(message);
+  return without_quoted(message.substr(0, begin)) + error.text->redacted() +
+         without_quoted(message.substr(begin + error.text->complete().size()));
+}
+
+}  // namespace conclave::inline v1::internal

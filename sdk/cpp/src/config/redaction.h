@@ -2,10 +2,42 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
-namespace conclave::inline v1::internal::config {
+#include "conclave/result.h"
 
-// Replaces the values in an error of a reader, a field or a schema with "<value>".
-std::string without_values(std::string message);
+namespace conclave::inline v1::internal {
 
-}  // namespace conclave::inline v1::internal::config
+// The text of an error in two forms: complete, and with "<value>" in place of each configuration value.
+class ErrorText {
+ public:
+  // Text that contains no configuration value.
+  ErrorText(std::string_view text = {}) : complete_(text), redacted_(text) {}
+  ErrorText(const std::string& text) : ErrorText(std::string_view(text)) {}
+  ErrorText(const char* text) : ErrorText(std::string_view(text)) {}
+
+  // Text that was taken from a configuration value.
+  static ErrorText value(std::string_view text);
+
+  ErrorText& operator+=(const ErrorText& more);
+  friend ErrorText operator+(ErrorText text, const ErrorText& more) { return std::move(text += more); }
+
+  const std::string& complete() const { return complete_; }
+  const std::string& redacted() const { return redacted_; }
+
+ private:
+  std::string complete_;
+  std::string redacted_;
+};
+
+namespace config {
+
+// A kInvalidArgument error that keeps both forms of its text.
+tl::unexpected<Error> invalid(ErrorText text);
+
+// The error's message for the log. Text that was not written as an ErrorText, such as an application's own error, has
+// its values in double quotes.
+std::string without_values(const Error& error);
+
+}  // namespace config
+}  // namespace conclave::inline v1::internal

@@ -7,7 +7,6 @@
 
 #include "conclave/config.h"
 #include "config/config_values.h"
-#include "config/redaction.h"
 #include "runtime/random.h"
 #include "support/test_log.h"
 #include "support/test_releases.h"
@@ -156,16 +155,14 @@ TEST_F(ConfigRejection, LogsKeyLineAndCauseWithoutTheValue) {
   }
 }
 
-TEST(ConfigRedaction, CoversUnquotedValues) {
-  using internal::config::without_values;
-  EXPECT_EQ(without_values("line 3: db.pin: 4711 is more than 64"), "line 3: db.pin: <value> is more than 64");
-  EXPECT_EQ(without_values("2fa: [-1.5e3,7] is not a string"), "2fa: <value> is not a string");
-  EXPECT_EQ(without_values("line 1, column 5: the alias *secret has no anchor"),
-            "line 1, column 5: the alias <value> has no anchor");
-  EXPECT_EQ(without_values("the tag !secret is unknown; quote a value that starts with !"),
-            "the tag <value> is unknown; quote a value that starts with !");
-  EXPECT_EQ(without_values("line 1: not TOML: Error while parsing boolean: expected 'true', saw 'trus'"),
-            "line 1: not TOML: Error while parsing boolean: expected <value>");
+TEST_F(ConfigRejection, LogsAThrownErrorWithoutTheValue) {
+  const testing::LogCounter lines("workers: <value> is not a whole number");
+  ClientOptions logging = server.options();
+  logging.log = lines.sink();
+  options.bind = [bind = options.bind](const ConfigSet& set) -> Result<Settings> { return bind(set).or_throw(); };
+  const Reloader reloader = Reloader::open(Client::open(logging).or_throw(), options).or_throw();
+  store("se\" cret");
+  EXPECT_TRUE(testing::eventually([&] { return lines.count() == 1; }, 30s));
 }
 
 TEST_F(ConfigRejection, AllowEmptyReturnsToTheDefaults) {

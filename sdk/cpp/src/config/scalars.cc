@@ -115,7 +115,7 @@ std::string_view trim_value(std::string_view text) {
 }
 
 tl::unexpected<Error> invalid_value(std::string_view text, std::string_view problem) {
-  return fail(Code::kInvalidArgument, config::quote(text).append(" ").append(problem));
+  return config::invalid(config::quote_value(text) + " " + problem);
 }
 
 Result<bool> parse_bool(std::string_view text) {

@@ -60,12 +60,12 @@ Position PositionFinder::at(std::size_t offset) {
   return position_;
 }
 
-tl::unexpected<Error> error_at(Position position, std::string_view problem) {
+tl::unexpected<Error> error_at(Position position, const ErrorText& problem) {
   std::string message = line_prefix(position.line);
   if (position.line != 0 && position.column != 0) {
     message = "line " + std::to_string(position.line) + ", column " + std::to_string(position.column) + ": ";
   }
-  auto error = fail(Code::kInvalidArgument, message.append(problem));
+  auto error = invalid(message + problem);
   error.value().detail.line = position.line;
   return error;
 }
@@ -89,6 +89,8 @@ std::string printable(std::string_view text, std::size_t bytes_max) {
 }
 
 std::string quote(std::string_view text) { return '"' + printable(text) + '"'; }
+
+ErrorText quote_value(std::string_view text) { return ErrorText::value(quote(text)); }
 
 std::string utf8_from_utf16(std::u16string_view units) {
   std::string out;

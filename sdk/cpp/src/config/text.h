@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "conclave/result.h"
+#include "config/redaction.h"
 
 namespace conclave::inline v1::internal::config {
 
@@ -37,12 +38,13 @@ class PositionFinder {
   Position position_{1, 1};
 };
 
-tl::unexpected<Error> error_at(Position position, std::string_view problem);  // "line 3, column 7: problem"
+tl::unexpected<Error> error_at(Position position, const ErrorText& problem);  // "line 3, column 7: problem"
 std::string line_prefix(std::uint32_t line);                                  // "line 3: ", or empty for line 0
 
 // Makes a user's text safe for a message: escapes control characters and invalid UTF-8, and cuts it with "...".
 std::string printable(std::string_view text, std::size_t bytes_max = 80);
-std::string quote(std::string_view text);  // printable, in double quotes
+std::string quote(std::string_view text);      // printable, in double quotes
+ErrorText quote_value(std::string_view text);  // the same, marked as a configuration value
 
 // Converts UTF-16 to UTF-8. An unpaired surrogate yields bytes that are not valid UTF-8.
 std::string utf8_from_utf16(std::u16string_view units);

@@ -11,9 +11,9 @@ std::optional<long double> read_number(std::string_view text) {
   return std::nullopt;
 }
 
-std::string describe(const Value& value) {
+ErrorText describe(const Value& value) {
   if (value.is_collection()) return value.is(Value::Kind::kList) ? "a list" : "a mapping";
-  return value.is(Value::Kind::kNull) ? "null" : quote(value.text);
+  return value.is(Value::Kind::kNull) ? "null" : quote_value(value.text);
 }
 
 }  // namespace conclave::inline v1::internal::config

@@ -45,6 +45,6 @@ inline const Value* Value::find(std::string_view name) const {
 }
 
 std::optional<long double> read_number(std::string_view text);  // any form that a numeric field accepts
-std::string describe(const Value& value);  // for messages: "a mapping", "a list", "null" or the quoted text
+ErrorText describe(const Value& value);  // for messages: "a mapping", "a list", "null" or the quoted text
 
 }  // namespace conclave::inline v1::internal::config

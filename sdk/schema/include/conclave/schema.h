@@ -75,8 +75,7 @@ auto with_schema(std::string name, Schema schema, Bind bind) {
           bind = std::move(bind)](const ConfigSet& set) -> std::invoke_result_t<const Bind&, const ConfigSet&> {
     const std::string* text = set.find(name);
     if (text == nullptr) return fail(Code::kInvalidArgument, name + ": missing");
-    if (auto checked = schema.check_document(*text); !checked)
-      return fail(Code::kInvalidArgument, name + ": " + checked.error().message);
+    if (auto checked = schema.check_document(*text); !checked) return internal::caused_by(name, checked.error());
     return bind(set);
   };
 }
