@@ -28,6 +28,10 @@ add_library(conclave_api STATIC ${generated})
 set_target_properties(conclave_api PROPERTIES UNITY_BUILD OFF)  # protoc gives each file the same static names
 target_include_directories(conclave_api SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)
 target_link_libraries(conclave_api PUBLIC protobuf::libprotobuf Threads::Threads)
+if(CMAKE_BUILD_TYPE STREQUAL Checked)
+  target_compile_options(conclave_api PRIVATE -O1)  # every server test parses messages, and they rarely change
+endif()
 if(CONCLAVE_PRECOMPILED)
+  set_property(TARGET conclave_api PROPERTY CXX_COMPILER_LAUNCHER ${CONCLAVE_PRECOMPILE_LAUNCHER})
   target_precompile_headers(conclave_api PRIVATE <google/protobuf/message.h> <google/protobuf/wire_format.h>)
 endif()

@@ -39,20 +39,24 @@ if(CONCLAVE_USE_MOLD)
   string(REPLACE "<OBJECTS>" "" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
   string(REPLACE "<LINK_LIBRARIES>" "<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
+if(CONCLAVE_FUZZ AND NOT CONCLAVE_SANITIZE)
+  set(CONCLAVE_SANITIZE address,undefined)
+endif()
 if(CONCLAVE_SANITIZE)
   add_compile_options(-fsanitize=${CONCLAVE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${CONCLAVE_SANITIZE})
 endif()
 set(CONCLAVE_TEST_FLAGS -O0 -fPIC)  # for test code and its precompiled header
-if(CONCLAVE_FUZZ)
-  add_compile_options(-fsanitize=address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=all)
-  add_link_options(-fsanitize=address,undefined)
+if(CONCLAVE_SANITIZE MATCHES address)
+  # Tests start thousands of programs, and relocating the sanitizers' tables would take most of each start.
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 
 # Headers that nearly every file reads, compiled once: most of a compiler's time here went into reading them again. One set
 # for libraries and programs, one for tests (with gtest, not optimised); those below the server's folders have the
 # messages, too. Each file must still include what it needs: CONCLAVE_PRECOMPILED=OFF tells.
 option(CONCLAVE_PRECOMPILED "Precompile common headers" ON)
+set(CONCLAVE_PRECOMPILE_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/precompile.sh ${CMAKE_CXX_COMPILER_LAUNCHER})
 set(CONCLAVE_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <cstring> <deque> <functional>
   <map> <memory> <mutex> <optional> <set> <span> <sstream> <stop_token> <string> <string_view> <thread> <tuple>
   <unordered_map> <utility> <variant> <vector>)
@@ -66,7 +70,7 @@ endif()
 
 # conclave_precompile(TARGET lib|test|client): TARGET reads the set that fits its folder; the first of a kind makes it.
 function(conclave_precompile target kind)
-  if(CMAKE_BUILD_TYPE STREQUAL Checked AND target MATCHES "^conclave_(base|apply|http|lease|mvcc|raft|schema|snapshot|wal|watch)$")
+  if(CMAKE_BUILD_TYPE STREQUAL Checked AND target MATCHES "^conclave_(base|apply|http|lease|mvcc|raft|schema|snapshot|store|wal|watch)$")
     # The fuzzers and long tests spend their time in these, so they get optimization instead of the -O0 header.
     target_compile_options(${target} PRIVATE -O1)
     return()
@@ -103,7 +107,7 @@ function(conclave_precompile target kind)
       target_compile_options(${name} PRIVATE -O0)
     endif()
     target_precompile_headers(${name} PRIVATE ${headers})
-    set_property(TARGET ${name} PROPERTY CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/precompile.sh ${CMAKE_CXX_COMPILER_LAUNCHER})
+    set_property(TARGET ${name} PROPERTY CXX_COMPILER_LAUNCHER ${CONCLAVE_PRECOMPILE_LAUNCHER})
   endif()
   target_precompile_headers(${target} REUSE_FROM ${name})
 endfunction()

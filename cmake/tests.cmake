@@ -91,12 +91,12 @@ endfunction()
 # Registers tests that cannot run because an optional toolchain is missing. The summary names them; with CI=true they fail.
 # SCRIPTS lists the files that they would run, so that tests_registered can tell those from forgotten ones.
 function(conclave_skip_tests reason)
-  cmake_parse_arguments(ARG "" "" SCRIPTS ${ARGN})
+  cmake_parse_arguments(ARG "" "" "LABELS;SCRIPTS" ${ARGN})
   list(TRANSFORM ARG_SCRIPTS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   foreach(name ${ARG_UNPARSED_ARGUMENTS})
     add_test(NAME ${name} COMMAND sh -c [[[ "$CI" = true ] && echo "ERROR: $0 (CI=true)" || echo "SKIPPED: $0" && false]]
                                   "${name}: ${reason}")
-    set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION SKIPPED LABELS memory_process
+    set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION SKIPPED LABELS "memory_process;${ARG_LABELS}"
                                             REQUIRED_FILES "${ARG_SCRIPTS}")
   endforeach()
 endfunction()

@@ -3,7 +3,7 @@
 # and carries major and minor version in its SONAME (until 1.0 a minor one may break binaries).
 set_target_properties(conclave_sdk PROPERTIES EXPORT_NAME sdk)
 
-if(NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
+if(NOT CONCLAVE_SANITIZE)
   set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
   file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/shared.cc CONTENT "")
   add_library(conclave_sdk_shared SHARED ${CMAKE_CURRENT_BINARY_DIR}/shared.cc)

@@ -1,11 +1,11 @@
 # The SDK's tests. A few programs hold them all; ctest runs each x_test.cc in its own process, as sdk_x_test.
 # Process tests have one namespace per file, because a unity build would otherwise mix their local helpers.
-add_library(conclave_sdk_test_support STATIC tests/support/test_server.cc tests/support/test_proxy.cc)
+add_library(conclave_sdk_test_support STATIC tests/support/test_paths.cc tests/support/test_server.cc tests/support/test_proxy.cc)
 target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing)
 target_include_directories(conclave_sdk_test_support PUBLIC src tests)
-target_compile_definitions(conclave_sdk_test_support PRIVATE
-  CONCLAVE_BUILT_SERVER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclave")
-set_target_properties(conclave_sdk_test_support PROPERTIES UNITY_BUILD OFF)  # the two files share local names
+set_property(SOURCE tests/support/test_paths.cc PROPERTY COMPILE_DEFINITIONS
+  CONCLAVE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CONCLAVE_BUILD_DIR="${CMAKE_BINARY_DIR}")
+set_target_properties(conclave_sdk_test_support PROPERTIES UNITY_BUILD OFF)  # the files share local names
 conclave_compile_quickly(conclave_sdk_test_support)
 
 # Like conclave_test, for tests that start build/bin/conclave or the program named by CONCLAVE_TEST_SERVER.
@@ -42,7 +42,6 @@ conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_proces
          Session.EndsQuicklyWithoutAServer Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
   SERIAL Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
-target_compile_definitions(sdk_recipe_tests PRIVATE CONCLAVE_GOLDEN_SERVICES="${PROJECT_SOURCE_DIR}/tests/golden/services-1/")
 
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")
@@ -51,8 +50,7 @@ conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS
   SOURCES ${client} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
           tests/close_process_test.cc tests/documents/locale_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
-target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}"
-  CONCLAVE_AUTHENTICATION_GUIDE="${PROJECT_SOURCE_DIR}/docs/use/sdk/authentication.md")
+target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
 set_property(TEST sdk_security_process_test sdk_batching_process_test sdk_close_process_test APPEND PROPERTY LABELS threads)
 add_dependencies(threads_tests sdk_client_tests)
 
@@ -80,6 +78,17 @@ conclave_sdk_process_test(sdk_dns_process_test SOURCES tests/faults/dns_test.cc 
 foreach(test sdk_fork_process_test sdk_transport_tests)
   target_compile_definitions(${test} PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
 endforeach()
+
+# These depend on how the transport connects, streams, times out, cancels and closes, so they run with both transports.
+foreach(name async_process auth_process batching_process black_hole_process cancel_process client_process close_process
+             descriptor_limit_process dns_process failover follower_fault fork_process leader_kill lease_process
+             lost_response_process mutex_process observe_process proxy_reply reopen_process reset_process security_process
+             session_process short_timeout_process signal_mask_process single_endpoint stopping_member_process
+             thread_limit_process tls transport_process watch_duplex_process watch_large_process watch_many_process
+             watch_process watch_switch_process)
+  set_property(TEST sdk_${name}_test APPEND PROPERTY LABELS transport)
+endforeach()
+
 conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)
 conclave_long_test(long_sdk_cancel env CONCLAVE_TEST_CANCELLATIONS=3000 $<TARGET_FILE:sdk_transport_tests> --gtest_filter=*CancelRequest.*)

@@ -35,8 +35,6 @@ endif()
 # The tests join an existing program, which also runs against etcd.
 if(CONCLAVE_TESTS)
   target_link_libraries(sdk_recipe_tests PRIVATE conclave_releases)
-  target_compile_definitions(sdk_recipe_tests PRIVATE
-    CONCLAVE_GOLDEN_RELEASES="${PROJECT_SOURCE_DIR}/tests/golden/releases-1/")
   foreach(stem layout_process_test releases_process_test rollout_process_test)
     target_sources(sdk_recipe_tests PRIVATE tests/${stem}.cc)
     add_test(NAME sdk_${stem} COMMAND sdk_recipe_tests --file=${stem}.cc)

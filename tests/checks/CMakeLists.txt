@@ -1,20 +1,20 @@
 # The style guide as tests: who includes whom, banned calls, format.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME layers COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/cmake/check_layers.py ${PROJECT_SOURCE_DIR})
 add_test(NAME layers_self_test COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/cmake/check_layers.py --self-test)
 set_tests_properties(layers layers_self_test PROPERTIES TIMEOUT 60 LABELS checks)
 
 add_test(NAME format COMMAND ${CONCLAVE_NICE} ${PROJECT_SOURCE_DIR}/cmake/check_format.sh)
-set_tests_properties(format PROPERTIES TIMEOUT 600 LABELS checks ${CONCLAVE_CPU_BOUND})
+set_tests_properties(format PROPERTIES TIMEOUT 600 LABELS "checks;tooling" ${CONCLAVE_CPU_BOUND})
 
 set(python ${Python3_EXECUTABLE} -B)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME reference COMMAND doxygen docs/Doxyfile WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+add_test(NAME reference COMMAND ${python} ${here}/reference_test.py)
 add_test(NAME flag_reference COMMAND ${python} ${here}/flag_reference.py $<TARGET_FILE:conclave>
                                      ${PROJECT_SOURCE_DIR}/docs/reference/server-flags.md)
 add_test(NAME ci_self_test COMMAND ${python} ${here}/ci_test.py)
 add_test(NAME tests_registered COMMAND ${python} ${here}/registered_test.py ${PROJECT_BINARY_DIR})
 set_tests_properties(reference flag_reference ci_self_test tests_registered PROPERTIES TIMEOUT 300 LABELS checks)
+set_property(TEST reference ci_self_test APPEND PROPERTY LABELS tooling)
 
 add_test(NAME links COMMAND ${python} ${here}/links.py ${PROJECT_SOURCE_DIR})
 add_test(NAME links_self_test COMMAND ${python} ${here}/links_test.py)

@@ -15,11 +15,10 @@ project(miniature NONE)
 enable_testing()
 include(cmake/tests.cmake)
 add_custom_target(sdk_process_tests)
-foreach(label unit fuzz sdk_process threads threads_cluster)
+foreach(label unit fuzz sdk_process threads threads_cluster transport clients packaging browser tooling)
   add_test(NAME ${label} COMMAND true)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
 endforeach()
-add_test(NAME sdk_test COMMAND true)
 """
 UNQUOTED_VARIABLE = "#!/bin/sh\nls $1\n"
 
@@ -73,7 +72,20 @@ class CiTest(unittest.TestCase):
     def test_named_stages_only(self):
         result = self.run_ci("add_test(NAME planted COMMAND false)", stages=("lint", "fuzz"))
         self.assertEqual(result.returncode, 0, result.stdout)
-        self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout), ["packages", "lint", "fuzz-build", "fuzz"])
+        self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout), ["packages", "fuzz-build", "lint", "fuzz"])
+
+    def test_each_test_of_the_release_build_runs_in_one_stage(self):
+        result = self.run_ci()
+        self.assertEqual(result.returncode, 0, result.stdout)
+        declared = subprocess.check_output(["ctest", "--test-dir", self.root / "build", "-N"], text=True)
+        self.assertCountEqual(re.findall(r"Test +#\d+: (\w+)", result.stdout), re.findall(r"Test +#\d+: (\w+)", declared))
+        for suite in ("clients", "packaging", "browser", "tooling"):
+            self.assertIn(f": {suite} ...", (self.root / f"build/ci/{suite}.log").read_text())
+
+    def test_failure_of_a_build_beside_the_suites(self):
+        result = self.run_ci("if(CONCLAVE_FUZZ)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "fuzz"))
+        self.expect_failure(result, "fuzz-build", "planted")
+        self.assertNotIn("ci: fuzz:", result.stdout)
 
     def test_unknown_stage_lists_the_stages_and_the_workflow_has_them_all(self):
         workflow = re.search(r"stage: \[(.*)\]", (ROOT / ".github/workflows/ci.yml").read_text())[1].replace(",", "")
@@ -100,6 +112,7 @@ class CiTest(unittest.TestCase):
     def test_failure_with_the_second_transport_only(self):
         result = self.run_ci("""if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)
             add_test(NAME sdk_planted COMMAND false)
+            set_tests_properties(sdk_planted PROPERTIES LABELS transport)
             endif()""")
         self.expect_failure(result, "cpprestsdk", "sdk_planted (Failed)")
         self.assertNotIn("CONCLAVE_TRANSPORT", (self.root / "build/CMakeCache.txt").read_text())

@@ -6,7 +6,7 @@ if(NOT TARGET conclave OR NOT CONCLAVE_TESTS)
   message(STATUS "no server or no tests: no tests of clients")
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set_property(DIRECTORY PROPERTY LABELS clients)
 find_program(GO go PATHS /usr/local/go/bin)
 set(go_build ${GO} build "-gcflags=all=-N -l -dwarf=false" -ldflags=-s)  # unoptimized, to compile faster
 find_program(NODE node)

@@ -2,7 +2,6 @@
 if(NOT CONCLAVE_TESTS)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 foreach(name lock_worker put_worker)
   add_executable(${name} workers/${name}.cc)
@@ -57,6 +56,7 @@ process_test(migration migration ${server} ${ETCD})
 process_test(unattended unattended ${server} $<TARGET_FILE:stuck_disk>)
 process_test(metrics metrics ${server} $<TARGET_FILE:stuck_disk>)
 process_test(monitoring monitoring ${server})
+set_property(TEST process_monitoring APPEND PROPERTY LABELS clients)  # it runs Prometheus
 process_test(operations operations ${server} $<TARGET_FILE:denied_write_out>)
 
 set(CONCLAVE_TEST_KILLS 30 CACHE STRING "SIGKILLs in process_kill")
@@ -72,7 +72,7 @@ conclave_long_test(long_lock_contend ${python} ${here}/lock_test.py contend ${se
 
 process_test(graceful_stop graceful_stop ${server} $<TARGET_FILE:put_worker> $<TARGET_FILE:stuck_disk> 4)
 # Its TLS handshakes use every core, and no call may miss a default timeout.
-set_tests_properties(process_graceful_stop PROPERTIES RUN_SERIAL ON COST 2000)
+set_tests_properties(process_graceful_stop PROPERTIES RUN_SERIAL ON COST 2000 LABELS "process;transport")
 conclave_long_test(long_graceful_stop ${python} ${here}/graceful_stop_test.py ${server} $<TARGET_FILE:put_worker>
                    $<TARGET_FILE:stuck_disk> 30)
 

@@ -1,5 +1,4 @@
 # Compares the server's responses with those recorded from etcd. The topics are listed so that a missing file fails.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/run.py --server $<TARGET_FILE:conclave>)
 set(topics auth cluster compaction election kv-delete kv-put kv-range lease lock maintenance txn txn-nested watch)
 

@@ -4,7 +4,7 @@ if(NOT TARGET conclave)
   message(STATUS "no target conclave: no etcd3gw test")
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set_property(DIRECTORY PROPERTY LABELS clients)
 set(client ${CMAKE_CURRENT_BINARY_DIR}/client)
 add_test(NAME etcd3gw_install COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${Python3_EXECUTABLE} ${client}
          ${CMAKE_CURRENT_SOURCE_DIR}/requirements.txt)

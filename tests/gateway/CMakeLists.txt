@@ -2,7 +2,6 @@
 if(NOT CONCLAVE_TESTS)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(environment PYTHONDONTWRITEBYTECODE=1 TEST_SERVER=$<TARGET_FILE:conclave> TEST_CTL=$<TARGET_FILE:conclavectl>
   PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/ctl:${CMAKE_CURRENT_SOURCE_DIR})

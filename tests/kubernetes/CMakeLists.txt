@@ -1,8 +1,8 @@
 # The Helm chart, and the plain manifest that is generated from it.
-if(NOT CONCLAVE_TESTS OR CONCLAVE_SANITIZE OR CONCLAVE_FUZZ)
+if(NOT CONCLAVE_TESTS OR CONCLAVE_SANITIZE)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set_property(DIRECTORY PROPERTY LABELS packaging)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(work ${CMAKE_CURRENT_BINARY_DIR})
 set(python env PYTHONPATH=${here}/../cluster:${here}/../network:${here}/../package:${work}/python

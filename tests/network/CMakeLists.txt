@@ -2,7 +2,6 @@
 if(NOT CONCLAVE_TESTS)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_executable(network_service network_service.cc)
 target_link_libraries(network_service PRIVATE conclave_options conclave::sdk)

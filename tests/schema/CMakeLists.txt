@@ -2,7 +2,7 @@
 if(NOT TARGET conclave_schema)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set_property(DIRECTORY PROPERTY LABELS clients)
 conclave_program(schema_driver SOURCES driver.cc DEPS schema)
 target_include_directories(schema_driver PRIVATE ${PROJECT_SOURCE_DIR}/sdk/cpp/src)
 set_target_properties(schema_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -3,7 +3,6 @@
 if(NOT CONCLAVE_TESTS)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_library(sdk_api_world OBJECT world.cc)
 target_link_libraries(sdk_api_world PRIVATE conclave_options conclave::sdk)
@@ -35,7 +34,7 @@ endforeach()
 # By hand: late_server.py .../conclave build/tests/sdk_api 30
 add_test(NAME sdk_api_late_server COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/late_server.py
                                           $<TARGET_FILE:conclave> ${folder} 3)
-set_tests_properties(sdk_api_late_server PROPERTIES LABELS process TIMEOUT 180 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+set_tests_properties(sdk_api_late_server PROPERTIES LABELS "process;transport" TIMEOUT 180 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 add_test(NAME sdk_api_refused COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/refused_test.py
                                       ${CMAKE_CXX_COMPILER} -std=c++20 -I${PROJECT_SOURCE_DIR}/sdk/cpp/include)

@@ -2,7 +2,6 @@
 if(NOT TARGET conclave OR NOT CONCLAVE_TESTS)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(tests ${PROJECT_SOURCE_DIR}/tests)
 set(python_path ${tests}/cluster:${tests}/conformance:${CMAKE_BINARY_DIR}/tests/clients/python)
 

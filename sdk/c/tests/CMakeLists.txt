@@ -11,9 +11,8 @@ add_executable(c_scenarios ${scenarios})
 target_compile_options(c_scenarios PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(c_scenarios PRIVATE conclave_c Threads::Threads)
 set_target_properties(c_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-conclave_sdk_process_test(sdk_c_process_test SOURCES c_process_test.cc LABELS sdk_process)
-target_compile_definitions(sdk_c_process_test PRIVATE CONCLAVE_C_SCENARIOS="$<TARGET_FILE:c_scenarios>"
-  CONCLAVE_ETCD="${ETCD}")
+conclave_sdk_process_test(sdk_c_process_test SOURCES c_process_test.cc LABELS sdk_process transport)
+target_compile_definitions(sdk_c_process_test PRIVATE CONCLAVE_ETCD="${ETCD}")
 add_dependencies(sdk_c_process_test c_scenarios)
 
 # The static library is whole.
@@ -24,7 +23,6 @@ set_target_properties(c_scenarios_static PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${C
 add_test(NAME sdk_c_static COMMAND c_scenarios_static null_is_fine http://127.0.0.1:1)
 set_tests_properties(sdk_c_static PROPERTIES TIMEOUT 60 LABELS checks)  # not built with the sanitizers
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sdk_c_abi COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_abi.py ${CMAKE_NM}
          $<TARGET_FILE:conclave_c> ${CMAKE_CURRENT_SOURCE_DIR}/abi.txt)
 add_test(NAME sdk_c_abi_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_abi.py --self-test
@@ -69,7 +67,5 @@ set(cpp ${PROJECT_SOURCE_DIR}/sdk/cpp/tests/faults)
 conclave_sdk_process_test(sdk_fault_matrix_process_test
   SOURCES ${cpp}/fault_matrix_test.cc ${cpp}/fault_matrix_holds.cc ${cpp}/fault_matrix_table.cc
           ${cpp}/fault_matrix_views.cc fault_matrix_c.cc
-  DEPS c_static)
-target_compile_definitions(sdk_fault_matrix_process_test PRIVATE
-  CONCLAVE_FAULTS_PAGE="${PROJECT_SOURCE_DIR}/docs/use/sdk/faults.md")
+  DEPS c_static LABELS transport)
 conclave_long_test(long_sdk_fault_matrix env CONCLAVE_FAULTS_STRICT=1 $<TARGET_FILE:sdk_fault_matrix_process_test>)

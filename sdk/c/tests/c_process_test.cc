@@ -11,6 +11,7 @@
 #include <string>
 
 #include "client/core.h"
+#include "support/test_paths.h"
 #include "support/test_releases.h"
 #include "support/test_server.h"
 
@@ -19,7 +20,7 @@ namespace {
 
 // Returns the program's exit status: 0 if the scenario passed. Its messages go to stderr.
 int run_program(std::string name, const testing::TestServer& server, const std::string& directory = ".") {
-  std::string program = CONCLAVE_C_SCENARIOS;
+  std::string program = conclave::testing::build_path("tests/c_scenarios");
   std::string endpoint = server.endpoint();
   char* arguments[] = {program.data(), name.data(), endpoint.data(), nullptr};
   pid_t process = -1;

@@ -16,6 +16,7 @@
 #include "conclave/config_releases.h"
 #include "conclave/testing.h"
 #include "support/test_auth.h"
+#include "support/test_paths.h"
 #include "support/test_wait.h"
 
 namespace conclave::permissions_test {
@@ -275,7 +276,7 @@ struct Grant {
 };
 
 std::map<std::string, std::vector<Grant>> documented_grants() {
-  std::ifstream page(CONCLAVE_AUTHENTICATION_GUIDE);
+  std::ifstream page(testing::source_path("docs/use/sdk/authentication.md"));
   std::string line;
   while (std::getline(page, line) && line != "| Recipe | Read | Write |") continue;
   std::getline(page, line);

@@ -9,6 +9,6 @@ set_target_properties(conclave_python PROPERTIES LINK_DEPENDS ${map})
 # nodelete: Python unloads the library on exit, while the SDK's threads may still run.
 target_link_options(conclave_python PRIVATE -Wl,--version-script=${map} -Wl,-z,nodelete)
 
-if(CONCLAVE_TESTS AND NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
+if(CONCLAVE_TESTS AND NOT CONCLAVE_SANITIZE)
   add_subdirectory(../tests tests)
 endif()

@@ -1,5 +1,4 @@
 # The tests run on an installed package: the wheel of this build or, in the long test, a build from a git URL.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(environment PYTHONDONTWRITEBYTECODE=1 CONCLAVE_PROGRAMS=$<TARGET_FILE_DIR:conclave>)
 set(install ${here}/install.sh ${Python3_EXECUTABLE})

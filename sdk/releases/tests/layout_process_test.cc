@@ -2,6 +2,7 @@
 #include <fstream>
 
 #include "releases_fixture.h"
+#include "support/test_paths.h"
 
 namespace conclave::layout_test {
 namespace {
@@ -12,7 +13,7 @@ using ReleaseLayout = testing::ReleasesFixture;
 
 // Each line is a key, a space and the value.
 ConfigMap golden_records(const std::string& name = "records.txt") {
-  std::ifstream file(CONCLAVE_GOLDEN_RELEASES + name);
+  std::ifstream file(conclave::testing::source_path("tests/golden/releases-1/" + name));
   ConfigMap records;
   for (std::string line; std::getline(file, line);)
     records[line.substr(0, line.find(' '))] = line.substr(line.find(' ') + 1);

@@ -9,5 +9,4 @@ add_test(NAME recipes_go_build COMMAND ${CONCLAVE_NICE} ${go_build} -o ${program
 set_tests_properties(recipes_go_build PROPERTIES TIMEOUT 1500 FIXTURES_SETUP recipes_go LABELS network
                      RESOURCE_LOCK go_build)
 conclave_sdk_process_test(recipes_test SOURCES recipes_test.cc LABELS sdk_process network)
-target_compile_definitions(recipes_test PRIVATE RECIPES_GO="${program}")
 set_tests_properties(recipes_test PROPERTIES FIXTURES_REQUIRED recipes_go)

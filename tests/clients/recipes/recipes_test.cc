@@ -1,4 +1,4 @@
-// The SDK's recipes beside those of etcd's Go client (RECIPES_GO is go/main.go, built), on one server: the SDK over
+// The SDK's recipes beside those of etcd's Go client (go/main.go), on one server: the SDK over
 // JSON, Go over gRPC.
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -18,11 +18,14 @@
 #include "conclave/barrier.h"
 #include "conclave/queue.h"
 #include "conclave/shared_mutex.h"
+#include "support/test_paths.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
 namespace conclave {
 namespace {
+
+std::string go_program() { return conclave::testing::build_path("tests/clients/recipes/recipes"); }
 
 using namespace std::chrono_literals;
 using testing::keys_become;
@@ -39,11 +42,11 @@ class Go {
     ::posix_spawn_file_actions_init(&files);
     ::posix_spawn_file_actions_adddup2(&files, in[0], STDIN_FILENO);
     ::posix_spawn_file_actions_adddup2(&files, out[1], STDOUT_FILENO);
-    arguments.insert(arguments.begin(), RECIPES_GO);
+    arguments.insert(arguments.begin(), go_program());
     std::vector<char*> raw;
     for (std::string& argument : arguments) raw.push_back(argument.data());
     raw.push_back(nullptr);
-    EXPECT_EQ(::posix_spawn(&process_, RECIPES_GO, &files, nullptr, raw.data(), environ), 0);
+    EXPECT_EQ(::posix_spawn(&process_, go_program().c_str(), &files, nullptr, raw.data(), environ), 0);
     ::posix_spawn_file_actions_destroy(&files);
     ::close(in[0]);
     ::close(out[1]);
@@ -80,7 +83,8 @@ class Go {
 class GoRecipes : public ::testing::Test {
  protected:
   void SetUp() override {  // Go's modules come from the network
-    ASSERT_EQ(::access(RECIPES_GO, X_OK), 0) << "the Go program is missing; the test recipes_go_build builds it";
+    ASSERT_EQ(::access(go_program().c_str(), X_OK), 0)
+        << "the Go program is missing; the test recipes_go_build builds it";
   }
 
   template <class... Arguments>

@@ -1,5 +1,6 @@
 # Unmodified third-party programs as the gateway's clients, configured with the snippets of docs/use/gateway.md.
 # The long tests need micromamba and Maven, and install their programs into this build directory.
+set_property(DIRECTORY PROPERTY LABELS clients)
 list(APPEND environment TEST_GO=${PROJECT_BINARY_DIR}/tests/clients/go/consumers TEST_WORK=${CMAKE_CURRENT_BINARY_DIR})
 find_program(GO go PATHS /usr/local/go/bin)
 

@@ -9,6 +9,7 @@
 #include "conclave/conclave.h"
 #include "conclave/service_record.h"
 #include "runtime/random.h"
+#include "support/test_paths.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -25,7 +26,7 @@ std::string content_of(const std::string& path) {
 TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
   testing::TestServer server;
   const Client client = server.client();
-  std::ifstream records(CONCLAVE_GOLDEN_SERVICES "records.txt");
+  std::ifstream records(testing::source_path("tests/golden/services-1/records.txt"));
   for (std::string key, value; std::getline(records, key, ' ') && std::getline(records, value);) {
     EXPECT_EQ(encode_service_record(decode_service_record(key, value).or_throw()).or_throw(), value);
     (void)client.put(key, value).or_throw();
@@ -34,7 +35,7 @@ TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
   DiscoveryOptions options{.service = "pay", .cache_file = cache, .filter = {.tags = {"bLUE"}}};
   const auto writer = Discovery::open(client, options).or_throw();
   ASSERT_TRUE(testing::eventually([&] { return std::filesystem::exists(cache); }));
-  ASSERT_EQ(content_of(cache), content_of(CONCLAVE_GOLDEN_SERVICES "cache.json"));
+  ASSERT_EQ(content_of(cache), content_of(testing::source_path("tests/golden/services-1/cache.json")));
 
   server.kill();
   const auto reader = Discovery::open(client, options).or_throw();

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "support/test_cluster.h"
+#include "support/test_paths.h"
 
 namespace conclave::matrix {
 namespace {
@@ -197,8 +198,8 @@ TEST(FaultMatrix, IsWhatTheSdkDoes) {
 
 TEST(FaultMatrix, IsOnThePage) {
   if (const char* write = std::getenv("CONCLAVE_WRITE_DOCS"); write != nullptr && *write == '1')
-    std::ofstream(CONCLAVE_FAULTS_PAGE) << page();
-  std::ifstream file(CONCLAVE_FAULTS_PAGE);
+    std::ofstream(conclave::testing::source_path("docs/use/sdk/faults.md")) << page();
+  std::ifstream file(conclave::testing::source_path("docs/use/sdk/faults.md"));
   const std::string written{std::istreambuf_iterator<char>(file), {}};
   EXPECT_EQ(written, page()) << "to regenerate the page, run this test with CONCLAVE_WRITE_DOCS=1";
 }

@@ -18,6 +18,8 @@
 #include <utility>
 #include <vector>
 
+#include "support/test_paths.h"
+
 namespace conclave::testing {
 
 namespace {
@@ -48,7 +50,7 @@ bool healthy(std::uint16_t port) {
 
 }  // namespace
 
-std::string built_server() { return CONCLAVE_BUILT_SERVER; }
+std::string built_server() { return build_path("bin/conclave"); }
 
 std::string server_program() {
   const char* named = std::getenv("CONCLAVE_TEST_SERVER");

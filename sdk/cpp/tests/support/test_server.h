@@ -14,7 +14,6 @@
 
 namespace conclave::testing {
 
-// A function keeps the checkout's path out of the tests' object files, so that ccache can share them.
 std::string built_server();
 // The program named by CONCLAVE_TEST_SERVER, or built_server().
 std::string server_program();
