@@ -19,9 +19,11 @@ constexpr std::size_t kReasonsBytesMax = 1000;  // nested alternatives multiply
 std::optional<ErrorText> wrong_count(std::size_t count, const Value* low, const Value* high, const char* what,
                                      const Place& place) {
   if (low != nullptr && count < low->number)
-    return fault_at(place, std::to_string(count) + " " + what + ", at least " + shown(*low) + " required");
+    return fault_at(place,
+                    ErrorText::value(std::to_string(count)) + " " + what + ", at least " + shown(*low) + " required");
   if (high != nullptr && count > high->number)
-    return fault_at(place, std::to_string(count) + " " + what + ", at most " + shown(*high) + " allowed");
+    return fault_at(place,
+                    ErrorText::value(std::to_string(count)) + " " + what + ", at most " + shown(*high) + " allowed");
   return std::nullopt;
 }
 

@@ -115,7 +115,7 @@ class Composer {
       if (cyclic && lenient()) return record({.type = Type::kScalar, .position = added.position, .plain = true});
       if (anchor == anchors_.end() || cyclic) {
         return error_at(added.position,
-                        "the alias " + quote_value("*" + added.anchor) +
+                        "the alias " + ErrorText::value("*" + printable(added.anchor)) +
                             (anchor == anchors_.end() ? " has no anchor before it" : " is inside its own anchor"));
       }
       step.target = anchor->second;
@@ -124,7 +124,7 @@ class Composer {
       if (lenient() && kind.value_or(Kind::kUntyped) == Kind::kUntyped) kind = core_kind_of(added);
       if (!kind) {
         return fail(builder_.with_path(
-            error_at(added.position, "the tag " + quote_value(short_tag(added.tag)) +
+            error_at(added.position, "the tag " + ErrorText::value(printable(short_tag(added.tag))) +
                                          " is unknown or does not fit its value; quote a value that starts with !")
                 .value()));
       }

@@ -100,14 +100,14 @@ TEST(Yaml, RejectsMistakesWithTheirLine) {
   EXPECT_THAT(why("a: [1"), HasSubstr("without a closing bracket"));
   EXPECT_THAT(why("a: [1,\n2]"), StartsWith("line 2, "));
   EXPECT_THAT(why("a: 1\nhost: !secret"),
-              AllOf(StartsWith("line 2, "), HasSubstr("the tag \"!secret\" is unknown"), EndsWith("(in host)")));
-  EXPECT_THAT(why("a: !!int x"), HasSubstr("the tag \"!!int\" is unknown or does not fit"));
+              AllOf(StartsWith("line 2, "), HasSubstr("the tag !secret is unknown"), EndsWith("(in host)")));
+  EXPECT_THAT(why("a: !!int x"), HasSubstr("the tag !!int is unknown or does not fit"));
   EXPECT_EQ(why("a: 1\nhost: \xB1\xB1\xBE\xA9"),
             R"(line 2, column 7: not UTF-8 (byte \xb1); save the document as UTF-8)");
   EXPECT_THAT(why("a: 1\0\nb: 2"s), StartsWith("line 1, column 5: NUL character"));
   EXPECT_THAT(why("a: \x1b[0m"), StartsWith(R"(line 1, column 4: control character \x1b)"));
-  EXPECT_THAT(why("a: *b"), EndsWith("the alias \"*b\" has no anchor before it"));
-  EXPECT_THAT(why("a: &a [*a, {}]\n"), EndsWith("the alias \"*a\" is inside its own anchor"));
+  EXPECT_THAT(why("a: *b"), EndsWith("the alias *b has no anchor before it"));
+  EXPECT_THAT(why("a: &a [*a, {}]\n"), EndsWith("the alias *a is inside its own anchor"));
 }
 
 TEST(Yaml, RefusesWhatIsNotOneSetOfValues) {

@@ -38,10 +38,12 @@ struct CountingIterator {
 };
 
 // Keeps the cause from "[json.exception...] parse error at ...: syntax error while ... - CAUSE; last read: '...'".
-std::string json_error_cause(std::string_view what) {
+ErrorText json_error_cause(std::string_view what) {
   what = what.substr(0, what.find("; last read"));
   const std::size_t dash = what.find(" - ");
-  return printable(what.substr(dash != what.npos ? dash + 3 : what.find(' ') + 1), 160);
+  const std::string cause = printable(what.substr(dash != what.npos ? dash + 3 : what.find(' ') + 1), 160);
+  constexpr std::string_view kOverflow = "number overflow parsing ";  // the only cause that quotes the document
+  return cause.starts_with(kOverflow) ? kOverflow + ErrorText::value(cause.substr(kOverflow.size())) : cause;
 }
 
 class JsonParser {

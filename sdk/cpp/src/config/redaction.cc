@@ -9,12 +9,24 @@ namespace {
 
 constexpr std::string_view kValueMask = "<value>";
 
-// A value may contain quotes itself, so everything between the outermost ones is replaced.
-std::string without_quoted(std::string text) {
-  const std::size_t begin = text.find('"');
-  if (begin == text.npos) return text;
-  const bool closed = std::ranges::count(text, '"') % 2 == 0;
-  return text.replace(begin, closed ? text.rfind('"') + 1 - begin : text.npos, kValueMask);
+// Nothing marks the values in an application's own text, which may also repeat one of the SDK's messages. It loses
+// everything between its outermost quotes, and the words that can be an unquoted value.
+std::string mask_unmarked(std::string text) {
+  const char* quotes = text.find("not TOML: ") == text.npos ? "\"" : "\"'";
+  if (const std::size_t begin = text.find_first_of(quotes); begin != text.npos) {
+    std::size_t end = text.find_last_of(quotes) + 1;
+    if (const std::size_t cut = text.rfind("..."); cut != text.npos && cut >= end) end = cut + 3;
+    text.replace(begin, end - begin, kValueMask);
+  }
+  // A number or collection after its name, and a password that YAML takes for an alias or a tag.
+  for (std::size_t space = text.find(' ', 1); space != text.npos; space = text.find(' ', space + 1)) {
+    const std::string word = text.substr(space + 1, std::min(text.find(' ', space + 1), text.size()) - space - 1);
+    if (word.empty() || word.ends_with(':')) continue;
+    const bool is_subject = text[space - 1] == ':' && word.find_first_of("0123456789+-.[{") == 0;
+    if (is_subject || (word.size() > 1 && word.find_first_of("*!") == 0))
+      text.replace(space + 1, word.size(), kValueMask);
+  }
+  return text;
 }
 
 }  // namespace
@@ -46,9 +58,9 @@ tl::unexpected<Error> config::invalid(ErrorText text) {
 std::string config::without_values(const Error& error) {
   const std::string& message = error.message;
   const std::size_t begin = error.text ? message.find(error.text->complete()) : message.npos;
-  if (begin == message.npos) return without_quoted(message);
-  return without_quoted(message.substr(0, begin)) + error.text->redacted() +
-         without_quoted(message.substr(begin + error.text->complete().size()));
+  if (begin == message.npos) return mask_unmarked(message);
+  return mask_unmarked(message.substr(0, begin)) + error.text->redacted() +
+         mask_unmarked(message.substr(begin + error.text->complete().size()));
 }
 
 }  // namespace conclave::inline v1::internal

@@ -39,6 +39,8 @@ TEST(Redaction, Readers) {
             "db: line 1, column 1: expected a mapping of names to values, but found <value>");
   EXPECT_EQ(without_values(rejection(toml_document("db", database_fields()), "pin = trusecret")),
             "db: line 1, column 10: not TOML: <value>");
+  EXPECT_EQ(without_values(rejection(json_document("db", database_fields()), "4711e999")),
+            "db: line 1, column 8: not JSON: number overflow parsing <value>");
   EXPECT_EQ(without_values(rejection(env_document("db", database_fields()), "secret")),
             "db: line 1, column 1: expected NAME=value, but found <value>");
   EXPECT_EQ(without_values(rejection(properties_document("db", database_fields()), "secret")),
@@ -57,9 +59,19 @@ TEST(Redaction, KeepsTheRuleAndMasksOnlyTheValue) {
             "db: line 1: pin: <value> is not of type string");
 }
 
+TEST(Redaction, CoversAMessageThatTheApplicationCopied) {
+  const auto copied = [](const Error& error) { return without_values({.message = "tenant: " + error.message}); };
+  const Schema schema = Schema::parse(R"({"properties": {"pin": {"maximum": 64}}})").or_throw();
+  EXPECT_EQ(copied(schema.check_document(R"({"pin": 4711})").error()), "tenant: line 1: pin: <value> is more than 64");
+  EXPECT_EQ(copied(read_yaml("pin: *secret").error()),
+            "tenant: line 1, column 7: the alias <value> has no anchor before it");
+  EXPECT_EQ(copied(read_toml("pin = trusecret").error()),
+            "tenant: line 1, column 10: not TOML: Error while parsing boolean: expected <value>");
+}
+
 TEST(Redaction, ApplicationsMarkTheirValuesWithDoubleQuotes) {
   EXPECT_EQ(without_values({.message = R"(user "a"b"c" is unknown)"}), "user <value> is unknown");
-  EXPECT_EQ(without_values({.message = R"(user "a"secret is unknown, or "cut)"}), "user <value>");
+  EXPECT_EQ(without_values({.message = R"(user "a"secret is "cut... here)"}), "user <value> here");
 
   Error extended = rejection(toml_document("db", database_fields()), "pin = trusecret");
   extended.message = R"(tenant "a": )" + extended.message + R"( for "b")";
