@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import select
 import shutil
 import subprocess
 import tempfile
@@ -86,6 +87,17 @@ class CiTest(unittest.TestCase):
         result = self.run_ci("if(CONCLAVE_FUZZ)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "fuzz"))
         self.expect_failure(result, "fuzz-build", "planted")
         self.assertNotIn("ci: fuzz:", result.stdout)
+
+    def test_interrupt_stops_the_suite_and_the_build_beside_it(self):
+        os.mkfifo(self.root / "running")
+        self.write("block", f"exec >{self.root}/running; echo; exec sleep 300\n")
+        self.write("CMakeLists.txt", PROJECT + f"execute_process(COMMAND sh {self.root}/block)")
+        with subprocess.Popen([self.root / ".ci/run", "browser", "fuzz"], stdout=subprocess.DEVNULL) as ci, \
+                (self.root / "running").open() as running:
+            self.assertEqual(running.read(2), "\n\n")
+            ci.terminate()
+            self.assertEqual(ci.wait(100), 130)
+            self.assertEqual(select.select([running], [], [], 100)[0], [running], "a step still holds the pipe open")
 
     def test_unknown_stage_lists_the_stages_and_the_workflow_has_them_all(self):
         workflow = re.search(r"stage: \[(.*)\]", (ROOT / ".github/workflows/ci.yml").read_text())[1].replace(",", "")
