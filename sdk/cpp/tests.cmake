@@ -82,10 +82,10 @@ endforeach()
 # These depend on how the transport connects, streams, times out, cancels and closes, so they run with both transports.
 foreach(name async_process auth_process batching_process black_hole_process cancel_process client_process close_process
              descriptor_limit_process dns_process failover follower_fault fork_process leader_kill lease_process
-             lost_response_process mutex_process observe_process proxy_reply reopen_process reset_process security_process
-             session_process short_timeout_process signal_mask_process single_endpoint stopping_member_process
-             thread_limit_process tls transport_process watch_duplex_process watch_large_process watch_many_process
-             watch_process watch_switch_process)
+             locale_process lost_response_process mutex_process observe_process proxy_reply reopen_process reset_process
+             security_process session_process short_timeout_process signal_mask_process single_endpoint soak_process
+             stopping_member_process thread_limit_process tls transport_process watch_duplex_process watch_large_process
+             watch_many_process watch_process watch_switch_process)
   set_property(TEST sdk_${name}_test APPEND PROPERTY LABELS transport)
 endforeach()
 
