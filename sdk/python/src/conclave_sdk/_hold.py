@@ -44,7 +44,10 @@ class Hold(Resource):
 
     def commit(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
                timeout: float | None = None) -> TxnResult:
-        """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise."""
+        """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise.
+
+        If no member responds in time, raises Error with the outcome MAY_HAVE_HAPPENED.
+        """
         txn = transaction(when, then, otherwise)
         return run(lambda call: self._commit(txn, call), timeout)
 
@@ -119,7 +122,10 @@ class AsyncHold(Generic[H]):
 
     async def commit(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
                      timeout: float | None = None) -> TxnResult:
-        """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise."""
+        """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise.
+
+        If no member responds in time, raises Error with the outcome MAY_HAVE_HAPPENED.
+        """
         txn = transaction(when, then, otherwise)
         return await run_async(lambda call: self._hold._commit(txn, call), timeout)
 
