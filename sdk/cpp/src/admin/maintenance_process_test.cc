@@ -41,18 +41,25 @@ INSTANTIATE_TEST_SUITE_P(Servers, Administration, ::testing::Values("", CONCLAVE
 std::string unused_peer_url() { return "http://127.0.0.1:" + std::to_string(testing::reserve_port()); }
 
 TEST_P(Administration, ChangesMembers) {
+  // etcd 3.4 responds to a change before its Raft node counts it as applied, and drops another change until then.
+  const auto await_applied = [this] { client.put("applied", "").or_throw(); };
   const ClusterMember self = admin.members().or_throw().at(0);
   EXPECT_THAT(self.client_urls, ElementsAre(server.endpoint()));
   EXPECT_EQ(admin.add_member({}).error().code, Code::kInvalidArgument);
+  await_applied();
   EXPECT_EQ(admin.add_member(self.peer_urls, {.learner = true}).error().code, Code::kFailedPrecondition);
 
+  await_applied();
   const AddedMember added = admin.add_member({unused_peer_url()}, {.learner = true}).or_throw();
   EXPECT_TRUE(added.member.learner);
   EXPECT_THAT(added.members, ::testing::UnorderedElementsAre(self, added.member));
+  await_applied();
   EXPECT_EQ(admin.promote_member(added.member.id).error().code, Code::kFailedPrecondition);
+  await_applied();
   const std::vector<std::string> moved = {unused_peer_url()};
   EXPECT_THAT(admin.update_member(added.member.id, moved).or_throw(),
               ::testing::Contains(::testing::Field(&ClusterMember::peer_urls, moved)));
+  await_applied();
   const Error last_voter = admin.remove_member(self.id).error();
   EXPECT_EQ(last_voter.code, Code::kFailedPrecondition) << last_voter.message;
   EXPECT_EQ(last_voter.outcome, Outcome::kNothingHappened);
