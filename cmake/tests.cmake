@@ -117,7 +117,7 @@ function(conclave_fuzzer name)
     set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # they are compiled without that option
   endforeach()
   add_dependencies(fuzzers ${name})
-  add_test(NAME ${name} COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/fuzz/seeds.py $<TARGET_FILE:${name}>
-                                -max_total_time=20 -max_len=65536 -rss_limit_mb=2048 -print_final_stats=1)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 120 LABELS fuzz)
+  add_test(NAME ${name} COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/fuzz/seeds.py 20 $<TARGET_FILE:${name}>
+                                -max_len=65536 -rss_limit_mb=2048 -print_final_stats=1)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 3600 LABELS fuzz)  # it may have to wait for idle processor time
 endfunction()

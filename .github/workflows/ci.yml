@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [tests, clients, packaging, browser, tooling, lint, cpprestsdk, asan, fuzz, tsan]
+        stage: [tests, clients, packaging, browser, tooling, cpprestsdk, tsan, asan, lint, fuzz]
     container:
       image: golang:1.26-bookworm # Debian 12 with Go and git; .ci/run installs the rest
       # Tests need orphaned processes to be reaped. The sanitizers need ptrace and personality.

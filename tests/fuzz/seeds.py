@@ -1,13 +1,18 @@
-"""Runs a fuzzer on a temporary corpus of well-formed inputs: seeds.py FUZZER [OPTION...].
+"""Runs a fuzzer on a temporary corpus of well-formed inputs: seeds.py SECONDS FUZZER [OPTION...].
 
+SECONDS counts processor time, so that a busy machine tests as many inputs as an idle one.
 Each fuzzer's source says how it uses its input. docs/internals has the binary formats.
 """
+import contextlib
+import os
+import resource
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 from struct import pack
 
+HANG_SECONDS = 100  # of further processor time, after which the kernel kills the fuzzer
 PUT = b'{"key":"YQ==","value":"Yg==","lease":"7","prevKv":true}'
 
 
@@ -93,11 +98,24 @@ SEEDS: dict[str, list[bytes]] = {
 }
 
 
+def processor_seconds(pid: int) -> float:
+    user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
 def main() -> int:
-    with tempfile.TemporaryDirectory() as corpus:
-        for number, seed in enumerate(SEEDS[Path(sys.argv[1]).name]):
+    seconds, command = int(sys.argv[1]), sys.argv[2:]
+    resource.setrlimit(resource.RLIMIT_CPU, (seconds + HANG_SECONDS,) * 2)
+    with tempfile.TemporaryDirectory() as corpus, tempfile.NamedTemporaryFile(buffering=0) as stop:
+        for number, seed in enumerate(SEEDS[Path(command[0]).name]):
             Path(corpus, str(number)).write_bytes(seed)
-        return subprocess.call([*sys.argv[1:], corpus])
+        with subprocess.Popen([*command, f"-stop_file={stop.name}", corpus]) as fuzzer:
+            while fuzzer.returncode is None:
+                if processor_seconds(fuzzer.pid) >= seconds:
+                    stop.write(b"stop")  # unlike a signal, this lets the fuzzer check for leaks when it exits
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    fuzzer.wait(0.5)
+            return fuzzer.returncode
 
 
 if __name__ == "__main__":
