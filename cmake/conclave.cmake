@@ -62,6 +62,8 @@ set(CONCLAVE_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_var
   <unordered_map> <utility> <variant> <vector>)
 if(CONCLAVE_PRECOMPILED AND CMAKE_CXX_COMPILER_ID MATCHES Clang)
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")  # for ccache
+  # CMake would also name the header's source, by an absolute path that ccache hashes as it is.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 elseif(CONCLAVE_PRECOMPILED)
   # The same bug of GCC 12 in std::string's moves, which it only leaves unsaid when it reads the headers afresh.
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-array-bounds> $<$<COMPILE_LANGUAGE:CXX>:-Wno-stringop-overflow>
