@@ -34,7 +34,7 @@ set_target_properties(conclave_c PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION
   LINKER_LANGUAGE CXX LINK_DEPENDS ${map} EXPORT_NAME c)
 # nodelete: what runs when the program forks or ends must still be there after a dlclose.
 target_link_options(conclave_c PRIVATE -Wl,--version-script=${map} -Wl,-z,nodelete)
-if(CONCLAVE_FUZZ)
+if(CONCLAVE_SANITIZE MATCHES undefined AND CMAKE_C_COMPILER_ID MATCHES Clang)
   # clang puts the sanitizers into the program, and their part for C++ only if it is told to.
   target_link_options(conclave_c INTERFACE $<BUILD_INTERFACE:-fsanitize-link-c++-runtime>)
   target_link_libraries(conclave_c INTERFACE $<BUILD_INTERFACE:stdc++>)
