@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <deque>
 #include <thread>
 
@@ -48,7 +49,7 @@ class Client final : public http::ReplyTarget {
   std::string take_all() {
     while (!ended()) {
       take();
-      std::this_thread::yield();
+      std::this_thread::sleep_for(std::chrono::microseconds(200));
     }
     take();
     return text_;
@@ -177,7 +178,7 @@ class LargeReadsTest : public testing::Test {
     for (;;) {
       const LargeReads::Stats now = large_.stats();
       if (holds(now)) return now;
-      std::this_thread::yield();
+      std::this_thread::sleep_for(std::chrono::microseconds(200));
     }
   }
   void wait_idle() {
@@ -201,7 +202,7 @@ class LargeReadsTest : public testing::Test {
 
 TEST_F(LargeReadsTest, AShortAnswerIsOnePart) {
   const auto client = submit(2);
-  while (!client->ended()) std::this_thread::yield();
+  while (!client->ended()) std::this_thread::sleep_for(std::chrono::microseconds(200));
   EXPECT_EQ(client->parts(), 1u);
   EXPECT_EQ(client->take_all(), expected(2));
   wait_idle();
