@@ -1,15 +1,25 @@
-// The short form of tests that inject a fault at every disk call.
+// The short forms of tests that inject a fault at every disk call, or that run many seeds.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 
-// Distance between the tested calls: CONCLAVE_FAULT_STRIDE, by default 1.
-inline uint64_t fault_stride() {
-  const char* text = std::getenv("CONCLAVE_FAULT_STRIDE");  // NOLINT(concurrency-mt-unsafe): no test sets it
+// The value of an environment variable, at least 1.
+inline uint64_t stride_from(const char* variable) {
+  const char* text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): no test sets it
   return text == nullptr ? 1 : std::max<uint64_t>(1, std::strtoull(text, nullptr, 10));
 }
+
+// CONCLAVE_SAMPLE_STRIDE, by default 1: a test with many similar rounds runs one in so many. CI's release build runs
+// all.
+inline uint64_t sample_stride() { return stride_from("CONCLAVE_SAMPLE_STRIDE"); }
+
+// How many of `rounds` to run.
+inline uint64_t sample_size(uint64_t rounds) { return (rounds + sample_stride() - 1) / sample_stride(); }
+
+// Distance between the tested calls: CONCLAVE_FAULT_STRIDE, by default 1.
+inline uint64_t fault_stride() { return stride_from("CONCLAVE_FAULT_STRIDE"); }
 
 // The same for one kind of call. Rare kinds, such as renames, are always tested exhaustively.
 inline uint64_t fault_stride(uint64_t calls) { return calls <= 16 ? 1 : fault_stride(); }

@@ -10,7 +10,7 @@ if(CONCLAVE_TESTS)
   add_test(NAME process_rollout COMMAND ${script} $<TARGET_FILE:conclave> ${clients})
   # Unlike Conclave, etcd fails the reads that are in flight when the leader changes.
   add_test(NAME process_rollout_etcd COMMAND ${script} ${ETCD} ${clients})
-  set_tests_properties(process_rollout process_rollout_etcd PROPERTIES LABELS process TIMEOUT 300 ${CONCLAVE_EXCLUSIVE}
+  set_tests_properties(process_rollout process_rollout_etcd PROPERTIES LABELS "process;stress" TIMEOUT 300 ${CONCLAVE_EXCLUSIVE}
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
   set_property(TEST process_rollout_etcd APPEND PROPERTY LABELS clients)
 endif()

@@ -88,6 +88,7 @@ foreach(name async_process auth_process batching_process black_hole_process canc
              watch_many_process watch_process watch_switch_process)
   set_property(TEST sdk_${name}_test APPEND PROPERTY LABELS transport)
 endforeach()
+set_property(TEST sdk_mutex_contention_test sdk_watch_many_process_test APPEND PROPERTY LABELS stress)
 
 conclave_long_test(long_sdk_mutex_contention sdk_mutex_contention_test 1000)
 conclave_long_test(long_sdk_black_hole sdk_black_hole_process_test 30)

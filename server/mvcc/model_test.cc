@@ -9,6 +9,7 @@
 #include <random>
 #include <set>
 
+#include "base/test_stride.h"
 #include "mvcc/key_index.h"
 #include "mvcc/member_test.h"
 
@@ -410,9 +411,11 @@ TEST_P(RandomWork, MatchesTheModel) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Fake, RandomWork,
-                         testing::Combine(testing::Values(StoreKind::kFake), testing::Range<uint64_t>(1, 41)));
+                         testing::Combine(testing::Values(StoreKind::kFake),
+                                          testing::Range<uint64_t>(1, 1 + sample_size(40))));
 INSTANTIATE_TEST_SUITE_P(Real, RandomWork,
-                         testing::Combine(testing::Values(StoreKind::kReal), testing::Range<uint64_t>(101, 121)));
+                         testing::Combine(testing::Values(StoreKind::kReal),
+                                          testing::Range<uint64_t>(101, 101 + sample_size(20))));
 
 }  // namespace
 }  // namespace mvcc

@@ -1,6 +1,7 @@
 // Elections that begin because the leader's connections were closed. Members tick only where a test says so.
 #include <gtest/gtest.h>
 
+#include "base/test_stride.h"
 #include "raft/raft_test_cluster.h"
 
 namespace raft {
@@ -75,7 +76,7 @@ TEST(EarlyElection, TwoSurvivorsElectTheBetterOneInOneTermWithoutATick) {
 
 // The leader's last append is delivered at a random point too.
 TEST(EarlyElection, AnyOrderOfEventsElectsALeaderWellBeforeTheTimeout) {
-  for (uint64_t seed = 0; seed < 1800; ++seed) {
+  for (uint64_t seed = 0; seed < sample_size(1800); ++seed) {
     SCOPED_TRACE(seed);
     SeededRandom random(seed);
     const uint64_t size = 3 + 2 * (seed % 3);

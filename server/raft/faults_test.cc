@@ -9,6 +9,7 @@
 #include <iostream>
 #include <sstream>
 
+#include "base/test_stride.h"
 #include "raft/raft_test_cluster.h"
 
 namespace raft {
@@ -255,7 +256,7 @@ uint64_t number_of(const char* variable, uint64_t otherwise) {
 
 TEST(Faults, TheRulesHold) {
   const uint64_t only = number_of("CONCLAVE_RAFT_SEED", 0);
-  const uint64_t seeds = only > 0 ? only : number_of("CONCLAVE_RAFT_SEEDS", kSeeds);
+  const uint64_t seeds = only > 0 ? only : number_of("CONCLAVE_RAFT_SEEDS", sample_size(kSeeds));
   const auto began = std::chrono::steady_clock::now();
   Counts all;
   for (uint64_t seed = only > 0 ? only : 1; seed <= seeds; ++seed) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
+#include "base/test_stride.h"
 #include "wal/checksum.h"
 #include "wal/segment.h"
 #include "wal/wal_test_model.h"
@@ -65,7 +66,7 @@ TEST(WalFlips, EveryByteOfASmallLogIsRepaired) {
   SeededRandom random(5);
   for (const auto& path : log.segments) {
     const uint64_t size = log.disk.content(path)->size();
-    for (uint64_t byte = 0; byte < size; ++byte) {
+    for (uint64_t byte = 0; byte < size; byte += sample_stride()) {
       expect_repaired(log, path, byte * 8 + random.below(8), random);
       if (testing::Test::HasFatalFailure()) return;
     }
@@ -87,7 +88,7 @@ TEST(WalFlips, AThousandAnywhereInALargerLogAreRepaired) {
   Log log;
   fill(log, 6, 256 << 10, 150, 2000);
   SeededRandom random(7);
-  for (int i = 0; i < 1000; ++i) {
+  for (uint64_t i = 0; i < sample_size(1000); ++i) {
     const auto& path = log.segments[random.below(log.segments.size())];
     expect_repaired(log, path, random.below(log.disk.content(path)->size() * 8), random);
     if (testing::Test::HasFatalFailure()) return;

@@ -2,6 +2,7 @@
 // revisions that come as a snapshot. One thread; a seed replays a failure.
 #include <random>
 
+#include "base/test_stride.h"
 #include "watch/checker_test.h"
 #include "watch/fixture_test.h"
 
@@ -131,7 +132,7 @@ class Random : public Fixture, public ::testing::WithParamInterface<uint32_t> {
 TEST_P(Random, EveryWatcherHearsAllOfItOnce) {
   uint64_t events = 0;
   uint64_t compacted = 0;
-  for (uint32_t seed = GetParam() * 1000; seed < GetParam() * 1000 + 40 && !HasFatalFailure(); seed++) {
+  for (uint32_t seed = GetParam() * 1000; seed < GetParam() * 1000 + sample_size(40) && !HasFatalFailure(); seed++) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     random_.seed(seed);
     readers_.clear();
@@ -166,7 +167,7 @@ TEST_P(Random, EveryWatcherHearsAllOfItOnce) {
   }
   readers_.clear();
   // The test would be worth little if nothing of that happened.
-  EXPECT_GT(events, 10'000U);
+  EXPECT_GT(events, sample_size(10'000));
   EXPECT_GT(compacted, 0U);
 }
 

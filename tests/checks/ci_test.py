@@ -16,7 +16,7 @@ project(miniature NONE)
 enable_testing()
 include(cmake/tests.cmake)
 add_custom_target(sdk_process_tests)
-foreach(label unit fuzz sdk_process threads threads_cluster transport clients packaging browser tooling)
+foreach(label unit fuzz sdk_process threads threads_cluster transport stress clients packaging browser tooling)
   add_test(NAME ${label} COMMAND true)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
 endforeach()
@@ -83,18 +83,30 @@ class CiTest(unittest.TestCase):
         for suite in ("clients", "packaging", "browser", "tooling"):
             self.assertIn(f": {suite} ...", (self.root / f"build/ci/{suite}.log").read_text())
 
-    def test_failure_of_a_build_beside_the_suites(self):
-        result = self.run_ci("if(CONCLAVE_FUZZ)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "fuzz"))
-        self.expect_failure(result, "fuzz-build", "planted")
-        self.assertNotIn("ci: fuzz:", result.stdout)
+    def test_default_run_leaves_out_stress_tests_outside_ci(self):
+        self.write("CMakeLists.txt", PROJECT)
+        output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ""}, text=True, timeout=200)
+        self.assertCountEqual(re.findall(r"Test +#\d+: (\w+)", output),
+                              ["unit", "fuzz", "sdk_process", "threads", "threads_cluster", "transport"])
 
-    def test_interrupt_stops_the_suite_and_the_build_beside_it(self):
+    def test_only_the_sanitizer_stages_take_a_sample(self):
+        result = self.run_ci("""add_test(NAME planted COMMAND sh -c "! printenv CONCLAVE_SAMPLE_STRIDE")
+            set_tests_properties(planted PROPERTIES LABELS threads)""", stages=("tests", "tsan"), CONCLAVE_SAMPLE_STRIDE="9")
+        self.expect_failure(result, "tsan", "planted (Failed)")
+
+    def test_failure_of_a_build_beside_the_suites(self):
+        result = self.run_ci("if(CONCLAVE_SANITIZE)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "tsan"))
+        self.expect_failure(result, "tsan-build", "planted")
+        self.assertNotIn("ci: tsan:", result.stdout)
+
+    def test_interrupt_stops_the_suite_and_the_steps_beside_it(self):
         os.mkfifo(self.root / "running")
         self.write("block", f"exec >{self.root}/running; echo; exec sleep 300\n")
         self.write("CMakeLists.txt", PROJECT + f"execute_process(COMMAND sh {self.root}/block)")
-        with subprocess.Popen([self.root / ".ci/run", "browser", "fuzz"], stdout=subprocess.DEVNULL) as ci, \
+        self.write("scripts/lint", f"#!/bin/sh\nexec sh {self.root}/block\n")
+        with subprocess.Popen([self.root / ".ci/run", "browser", "tsan", "lint"], stdout=subprocess.DEVNULL) as ci, \
                 (self.root / "running").open() as running:
-            self.assertEqual(running.read(2), "\n\n")
+            self.assertEqual(running.read(3), "\n\n\n")
             ci.terminate()
             self.assertEqual(ci.wait(100), 130)
             self.assertEqual(select.select([running], [], [], 100)[0], [running], "a step still holds the pipe open")
@@ -107,7 +119,7 @@ class CiTest(unittest.TestCase):
     def test_missing_toolchain_fails_in_ci_only(self):
         result = self.run_ci('conclave_skip_tests("Go is not installed" planted SCRIPTS CMakeLists.txt)',
                              stages=("tests", "asan"))
-        self.expect_failure(result, "tests asan-process", "ERROR: planted: Go is not installed")
+        self.expect_failure(result, "tests asan", "ERROR: planted: Go is not installed")
         output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ""}, text=True, timeout=200)
         self.assertIn("\nSKIPPED: planted: Go is not installed\n", output)
         self.assertIn(f'REQUIRED_FILES "{self.root}/CMakeLists.txt"', (self.root / "build/CTestTestfile.cmake").read_text())

@@ -89,6 +89,8 @@ set_property(TEST process_cluster_kill process_cluster_stop process_snapshot_cli
 add_dependencies(threads_tests conclave history_check)
 
 process_test(rolling_restart upgrade EXCLUSIVE --restart ${server} 1)
+set_property(TEST process_amplification process_amplification_property process_front_end process_graceful_stop
+             process_rolling_restart process_unread_responses APPEND PROPERTY LABELS stress)
 conclave_released_versions(versions)
 foreach(version ${versions})
   conclave_long_test(long_upgrade_${version} env HISTORY_CHECK=$<TARGET_FILE:history_check>

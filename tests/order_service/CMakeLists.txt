@@ -8,4 +8,4 @@ if(NOT TARGET order_service)
 endif()
 add_test(NAME process_order_service COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/order_service_test.py
                                             $<TARGET_FILE:conclave> $<TARGET_FILE:order_service>)
-set_tests_properties(process_order_service PROPERTIES LABELS "process;transport" TIMEOUT 300 ${CONCLAVE_EXCLUSIVE})
+set_tests_properties(process_order_service PROPERTIES LABELS "process;stress;transport" TIMEOUT 300 ${CONCLAVE_EXCLUSIVE})

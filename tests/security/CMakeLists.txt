@@ -10,6 +10,7 @@ foreach(name advisories audit durability extremes logins matrix sessions warning
   set_tests_properties(security_${name} PROPERTIES TIMEOUT 300 LABELS "process;memory_process" FIXTURES_REQUIRED client_python
     ENVIRONMENT "CONCLAVE_BIN=$<TARGET_FILE:conclave>;PYTHONPATH=${python_path}")
 endforeach()
+set_property(TEST security_extremes APPEND PROPERTY LABELS stress)
 
 conclave_program(login_crowd SOURCES login_crowd.cc DEPS sdk)
 set_target_properties(login_crowd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

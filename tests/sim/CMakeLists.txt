@@ -17,6 +17,7 @@ conclave_test(sim_scenario_tests PER_FILE sim_ DEPS sim_cluster LABELS sim
           unattended/costly_writes_test.cc extremes_test.cc unattended/slow_compaction_test.cc unattended/quota_compaction_test.cc)
 if(CONCLAVE_TESTS)
   set_tests_properties(sim_cluster_test sim_damage_test PROPERTIES COST 900 LABELS "sim;slow")
+  set_tests_properties(sim_cluster_test PROPERTIES ENVIRONMENT CONCLAVE_SAMPLE_STRIDE=1)  # it asserts what its seeds cover
   set(mutations ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutations.py)
   add_test(NAME mutations_apply COMMAND ${mutations} --check)
   set_tests_properties(mutations_apply PROPERTIES TIMEOUT 60 LABELS checks)

@@ -5,6 +5,7 @@
 // every kind. CONCLAVE_SIM_SEEDS, CONCLAVE_SIM_FIRST as in seeds.h.
 #include "sim/cut_points.h"
 
+#include "base/test_stride.h"
 #include "sim/seeds.h"
 
 namespace sim {
@@ -27,7 +28,7 @@ void cut_everywhere(const char* name, const Episode& episode, uint64_t stride_ot
   const EpisodeRun whole = run_episode(episode, {});
   if (testing::Test::HasFailure()) return;
   check_whole(whole);
-  const uint64_t stride = std::max<uint64_t>(1, setting("CONCLAVE_SIM_STRIDE", stride_otherwise));
+  const uint64_t stride = std::max<uint64_t>(1, setting("CONCLAVE_SIM_STRIDE", stride_otherwise * sample_stride()));
   uint64_t runs = 0;
   for (uint64_t change = episode.seed % stride; change < whole.changes; change += stride) {
     for (uint64_t kind = 0; kind < std::size(kKinds); ++kind) {

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "base/test_stride.h"
 #include "sim/workload.h"
 
 namespace sim {
@@ -21,7 +22,7 @@ inline uint64_t setting(const char* name, uint64_t otherwise) {
 template <class Body>
 void for_seeds(uint64_t share, Body body) {
   const uint64_t first = setting("CONCLAVE_SIM_FIRST", 1);
-  const uint64_t seeds = std::max<uint64_t>(1, setting("CONCLAVE_SIM_SEEDS", 60) / share);
+  const uint64_t seeds = std::max<uint64_t>(1, setting("CONCLAVE_SIM_SEEDS", sample_size(60)) / share);
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     body(seed);

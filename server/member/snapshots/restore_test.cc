@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "base/test_stride.h"
 #include "member/snapshots/test_machine.h"
 
 namespace member {
@@ -39,7 +40,7 @@ class Restore : public testing::Test {
   // the snapshot file was even opened) still empty. Returns the last refused state.
   std::unique_ptr<MemoryDisk> interrupt_everywhere(const MemoryDisk& start, MemoryDisk::Loss loss) {
     std::unique_ptr<MemoryDisk> refused;
-    for (uint64_t change = 0; !HasFailure(); ++change) {
+    for (uint64_t change = 0; !HasFailure(); change += sample_stride()) {
       SCOPED_TRACE(change);
       const auto disk = start.clone();
       bool begun = *disk->exists("data/RESTORING");

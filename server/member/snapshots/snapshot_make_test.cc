@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "base/test_stride.h"
 #include "member/snapshots/snapshot_install.h"
 #include "member/snapshots/test_machine.h"
 
@@ -55,7 +56,7 @@ void expect_installs(Disk& disk, const SnapshotInfo& made, const std::vector<Log
 
 TEST_F(SnapshotMakerTest, TheStateAtItsIndexWhateverHappensMeanwhile) {
   int slices_with_traffic = 0;
-  for (unsigned seed = 0; seed < 40; ++seed) {
+  for (unsigned seed = 0; seed < sample_size(40); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     SeededRandom random(seed);
     MemoryDisk disk;
@@ -91,7 +92,7 @@ TEST_F(SnapshotMakerTest, TheStateAtItsIndexWhateverHappensMeanwhile) {
     EXPECT_TRUE(*state == state_at(log, log.size())) << "compaction goes on afterwards";
     if (HasFailure()) return;
   }
-  EXPECT_GT(slices_with_traffic, 50);
+  EXPECT_GT(static_cast<uint64_t>(slices_with_traffic), sample_size(50));
 }
 
 TEST_F(SnapshotMakerTest, OneThatIsRecentEnoughIsTakenAgain) {
