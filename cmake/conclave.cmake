@@ -73,6 +73,9 @@ endif()
 # conclave_precompile(TARGET lib|test|client): TARGET reads the set that fits its folder; the first of a kind makes it.
 function(conclave_precompile target kind)
   cmake_path(RELATIVE_PATH CMAKE_CURRENT_SOURCE_DIR BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE folder)
+  if(CMAKE_BUILD_TYPE STREQUAL Checked AND target MATCHES "^conclave_(member|rpc|sdk)$")
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 8)  # most changes recompile one of these in each build
+  endif()
   # Under the sanitizers, tests spend their time in these libraries. Optimizing the SDK too would cost more than it saves.
   set(optimization "")
   if(CMAKE_BUILD_TYPE STREQUAL Checked AND kind STREQUAL lib)
