@@ -60,8 +60,9 @@ class LoopTest : public testing::Test {
     }
     ASSERT_EQ(loop_.status().role, raft::Role::kLeader);
   }
-  static Bytes calls(size_t count) {
+  static Bytes calls(size_t count, size_t padding = 0) {
     conclavepb::PeerFrame frame;
+    if (padding > 0) frame.GetReflection()->MutableUnknownFields(&frame)->AddLengthDelimited(999, Bytes(padding, 'x'));
     frame.set_version(kPeerFrameVersion);
     for (size_t i = 0; i < count; ++i) {
       auto& call = *frame.add_calls()->mutable_lease();
@@ -111,7 +112,7 @@ class LoopOfOneTest : public LoopTest {
 };
 
 TEST_F(LoopTest, ForwardedFramesWaitUpToALimitOfBytesAndAreReadAFewAtATime) {
-  const Bytes frame = calls(100'000);
+  const Bytes frame = calls(5000, 1 << 20);
   ASSERT_GT(frame.size(), 1U << 20);
   for (int i = 0; i < 1000; ++i) loop_.receive_forwarded(7, frame);
   const size_t fit = kForwardedBytesMax / frame.size();
@@ -120,7 +121,7 @@ TEST_F(LoopTest, ForwardedFramesWaitUpToALimitOfBytesAndAreReadAFewAtATime) {
   EXPECT_EQ(loop_.forwarded_bytes(), 0U);
   size_t answered = 0;
   for (const auto& [message, count] : wire_.answers) answered += count;
-  EXPECT_EQ(answered, fit * 100'000) << "all of what fitted, and nothing of the rest";
+  EXPECT_EQ(answered, fit * 5000) << "all of what fitted, and nothing of the rest";
   loop_.receive_forwarded(7, frame);
   EXPECT_EQ(loop_.forwarded_bytes(), frame.size()) << "there is room again";
 }
