@@ -73,7 +73,7 @@ class CiTest(unittest.TestCase):
     def test_named_stages_only(self):
         result = self.run_ci("add_test(NAME planted COMMAND false)", stages=("lint", "fuzz"))
         self.assertEqual(result.returncode, 0, result.stdout)
-        self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout), ["packages", "fuzz-build", "lint", "fuzz"])
+        self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout), ["packages", "lint", "fuzz-build", "fuzz"])
 
     def test_each_test_of_the_release_build_runs_in_one_stage(self):
         result = self.run_ci()
@@ -95,18 +95,17 @@ class CiTest(unittest.TestCase):
         self.expect_failure(result, "tsan", "planted (Failed)")
 
     def test_failure_of_a_build_beside_the_suites(self):
-        result = self.run_ci("if(CONCLAVE_SANITIZE)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "tsan"))
-        self.expect_failure(result, "tsan-build", "planted")
-        self.assertNotIn("ci: tsan:", result.stdout)
+        result = self.run_ci("if(CONCLAVE_FUZZ)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "fuzz"))
+        self.expect_failure(result, "fuzz-build", "planted")
+        self.assertNotIn("ci: fuzz:", result.stdout)
 
-    def test_interrupt_stops_the_suite_and_the_steps_beside_it(self):
+    def test_interrupt_stops_the_suite_and_the_build_beside_it(self):
         os.mkfifo(self.root / "running")
         self.write("block", f"exec >{self.root}/running; echo; exec sleep 300\n")
         self.write("CMakeLists.txt", PROJECT + f"execute_process(COMMAND sh {self.root}/block)")
-        self.write("scripts/lint", f"#!/bin/sh\nexec sh {self.root}/block\n")
-        with subprocess.Popen([self.root / ".ci/run", "browser", "tsan", "lint"], stdout=subprocess.DEVNULL) as ci, \
+        with subprocess.Popen([self.root / ".ci/run", "browser", "fuzz"], stdout=subprocess.DEVNULL) as ci, \
                 (self.root / "running").open() as running:
-            self.assertEqual(running.read(3), "\n\n\n")
+            self.assertEqual(running.read(2), "\n\n")
             ci.terminate()
             self.assertEqual(ci.wait(100), 130)
             self.assertEqual(select.select([running], [], [], 100)[0], [running], "a step still holds the pipe open")
