@@ -149,7 +149,8 @@ TEST_P(Administration, APausedStreamReadsNothingAndBlocksNoOtherCall) {
   const auto bytes = std::make_shared<std::atomic<std::size_t>>(0);
   const auto done = std::make_shared<std::atomic<bool>>(false);
   server.pause();
-  const auto stream = internal::make_member(server.endpoint())
+  const auto stream = internal::system_transport()
+                          ->member(server.endpoint(), {})
                           ->stream(
                               {.path = "/v3/maintenance/snapshot", .head = "{}"},
                               [bytes](std::string_view piece) { *bytes += piece.size(); },

@@ -61,10 +61,14 @@ std::string_view to_string(ConnectionState state) noexcept {
 using internal::Effect;
 
 Result<Client> Client::open(ClientOptions options) {
+  return internal::Access::open(std::move(options), internal::system_transport());
+}
+
+Result<Client> internal::Access::open(ClientOptions options, std::shared_ptr<Transport> transport) {
   auto endpoints = internal::normalize_endpoints(options);
   if (!endpoints) return fail(std::move(endpoints.error()));
   options.endpoints = std::move(*endpoints);
-  if (auto checked = check(options); !checked) return fail(std::move(checked.error()));
+  if (auto checked = v1::check(options); !checked) return fail(std::move(checked.error()));
   if (internal::transport_lost())
     return fail(Code::kFailedPrecondition,
                 "the parent of this process had used a Client before fork: fork earlier, or exec");
@@ -75,8 +79,8 @@ Result<Client> Client::open(ClientOptions options) {
       if (!opened) return fail(std::move(opened.error()));
       secrets = std::move(*opened);
     }
-    return Client(
-        internal::make_homebound<internal::Handle>(internal::Core::create(std::move(options), std::move(secrets))));
+    return Client(internal::make_homebound<internal::Handle>(
+        internal::Core::create(std::move(options), std::move(secrets), std::move(transport))));
   });
 }
 

@@ -57,7 +57,7 @@ void Connection::look_later() {
     const auto core = weak.lock();
     if (!core) return;
     Connection& self = core->connection();
-    if (!transport_backlogged()) {
+    if (!core->endpoints().backlogged()) {
       for (const std::size_t i : endpoint_indexes(core->endpoints().failing())) self.look_at(i);
     }
     self.looking_ = false;
@@ -114,7 +114,7 @@ void Connection::monitor() {
   if (endpoints.heard_at() == TimePoint{}) return;  // never connected
   const std::size_t member = endpoints.choose(0);
   if (endpoints.connected()) log_dns_problem(member);
-  if (!silent || transport_backlogged()) return;
+  if (!silent || endpoints.backlogged()) return;
   core_.probes().ping(member, core_.tuning().probe, weak_call(&core_, [member](Core& core, Probes::Finding finding) {
                         core.connection().on_ping(member, finding == Probes::Finding::kAnswers);
                       }));

@@ -46,10 +46,11 @@ Credentials credentials_of(const ClientOptions& options, const std::shared_ptr<S
 }
 }  // namespace
 
-std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets) {
+std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets,
+                                   std::shared_ptr<Transport> transport) {
   std::vector<std::string> warnings = std::move(options.environment_warnings);
   if (!options.log && !options.quiet) options.log = std::bind_front(&StderrLog::write, std::make_shared<StderrLog>());
-  auto core = std::make_shared<Core>(std::move(options), std::move(secrets));
+  auto core = std::make_shared<Core>(std::move(options), std::move(secrets), std::move(transport));
   for (std::string& warning : warnings) core->log(LogLevel::kWarning, std::move(warning));
   core->endpoints_.set_listener([raw = core.get()] {
     raw->connection_.changed();
@@ -66,14 +67,14 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
   return core;
 }
 
-Core::Core(ClientOptions options, std::shared_ptr<Secrets> secrets)
+Core::Core(ClientOptions options, std::shared_ptr<Secrets> secrets, std::shared_ptr<Transport> transport)
     : keys_(std::move(options.key_prefix)),
       call_timeout_(options.call_timeout),
       log_(std::move(options.log)),
       on_call_(std::move(options.on_call)),
       secrets_(std::move(secrets)),
       login_(login_of(options, secrets_)),
-      endpoints_(options.endpoints, credentials_of(options, secrets_, login_)),
+      endpoints_(options.endpoints, credentials_of(options, secrets_, login_), std::move(transport)),
       callbacks_(std::make_shared<CallbackPool>(options.callback_threads)),
       log_queue_(std::make_unique<CallbackQueue>(callbacks_, "log")),
       call_queue_(std::make_unique<CallbackQueue>(callbacks_, "on_call")),
@@ -241,7 +242,7 @@ Error Core::closed_error() {
   return {.code = Code::kFailedPrecondition, .outcome = Outcome::kNothingHappened, .message = "client is closed"};
 }
 
-bool Core::on_own_thread() const { return loop_.on_thread() || callbacks_->on_thread(); }
+bool Core::on_own_thread() const { return loop_->on_thread() || callbacks_->on_thread(); }
 
 bool Core::wait_idle(TimePoint until, const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
@@ -301,8 +302,8 @@ void Core::shut_down() {
   probes_->end();
   if (login_) login_->end();
   if (secrets_) secrets_->stop();
-  loop_.stop();
-  firing_.stop();
+  loop_->stop();
+  firing_->stop();
   connection_.end();
   call_queue_->close();
   log_queue_->close();

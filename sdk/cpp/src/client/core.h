@@ -38,6 +38,7 @@
 #include "runtime/firing.h"
 #include "runtime/fork.h"
 #include "runtime/loop.h"
+#include "runtime/platform.h"
 #include "runtime/retry.h"
 
 namespace conclave::inline v1 {
@@ -78,14 +79,15 @@ struct Tuning {
 class Core : public std::enable_shared_from_this<Core> {
  public:
   // `secrets`: null if there are none.
-  static std::shared_ptr<Core> create(ClientOptions options, std::shared_ptr<Secrets> secrets);
-  Core(ClientOptions options, std::shared_ptr<Secrets> secrets);
+  static std::shared_ptr<Core> create(ClientOptions options, std::shared_ptr<Secrets> secrets,
+                                      std::shared_ptr<Transport> transport);
+  Core(ClientOptions options, std::shared_ptr<Secrets> secrets, std::shared_ptr<Transport> transport);
 
   const KeySpace& keys() const { return keys_; }
   std::chrono::milliseconds call_timeout() const { return call_timeout_; }
   Tuning& tuning() { return tuning_; }
-  Loop& loop() { return loop_; }
-  Firing& firing() { return firing_; }
+  Loop& loop() { return *loop_; }
+  Firing& firing() { return *firing_; }
   Endpoints& endpoints() { return endpoints_; }
   Batching& batching() { return batching_; }
   LeaderSearch& leader_search() { return leader_search_; }
@@ -178,9 +180,9 @@ class Core : public std::enable_shared_from_this<Core> {
   std::map<std::uint64_t, std::pair<Closer, std::function<void()>>> closers_;
   std::unordered_map<Call*, std::weak_ptr<Call>> calls_;
 
-  Firing firing_;
-  Loop loop_;  // its thread may use all of the above
-  const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, loop_, login_.get());
+  const std::unique_ptr<Firing> firing_ = platform().start_firing();
+  const std::unique_ptr<Loop> loop_ = platform().start_loop("conclave-timer");  // its thread may use all of the above
+  const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, *loop_, login_.get());
 };
 
 class Handle {
@@ -196,6 +198,7 @@ class Handle {
 };
 
 struct Access {
+  static Result<Client> open(ClientOptions options, std::shared_ptr<Transport> transport);  // see Client::open
   static const std::shared_ptr<Handle>& handle(const Client& client) { return client.handle_; }
   static Core& core(const Client& client) { return *client.handle_->core(); }
   static const std::shared_ptr<Handle>& handle(const Session& session);

@@ -27,8 +27,9 @@ std::vector<std::size_t> endpoint_indexes(std::uint64_t set) {
   return indexes;
 }
 
-Endpoints::Endpoints(const std::vector<std::string>& urls, Credentials credentials)
-    : credentials_(std::move(credentials)) {
+Endpoints::Endpoints(const std::vector<std::string>& urls, Credentials credentials,
+                     std::shared_ptr<Transport> transport)
+    : credentials_(std::move(credentials)), transport_(std::move(transport)) {
   for (const std::string& url : urls) {
     active_ |= endpoint_bit(entries_.size());
     entries_.push_back(new_entry(url));
@@ -39,7 +40,7 @@ Endpoints::Endpoints(const std::vector<std::string>& urls, Credentials credentia
 Endpoints::Entry Endpoints::new_entry(const std::string& url) const {
   Entry entry;
   entry.url = url;
-  entry.member = make_member(url, credentials_);
+  entry.member = transport_->member(url, credentials_);
   return entry;
 }
 

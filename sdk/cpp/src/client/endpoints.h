@@ -31,12 +31,14 @@ std::vector<std::size_t> endpoint_indexes(std::uint64_t set);
 class Endpoints {
  public:
   // 1 to kEndpointsMax URLs, which become the active endpoints.
-  explicit Endpoints(const std::vector<std::string>& urls, Credentials credentials = {});
+  explicit Endpoints(const std::vector<std::string>& urls, Credentials credentials = {},
+                     std::shared_ptr<Transport> transport = system_transport());
 
   std::uint64_t active() const { return active_; }  // never empty
   std::size_t size() const { return static_cast<std::size_t>(std::popcount(active())); }
   std::string url(std::size_t i) const;
   std::shared_ptr<Member> member(std::size_t i) const;
+  bool backlogged() const { return transport_->backlogged(); }
 
   // Returns the index of `url`, adding it as an inactive endpoint if it is new. A full table reuses an inactive index
   // that is not in `keep`; nothing is returned if there is none.
@@ -99,6 +101,7 @@ class Endpoints {
   void log_failure(std::size_t i, std::string_view cause, bool was_in_use);
 
   const Credentials credentials_;
+  const std::shared_ptr<Transport> transport_;
   std::function<void()> listener_;
   std::function<void(LogLevel, std::string)> logger_;
   std::atomic<TimePoint> heard_at_{TimePoint{}};

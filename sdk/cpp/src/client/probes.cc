@@ -83,7 +83,7 @@ void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit
 }
 
 void Probes::expire(std::size_t slot, std::uint64_t number, TimePoint latest) {
-  if (BootClock::now() >= latest || !transport_backlogged()) return answer(slot, number, Finding::kSilent);
+  if (BootClock::now() >= latest || !endpoints_.backlogged()) return answer(slot, number, Finding::kSilent);
   loop_.at(after(kBacklogCheck), weak_call(this, &Probes::expire, slot, number, latest));
 }
 

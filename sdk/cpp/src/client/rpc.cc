@@ -276,7 +276,8 @@ void Call::on_timer(int attempt) {
   if (request_.patient && exchange_ && exchange_->sent())
     attempt_until_ = std::max(attempt_until_, sent_at_ + kPatientMax);
   const auto self = shared_from_this();
-  if (now + kBacklogCheck < std::min(request_.deadline, sent_at_ + kBacklogWaitMax) && transport_backlogged()) {
+  if (now + kBacklogCheck < std::min(request_.deadline, sent_at_ + kBacklogWaitMax) &&
+      core_->endpoints().backlogged()) {
     timer_ = core_->loop().at(now + kBacklogCheck, [self, attempt] { self->on_timer(attempt); });
     return;
   }

@@ -7,6 +7,7 @@
 
 #include "runtime/classic_locale.h"
 #include "runtime/exhaustion.h"
+#include "runtime/platform.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -63,7 +64,7 @@ Result<std::shared_ptr<Secrets>> Secrets::open(const ClientOptions& options) {
     secrets->password_ = std::move(*password);
   }
   const bool tls_files = !options.tls.ca_file.empty() || !options.tls.cert_file.empty();
-  if (tls_files || !options.password_file.empty()) secrets->loop_ = std::make_unique<Loop>("conclave-files");
+  if (tls_files || !options.password_file.empty()) secrets->loop_ = platform().start_loop("conclave-files");
   if (tls_files) secrets->look_later();
   return secrets;
 }

@@ -50,7 +50,7 @@ Status prepare_adoption(std::string& prefix, AdoptionOptions& options) {
 }
 
 AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string& prefix, std::string id,
-                                   std::chrono::seconds ttl, Loop::Task on_change)
+                                   std::chrono::seconds ttl, Loop::Work on_change)
     : core_(std::move(core)),
       keys_(prefix),
       name_("configuration " + config::quote(prefix)),

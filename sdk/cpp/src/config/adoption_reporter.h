@@ -34,7 +34,7 @@ class AdoptionReporter final : public SessionOwner, public std::enable_shared_fr
 
   // `on_change` runs on the timer thread after standing() or id() changed, possibly while end() returns.
   AdoptionReporter(std::shared_ptr<Core> core, const std::string& prefix, std::string id, std::chrono::seconds ttl,
-                   Loop::Task on_change);
+                   Loop::Work on_change);
 
   void set(std::optional<std::string> record);  // the encoded report; unset: remove it
   void end();                                   // removes the report in the background
@@ -67,7 +67,7 @@ class AdoptionReporter final : public SessionOwner, public std::enable_shared_fr
   const releases::Keys keys_;
   const std::string name_;  // for the log
   const std::string given_id_;
-  const Loop::Task on_change_;
+  const Loop::Work on_change_;
   const std::shared_ptr<SessionOpener> opener_;
 
   mutable AnnotatedMutex mutex_;

@@ -6,6 +6,7 @@
 #include "discovery/registry_core.h"
 #include "discovery/validation.h"
 #include "runtime/host.h"
+#include "runtime/platform.h"
 #include "runtime/random.h"
 
 namespace conclave {
@@ -23,7 +24,7 @@ std::string default_id() {
 }
 
 Instance new_instance(const ServiceOptions& options) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto now = internal::platform().wall_time().time_since_epoch();
   Instance instance;  // assigned to: GCC 12 takes the defaults of an initialiser list for uninitialised
   instance.id = options.id;
   instance.service = options.service;

@@ -49,11 +49,11 @@ class CancelRequest : public ::testing::TestWithParam<std::string> {
   static void TearDownTestSuite() { ::unsetenv("SSL_CERT_FILE"); }
 
   std::shared_ptr<Member> new_member() const {
-    if (GetParam() == "http") return internal::make_member(server_.endpoint());
+    if (GetParam() == "http") return internal::system_transport()->member(server_.endpoint(), {});
     std::ifstream ca(folder_("ca.pem"));
     const internal::TlsTexts texts{.ca = {std::istreambuf_iterator(ca), {}}};
     const auto tls = [texts] { return std::make_shared<const internal::TlsTexts>(texts); };
-    return internal::make_member(server_.endpoint(), {.tls = tls, .server_name = "etcd.test"});
+    return internal::system_transport()->member(server_.endpoint(), {.tls = tls, .server_name = "etcd.test"});
   }
 
   static int status_of_version(Member& member) {

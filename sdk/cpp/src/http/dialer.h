@@ -41,6 +41,12 @@ class Dialer {
   virtual std::shared_ptr<HttpConnection> dial() = 0;
 };
 
+// Each transport defines these two.
 std::unique_ptr<Dialer> make_dialer(Target target);
+bool transport_backlogged();  // see Transport::backlogged()
+
+// Returns a member with a connection pool, which gets its connections from the dialer that `make` returns.
+std::shared_ptr<Member> make_member(const std::string& url, Credentials credentials,
+                                    const std::function<std::unique_ptr<Dialer>(Target)>& make);
 
 }  // namespace conclave::inline v1::internal

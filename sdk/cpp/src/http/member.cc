@@ -44,8 +44,8 @@ bool is_write(std::string_view call) {
 
 class HttpMember : public Member, public std::enable_shared_from_this<HttpMember> {
  public:
-  HttpMember(Target target, Credentials credentials)
-      : credentials_(std::move(credentials)), host_(target.host), dialer_(make_dialer(std::move(target))) {}
+  HttpMember(std::shared_ptr<Host> host, std::unique_ptr<Dialer> dialer, Credentials credentials)
+      : credentials_(std::move(credentials)), host_(std::move(host)), dialer_(std::move(dialer)) {}
 
   std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) override {
     auto exchange =
@@ -143,12 +143,23 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
   std::vector<Idle> idle_;  // the newest last
 };
 
+class SystemTransport final : public Transport {
+ public:
+  std::shared_ptr<Member> member(const std::string& url, Credentials credentials) override {
+    return make_member(url, std::move(credentials), make_dialer);
+  }
+  bool backlogged() override { return transport_backlogged(); }
+};
+
 }  // namespace
 
-std::shared_ptr<Member> make_member(const std::string& url, Credentials credentials) {
-  Target target = target_of(url, credentials);
-  return std::make_shared<HttpMember>(std::move(target), std::move(credentials));
+std::shared_ptr<Member> make_member(const std::string& url, Credentials credentials,
+                                    const std::function<std::unique_ptr<Dialer>(Target)>& make) {
+  const Target target = target_of(url, credentials);
+  return std::make_shared<HttpMember>(target.host, make(target), std::move(credentials));
 }
+
+std::shared_ptr<Transport> system_transport() { return std::make_shared<SystemTransport>(); }
 
 bool valid_endpoint(const std::string& url) { return parse_endpoint_url(url).has_value(); }
 

@@ -117,16 +117,25 @@ struct Credentials {
 // This is a forked child in which no connection can be made any more, because its parent had some.
 bool transport_lost();
 
-// This process is behind with its own network work, such as the handshakes of many clients. Silence then says nothing
-// about a member, and further connections would add to the backlog.
-bool transport_backlogged();
+// How a client reaches members. The simulator has its own.
+class Transport {
+ public:
+  virtual ~Transport() = default;
+
+  virtual std::shared_ptr<Member> member(const std::string& url, Credentials credentials) = 0;
+  // This process is behind with its own network work, such as the handshakes of many clients. Silence then says nothing
+  // about a member, and further connections would add to the backlog.
+  virtual bool backlogged() = 0;
+};
+
+std::shared_ptr<Transport> system_transport();  // the one that CONCLAVE_TRANSPORT selects
+
 constexpr std::chrono::milliseconds kBacklogCheck{200};
 constexpr std::chrono::seconds kBacklogWaitMax{5};  // for one request
 
 // This thread runs a handler of an exchange: what waits here for an answer waits for itself.
 bool on_transport_thread();
 
-std::shared_ptr<Member> make_member(const std::string& url, Credentials credentials = {});
 // Scheme http or https, a host, perhaps a port, no path, query or user.
 bool valid_endpoint(const std::string& url);
 

@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "conclave/text.h"
 #include "runtime/host.h"
+#include "runtime/platform.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -29,7 +30,7 @@ std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::s
   return Json::object().set("host", ascii).set("pid", pid).set("since_unix_ms", millis).dump();
 }
 
-std::string this_process_as_owner() { return encode_owner(host_name(), ::getpid(), std::chrono::system_clock::now()); }
+std::string this_process_as_owner() { return encode_owner(host_name(), ::getpid(), platform().wall_time()); }
 
 Contender decode_contender(const KeyValue& kv) {
   Contender contender{.key = kv.key, .lease = kv.lease, .token = Token{number(kv.create_revision)}};

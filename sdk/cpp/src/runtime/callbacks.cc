@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "runtime/platform.h"
 #include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
@@ -17,16 +18,13 @@ constexpr std::chrono::seconds kSlowCallback{1};
 }
 
 struct CallbackPool::State {
+  std::unique_ptr<Executor> threads;
   std::mutex mutex;
-  std::condition_variable wake;
-  std::deque<std::shared_ptr<CallbackQueue::State>> ready;  // queues with work, each at most once
   bool stopped = false;
   std::uint64_t thrown = 0;
   std::function<void(const std::string&)> report;
-  std::vector<std::thread> threads;
-  std::vector<std::thread::id> ids;
 
-  void run();
+  void schedule(const std::shared_ptr<CallbackQueue::State>& queue);
   void run_one(const std::shared_ptr<CallbackQueue::State>& queue);
   void call(const std::function<void()>& callback, const std::string& name);
 };
@@ -36,23 +34,14 @@ struct CallbackQueue::State {
   std::string name;
   // Guarded by the pool's mutex.
   std::deque<std::function<void()>> waiting;
-  bool scheduled = false;  // in `ready`, or being run
+  bool scheduled = false;  // posted to the threads, or being run
   bool closed = false;
   std::thread::id running{};
   std::condition_variable idle;
 };
 
-void CallbackPool::State::run() {
-  std::unique_lock lock(mutex);
-  while (true) {
-    wake.wait(lock, [this] { return stopped || !ready.empty(); });
-    if (stopped) return;
-    const auto queue = std::move(ready.front());
-    ready.pop_front();
-    lock.unlock();
-    run_one(queue);
-    lock.lock();
-  }
+void CallbackPool::State::schedule(const std::shared_ptr<CallbackQueue::State>& queue) {
+  threads->post([queue] { queue->pool->run_one(queue); });
 }
 
 // One callback, then the queue goes to the back: a busy object does not keep the others waiting.
@@ -60,7 +49,7 @@ void CallbackPool::State::run_one(const std::shared_ptr<CallbackQueue::State>& q
   std::function<void()> callback;
   {
     std::scoped_lock lock(mutex);
-    if (queue->closed || queue->waiting.empty()) {
+    if (stopped || queue->closed || queue->waiting.empty()) {
       queue->scheduled = false;
       return;
     }
@@ -76,13 +65,12 @@ void CallbackPool::State::run_one(const std::shared_ptr<CallbackQueue::State>& q
   if (queue->waiting.empty() || queue->closed || stopped) {
     queue->scheduled = false;
   } else {
-    ready.push_back(queue);
-    wake.notify_one();
+    schedule(queue);
   }
 }
 
 void CallbackPool::State::call(const std::function<void()>& callback, const std::string& name) {
-  const auto start = std::chrono::steady_clock::now();
+  const auto start = BootClock::now();
   std::string problem;
   try {
     const ApplicationSignals signals;
@@ -93,7 +81,7 @@ void CallbackPool::State::call(const std::function<void()>& callback, const std:
     problem = name + ": callback threw";
   }
   const bool threw = !problem.empty();
-  const auto took = std::chrono::steady_clock::now() - start;
+  const auto took = BootClock::now() - start;
   if (!threw && took > kSlowCallback)
     problem = name + ": callback took " +
               std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(took).count()) + " ms";
@@ -108,17 +96,7 @@ void CallbackPool::State::call(const std::function<void()>& callback, const std:
 }
 
 CallbackPool::CallbackPool(int threads) : state_(std::make_shared<State>()) {
-  try {
-    for (int i = 0; i < threads; ++i) {
-      auto thread = start_thread("conclave-cb" + std::to_string(i), [state = state_] { state->run(); });
-      std::scoped_lock lock(state_->mutex);
-      state_->ids.push_back(thread.get_id());
-      state_->threads.push_back(std::move(thread));
-    }
-  } catch (...) {
-    stop();
-    throw;
-  }
+  state_->threads = platform().start_pool("conclave-cb", threads);
 }
 
 CallbackPool::~CallbackPool() { stop(); }
@@ -134,26 +112,16 @@ std::uint64_t CallbackPool::thrown() const {
 }
 
 void CallbackPool::stop() {
-  std::vector<std::thread> threads;
-  std::deque<std::shared_ptr<CallbackQueue::State>> dropped;
   std::function<void(const std::string&)> report;
   {
     std::scoped_lock lock(state_->mutex);
     state_->stopped = true;
-    threads.swap(state_->threads);
-    dropped.swap(state_->ready);
     report.swap(state_->report);
-    state_->wake.notify_all();
   }
-  for (std::thread& thread : threads) join_or_detach(thread);
+  state_->threads->stop();
 }
 
-bool CallbackPool::on_thread() const {
-  std::scoped_lock lock(state_->mutex);
-  for (const auto id : state_->ids)
-    if (id == std::this_thread::get_id()) return true;
-  return false;
-}
+bool CallbackPool::on_thread() const { return state_->threads->on_thread(); }
 
 CallbackQueue::CallbackQueue(std::shared_ptr<CallbackPool> pool, std::string name) : state_(std::make_shared<State>()) {
   state_->pool = pool->state_;
@@ -169,8 +137,7 @@ bool CallbackQueue::post(std::function<void()> callback) {
   state_->waiting.push_back(std::move(callback));
   if (!state_->scheduled) {
     state_->scheduled = true;
-    pool.ready.push_back(state_);
-    pool.wake.notify_one();
+    pool.schedule(state_);
   }
   return true;
 }

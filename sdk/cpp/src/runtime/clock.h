@@ -24,11 +24,7 @@ struct BootClock {
   using period = duration::period;
   using time_point = std::chrono::time_point<BootClock>;
   static constexpr bool is_steady = true;
-  static time_point now() noexcept {
-    timespec t{};
-    clock_gettime(CLOCK_BOOTTIME, &t);
-    return time_point(std::chrono::seconds(t.tv_sec) + std::chrono::nanoseconds(t.tv_nsec + clock_moved));
-  }
+  static time_point now() noexcept;  // of the calling thread's Platform
 };
 using TimePoint = BootClock::time_point;
 

@@ -15,7 +15,7 @@
 
 namespace conclave::inline v1::internal {
 
-class Firing::State : public std::enable_shared_from_this<State> {
+class ThreadFiring::State : public std::enable_shared_from_this<State> {
  public:
   void start() CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
@@ -118,16 +118,16 @@ class Firing::State : public std::enable_shared_from_this<State> {
   bool stopped_ CONCLAVE_GUARDED_BY(mutex_) = false;
 };
 
-Firing::Firing() : state_(std::make_shared<State>()) { state_->start(); }
+ThreadFiring::ThreadFiring() : state_(std::make_shared<State>()) { state_->start(); }
 
-Firing::~Firing() { stop(); }
+ThreadFiring::~ThreadFiring() { stop(); }
 
-void Firing::fire(std::stop_source source) {
+void ThreadFiring::fire(std::stop_source source) {
   if (state_->enqueue(source)) return;
   const ApplicationSignals signals;
   source.request_stop();
 }
 
-void Firing::stop() { state_->stop(); }
+void ThreadFiring::stop() { state_->stop(); }
 
 }  // namespace conclave::inline v1::internal

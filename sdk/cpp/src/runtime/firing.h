@@ -13,16 +13,24 @@ constexpr std::size_t kFiringThreadsMax = 256;
 
 class Firing {
  public:
-  Firing();  // throws std::system_error if the first thread cannot start
-  ~Firing();
-  Firing(const Firing&) = delete;
-  Firing& operator=(const Firing&) = delete;
+  virtual ~Firing() = default;
 
   // Tokens report stop_requested() in the order of these calls, but their callbacks may run concurrently. After stop(),
   // fires at once on the calling thread.
-  void fire(std::stop_source source);
+  virtual void fire(std::stop_source source) = 0;
   // Fires the queued tokens and ends the threads. Waits for them, unless it is called from a stop callback.
-  void stop();
+  virtual void stop() = 0;
+};
+
+class ThreadFiring final : public Firing {
+ public:
+  ThreadFiring();  // throws std::system_error if the first thread cannot start
+  ~ThreadFiring() override;
+  ThreadFiring(const ThreadFiring&) = delete;
+  ThreadFiring& operator=(const ThreadFiring&) = delete;
+
+  void fire(std::stop_source source) override;
+  void stop() override;
 
  private:
   class State;

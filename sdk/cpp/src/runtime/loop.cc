@@ -44,11 +44,11 @@ void drain(int fd) {
 
 }  // namespace
 
-struct Loop::State {
+struct ThreadLoop::State {
   using Key = std::pair<TimePoint, TimerId>;  // ids rise: tasks posted for one time run in order
 
   std::mutex mutex;
-  std::map<Key, Task> tasks;
+  std::map<Key, Work> tasks;
   std::unordered_map<TimerId, TimePoint> due;
   TimerId last_id = 0;
   bool stopped = false;
@@ -63,7 +63,7 @@ struct Loop::State {
     [[maybe_unused]] const auto written = ::write(wake_fd.get(), &one, sizeof one);
   }
 
-  TimerId add(TimePoint when, Task task) {
+  TimerId add(TimePoint when, Work task) {
     std::unique_lock lock(mutex);
     if (stopped) return ++last_id;
     const TimerId id = ++last_id;
@@ -91,7 +91,7 @@ struct Loop::State {
   }
 
   // The next task that is due, else when to look again.
-  bool take(Task& task, TimePoint& next) {
+  bool take(Work& task, TimePoint& next) {
     std::scoped_lock lock(mutex);
     next = kNever;
     if (!tasks.empty()) next = tasks.begin()->first.first;
@@ -113,7 +113,7 @@ struct Loop::State {
   void run() {
     thread = std::this_thread::get_id();
     while (!is_stopped()) {
-      Task task;
+      Work task;
       TimePoint next;
       while (take(task, next)) {
         task();
@@ -129,18 +129,16 @@ struct Loop::State {
   }
 };
 
-Loop::Loop(const char* thread_name) : state_(std::make_shared<State>()) {
+ThreadLoop::ThreadLoop(const char* thread_name) : state_(std::make_shared<State>()) {
   thread_ = start_thread(thread_name, [state = state_] { state->run(); });
 }
 
-Loop::~Loop() { stop(); }
+ThreadLoop::~ThreadLoop() { stop(); }
 
-void Loop::post(Task task) { state_->add(TimePoint{}, std::move(task)); }
+ThreadLoop::TimerId ThreadLoop::at(TimePoint when, Work task) { return state_->add(when, std::move(task)); }
 
-Loop::TimerId Loop::at(TimePoint when, Task task) { return state_->add(when, std::move(task)); }
-
-bool Loop::cancel(TimerId id) {
-  Task dropped;  // destroyed after the mutex is free: it may own the last reference to something
+bool ThreadLoop::cancel(TimerId id) {
+  Work dropped;  // destroyed after the mutex is free: it may own the last reference to something
   std::scoped_lock lock(state_->mutex);
   const auto it = state_->due.find(id);
   if (it == state_->due.end()) return false;
@@ -151,8 +149,8 @@ bool Loop::cancel(TimerId id) {
   return true;
 }
 
-void Loop::stop() {
-  std::map<State::Key, Task> dropped;
+void ThreadLoop::stop() {
+  std::map<State::Key, Work> dropped;
   {
     std::scoped_lock lock(state_->mutex);
     state_->stopped = true;
@@ -163,6 +161,6 @@ void Loop::stop() {
   join_or_detach(thread_);
 }
 
-bool Loop::on_thread() const { return state_->thread == std::this_thread::get_id(); }
+bool ThreadLoop::on_thread() const { return state_->thread == std::this_thread::get_id(); }
 
 }  // namespace conclave::inline v1::internal

@@ -9,28 +9,34 @@
 #include <thread>
 
 #include "runtime/clock.h"
+#include "runtime/executor.h"
 
 namespace conclave::inline v1::internal {
 
-class Loop {
+class Loop : public Executor {
  public:
-  using Task = std::function<void()>;
   using TimerId = std::uint64_t;  // never 0
 
-  explicit Loop(const char* thread_name = "conclave-timer");  // throws std::system_error
-  ~Loop();
-  Loop(const Loop&) = delete;
-  Loop& operator=(const Loop&) = delete;
+  // As post(), but not before `when`.
+  virtual TimerId at(TimePoint when, Work work) = 0;
+  // True if the work will not run. False: it has run, is running, or there is none.
+  virtual bool cancel(TimerId id) = 0;
 
-  // From any thread. After stop() they do nothing (the task is destroyed unrun).
-  void post(Task task);
-  TimerId at(TimePoint when, Task task);
-  // True if the task will not run. False: it has run, is running, or there is none.
-  bool cancel(TimerId id);
+  // Timers that are due go first, so that a stream of posts cannot delay them.
+  void post(Work work) final { at(BootClock::now(), std::move(work)); }
+};
 
-  // What has not run yet is destroyed. Waits for a running task, except from inside it.
-  void stop();
-  bool on_thread() const;
+class ThreadLoop final : public Loop {
+ public:
+  explicit ThreadLoop(const char* thread_name = "conclave-timer");  // throws std::system_error
+  ~ThreadLoop() override;
+  ThreadLoop(const ThreadLoop&) = delete;
+  ThreadLoop& operator=(const ThreadLoop&) = delete;
+
+  TimerId at(TimePoint when, Work work) override;
+  bool cancel(TimerId id) override;
+  void stop() override;
+  bool on_thread() const override;
 
  private:
   struct State;

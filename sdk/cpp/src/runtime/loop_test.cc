@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 TEST(Loop, RunsWhatIsDueInOrder) {
   std::vector<int> order;
   std::promise<void> done;
-  Loop loop;
+  ThreadLoop loop;
   const auto now = BootClock::now();
   loop.post([&] {  // so that no task runs before all are added
     loop.at(now + 30ms, [&] { order.push_back(3); });
@@ -36,7 +36,7 @@ TEST(Loop, RunsWhatIsDueInOrder) {
 TEST(Loop, ForgetsWhatIsCancelled) {
   std::atomic<int> runs{0};
   std::promise<void> done;
-  Loop loop;
+  ThreadLoop loop;
   const auto never = loop.at(kNever, [&] { ++runs; });
   const auto later = loop.at(BootClock::now() + 1h, [&] { ++runs; });
   EXPECT_TRUE(loop.cancel(never));
@@ -50,7 +50,7 @@ TEST(Loop, ForgetsWhatIsCancelled) {
 TEST(Loop, RunsWhatBecameDueWhenTheClockWasMoved) {
   std::promise<void> done;
   std::atomic<int> runs{0};
-  Loop loop;
+  ThreadLoop loop;
   const auto now = BootClock::now();
   loop.at(now + 1h, [&] { done.set_value(); });
   loop.at(now + 3h, [&] { ++runs; });
@@ -63,7 +63,7 @@ TEST(Loop, RunsWhatBecameDueWhenTheClockWasMoved) {
 }
 
 TEST(Loop, WaitsForARunningTaskWhenItStopsAndDestroysTheOthers) {
-  auto loop = std::make_unique<Loop>();
+  auto loop = std::make_unique<ThreadLoop>();
   const auto held = std::make_shared<int>(1);
   loop->at(kNever, [held] {});
   std::promise<void> started;
@@ -87,7 +87,7 @@ TEST(Loop, WaitsForARunningTaskWhenItStopsAndDestroysTheOthers) {
 
 TEST(Loop, MayBeStoppedFromInside) {
   std::promise<void> done;
-  auto loop = std::make_shared<Loop>();
+  auto loop = std::make_shared<ThreadLoop>();
   loop->post([&, loop] {
     EXPECT_TRUE(loop->on_thread());
     loop->stop();

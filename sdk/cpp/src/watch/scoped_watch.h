@@ -14,7 +14,7 @@ namespace conclave::inline v1::internal {
 class ScopedWatch {
  public:
   // `on_news` runs on the timer thread after a batch arrived or the watch ended, possibly after this object is gone.
-  ScopedWatch(const std::shared_ptr<Core>& core, WatchOptions options, std::uint64_t epoch, Loop::Task on_news)
+  ScopedWatch(const std::shared_ptr<Core>& core, WatchOptions options, std::uint64_t epoch, Loop::Work on_news)
       : watch_(std::make_shared<WatchCore>(core, std::move(options), epoch)) {
     watch_->set_listener([loop = &core->loop(), on_news = std::move(on_news)] { loop->post(on_news); });
     watch_->start();

@@ -116,7 +116,7 @@ TEST_F(BlockedLost, DoesNotDelayAnotherLockInC) {
 }
 
 TEST(FiringThreads, AreLimitedAndFireInOrder) {
-  internal::Firing firing;
+  internal::ThreadFiring firing;
   const std::deque<std::stop_source> sources(internal::kFiringThreadsMax + 1);
   BlockingCallbacks callbacks;
   for (const std::stop_source& source : sources) callbacks.add(source.get_token());

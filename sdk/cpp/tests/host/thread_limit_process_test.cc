@@ -130,7 +130,7 @@ TEST_F(ThreadLimitWithClient, RegistryAddFailsAndRegistersNothing) {
 }
 
 TEST_F(ThreadLimitWithClient, ABlockedLostThreadGetsItsReliefLater) {
-  internal::Firing firing;
+  internal::ThreadFiring firing;
   const std::stop_source blocked;
   const std::stop_source delayed;
   const std::stop_source later;

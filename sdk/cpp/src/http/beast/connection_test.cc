@@ -19,7 +19,8 @@ TEST(TlsHandshake, AStalledOneDelaysNoOtherAndClosesWhenCanceled) {
   Tcp::acceptor silent(context, {boost::asio::ip::address_v4::loopback(), 0});
   Credentials credentials;
   credentials.tls = [texts = std::make_shared<const TlsTexts>()] { return texts; };
-  const auto member = make_member("https://127.0.0.1:" + std::to_string(silent.local_endpoint().port()), credentials);
+  const auto member =
+      system_transport()->member("https://127.0.0.1:" + std::to_string(silent.local_endpoint().port()), credentials);
 
   std::vector<std::shared_ptr<Exchange>> exchanges;
   std::vector<Tcp::socket> accepted;

@@ -12,7 +12,7 @@
 #include <system_error>
 #include <thread>
 
-#include "http/transport.h"
+#include "http/dialer.h"
 #include "runtime/fork.h"
 #include "runtime/guarded.h"
 #include "runtime/thread.h"
