@@ -37,7 +37,7 @@ endif()
 
 add_library(conclave_sdk STATIC $<TARGET_OBJECTS:conclave_transport>)
 add_library(conclave::sdk ALIAS conclave_sdk)
-conclave_sdk_sources(conclave_sdk core runtime codec client client/batch)
+conclave_sdk_sources(conclave_sdk core runtime codec client client/batch client/calls)
 conclave_sdk_sources(conclave_sdk coordination session once lock election recipes admin)
 conclave_sdk_sources(conclave_sdk views watch discovery informer)
 conclave_sdk_sources(conclave_sdk config config)

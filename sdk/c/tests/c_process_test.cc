@@ -102,7 +102,9 @@ TEST_F(CCredentials, PasswordLogin) {
   const testing::TestServer server({.program = CONCLAVE_ETCD});
   const Client admin = server.client();
   const auto call = [&](const char* path, const Json& body) {
-    (void)internal::Access::core(admin).call(path, body, internal::Effect::kOnce, {}).or_throw();
+    (void)internal::Access::core(admin)
+        .call(json_request(internal::method::administrative(path), body, internal::Effect::kOnce), {})
+        .or_throw();
   };
   call("/v3/auth/user/add", Json::object().set("name", "root").set("password", "secret"));
   call("/v3/auth/role/add", Json::object().set("name", "root"));

@@ -16,7 +16,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/async_calls.h"
 #include "client/core.h"
 #include "codec/codec.h"
 #include "conclave/async.h"
@@ -26,10 +25,11 @@
 #include "conclave/leader_view.h"
 #include "conclave/queue.h"
 #include "conclave/registry.h"
+#include "runtime/blocking.h"
 #include "runtime/wait_for_stop.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
-#include "watch/watch_core.h"
+#include "watch/scoped_watch.h"
 
 namespace conclave::close_test {
 namespace {
@@ -63,9 +63,12 @@ class ClosingClient : public ::testing::Test {
     std::vector<std::string> errors;
     const auto call = std::make_shared<internal::Call>(
         internal::Access::handle(client_)->core(),
-        internal::Request{.path = internal::path::kRange, .body = R"({"key":"YQ=="})", .deadline = deadline},
-        [&errors](const Result<internal::Reply>& reply) { errors.push_back(reply ? "" : reply.error().message); });
-    call->cancel(Code::kCancelled, "canceled");
+        internal::Request{.method = internal::method::kRange, .body = R"({"key":"YQ=="})"},
+        internal::CallPolicy(internal::Purpose::kApplication, deadline),
+        [&errors](const internal::Call&, const Result<internal::Reply>& reply) {
+          errors.push_back(reply ? "" : reply.error().message);
+        });
+    call->cancel({.code = Code::kCancelled, .message = "canceled"});
     call->start();
     return errors;
   }
@@ -84,9 +87,8 @@ TEST_F(ClosingClient, FinishesACallOnceIfItIsCanceledBeforeItStarts) {
 // The public functions check that the client is open before they construct their object.
 TEST_F(ClosingClient, EndsAnObjectThatIsConstructedAfterTheCheck) {
   client_.close().or_throw();
-  internal::OwnedWatch watch(internal::Access::handle(client_), {.key = "key"});
-  watch->start();
-  EXPECT_EQ(code_of(watch->next(internal::after(20s), {})), Code::kFailedPrecondition);
+  const internal::ScopedWatch watch(internal::Access::core(client_), {.key = "key"});
+  EXPECT_EQ(code_of(run_blocking(watch->next(internal::Limit(internal::after(20s))))), Code::kFailedPrecondition);
 }
 
 TEST_F(ClosingClient, EndsAWatchThatAnAsynchronousCallbackWaitsFor) {
@@ -171,16 +173,6 @@ TEST_F(ClosingClient, EndsARegistryThatOnlyItsOwnCallbackKeeps) {
   (void)client_.close({.timeout = 0ms});
   EXPECT_TRUE(testing::eventually([&] { return kept.expired(); }));
   server_.resume();
-}
-
-// A running callback keeps the state of its client's asynchronous calls, and may open the next client.
-TEST_F(ClosingClient, LeavesItsAsynchronousCallsToNoLaterClient) {
-  std::shared_ptr<internal::AsyncCalls> earlier;
-  for (int round = 0; round < 50; ++round) {
-    const Client client = server_.client();
-    const auto calls = internal::AsyncCalls::of(internal::Access::handle(client)->core());
-    ASSERT_NE(calls, std::exchange(earlier, calls));
-  }
 }
 
 // Each of these fails only once the client is closed.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/calls/drivers.h"
 #include "client/core.h"
 #include "client/own_permissions.h"
 #include "conclave/auth.h"
@@ -43,7 +44,7 @@ Result<Prefixes> find_prefixes(const Store& store) {
   }
 
   prefixes.complete = false;
-  const auto ranges = readable_ranges(core, store.call());
+  const auto ranges = block(core, readable_ranges(core, Limit(store.call(), core.call_timeout())));
   if (!ranges) return fail(ranges.error());
   const KeySpace& space = core.keys();  // permissions include the client's key prefix
   for (const AuthRange& range : *ranges) {

@@ -46,6 +46,7 @@ class Barrier {
   Status wait(CallOptions call = {}) const;        // until nobody holds it, without limit unless `call` sets one
 
  private:
+  friend struct internal::Access;
   Client client_;
   std::string name_;
 };
@@ -65,7 +66,7 @@ class [[nodiscard]] Presence {
   Status leave(CallOptions call = {});
 
  private:
-  friend class DoubleBarrier;
+  friend struct internal::Access;
   class Impl;
   explicit Presence(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
@@ -84,6 +85,7 @@ class DoubleBarrier {
   Result<Presence> enter(CallOptions call = {}) const;
 
  private:
+  friend struct internal::Access;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

@@ -56,6 +56,7 @@ class [[nodiscard]] Candidate {
   Status close(CallOptions call = {});
 
  private:
+  friend struct internal::Access;
   class Impl;
   explicit Candidate(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

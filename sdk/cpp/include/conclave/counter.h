@@ -29,6 +29,7 @@ class Counter {
   Result<std::int64_t> value(CallOptions call = {}) const;
 
  private:
+  friend struct internal::Access;
   Client client_;
   std::string name_;
 };

@@ -157,6 +157,7 @@ class [[nodiscard]] Discovery {
   Result<Pick> pick(PickOptions options = {}) const;
 
  private:
+  friend struct internal::Access;
   class Impl;
   explicit Discovery(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -83,6 +83,7 @@ class Election {
   Result<std::optional<Leader>> leader(CallOptions call = {}) const;
 
  private:
+  friend struct internal::Access;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

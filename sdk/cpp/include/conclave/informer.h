@@ -19,6 +19,7 @@
 
 #include "conclave/call.h"
 #include "conclave/client.h"
+#include "conclave/completion.h"
 #include "conclave/kv.h"
 #include "conclave/result.h"
 #include "conclave/types.h"
@@ -74,10 +75,12 @@ struct InformerState {
 class [[nodiscard]] InformerHandle {
  public:
   static Result<InformerHandle> open(const Client& client, InformerHooks hooks);
+  static const InformerHandle& of(const auto& informer) { return informer.handle_; }
   InformerHandle(InformerHandle&&) noexcept;
   InformerHandle& operator=(InformerHandle&&) noexcept;
   ~InformerHandle();
   Status wait_ready(const CallOptions& call) const;
+  void wait_ready(const CallOptions& call, Completion<void> done) const;
   std::shared_ptr<const InformerState> snapshot() const;
   std::shared_ptr<const void> get(std::string_view key) const;
   std::chrono::milliseconds staleness() const;
@@ -188,6 +191,7 @@ class [[nodiscard]] Informer {
   std::chrono::milliseconds staleness() const { return handle_.staleness(); }  // see Discovery::staleness()
 
  private:
+  friend class internal::InformerHandle;
   explicit Informer(internal::InformerHandle handle) : handle_(std::move(handle)) {}
   internal::InformerHandle handle_;
 };

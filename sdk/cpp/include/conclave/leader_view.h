@@ -49,6 +49,7 @@ class [[nodiscard]] LeaderView {
   std::optional<Leader> leader() const;                    // the snapshot's
 
  private:
+  friend struct internal::Access;
   class Impl;
   explicit LeaderView(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

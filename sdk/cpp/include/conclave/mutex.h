@@ -26,10 +26,6 @@
 namespace conclave {
 inline namespace v1 {
 
-namespace internal {
-struct LockAccess;
-}
-
 // Held from Mutex::lock until unlocked, destroyed (unlocks in the background), or lost. SharedMutex and Semaphore hand
 // it out, too.
 class [[nodiscard]] Lock {
@@ -64,7 +60,7 @@ class [[nodiscard]] Lock {
   Status unlock(CallOptions call = {});
 
  private:
-  friend struct internal::LockAccess;
+  friend struct internal::Access;
   class Impl;
   explicit Lock(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
@@ -90,7 +86,7 @@ class Mutex {
   Result<std::vector<Contender>> contenders(CallOptions call = {}) const;
 
  private:
-  friend struct internal::LockAccess;
+  friend struct internal::Access;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

@@ -45,6 +45,7 @@ class Queue {
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;  // nothing: the queue is empty
 
  private:
+  friend struct internal::Access;
   Client client_;
   std::string name_;
   std::shared_ptr<internal::ReceiptKeyCache> receipt_key_;
@@ -61,6 +62,7 @@ class PriorityQueue {
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;
 
  private:
+  friend struct internal::Access;
   Client client_;
   std::string name_;
 };

@@ -91,6 +91,7 @@ class [[nodiscard]] Registration {
   Status close(CallOptions call = {});
 
  private:
+  friend struct internal::Access;
   friend class Registry;
   class Impl;
   explicit Registration(std::shared_ptr<Impl> impl);

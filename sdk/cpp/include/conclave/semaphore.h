@@ -45,7 +45,7 @@ class Semaphore {
   Result<std::vector<Contender>> contenders(CallOptions call = {}) const;
 
  private:
-  friend struct internal::LockAccess;
+  friend struct internal::Access;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

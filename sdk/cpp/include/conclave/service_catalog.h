@@ -46,6 +46,7 @@ class [[nodiscard]] ServiceCatalog {
   std::chrono::milliseconds staleness() const;              // see Discovery::staleness()
 
  private:
+  friend struct internal::Access;
   class Impl;
   explicit ServiceCatalog(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -20,10 +20,6 @@
 namespace conclave {
 inline namespace v1 {
 
-namespace internal {
-struct SessionAccess;
-}
-
 enum class SessionState : std::uint8_t {
   kLive,
   kSuspect,  // two thirds of the TTL passed without an answer; it may still recover
@@ -45,9 +41,12 @@ struct SessionOptions {
 class [[nodiscard]] Session {
  public:
   static Result<Session> open(const Client& client, SessionOptions options = {});
+  // Copies share the session, which ends when the last one is destroyed or any of them is closed.
+  Session(const Session&);
+  Session& operator=(const Session&);
   Session(Session&&) noexcept;
   Session& operator=(Session&&) noexcept;
-  ~Session();  // ends the session and its locks; the lease is revoked in the background
+  ~Session();  // the last copy ends the session and its locks; the lease is revoked in the background
 
   std::stop_token lost() const;  // fires on a thread of its own
   bool held() const;             // reads the clock: exact even when no thread has run
@@ -62,7 +61,6 @@ class [[nodiscard]] Session {
 
  private:
   friend struct internal::Access;
-  friend struct internal::SessionAccess;
   class Impl;
   explicit Session(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

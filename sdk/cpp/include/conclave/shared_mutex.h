@@ -43,7 +43,7 @@ class SharedMutex {
   Result<std::vector<Contender>> contenders(CallOptions call = {}) const;
 
  private:
-  friend struct internal::LockAccess;
+  friend struct internal::Access;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

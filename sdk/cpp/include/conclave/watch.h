@@ -91,6 +91,7 @@ class [[nodiscard]] Watch {
   void close();  // next() then gives kFailedPrecondition
 
  private:
+  friend struct internal::Access;
   class Impl;
   explicit Watch(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
@@ -109,7 +110,7 @@ class [[nodiscard]] Subscription {
   Status wait_ready(CallOptions call = {}) const;
 
  private:
-  friend Result<Subscription> subscribe(const Client&, WatchOptions, WatchHandler, std::function<void(const Error&)>);
+  friend struct internal::Access;
   class Impl;
   explicit Subscription(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -18,13 +18,16 @@ using internal::Json;
 constexpr std::array<std::string_view, 3> kAccessNames = {"READ", "WRITE", "READWRITE"};
 constexpr std::string_view kZeroByte("\0", 1);  // the smallest key; as a range end, no upper limit
 
-Result<internal::Reply> read_auth(const Client& client, const char* path, Result<Json> body, const CallOptions& call) {
-  return internal::Access::core(client).call(path, std::move(body), internal::Effect::kNone, call);
+Result<internal::Reply> read_auth(const Client& client, const char* path, const Result<Json>& body,
+                                  const CallOptions& call) {
+  return internal::Access::core(client).call(
+      json_request(internal::method::administrative(path), body, internal::Effect::kNone), call);
 }
 
 // Even a grant is not retried: a late repetition could undo another administrator's revocation.
-Status change_auth(const Client& client, const char* path, Result<Json> body, const CallOptions& call) {
-  auto reply = internal::Access::core(client).call(path, std::move(body), internal::Effect::kOnce, call);
+Status change_auth(const Client& client, const char* path, const Result<Json>& body, const CallOptions& call) {
+  auto reply = internal::Access::core(client).call(
+      json_request(internal::method::administrative(path), body, internal::Effect::kOnce), call);
   if (!reply) return fail(std::move(reply.error()));
   return {};
 }

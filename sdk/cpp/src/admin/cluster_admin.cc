@@ -39,9 +39,10 @@ Result<Json> with_peer_urls(Json body, const std::vector<std::string>& urls) {
   return body;
 }
 
-Result<internal::Reply> change_members(const Client& client, const char* path, Result<Json> body,
+Result<internal::Reply> change_members(const Client& client, const char* path, const Result<Json>& body,
                                        const CallOptions& call) {
-  auto reply = internal::Access::core(client).call(path, std::move(body), internal::Effect::kOnce, call);
+  auto reply = internal::Access::core(client).call(
+      json_request(internal::method::administrative(path), body, internal::Effect::kOnce), call);
   if (reply) return reply;
   // These checks precede the proposal, but come with codes that would leave the outcome open.
   Error& error = reply.error();
@@ -57,15 +58,16 @@ Result<internal::Reply> change_members(const Client& client, const char* path, R
 std::string_view to_string(AlarmType type) noexcept { return type == AlarmType::kCorrupt ? "CORRUPT" : "NOSPACE"; }
 
 Result<std::vector<ClusterMember>> ClusterAdmin::members(const MemberListOptions& options) const {
-  return members_in(internal::Access::core(client_).call(internal::path::kMemberList,
-                                                         Json::object().set("linearizable", !options.serializable),
-                                                         internal::Effect::kNone, options.call));
+  return members_in(internal::Access::core(client_).call(
+      json_request(internal::method::kMemberList, Json::object().set("linearizable", !options.serializable),
+                   internal::Effect::kNone),
+      options.call));
 }
 
 Result<AddedMember> ClusterAdmin::add_member(const std::vector<std::string>& peer_urls,
                                              const AddMemberOptions& options) const {
   auto body = with_peer_urls(Json::object().set("isLearner", options.learner), peer_urls);
-  const auto reply = change_members(client_, "/v3/cluster/member/add", std::move(body), options.call);
+  const auto reply = change_members(client_, "/v3/cluster/member/add", body, options.call);
   if (!reply) return fail(reply.error());
   return AddedMember{.member = decode_member(reply->json["member"]), .members = *members_in(reply)};
 }
@@ -111,8 +113,8 @@ Result<bool> ClusterAdmin::disarm(const Alarm& alarm, const CallOptions& call) c
 }
 
 Result<std::vector<LeaseId>> ClusterAdmin::leases(const CallOptions& call) const {
-  const auto reply =
-      internal::Access::core(client_).call("/v3/lease/leases", Json::object(), internal::Effect::kNone, call);
+  const auto reply = internal::Access::core(client_).call(
+      json_request({.path = "/v3/lease/leases"}, Json::object(), internal::Effect::kNone), call);
   if (!reply) return fail(reply.error());
   std::vector<LeaseId> ids;
   for (const Json& lease : reply->json["leases"].items()) ids.push_back(LeaseId{lease["ID"].integer()});

@@ -40,8 +40,8 @@ Result<Maintenance> Maintenance::open(ClientOptions options, std::string endpoin
 }
 
 Result<MemberStatus> Maintenance::status(const CallOptions& call) const {
-  const auto reply =
-      internal::Access::core(client_).call(internal::path::kStatus, Json::object(), internal::Effect::kNone, call);
+  const auto reply = internal::Access::core(client_).call(
+      json_request(internal::method::kStatus, Json::object(), internal::Effect::kNone), call);
   if (!reply) return fail(reply.error());
   const Json& json = reply->json;
   MemberStatus status{.header = internal::decode_header(json),
@@ -64,14 +64,8 @@ Result<MemberStatus> Maintenance::status(const CallOptions& call) const {
 Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& call) const {
   internal::Core& core = internal::Access::core(client_);
   const Json body = Json::object().set("revision", internal::int64(number(revision)));
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  const auto reply = core.call({.path = "/v3/maintenance/hashkv",
-                                .body = body.dump(),
-                                .deadline = internal::deadline_of(call, core.call_timeout()),
-                                .hedged = false},  // each attempt makes the member read its whole store
-                               call.stop);
-  if (!reply && reply.error().detail.http_status == 404)
-    return fail(Code::kUnimplemented, "the server has no /v3/maintenance/hashkv; etcd 3.4 offers it only over gRPC");
+  constexpr internal::Method kHashKv{.path = "/v3/maintenance/hashkv", .expensive = true};  // reads the whole store
+  const auto reply = core.call(json_request(kHashKv, body, internal::Effect::kNone), call);
   if (!reply) return fail(reply.error());
   return KeyValueHash{.header = internal::decode_header(reply->json),
                       .hash = static_cast<std::uint32_t>(reply->json["hash"].unsigned_integer()),

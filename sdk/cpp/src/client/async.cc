@@ -1,11 +1,15 @@
+// The key-value calls of conclave/async.h and conclave/nonblocking.h. They need no task, because each is one request.
 #include "conclave/async.h"
 
+#include <memory>
 #include <utility>
 
-#include "client/async_calls.h"
+#include "client/calls/drivers.h"
+#include "client/calls/legacy_results.h"
 #include "client/core.h"
 #include "client/prepared_txn.h"
 #include "codec/codec.h"
+#include "conclave/nonblocking.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -13,143 +17,149 @@ inline namespace v1 {
 namespace {
 
 using internal::Access;
-using internal::AsyncCalls;
 using internal::Core;
-using internal::Effect;
 using internal::Json;
 using internal::KeySpace;
-
-// How a result leaves: into a future, at once, or to the callback threads.
-template <class T>
-struct Promised {
-  std::shared_ptr<std::promise<Result<T>>> promise = std::make_shared<std::promise<Result<T>>>();
-  void operator()(Result<T> result) const { promise->set_value(std::move(result)); }
-};
+using internal::Request;
 
 template <class T>
-Callback<T> on_callback_thread(const std::shared_ptr<Core>& core, Callback<T> done) {
-  if (core->forked()) return [](const Result<T>&) {};
-  return [weak = std::weak_ptr<AsyncCalls>(AsyncCalls::of(core)), done = std::move(done)](Result<T> result) {
-    const auto calls = weak.lock();
-    if (calls && done) calls->call_back([done, result = std::move(result)] { done(result); });
-  };
-}
+struct KvCall {
+  Core& core;
+  Result<Request> request;
+  CallOptions options;
+  std::function<Result<T>(const Json&, const KeySpace&)> decode;
 
-struct Call {
-  const char* path;
-  Effect effect;
-  Result<Json> body;
+  // `done` must not block.
+  void start(Callback<T> done) && {
+    if (core.forked()) return done(fail(Core::forked_error()));
+    if (!request) return done(fail(std::move(request.error())));
+    auto tracked = core.operations().track();
+    core.application_calls().start(
+        std::move(*request), {internal::Purpose::kApplication, internal::deadline_of(options, core.call_timeout())},
+        options.stop,
+        [&keys = core.keys(), decode = std::move(decode), done = std::move(done),
+         tracked = std::make_shared<std::shared_ptr<void>>(std::move(tracked))](Result<internal::Reply> reply) {
+          done(reply ? decode(reply->json, keys) : fail(std::move(reply.error())));
+          tracked->reset();  // before the application's objects in `done`, which may end the client
+        });
+  }
+
+  std::future<Result<T>> into_future() && {
+    const internal::FutureResult<T> result;
+    std::move(*this).start(result);
+    return result.future();
+  }
+
+  void into_callback(Callback<T> done) && {
+    Callback<T> deliver = internal::callback_unless_closed(core, std::move(done));
+    std::move(*this).start(std::move(deliver));
+  }
+
+  void into_completion(Completion<T> done) && {
+    if (auto pending = internal::PendingResult<T>::admit(core, std::move(done)))
+      std::move(*this).start(std::bind_front(&internal::PendingResult<T>::complete, std::move(pending)));
+  }
 };
 
-template <class T, class Decoded>
-void start(const std::shared_ptr<Core>& core, Call call, const CallOptions& options,
-           Decoded (*decode)(const Json&, const KeySpace&), Callback<T> done) {
-  if (core->forked()) return done(fail(Core::forked_error()));
-  if (!call.body) return done(fail(std::move(call.body.error())));
-  AsyncCalls::of(core)->start(core,
-                              {.path = call.path,
-                               .body = call.body->dump(),
-                               .effect = call.effect,
-                               .deadline = internal::deadline_of(options, core->call_timeout())},
-                              options.stop, [core, decode, done = std::move(done)](Result<internal::Reply> reply) {
-                                if (!reply) return done(fail(std::move(reply.error())));
-                                done(decode(reply->json, core->keys()));
-                              });
-}
-
-Result<std::optional<KeyValue>> decode_get(const Json& answer, const KeySpace& keys) {
-  auto found = internal::decode_range(answer, keys);
+Result<std::optional<KeyValue>> decode_get(const Json& response, const KeySpace& keys) {
+  auto found = internal::decode_range(response, keys);
   if (found.kvs.empty()) return std::optional<KeyValue>();
   return std::optional<KeyValue>(std::move(found.kvs.front()));
 }
 
-void start_get(const std::shared_ptr<Core>& core, std::string_view key, const GetOptions& options,
-               Callback<std::optional<KeyValue>> done) {
-  auto body = internal::encode_range(
-      {.key = std::string(key), .revision = options.revision, .serializable = options.serializable}, core->keys());
-  start(core, {internal::path::kRange, Effect::kNone, std::move(body)}, options.call, &decode_get, std::move(done));
+KvCall<std::optional<KeyValue>> get_call(const Client& client, std::string_view key, const GetOptions& options) {
+  Core& core = Access::core(client);
+  const RangeOptions range{.key = std::string(key), .revision = options.revision, .serializable = options.serializable};
+  return {core, range_request(core.keys(), range), options.call, decode_get};
 }
 
-void start_range(const std::shared_ptr<Core>& core, const RangeOptions& options, Callback<RangeResult> done) {
-  start(core, {internal::path::kRange, Effect::kNone, internal::encode_range(options, core->keys())}, options.call,
-        &internal::decode_range, std::move(done));
+KvCall<RangeResult> range_call(const Client& client, const RangeOptions& options) {
+  Core& core = Access::core(client);
+  return {core, range_request(core.keys(), options), options.call, internal::decode_range};
 }
 
-void start_put(const std::shared_ptr<Core>& core, std::string_view key, std::string_view value,
-               const PutOptions& options, Callback<PutResult> done) {
-  start(core, {internal::path::kPut, Effect::kOnce, internal::encode_put(key, value, options, core->keys())},
-        options.call, &internal::decode_put, std::move(done));
+KvCall<PutResult> put_call(const Client& client, std::string_view key, std::string_view value,
+                           const PutOptions& options) {
+  Core& core = Access::core(client);
+  return {core, put_request(core.keys(), key, value, options), options.call, internal::decode_put};
 }
 
-void start_remove(const std::shared_ptr<Core>& core, std::string_view key, const DeleteOptions& options,
-                  Callback<DeleteResult> done) {
-  start(core, {internal::path::kDelete, Effect::kOnce, internal::encode_delete(key, options, core->keys())},
-        options.call, &internal::decode_delete, std::move(done));
+KvCall<DeleteResult> delete_call(const Client& client, std::string_view key, const DeleteOptions& options) {
+  Core& core = Access::core(client);
+  return {core, delete_request(core.keys(), key, options), options.call, internal::decode_delete};
 }
 
-void start_commit(const std::shared_ptr<Core>& core, const Txn& txn, const CallOptions& call,
-                  Callback<TxnResult> done) {
-  auto prepared = internal::prepare_txn(txn, core->keys());
-  start(core, {internal::path::kTxn, Effect::kOnce, std::move(prepared.body)}, call, prepared.decode, std::move(done));
+KvCall<TxnResult> commit_call(const Client& client, const Txn& txn, const CallOptions& call) {
+  Core& core = Access::core(client);
+  auto prepared = internal::prepare_txn(txn, core.keys());
+  return {core, std::move(prepared.request), call, prepared.decode};
 }
 
 }  // namespace
 
 std::future<Result<std::optional<KeyValue>>> get_async(const Client& client, std::string_view key, GetOptions options) {
-  const Promised<std::optional<KeyValue>> answer;
-  start_get(Access::handle(client)->core(), key, options, answer);
-  return answer.promise->get_future();
+  return get_call(client, key, options).into_future();
 }
 
 void get_async(const Client& client, std::string_view key, GetOptions options, Callback<std::optional<KeyValue>> done) {
-  const auto& core = Access::handle(client)->core();
-  start_get(core, key, options, on_callback_thread(core, std::move(done)));
+  get_call(client, key, options).into_callback(std::move(done));
+}
+
+void nonblocking::get(const Client& client, std::string_view key, const GetOptions& options,
+                      Completion<std::optional<KeyValue>> done) {
+  get_call(client, key, options).into_completion(std::move(done));
 }
 
 std::future<Result<RangeResult>> range_async(const Client& client, RangeOptions options) {
-  const Promised<RangeResult> answer;
-  start_range(Access::handle(client)->core(), options, answer);
-  return answer.promise->get_future();
+  return range_call(client, options).into_future();
 }
 
 void range_async(const Client& client, RangeOptions options, Callback<RangeResult> done) {
-  const auto& core = Access::handle(client)->core();
-  start_range(core, options, on_callback_thread(core, std::move(done)));
+  range_call(client, options).into_callback(std::move(done));
+}
+
+void nonblocking::range(const Client& client, const RangeOptions& options, Completion<RangeResult> done) {
+  range_call(client, options).into_completion(std::move(done));
 }
 
 std::future<Result<PutResult>> put_async(const Client& client, std::string_view key, std::string_view value,
                                          PutOptions options) {
-  const Promised<PutResult> answer;
-  start_put(Access::handle(client)->core(), key, value, options, answer);
-  return answer.promise->get_future();
+  return put_call(client, key, value, options).into_future();
 }
 
 void put_async(const Client& client, std::string_view key, std::string_view value, PutOptions options,
                Callback<PutResult> done) {
-  const auto& core = Access::handle(client)->core();
-  start_put(core, key, value, options, on_callback_thread(core, std::move(done)));
+  put_call(client, key, value, options).into_callback(std::move(done));
+}
+
+void nonblocking::put(const Client& client, std::string_view key, std::string_view value, const PutOptions& options,
+                      Completion<PutResult> done) {
+  put_call(client, key, value, options).into_completion(std::move(done));
 }
 
 std::future<Result<DeleteResult>> remove_async(const Client& client, std::string_view key, DeleteOptions options) {
-  const Promised<DeleteResult> answer;
-  start_remove(Access::handle(client)->core(), key, options, answer);
-  return answer.promise->get_future();
+  return delete_call(client, key, options).into_future();
 }
 
 void remove_async(const Client& client, std::string_view key, DeleteOptions options, Callback<DeleteResult> done) {
-  const auto& core = Access::handle(client)->core();
-  start_remove(core, key, options, on_callback_thread(core, std::move(done)));
+  delete_call(client, key, options).into_callback(std::move(done));
+}
+
+void nonblocking::del(const Client& client, std::string_view key, const DeleteOptions& options,
+                      Completion<DeleteResult> done) {
+  delete_call(client, key, options).into_completion(std::move(done));
 }
 
 std::future<Result<TxnResult>> commit_async(const Client& client, const Txn& txn, CallOptions call) {
-  const Promised<TxnResult> answer;
-  start_commit(Access::handle(client)->core(), txn, call, answer);
-  return answer.promise->get_future();
+  return commit_call(client, txn, call).into_future();
 }
 
 void commit_async(const Client& client, const Txn& txn, CallOptions call, Callback<TxnResult> done) {
-  const auto& core = Access::handle(client)->core();
-  start_commit(core, txn, call, on_callback_thread(core, std::move(done)));
+  commit_call(client, txn, call).into_callback(std::move(done));
+}
+
+void nonblocking::commit(const Client& client, const Txn& txn, const CallOptions& call, Completion<TxnResult> done) {
+  commit_call(client, txn, call).into_completion(std::move(done));
 }
 
 }  // namespace v1

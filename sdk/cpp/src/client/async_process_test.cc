@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/async_calls.h"
+#include "client/calls/call_limiter.h"
 #include "conclave/async.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"

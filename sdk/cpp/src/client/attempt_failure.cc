@@ -8,46 +8,61 @@
 
 namespace conclave::inline v1::internal {
 
-AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, const HttpReply& reply) {
-  const std::string endpoint = core.endpoints().url(member);
-  AttemptFailure failure;
-  if (reply.status == 0 || !reply.failure.empty()) {
-    failure.error = transport_error(core.endpoints().with_dns_problem(member, reply.failure), endpoint);
-    // A port that has explained its refusal would refuse again, and a write in flight at the deadline is uncertain.
-    const bool refused_by_port = reply.status == 0 && !reply.sent && !reply.body.empty();
-    failure.repeat = !refused_by_port || request.effect != Effect::kOnce;
-    failure.bad_member = true;
-    failure.may_have_happened = reply.sent;
-    failure.unsent = !reply.sent;
-    failure.dead = true;
-    return failure;
-  }
-  const auto parsed = Json::parse(reply.body);
-  auto error = parsed ? decode_error(*parsed) : std::nullopt;
-  if (!error) {  // from a proxy
-    failure.error = proxy_error(reply.status, reply.body);
-    failure.error.endpoint = endpoint;
-    failure.inconclusive = true;
-    failure.bad_member = failure.error.code != Code::kInvalidArgument;
-    failure.may_have_happened = failure.error.outcome != Outcome::kNeverWorks;
-    // A background unlock has no caller to report to, and giving up would leave the lock taken while its session lives.
-    failure.repeat =
-        failure.may_have_happened || (request.background && request.deadline == kNever && failure.bad_member);
-    return failure;
-  }
-  failure.error = std::move(*error);
-  failure.error.endpoint = endpoint;
-  failure.inconclusive = !reply.sent;  // the error of a failed login
-  failure.unknown = core.login() != nullptr && Login::concerns(failure.error);
-  const bool refused = failure.error.detail.cause == ErrorCause::kMemberCannotServe;  // before any proposal
-  const bool transient = failure.error.code == Code::kUnavailable || failure.error.code == Code::kDeadlineExceeded;
-  failure.repeat = refused || transient;
-  failure.bad_member = transient;
-  failure.leaderless = refused && transient;
+namespace {
+
+using Evidence = AttemptFailure::Evidence;
+using Retry = AttemptFailure::Retry;
+
+// A port that has explained its refusal would refuse again, and a write in flight at the deadline is uncertain.
+AttemptFailure transport_failure(Error error, Effect effect, const HttpReply& reply) {
+  Retry retry = reply.sent ? Retry::kFreeElsewhere : Retry::kFree;
+  if (reply.wrong_scheme && effect == Effect::kOnce) retry = Retry::kNever;
+  return {.error = std::move(error), .evidence = Evidence::kFailed, .retry = retry, .may_have_happened = reply.sent};
+}
+
+// A background unlock has no caller to report to, and giving up would leave the lock taken while its session lives.
+AttemptFailure proxy_failure(Error error, const CallPolicy& policy) {
+  const bool member_failed = error.code != Code::kInvalidArgument;
+  const bool forwarded = error.outcome != Outcome::kNeverWorks;
+  const bool insists = member_failed && policy.survives_close() && policy.deadline == kNever;
+  return {.error = std::move(error),
+          .evidence = member_failed ? Evidence::kFailed : Evidence::kNone,
+          .retry = forwarded || insists ? Retry::kBudgeted : Retry::kNever,
+          .may_have_happened = forwarded};
+}
+
+// A response that was not `sent` is the error of a failed login.
+AttemptFailure member_failure(Error error, bool sent, bool has_login) {
+  const Code code = error.code;
+  const bool refused = error.detail.cause == ErrorCause::kMemberCannotServe;  // before any proposal
+  const bool transient = code == Code::kUnavailable || code == Code::kDeadlineExceeded;
+  AttemptFailure failure{.error = std::move(error), .evidence = sent ? Evidence::kHealthy : Evidence::kNone};
+  if (transient) failure.evidence = Evidence::kFailed;
+  if (refused || transient) failure.retry = refused && transient ? Retry::kFree : Retry::kBudgeted;
+  if (has_login && Login::concerns(failure.error)) failure.retry = Retry::kAfterLogin;
   failure.may_have_happened =
-      !refused && (transient || failure.error.code == Code::kUnknown || failure.error.code == Code::kInternal ||
-                   failure.error.code == Code::kCancelled);
+      !refused && (transient || code == Code::kUnknown || code == Code::kInternal || code == Code::kCancelled);
   return failure;
+}
+
+}  // namespace
+
+AttemptFailure classify_failure(Core& core, std::size_t member, Effect effect, const CallPolicy& policy,
+                                const HttpReply& reply) {
+  const std::string endpoint = core.endpoints().url(member);
+  if (reply.status == 0 || !reply.failure.empty())
+    return transport_failure(transport_error(core.endpoints().with_dns_problem(member, reply.failure), endpoint),
+                             effect, reply);
+  const auto parsed = Json::parse(reply.body);
+  const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
+  Error error = from_member ? *from_member : proxy_error(reply.status, reply.body);
+  error.endpoint = endpoint;
+  return from_member ? member_failure(std::move(error), reply.sent, core.login() != nullptr)
+                     : proxy_failure(std::move(error), policy);
+}
+
+Error expired_before_sending() {
+  return {.code = Code::kDeadlineExceeded, .message = "the deadline expired before the request was sent"};
 }
 
 // The last error often explains the timeout, but may date from an earlier phase of the outage.

@@ -2,29 +2,45 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
+#include "client/calls/request.h"
 #include "conclave/result.h"
 #include "http/transport.h"
 
 namespace conclave::inline v1::internal {
 
 class Core;
-struct Request;
 
 struct AttemptFailure {
+  // What the attempt says about its member.
+  enum class Evidence : std::uint8_t {
+    kNone,
+    kHealthy,
+    kFailed,
+    kSilent,  // since the attempt was sent
+  };
+
+  // How the request is repeated, if nothing can have happened or its effect allows it. The retry budget is for members
+  // that respond. Where none is reached, the back-off is enough.
+  enum class Retry : std::uint8_t {
+    kNever,
+    kAfterLogin,  // once; the member does not know the token
+    kBudgeted,
+    kFreeElsewhere,  // the member went away, which must not cost the calls that another can serve
+    kFree,
+  };
+
   Error error;
-  bool repeat = false;      // may be repeated, if nothing can have happened or the effect allows it
-  bool bad_member = false;  // others should be tried first
+  Evidence evidence = Evidence::kNone;
+  Retry retry = Retry::kNever;
   bool may_have_happened = false;
-  bool unsent = false;        // no member was reached
-  bool dead = false;          // the member went away, or was found hanging
-  bool timed_out = false;     // the client gave the attempt up
-  bool leaderless = false;    // refused because the member cannot serve at present, as during a leadership transfer
-  bool inconclusive = false;  // the response is no evidence of a working member
-  bool unknown = false;       // the member does not know our token
 };
 
-AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, const HttpReply& reply);
+AttemptFailure classify_failure(Core& core, std::size_t member, Effect effect, const CallPolicy& policy,
+                                const HttpReply& reply);
+
+Error expired_before_sending();
 Error connect_timeout(Core& core, std::size_t member);
 Error login_timeout(Core& core, std::size_t member);
 

@@ -28,10 +28,10 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
  public:
   BatchLane(Core& core, std::size_t endpoint) : core_(core.weak_from_this()), endpoint_(endpoint) {}
 
-  std::shared_ptr<Exchange> post(Core& core, const Request& request, const char* field, HttpDone done) {
+  std::shared_ptr<Exchange> post(Core& core, const Request& request, HttpDone done) {
     if (in_flight_ >= kUnbatchedInFlight && support_->is_confirmed(*core.endpoints().member(endpoint_)))
-      return enqueue(core, request, field, std::move(done));
-    return send(core, request.path, request.body, request.effect == Effect::kOnce, 1, std::move(done));
+      return enqueue(core, request, std::move(done));
+    return send(core, request.method, request.body, request.effect == Effect::kOnce, 1, std::move(done));
   }
 
  private:
@@ -44,8 +44,7 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     bool responding() const override { return lane->has_reached(*this, &Exchange::responding); }
 
     std::shared_ptr<BatchLane> lane;
-    const char* path = nullptr;
-    const char* field = nullptr;
+    Method method;
     std::string body;
     HttpDone done;                   // null once the call has ended
     std::shared_ptr<Flight> flight;  // null while the call is queued
@@ -77,20 +76,20 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     int calls_;
   };
 
-  std::shared_ptr<Exchange> send(Core& core, const char* path, std::string body, bool fresh, int calls, HttpDone done) {
+  std::shared_ptr<Exchange> send(Core& core, const Method& method, std::string body, bool fresh, int calls,
+                                 HttpDone done) {
     auto counted = std::make_shared<InFlight>(shared_from_this(), calls);
     return core.endpoints().member(endpoint_)->post(
-        path, std::move(body), fresh, [counted = std::move(counted), done = std::move(done)](HttpReply reply) {
+        method, std::move(body), fresh, [counted = std::move(counted), done = std::move(done)](HttpReply reply) {
           counted->end();
           done(std::move(reply));
         });
   }
 
-  std::shared_ptr<Exchange> enqueue(Core& core, const Request& request, const char* field, HttpDone done) {
+  std::shared_ptr<Exchange> enqueue(Core& core, const Request& request, HttpDone done) {
     auto call = std::make_shared<QueuedCall>();
     call->lane = shared_from_this();
-    call->path = request.path;
-    call->field = field;
+    call->method = request.method;
     call->body = request.body;
     call->done = std::move(done);
     bool full = false;
@@ -138,9 +137,9 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     const bool alone = calls.size() == 1;
     std::string body = alone ? calls[0]->body : std::string();
     if (!alone)
-      for (const auto& call : calls) append_to_batch(body, call->field, call->body);
+      for (const auto& call : calls) append_to_batch(body, call->method.batch_field, call->body);
     auto exchange =
-        send(core, alone ? calls[0]->path : path::kBatch, std::move(body), true, static_cast<int>(calls.size()),
+        send(core, alone ? calls[0]->method : method::kBatch, std::move(body), true, static_cast<int>(calls.size()),
              [this, flight](const HttpReply& reply) { land(*flight, reply); });  // InFlight holds `this`
     {
       const MutexGuard lock(mutex_);
@@ -217,9 +216,8 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
 };
 
 std::shared_ptr<Exchange> Batching::post(std::size_t endpoint, const Request& request, HttpDone done) {
-  const char* const field = batch_field(request);
-  if (field == nullptr) {
-    return core_.endpoints().member(endpoint)->post(request.path, request.body, request.effect == Effect::kOnce,
+  if (!request.batchable) {
+    return core_.endpoints().member(endpoint)->post(request.method, request.body, request.effect == Effect::kOnce,
                                                     std::move(done));
   }
   BatchLane* lane = nullptr;
@@ -229,7 +227,7 @@ std::shared_ptr<Exchange> Batching::post(std::size_t endpoint, const Request& re
     if (!slot) slot = std::make_shared<BatchLane>(core_, endpoint);
     lane = slot.get();
   }
-  return lane->post(core_, request, field, std::move(done));
+  return lane->post(core_, request, std::move(done));
 }
 
 }  // namespace conclave::inline v1::internal

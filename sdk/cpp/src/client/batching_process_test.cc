@@ -41,7 +41,7 @@ std::string metrics_of(const TestServer& server) {
 internal::HttpReply post_batch(const Client& client, const std::string& calls) {
   std::promise<internal::HttpReply> reply;
   const auto exchange = internal::Access::core(client).endpoints().member(0)->post(
-      internal::path::kBatch, R"({"calls":[)" + calls + "]}", true,
+      internal::method::kBatch, R"({"calls":[)" + calls + "]}", true,
       [&reply](internal::HttpReply received) { reply.set_value(std::move(received)); });
   return reply.get_future().get();
 }
@@ -277,9 +277,10 @@ class BatchedPuts : public Batching {
     for (int i = 0; i < 4; ++i) {
       const auto reply = std::make_shared<std::promise<internal::HttpReply>>();
       replies_.push_back(reply->get_future());
-      const internal::Request put{.path = internal::path::kPut,
+      const internal::Request put{.method = internal::method::kPut,
                                   .body = R"({"key":")" + base64_encode(std::to_string(i)) + "\"}",
-                                  .effect = internal::Effect::kOnce};
+                                  .effect = internal::Effect::kOnce,
+                                  .batchable = true};
       puts_.push_back(
           core().batching().post(0, put, [reply](internal::HttpReply got) { reply->set_value(std::move(got)); }));
     }

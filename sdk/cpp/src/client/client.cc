@@ -3,11 +3,13 @@
 #include <string>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "client/core.h"
 #include "client/endpoint_urls.h"
 #include "client/prepared_txn.h"
 #include "codec/codec.h"
 #include "http/transport.h"
+#include "runtime/blocking.h"
 #include "runtime/exhaustion.h"
 #include "runtime/retry.h"
 
@@ -96,23 +98,21 @@ Result<std::optional<KeyValue>> Client::get(std::string_view key, GetOptions opt
 
 Result<RangeResult> Client::range(RangeOptions options) const {
   auto& core = *handle_->core();
-  auto reply = core.call(internal::path::kRange, encode_range(options, core.keys()), Effect::kNone, options.call);
+  auto reply = core.call(range_request(core.keys(), options), options.call);
   if (!reply) return fail(std::move(reply.error()));
   return internal::take_range(reply->json, core.keys());
 }
 
 Result<PutResult> Client::put(std::string_view key, std::string_view value, PutOptions options) const {
   auto& core = *handle_->core();
-  auto body = internal::encode_put(key, value, options, core.keys());
-  auto reply = core.call(internal::path::kPut, std::move(body), Effect::kOnce, options.call);
+  auto reply = core.call(put_request(core.keys(), key, value, options), options.call);
   if (!reply) return fail(std::move(reply.error()));
   return internal::decode_put(reply->json, core.keys());
 }
 
 Result<DeleteResult> Client::del(std::string_view key, DeleteOptions options) const {
   auto& core = *handle_->core();
-  auto body = internal::encode_delete(key, options, core.keys());
-  auto reply = core.call(internal::path::kDelete, std::move(body), Effect::kOnce, options.call);
+  auto reply = core.call(delete_request(core.keys(), key, options), options.call);
   if (!reply) return fail(std::move(reply.error()));
   return internal::decode_delete(reply->json, core.keys());
 }
@@ -120,7 +120,7 @@ Result<DeleteResult> Client::del(std::string_view key, DeleteOptions options) co
 Result<TxnResult> Client::commit(const Txn& txn, CallOptions call) const {
   auto& core = *handle_->core();
   auto prepared = internal::prepare_txn(txn, core.keys());
-  auto reply = core.call(internal::path::kTxn, std::move(prepared.body), Effect::kOnce, call);
+  auto reply = core.call(std::move(prepared.request), call);
   if (!reply) return fail(std::move(reply.error()));
   return prepared.decode(reply->json, core.keys());
 }
@@ -151,8 +151,9 @@ Result<PutResult> Client::update(std::string_view key, const UpdateFunction& cha
       *now = found->kvs.empty() ? std::nullopt : std::optional<KeyValue>(found->kvs.front());
       continue;
     }
-    internal::pause_until(std::min(deadline, internal::after(backoff.next())), stop);
-    if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+    if (auto paused = run_blocking(pause_for(*handle_->core(), backoff.next(), internal::Limit(deadline, stop)));
+        !paused)
+      return fail(std::move(paused.error()));
     if (internal::BootClock::now() >= deadline)
       return fail(Code::kDeadlineExceeded, name + ": concurrent writes conflicted with all " +
                                                std::to_string(conflicts) + " attempts; nothing was stored");
@@ -163,14 +164,16 @@ Result<PutResult> Client::update(std::string_view key, const UpdateFunction& cha
 
 Result<Revision> Client::compact(Revision revision, CompactOptions options) const {
   auto& core = *handle_->core();
-  auto reply = core.call(internal::path::kCompact, internal::encode_compact(revision, options.physical), Effect::kOnce,
-                         options.call);
+  auto reply = core.call(
+      json_request(internal::method::kCompact, internal::encode_compact(revision, options.physical), Effect::kOnce),
+      options.call);
   if (!reply) return fail(std::move(reply.error()));
   return internal::header_revision(reply->json);
 }
 
 Result<ServerStatus> Client::status(CallOptions call) const {
-  auto reply = handle_->core()->call(internal::path::kStatus, internal::Json::object(), Effect::kNone, call);
+  auto reply =
+      handle_->core()->call(json_request(internal::method::kStatus, internal::Json::object(), Effect::kNone), call);
   if (!reply) return fail(std::move(reply.error()));
   ServerStatus status = internal::decode_status(reply->json);
   status.endpoint = reply->endpoint;

@@ -378,7 +378,7 @@ TEST(Client, EndsElsewhereWhenItsLastObjectGoesWithAnAnswer) {
   std::promise<void> alone;
   std::promise<std::chrono::nanoseconds> took;
   core->start(
-      {.path = internal::path::kRange, .body = R"({"key":"YQ=="})"},
+      range_request(core->keys(), {.key = "a"}), {internal::Purpose::kApplication, internal::kNever},
       [handle = internal::Access::handle(*client), &alone, &took](const Result<internal::Reply>& reply) mutable {
         EXPECT_TRUE(reply);
         alone.get_future().wait();

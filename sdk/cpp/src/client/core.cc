@@ -1,14 +1,15 @@
 #include "client/core.h"
 
-#include <future>
 #include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "client/calls/waits.h"
 #include "client/stderr_log.h"
 #include "codec/codec.h"
+#include "runtime/blocking.h"
 #include "runtime/thread.h"
 #include "runtime/weak_call.h"
 
@@ -26,13 +27,7 @@ namespace {
 constexpr std::chrono::milliseconds kFarewell{150};
 constexpr std::chrono::milliseconds kLogFlush{25};
 
-// Whether the revision in the answer's header is as new as the cluster, and not only as the member that answers.
-bool newest_answer(const Request& request) {
-  const std::string_view path = request.path;
-  if (path == path::kRange) return request.body.find("\"serializable\"") == std::string::npos;
-  if (path == path::kTxn) return request.body.find("\"request_put\"") != std::string::npos;  // goes through the log
-  return path == path::kPut || path == path::kDelete || path == path::kLeaseGrant;
-}
+constexpr std::size_t kPendingCallsMax = 65536;
 
 std::shared_ptr<Login> login_of(const ClientOptions& options, const std::shared_ptr<Secrets>& secrets) {
   return options.user.empty() ? nullptr : std::make_shared<Login>(options.user, secrets);
@@ -86,7 +81,7 @@ std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
 }
 
 void Core::log(LogLevel level, std::string text) {
-  if (!log_ || ended_) return;
+  if (!log_ || ended()) return;
   if (closed_ && text.find(closed_error().message) != text.npos) level = LogLevel::kInfo;  // canceled by close()
   if (level != LogLevel::kInfo) warned_ = true;
   log_queue_->post([log = log_, line = LogLine{level, std::move(text)}] {
@@ -100,78 +95,57 @@ void Core::log(LogLevel level, std::string text) {
 // Delivers the warnings of a short-lived client.
 void Core::flush_log() {
   if (!warned_ || on_own_thread()) return;
-  const auto flushed = std::make_shared<std::promise<void>>();
-  const auto done = flushed->get_future();
-  if (log_queue_->post([flushed] { flushed->set_value(); })) done.wait_for(kLogFlush);
+  std::stop_source flushed;
+  if (log_queue_->post([flushed]() mutable { flushed.request_stop(); }))
+    (void)run_blocking(wait_for(*this, flushed.get_token(), Limit(after(kLogFlush))));
 }
 
-Request Core::persistent_request(const char* path, std::string body, Effect effect) const {
-  return {.path = path,
-          .body = std::move(body),
-          .effect = effect,
-          .deadline = after(call_timeout_),
-          .attempt_max = call_timeout_ / 2,
-          .budgeted = false,
-          .hedged = false};
-}
-
-std::shared_ptr<Call> Core::start(Request request, Done done) {
-  Done heard = [this, known = history_.known(), newest = newest_answer(request),
-                done = std::move(done)](Result<Reply> reply) {  // the call holds us
-    if (reply) history_.heard(header_revision(reply->json), known, newest);
+std::shared_ptr<Call> Core::start(Result<Request> request, const CallPolicy& policy, Done done, Reporter reporter) {
+  if (!request) {
+    done(fail(std::move(request.error())));
+    return nullptr;
+  }
+  std::unique_lock lock(mutex_);
+  const std::uint64_t number = ++last_number_;
+  lock.unlock();
+  // The call keeps this object alive.
+  auto finished = [this, number, reporter, known = history_.known(), linearizable = request->linearizable,
+                   done = std::move(done)](const Call& call, Result<Reply> reply) {
+    {
+      const std::scoped_lock forgetting(mutex_);
+      calls_.erase(number);
+    }
+    metrics_.finished(call.report());
+    if (on_call_ && reporter == Reporter::kCallbackThread)
+      call_queue_->post(weak_call(this, &Core::tell, call.report()));
+    if (reply) history_.heard(header_revision(reply->json), known, linearizable);
     done(std::move(reply));
   };
-  auto call = std::make_shared<Call>(shared_from_this(), std::move(request), std::move(heard));
-  {
-    std::scoped_lock lock(mutex_);
-    calls_.emplace(call.get(), call);
-  }
+  auto call = std::make_shared<Call>(shared_from_this(), std::move(*request), policy, std::move(finished));
+  lock.lock();
+  calls_.emplace(number, call);
+  lock.unlock();
   budget_.called(BootClock::now());
   call->start();
   return call;
 }
 
-void Core::forget(Call* call) {
-  std::scoped_lock lock(mutex_);
-  calls_.erase(call);
-}
-
-Result<Reply> Core::call(Request request, const std::stop_token& stop) {
+Result<Reply> Core::call(Result<Request> request, const CallOptions& call) {
   if (forked()) return fail(forked_error());
-  struct Wait {
-    std::mutex mutex;
-    std::condition_variable done;
-    std::optional<Result<Reply>> result;
-  };
-  const auto wait = std::make_shared<Wait>();
-  request.by_caller = true;
-  const auto call = start(std::move(request), [wait](Result<Reply> result) {
-    std::unique_lock lock(wait->mutex);
-    wait->result = std::move(result);
-    lock.unlock();  // who is woken needs it at once
-    wait->done.notify_one();
-  });
-  const std::stop_callback on_stop(stop, [&call] { call->cancel(Code::kCancelled, "stopped by the caller"); });
-  std::unique_lock lock(wait->mutex);
-  wait->done.wait(lock, [&] { return wait->result.has_value(); });
-  lock.unlock();
-  tell(call->report());
-  latest_response_header = *wait->result ? decode_header((*wait->result)->json) : ResponseHeader{};
-  return std::move(*wait->result);
+  return run_blocking(send_request(*this, std::move(request), Purpose::kApplication, Limit(call, call_timeout_)));
 }
 
-Result<Reply> Core::call(const char* path, Result<Json> body, Effect effect, const CallOptions& call) {
-  if (!body) return fail(std::move(body.error()));
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return this->call(
-      Request{.path = path, .body = body->dump(), .effect = effect, .deadline = deadline_of(call, call_timeout_)},
-      call.stop);
+void Core::report_to_caller(const CallReport& report, const Result<Reply>& reply) {
+  tell(report);
+  latest_response_header = reply ? decode_header(reply->json) : ResponseHeader{};
 }
 
-void Core::finished(const CallReport& report, bool by_caller) {
-  metrics_.finished(report);
-  if (!on_call_ || by_caller) return;
-  call_queue_->post(weak_call(this, &Core::tell, report));
+Result<std::shared_ptr<void>> Core::admit_pending_call() {
+  std::shared_ptr<void> slot(&pending_calls_,
+                             [core = shared_from_this()](void* /*unused*/) { --core->pending_calls_; });
+  if (++pending_calls_ <= kPendingCallsMax) return slot;
+  return fail(Code::kResourceExhausted,
+              "the client already has " + std::to_string(kPendingCallsMax) + " pending nonblocking calls");
 }
 
 void Core::tell(const CallReport& report) {
@@ -205,13 +179,9 @@ std::string Core::metrics_text() {
 }
 
 std::shared_ptr<void> Core::busy() {
-  {
-    std::scoped_lock lock(mutex_);
-    ++busy_;
-  }
+  ++busy_;
   return {nullptr, [core = shared_from_this()](std::nullptr_t) {
-            std::scoped_lock lock(core->mutex_);
-            if (--core->busy_ == 0) core->idle_.notify_all();
+            if (--core->busy_ == 0) core->idle_.notify();
           }};
 }
 
@@ -244,28 +214,21 @@ Error Core::closed_error() {
 
 bool Core::on_own_thread() const { return loop_->on_thread() || callbacks_->on_thread(); }
 
-bool Core::wait_idle(TimePoint until, const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (busy_ > 0 && !stop.stop_requested()) {
-    const auto now = BootClock::now();
-    if (now >= until) return false;
-    const auto step = std::min<std::chrono::nanoseconds>(until == kNever ? std::chrono::hours(1) : until - now,
-                                                         std::chrono::hours(1));
-    idle_.wait_for(lock, stop, step, [this] { return busy_ == 0; });
-  }
-  return busy_ == 0;
+bool Core::wait_idle(const Limit& limit) {
+  const auto idle = [this] { return busy_ == 0; };
+  return run_blocking(wait_until(*this, idle_, idle, limit)).has_value();
 }
 
 void Core::cancel_calls(bool background_too) {
   std::vector<std::shared_ptr<Call>> calls;
   {
     std::scoped_lock lock(mutex_);
-    for (const auto& [raw, weak] : calls_) {
+    for (const auto& [number, weak] : calls_) {
       auto call = weak.lock();
-      if (call && (background_too || !call->background())) calls.push_back(std::move(call));
+      if (call && (background_too || !call->survives_close())) calls.push_back(std::move(call));
     }
   }
-  for (const auto& call : calls) call->cancel(closed_error().code, closed_error().message);
+  for (const auto& call : calls) call->cancel(closed_error());
 }
 
 Status Core::close(const CallOptions& call) {
@@ -284,9 +247,9 @@ Status Core::close(const CallOptions& call) {
   run(Closer::kImmediate);
   cancel_calls(false);
   run(Closer::kWaitsForHealthChecks);
-  run(Closer::kWaitsForCallbacks);
+  legacy_callbacks_->discard();
   if (on_own_thread()) return {};
-  if (wait_idle(deadline_of(call, call_timeout_), call.stop)) return {};
+  if (wait_idle(Limit(call, call_timeout_))) return {};
   return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
               "closed, but the cluster has not confirmed the end of all sessions: their leases will expire",
               Outcome::kMayHaveHappened);
@@ -294,20 +257,23 @@ Status Core::close(const CallOptions& call) {
 
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
-  if (!on_own_thread()) wait_idle(after(kFarewell), {});
-  ended_ = true;  // the calls that the shutdown itself cancels are not worth a warning
+  if (!on_own_thread()) wait_idle(Limit(after(kFarewell)));
   flush_log();
   closed_ = true;
+  end_.request_stop();  // the calls that the shutdown itself cancels are not worth a warning
   cancel_calls(true);
   probes_->end();
   if (login_) login_->end();
   if (secrets_) secrets_->stop();
   loop_->stop();
+  operations_->finish();
   firing_->stop();
   connection_.end();
   call_queue_->close();
   log_queue_->close();
+  legacy_callbacks_->discard();
   callbacks_->stop();
+  completions_->flush();
 }
 
 namespace {

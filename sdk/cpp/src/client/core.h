@@ -6,17 +6,16 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <unordered_map>
 #include <utility>
 
 #include "client/batching.h"
+#include "client/calls/call_limiter.h"
 #include "client/connection.h"
 #include "client/denials.h"
 #include "client/endpoints.h"
@@ -25,6 +24,7 @@
 #include "client/login.h"
 #include "client/member_follower.h"
 #include "client/metrics.h"
+#include "client/pending_releases.h"
 #include "client/probes.h"
 #include "client/rpc.h"
 #include "client/secrets.h"
@@ -35,21 +35,18 @@
 #include "conclave/result.h"
 #include "conclave/session.h"
 #include "runtime/callbacks.h"
+#include "runtime/condition.h"
 #include "runtime/firing.h"
 #include "runtime/fork.h"
+#include "runtime/handler_queue.h"
 #include "runtime/loop.h"
+#include "runtime/operations.h"
 #include "runtime/platform.h"
 #include "runtime/retry.h"
 
-namespace conclave::inline v1 {
-class Leadership;
-}
-
 namespace conclave::inline v1::internal {
 
-class Hold;
-class Ownership;
-class SessionCore;
+class SessionSource;
 class WatchHub;
 
 // Filled on first use by watch_hub(), so that Core does not depend on the watch layer.
@@ -71,6 +68,7 @@ struct Tuning {
   std::chrono::milliseconds probe{750};          // one that has not said so by then hangs
   std::chrono::milliseconds member_check{5000};  // between two looks at a member that failed
   std::chrono::milliseconds member_list{30000};  // between two reads of the member list
+  std::chrono::milliseconds long_wait{10000};    // a wait for a lock logs a warning after this
 
   // How long a member may leave a request without a response before the client leaves it.
   std::chrono::milliseconds unresponsive() const { return call_quiet + probe; }
@@ -93,6 +91,7 @@ class Core : public std::enable_shared_from_this<Core> {
   LeaderSearch& leader_search() { return leader_search_; }
   History& history() { return history_; }
   Denials& denials() { return denials_; }
+  PendingReleases& releases() { return releases_; }
   Throttle& lists() { return lists_; }
   Login* login() const { return login_.get(); }              // null without a user
   const Secrets* secrets() const { return secrets_.get(); }  // may be null
@@ -105,20 +104,36 @@ class Core : public std::enable_shared_from_this<Core> {
   std::unique_ptr<CallbackQueue> callback_queue(std::string name) const;
   void log(LogLevel level, std::string text);
 
-  // A request of a component that retries until it succeeds: outside the retry budget, with time for two attempts.
-  Request persistent_request(const char* path, std::string body, Effect effect) const;
-  // Asynchronous. The call can be cancelled as long as it is kept.
-  std::shared_ptr<Call> start(Request request, Done done);
-  // Waits in the caller's thread; request.deadline and call.stop end it. Not for the timer thread.
-  Result<Reply> call(Request request, const std::stop_token& stop);
-  // The same for the public calls: deadline from `call`, or call_timeout.
-  Result<Reply> call(const char* path, Result<Json> body, Effect effect, const CallOptions& call);
+  // The policy of a request whose owner repeats it after a failure.
+  CallPolicy refresh_policy() const { return {Purpose::kRefresh, after(call_timeout_)}; }
+
+  // Starts a call, which can be canceled as long as it is kept. If `request` is an error, `done` gets it at once, and
+  // the result is null. Tasks use send_request() instead.
+  std::shared_ptr<Call> start(Result<Request> request, const CallPolicy& policy, Done done,
+                              Reporter reporter = Reporter::kCallbackThread);
+  void report_to_caller(const CallReport& report, const Result<Reply>& reply);  // for Reporter::kCaller
+  // Makes a call of the application and blocks. Its deadline is that of `call`, or call_timeout.
+  Result<Reply> call(Result<Request> request, const CallOptions& call);
+
+  // Two limiters, so that a backlog of the application's calls does not delay an unlock.
+  CallLimiter& application_calls() { return application_calls_; }
+  CallLimiter& recipe_calls() { return recipe_calls_; }
+
+  Operations& operations() { return *operations_; }
+  // Runs a task in the background. It must end once its waits fail because the client has ended.
+  void spawn(Task<void> task) {
+    operations_->start(std::move(task), [self = shared_from_this()] {});
+  }
+  HandlerQueue& completions() { return *completions_; }            // each of them runs
+  HandlerQueue& legacy_callbacks() { return *legacy_callbacks_; }  // none runs after close()
+  // Counts a call of conclave/nonblocking.h until the result is destroyed; kResourceExhausted above the limit.
+  Result<std::shared_ptr<void>> admit_pending_call();
 
   // While a token is held, close() and the end of the client wait for it (within their limits).
   std::shared_ptr<void> busy();
 
   // Closers run in this order, because application code may be waiting for an object or a call that ends earlier.
-  enum class Closer : std::uint8_t { kImmediate, kWaitsForHealthChecks, kWaitsForCallbacks };
+  enum class Closer : std::uint8_t { kImmediate, kWaitsForHealthChecks };
   // `end` runs in close(), or inside this call if the client is already closed. Pass the result to forget_close() when
   // the object ends by itself.
   std::uint64_t on_close(std::function<void()> end, Closer kind = Closer::kImmediate);
@@ -129,21 +144,20 @@ class Core : public std::enable_shared_from_this<Core> {
   bool forked() const { return birthplace_.left(); }
   static Error forked_error();
   bool closed() const { return closed_ || forked(); }
-  bool ended() const { return ended_; }  // background work is canceled too, and nothing more is logged
+  // Background work is canceled too, and nothing more is logged.
+  bool ended() const { return end_.stop_requested(); }
+  std::stop_token end_token() const { return end_.get_token(); }
   static Error closed_error();
   Error why_closed() const { return forked() ? forked_error() : closed_error(); }
   Status close(const CallOptions& call);
   void shut_down();
 
  private:
-  friend class Call;
   friend WatchHub& watch_hub(Core& core);
-  void forget(Call* call);
-  void finished(const CallReport& report, bool by_caller);
   void tell(const CallReport& report);
   void flush_log();
   void cancel_calls(bool background_too);
-  bool wait_idle(TimePoint until, const std::stop_token& stop);
+  bool wait_idle(const Limit& limit);
   bool on_own_thread() const;
 
   const Birthplace birthplace_;
@@ -161,27 +175,35 @@ class Core : public std::enable_shared_from_this<Core> {
   History history_{*this};
   WatchHubSlot watches_;
   Throttle lists_{*this};
+  PendingReleases releases_{*this};
+  CallLimiter application_calls_{*this};
+  CallLimiter recipe_calls_{*this};
   Denials denials_;
   RetryBudget budget_;
   std::shared_ptr<CallbackPool> callbacks_;
   std::unique_ptr<CallbackQueue> log_queue_;
   std::unique_ptr<CallbackQueue> call_queue_;
+  const std::shared_ptr<HandlerQueue> completions_ = std::make_shared<HandlerQueue>(callback_queue("completion"));
+  const std::shared_ptr<HandlerQueue> legacy_callbacks_ =
+      std::make_shared<HandlerQueue>(callback_queue("asynchronous call"));
   Connection connection_;
   const std::unique_ptr<MemberFollower> follower_;  // null unless follow_members is set
 
   std::atomic<bool> closed_{false};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> warned_{false};
-  std::atomic<bool> ended_{false};
+  std::stop_source end_;
+  std::atomic<int> busy_{0};
+  Condition idle_;
+  std::atomic<std::size_t> pending_calls_{0};
   std::mutex mutex_;
-  std::condition_variable_any idle_;
-  int busy_ = 0;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, std::pair<Closer, std::function<void()>>> closers_;
-  std::unordered_map<Call*, std::weak_ptr<Call>> calls_;
+  std::map<std::uint64_t, std::weak_ptr<Call>> calls_;
 
   const std::unique_ptr<Firing> firing_ = platform().start_firing();
   const std::unique_ptr<Loop> loop_ = platform().start_loop("conclave-timer");  // its thread may use all of the above
+  const std::shared_ptr<Operations> operations_ = std::make_shared<Operations>(*loop_);
   const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, *loop_, login_.get());
 };
 
@@ -197,16 +219,23 @@ class Handle {
   const std::shared_ptr<Core> core_;
 };
 
+// Sees the private parts of the public classes.
 struct Access {
   static Result<Client> open(ClientOptions options, std::shared_ptr<Transport> transport);  // see Client::open
   static const std::shared_ptr<Handle>& handle(const Client& client) { return client.handle_; }
   static Core& core(const Client& client) { return *client.handle_->core(); }
   static const std::shared_ptr<Handle>& handle(const Session& session);
-  static const std::shared_ptr<SessionCore>& session(const Session& session);
-  static Client client(std::shared_ptr<Handle> handle) { return Client(std::move(handle)); }
-  // `handle` is null inside a Candidate, which holds its own.
-  static Leadership leadership(std::shared_ptr<Handle> handle, std::unique_ptr<Hold> hold);
-  static const std::shared_ptr<Ownership>& ownership(const Leadership& leadership);
+  static const std::shared_ptr<SessionSource>& source(const Session& session);
+
+  // Creates a public object from its private parts, and returns them.
+  template <class Public, class... Args>
+  static Public make(Args&&... args) {
+    return Public(make_homebound<typename Public::Impl>(std::forward<Args>(args)...));
+  }
+  static auto& impl(const auto& object) { return *object.impl_; }
+  static const Client& client_of(const auto& recipe) { return recipe.client_; }
+  static const std::string& name_of(const auto& recipe) { return recipe.name_; }
+  static const auto& receipts_of(const auto& queue) { return queue.receipt_key_; }
 };
 
 }  // namespace conclave::inline v1::internal

@@ -49,11 +49,10 @@ void History::readable(const std::string& key, bool confirmed) {
   key_confirmed_ = confirmed;
 }
 
-std::string History::probe_body(bool serializable) const {
+Result<Request> History::probe(bool serializable) const {
   std::scoped_lock lock(mutex_);
-  // Encoding fails only for an empty key.
   const std::string key = key_ && !key_->empty() ? *key_ : std::string(1, '\0');
-  return encode_range({.key = key, .serializable = serializable, .count_only = true}, core_.keys())->dump();
+  return range_request(core_.keys(), {.key = key, .serializable = serializable, .count_only = true});
 }
 
 void History::heard(Revision revision, const Known& when_sent, bool newest) {
@@ -91,18 +90,19 @@ void History::ask() {
   if (has_key) return read_key();
   // No key is known to be readable. The auth status needs no permission and can rule out a restore. It cannot prove
   // one, because it is not linearizable on every server.
-  core_.start(core_.persistent_request("/v3/auth/status", "{}", Effect::kNone), [weak = core_.weak_from_this(),
-                                                                                 seen](const Result<Reply>& reply) {
-    const auto core = weak.lock();
-    if (!core) return;
-    const bool open = reply ? number(header_revision(reply->json)) < seen : reply.error().code != Code::kUnavailable;
-    if (open) return core->history().read_key();
-    core->history().answered(reply);
-  });
+  core_.start(json_request(method::kAuthStatus, Json::object(), Effect::kNone), core_.refresh_policy(),
+              [weak = core_.weak_from_this(), seen](const Result<Reply>& reply) {
+                const auto core = weak.lock();
+                if (!core) return;
+                const bool open =
+                    reply ? number(header_revision(reply->json)) < seen : reply.error().code != Code::kUnavailable;
+                if (open) return core->history().read_key();
+                core->history().answered(reply);
+              });
 }
 
 void History::read_key() {
-  core_.start(core_.persistent_request(path::kRange, probe_body(false), Effect::kNone),
+  core_.start(probe(false), core_.refresh_policy(),
               [weak = core_.weak_from_this()](const Result<Reply>& reply) {  // heard() was told of it already
                 if (const auto core = weak.lock()) core->history().answered(reply);
               });

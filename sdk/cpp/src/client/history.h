@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "client/calls/request.h"
 #include "conclave/result.h"
 #include "conclave/types.h"
 #include "runtime/clock.h"
@@ -21,7 +22,6 @@
 namespace conclave::inline v1::internal {
 
 class Core;
-struct Reply;
 
 struct Reset {
   std::uint64_t epoch = 0;  // of the new history; the first one is 0
@@ -57,7 +57,7 @@ class History {
   // Offers a key for the client's own small reads, so that they need no further permission. A key that the server has
   // `confirmed` as readable is not replaced by one that it has not.
   void readable(const std::string& key, bool confirmed);
-  std::string probe_body(bool serializable) const;  // a count-only range request for that key
+  Result<Request> probe(bool serializable) const;  // a count-only range for that key
   // What the header of an answer said. `newest`: it is as new as the cluster, not only as the member that gave it.
   void heard(Revision revision, const Known& when_sent, bool newest);
 

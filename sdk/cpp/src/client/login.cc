@@ -36,8 +36,7 @@ bool Login::concerns(const Error& error) {
          cause == ErrorCause::kOutdatedToken;
 }
 
-void Login::get(const std::string& path, bool lasting, Then then) {
-  if (path == path::kAuthenticate) return then({});
+void Login::get(bool lasting, Then then) {
   std::unique_lock lock(mutex_);
   if (ended_) {
     lock.unlock();
@@ -51,10 +50,7 @@ void Login::get(const std::string& path, bool lasting, Then then) {
   }
   if (const auto core = known_ ? core_.lock() : nullptr) {
     lock.unlock();
-    core->start({.path = path::kRange,
-                 .body = core->history().probe_body(true),
-                 .deadline = after(core->call_timeout()),
-                 .budgeted = false},
+    core->start(core->history().probe(true), {Purpose::kRecipe, after(core->call_timeout())},
                 [self = shared_from_this(), then = std::move(then)](const Result<Reply>& reply) {
                   // Any answer of the server's will do: it came with a token that is good now.
                   const bool answered = reply || reply.error().outcome == Outcome::kNeverWorks;
@@ -112,12 +108,7 @@ void Login::ask(const std::string& password) {
   }
   lock.unlock();
   const Json body = Json::object().set("name", user_).set("password", password);
-  core->start({.path = path::kAuthenticate,
-               .body = body.dump(),
-               .deadline = after(core->call_timeout()),
-               .budgeted = false,
-               .background = true,  // an end in good order needs a token, too
-               .patient = true},
+  core->start(json_request(method::kAuthenticate, body, Effect::kNone), {Purpose::kLogin, after(core->call_timeout())},
               weak_call(this, &Login::on_answer));
 }
 

@@ -25,7 +25,7 @@ class Login : public Authorization, public std::enable_shared_from_this<Login> {
 
   const std::string& user() const { return user_; }
   void attach(std::weak_ptr<Core> core) { core_ = std::move(core); }  // before the first get()
-  void get(const std::string& path, bool lasting, Then then) override;
+  void get(bool lasting, Then then) override;
   void stream_broke() override;
   // Whether an error means that the token should be another one.
   static bool concerns(const Error& error);

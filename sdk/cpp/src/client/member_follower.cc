@@ -36,10 +36,8 @@ void MemberFollower::endpoints_changed() {
 
 void MemberFollower::read_list() {
   // A linearizable read keeps a partitioned member from returning an outdated list.
-  core_.start({.path = path::kMemberList,
-               .body = R"({"linearizable":true})",
-               .deadline = after(core_.call_timeout()),
-               .budgeted = false},
+  core_.start(json_request(method::kMemberList, Json::object().set("linearizable", true), Effect::kNone),
+              {Purpose::kRecipe, after(core_.call_timeout())},
               [this](Result<Reply> reply) {  // the call keeps the core alive
                 run_while_open(core_, BootClock::now(), [this, reply = std::move(reply)] { on_list(reply); });
               });

@@ -1,15 +1,16 @@
 // What a client counts, as Prometheus' text. Safe from all threads.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "conclave/call_report.h"
 
@@ -28,24 +29,42 @@ class MetricsText {
   std::string text_;
 };
 
+// Counts durations, in seconds, in fixed buckets. Not thread-safe.
+class Histogram {
+ public:
+  explicit Histogram(std::span<const double> bounds) : bounds_(bounds), counts_(bounds.size() + 1) {}
+
+  void add(std::chrono::nanoseconds duration);
+  void write(MetricsText& text, const std::string& labels) const;
+
+ private:
+  std::span<const double> bounds_;
+  std::vector<std::uint64_t> counts_;  // the last one is above all bounds
+  double sum_ = 0;
+};
+
 class Metrics {
  public:
   void finished(const CallReport& report);
   void session_lost() { ++sessions_lost_; }
+  // `kind` and `result` are literals.
+  void waited(std::string_view kind, std::string_view result, std::chrono::nanoseconds duration);
+  void held(std::string_view kind, std::chrono::nanoseconds duration);
   void write(MetricsText& text) const;
 
  private:
-  static constexpr std::array<double, 14> kBucketSeconds{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05,
-                                                         0.1,    0.25,  0.5,    1,     2.5,  5,     10};
-  struct Method {
+  struct Calls {
+    Calls();
+
     std::map<std::string_view, std::uint64_t> outcomes;  // by code
     std::uint64_t attempts = 0;
-    std::array<std::uint64_t, kBucketSeconds.size() + 1> buckets{};  // the last: longer than all
-    double seconds = 0;
+    Histogram durations;
   };
 
   mutable std::mutex mutex_;
-  std::map<std::string_view, Method> methods_;
+  std::map<std::string_view, Calls> methods_;
+  std::map<std::pair<std::string_view, std::string_view>, Histogram> waits_;
+  std::map<std::string_view, Histogram> holds_;
   std::atomic<std::uint64_t> sessions_lost_{0};
 };
 

@@ -7,6 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include "client/calls/waits.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -34,6 +36,11 @@ bool range_includes(const AuthRange& range, const std::string& key) {
   return key == range.key || (key > range.key && (key < range.range_end || range == AuthRange::from(range.key)));
 }
 
+Task<Result<Reply>> read_auth_route(Core& core, const char* path, const Json& body, const Limit& limit) {
+  return send_request(core, json_request(method::administrative(path), body, Effect::kNone), Purpose::kApplication,
+                      limit);
+}
+
 }  // namespace
 
 std::string user_of(const Core& core) {
@@ -41,43 +48,46 @@ std::string user_of(const Core& core) {
   return core.secrets() != nullptr ? certificate_user(core.secrets()->tls()->certificate) : "";
 }
 
-Result<std::vector<AuthRange>> readable_ranges(Core& core, const CallOptions& call) {
-  const auto user = core.call("/v3/auth/user/get", Json::object().set("name", user_of(core)), Effect::kNone, call);
-  if (!user) return fail(user.error());
+Task<Result<std::vector<AuthRange>>> readable_ranges(Core& core, Limit limit) {
+  const Json user_name = Json::object().set("name", user_of(core));
+  const auto user = co_await read_auth_route(core, "/v3/auth/user/get", user_name, limit);
+  if (!user) co_return fail(user.error());
   std::vector<AuthRange> ranges;
   for (const Json& name : user->json["roles"].items()) {
-    if (name.text() == "root") return std::vector{AuthRange::prefix("")};
-    const auto role = core.call("/v3/auth/role/get", Json::object().set("role", name), Effect::kNone, call);
-    if (!role) return fail(role.error());
+    if (name.text() == "root") co_return std::vector<AuthRange>(1, AuthRange::prefix(""));
+    const Json role_name = Json::object().set("role", name);
+    const auto role = co_await read_auth_route(core, "/v3/auth/role/get", role_name, limit);
+    if (!role) co_return fail(role.error());
     for (const Json& permission : role->json["perm"].items()) {
       auto key = base64_decode(permission["key"].text());
       auto end = base64_decode(permission["range_end"].text());
-      if (!key || !end) return fail(Code::kInternal, "the server's response has a malformed permission");
+      if (!key || !end) co_return fail(Code::kInternal, "the server's response has a malformed permission");
       if (permission["permType"].text() != "WRITE") ranges.push_back({std::move(*key), std::move(*end)});
     }
   }
-  return ranges;
+  co_return ranges;
 }
 
 // The server audits reads of users and roles, but not of the status. Not every version of etcd reports the status.
-void ReadPermissions::refresh(Core& core, const CallOptions& call) {
-  const auto status = core.call("/v3/auth/status", Json::object(), Effect::kNone, call);
+Task<void> ReadPermissions::refresh(Core& core, Limit limit) {
+  const auto status = co_await read_auth_route(core, method::kAuthStatus.path, Json::object(), limit);
   const std::uint64_t revision = status ? status->json["authRevision"].unsigned_integer() : 0;
-  if (status && !status->json["enabled"].boolean()) return ranges_.reset();
-  if (status && ranges_ && revision == auth_revision_) return;
+  if (status && !status->json["enabled"].boolean()) co_return ranges_.reset();
+  if (status && ranges_ && revision == auth_revision_) co_return;
   auth_revision_ = revision;
   ranges_.reset();
-  if (auto ranges = readable_ranges(core, call)) ranges_ = std::move(*ranges);
+  auto ranges = co_await readable_ranges(core, Limit(after(core.call_timeout()), limit.stop));
+  if (ranges) ranges_ = std::move(*ranges);
 }
 
-bool ReadPermissions::forbid(Core& core, const std::string& key, const std::stop_token& stop) {
+Task<bool> ReadPermissions::forbid(Core& core, const std::string& key, const std::stop_token& stop) {
   if (BootClock::now() >= expires_ && !user_of(core).empty()) {
-    refresh(core, {.stop = stop});
+    co_await refresh(core, Limit(after(core.call_timeout()), stop));
     expires_ = after(std::chrono::seconds(1));
   }
   const std::string stored = core.keys().key(key);
-  return ranges_ &&
-         std::ranges::none_of(*ranges_, [&](const AuthRange& range) { return range_includes(range, stored); });
+  const auto includes = [&stored](const AuthRange& range) { return range_includes(range, stored); };
+  co_return ranges_.has_value() && std::ranges::none_of(*ranges_, includes);
 }
 
 }  // namespace conclave::inline v1::internal

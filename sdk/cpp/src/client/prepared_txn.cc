@@ -28,11 +28,11 @@ Result<TxnResult> decode_without_extra_range(const Json& response, const KeySpac
 
 PreparedTxn prepare_txn(const Txn& txn, const KeySpace& keys) {
   const Compare* compare = nullptr;
-  if (!only_compares(txn, compare) || compare == nullptr) return {encode_txn(txn, keys), &decode_txn};
+  if (!only_compares(txn, compare) || compare == nullptr) return {txn_request(keys, txn, Effect::kOnce), &decode_txn};
   // Reading a compared key needs no further permission.
   Txn extended = txn;
   extended.otherwise(op::range({.key = compare->key, .prefix = compare->prefix, .count_only = true}));
-  return {encode_txn(extended, keys), &decode_without_extra_range};
+  return {txn_request(keys, extended, Effect::kOnce), &decode_without_extra_range};
 }
 
 }  // namespace conclave::inline v1::internal

@@ -4,6 +4,7 @@
 // a transaction without operations. Such a transaction is sent with one extra linearizable range.
 #pragma once
 
+#include "client/calls/request.h"
 #include "codec/json.h"
 #include "codec/key_space.h"
 #include "conclave/result.h"
@@ -12,7 +13,7 @@
 namespace conclave::inline v1::internal {
 
 struct PreparedTxn {
-  Result<Json> body;
+  Result<Request> request;
   Result<TxnResult> (*decode)(const Json& response, const KeySpace& keys);  // omits the result of the extra range
 };
 

@@ -77,7 +77,7 @@ void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit
     self->answer(slot, number, is_unreachable(reply) ? Finding::kSilent : Finding::kAnswers);
   };
   const auto target = endpoints_.member(member);
-  auto exchange = ping ? target->get("/version", done) : target->post(path::kStatus, "{}", true, done);
+  auto exchange = ping ? target->get("/version", done) : target->post(method::kStatus, "{}", true, done);
   keep(slot, number, std::move(exchange));
   if (!ping && login_ != nullptr) loop_.at(after(limit / 3), weak_call(this, &Probes::bypass_login, member, number));
 }

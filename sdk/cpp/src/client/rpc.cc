@@ -11,6 +11,9 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
+using Evidence = AttemptFailure::Evidence;
+using Retry = AttemptFailure::Retry;
+
 constexpr std::chrono::milliseconds kAttemptMin{300};
 constexpr std::chrono::milliseconds kTooLate{5};         // less than this left: another attempt is no use
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
@@ -23,21 +26,29 @@ constexpr std::chrono::milliseconds kProbeSlackMax{5000};
 
 bool is_success(const Json& response, const Request& request) {
   if (has_header(response)) return !decode_error(response);
-  return request.headerless_field != nullptr && response.is_object() &&
-         response.members().size() == (response.has(request.headerless_field) ? 1U : 0U);
+  return request.method.headerless_field != nullptr && response.is_object() &&
+         response.members().size() == (response.has(request.method.headerless_field) ? 1U : 0U);
+}
+
+std::chrono::nanoseconds usual_attempt_max(Purpose purpose, std::chrono::milliseconds call_timeout) {
+  if (purpose == Purpose::kApplication || call_timeout > kTimeoutMax) return std::chrono::nanoseconds::max();
+  return purpose == Purpose::kRefresh ? call_timeout / 2 : call_timeout;
 }
 
 }  // namespace
 
-Call::Call(std::shared_ptr<Core> core, Request request, Done done)
-    : core_(std::move(core)), request_(std::move(request)), done_(std::move(done)), backoff_(request_.pause_max) {}
+Call::Call(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done)
+    : core_(std::move(core)),
+      request_(std::move(request)),
+      policy_(policy),
+      done_(std::move(done)),
+      backoff_(policy_.pause_max) {}
 
 void Call::start() {
   std::unique_lock lock(mutex_);
   if (over_) return;  // a closing client cancels the call as soon as it is registered
-  if (core_->closed() && !request_.background) return finish(lock, fail(Core::closed_error()));
-  if (BootClock::now() >= request_.deadline)
-    return finish(lock, fail(Code::kDeadlineExceeded, "the deadline expired before the request was sent"));
+  if (core_->ended() || (core_->closed() && !survives_close())) return finish(lock, fail(Core::closed_error()));
+  if (BootClock::now() >= policy_.deadline) return finish(lock, fail(expired_before_sending()));
   lock.unlock();
   attempt();
 }
@@ -46,11 +57,12 @@ void Call::start() {
 TimePoint Call::attempt_deadline() const {
   const std::size_t members = core_->endpoints().size();
   const auto now = BootClock::now();
-  if (request_.attempt_max < request_.deadline - now) return now + request_.attempt_max;
-  if (members == 1) return request_.deadline;
-  const auto left = std::min<std::chrono::nanoseconds>(request_.deadline - now, core_->call_timeout());
+  const auto longest = policy_.attempt_max.value_or(usual_attempt_max(policy_.purpose, core_->call_timeout()));
+  if (longest < policy_.deadline - now) return now + longest;
+  if (members == 1) return policy_.deadline;
+  const auto left = std::min<std::chrono::nanoseconds>(policy_.deadline - now, core_->call_timeout());
   const auto share = std::max<std::chrono::nanoseconds>(left / static_cast<int>(members), kAttemptMin);
-  return std::min(request_.deadline, now + share);
+  return std::min(policy_.deadline, now + share);
 }
 
 void Call::attempt() {
@@ -59,7 +71,7 @@ void Call::attempt() {
   Endpoints& endpoints = core_->endpoints();
   if (!endpoints.any_untried(tried_)) tried_ = 0;
   endpoint_ = endpoints.choose(tried_);
-  if (core_->login() != nullptr && !request_.patient && core_->login()->needed()) return await_login(lock);
+  if (core_->login() != nullptr && !is_login() && core_->login()->needed()) return await_login(lock);
   tried_ |= std::uint64_t{1} << endpoint_;
   const int number = ++attempt_;
   const bool first = ++report_.attempts == 1;
@@ -73,7 +85,7 @@ void Call::attempt() {
   HttpDone done = [self, number, sent_at](HttpReply reply) { self->on_reply(number, std::move(reply), sent_at); };
   // A repeated request must not share the fate of others again.
   auto exchange = first ? core_->batching().post(endpoint, request_, std::move(done))
-                        : endpoints.member(endpoint)->post(request_.path, request_.body,
+                        : endpoints.member(endpoint)->post(request_.method, request_.body,
                                                            request_.effect == Effect::kOnce, std::move(done));
   lock.lock();
   if (posting_ == number) posting_ = 0;  // else the answer was faster than this thread, and the next one is on its way
@@ -90,7 +102,7 @@ void Call::await_login(std::unique_lock<std::mutex>& lock) {
   const auto self = shared_from_this();
   const int number = ++attempt_;
   core_->loop().cancel(timer_);
-  timer_ = core_->loop().at(request_.deadline, [self, number] {
+  timer_ = core_->loop().at(policy_.deadline, [self, number] {
     std::unique_lock inner(self->mutex_);
     if (self->over_ || number != self->attempt_) return;
     Error error = login_timeout(*self->core_, self->endpoint_);
@@ -98,7 +110,7 @@ void Call::await_login(std::unique_lock<std::mutex>& lock) {
     self->finish(inner, fail(std::move(error)));
   });
   lock.unlock();
-  core_->login()->get(request_.path, false, [self, number](Authorization::Answer answer) {
+  core_->login()->get(false, [self, number](Authorization::Answer answer) {
     if (!answer.refusal) return self->attempt();
     std::unique_lock inner(self->mutex_);
     if (self->over_) return;
@@ -112,7 +124,7 @@ void Call::await_login(std::unique_lock<std::mutex>& lock) {
 
 // The longer a login has waited, the more a false alarm costs: its place in the member's queue.
 std::chrono::milliseconds Call::probe_slack() const {
-  if (!request_.patient) return {};
+  if (!is_login()) return {};
   return std::min(std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - sent_at_) / 2,
                   kProbeSlackMax);
 }
@@ -120,17 +132,21 @@ std::chrono::milliseconds Call::probe_slack() const {
 // Until the attempt is to be given up, but with a look at the member every now and then, if there are others.
 void Call::wait_on(int attempt) {
   TimePoint until = attempt_until_;
-  if (core_->endpoints().size() > 1 || until > request_.deadline)
+  if (core_->endpoints().size() > 1 || until > policy_.deadline)
     until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
-  if (may_hedge()) until = std::min(until, after(request_.patient ? 2 * kHedgeAfter : kHedgeAfter));
+  if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
 }
 
 // A login is slow and expensive on a healthy member too, so it is sent at most twice.
 bool Call::may_hedge() const {
-  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= request_.deadline) return false;
-  return request_.hedged && !(request_.patient && overtaken_sent());
+  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= policy_.deadline) return false;
+  return policy_.purpose != Purpose::kRefresh && !request_.method.expensive && !(is_login() && overtaken_sent());
+}
+
+bool Call::take_retry(TimePoint now) const {
+  return policy_.purpose != Purpose::kApplication || core_->budget().take(now);
 }
 
 bool Call::overtaken_sent() const {
@@ -144,13 +160,13 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
   const bool write = request_.effect != Effect::kNone;
   core_->endpoints().member(endpoint_)->forget_idle();
   // These must not be sent twice without need. Their handshake is abandoned only once, because it may only be slow.
-  if (((write && !uncertain_) || request_.patient) && exchange_ && !exchange_->sent()) {
+  if (((write && !uncertain_) || is_login()) && exchange_ && !exchange_->sent()) {
     if (hedges_ > 1) return wait_on(attempt_);
     given_up_unsent();
   }
   if (exchange_) {
     if (request_.effect == Effect::kOnce || exchange_->responding()) return;
-    if (request_.budgeted && exchange_->sent() && !core_->budget().take(BootClock::now())) return;
+    if (exchange_->sent() && !take_retry(BootClock::now())) return;
     uncertain_ = uncertain_ || write;
     overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   }
@@ -182,14 +198,15 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
       return failed(lock, {.error = {.code = Code::kUnavailable,
                                      .message = "the member belongs to another cluster",
                                      .endpoint = core_->endpoints().url(endpoint_)},
-                           .repeat = true,
-                           .bad_member = true,
+                           .evidence = Evidence::kFailed,
+                           .retry = Retry::kBudgeted,
                            .may_have_happened = true});
     }
     if (json && is_success(*json, request_)) return succeed(lock, std::move(*json), sent_at);
   }
-  AttemptFailure failure = classify_failure(*core_, endpoint_, request_, reply);
-  if (failure.bad_member && failure.repeat && !reply.local) core_->endpoints().set_last_error(endpoint_, failure.error);
+  AttemptFailure failure = classify_failure(*core_, endpoint_, request_.effect, policy_, reply);
+  if (failure.evidence == Evidence::kFailed && failure.retry != Retry::kNever && !reply.local)
+    core_->endpoints().set_last_error(endpoint_, failure.error);
   failed(lock, std::move(failure));
 }
 
@@ -202,24 +219,26 @@ void Call::succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent
 }
 
 void Call::failed(std::unique_lock<std::mutex>& lock, AttemptFailure failure) {
-  if (failure.bad_member) {
-    core_->endpoints().bad(endpoint_, failure.error.message, failure.timed_out ? sent_at_ : kNever);
-  } else if (!failure.inconclusive) {
+  if (failure.evidence == Evidence::kHealthy) {
     core_->endpoints().good(endpoint_);
+  } else if (failure.evidence != Evidence::kNone) {
+    core_->endpoints().bad(endpoint_, failure.error.message, failure.evidence == Evidence::kSilent ? sent_at_ : kNever);
   }
-  if (failure.unknown && !logged_in_again_) return log_in_again();
+  if (failure.retry == Retry::kAfterLogin) {
+    if (!logged_in_again_) return log_in_again();
+    failure.retry = Retry::kNever;
+  }
   const bool effect = request_.effect != Effect::kNone;
   uncertain_ = uncertain_ || (effect && failure.may_have_happened);
   if (uncertain_) failure.error.outcome = Outcome::kMayHaveHappened;
   last_error_ = failure.error;
   const bool allowed = request_.effect != Effect::kOnce || !uncertain_;
   const auto now = BootClock::now();
-  if (!failure.repeat || !allowed || request_.deadline - now < kTooLate)
+  if (failure.retry == Retry::kNever || !allowed || policy_.deadline - now < kTooLate)
     return finish(lock, fail(std::move(failure.error)));
-  // The budget is for members that answer. Where nobody is reached the back-off is enough, and one that went away in
-  // the middle of many calls must not cost those that others can answer.
-  const bool free = failure.unsent || failure.leaderless || (failure.dead && core_->endpoints().any_untried(tried_));
-  if (request_.budgeted && !free && !core_->budget().take(now)) {
+  const bool free = failure.retry == Retry::kFree ||
+                    (failure.retry == Retry::kFreeElsewhere && core_->endpoints().any_untried(tried_));
+  if (!free && !take_retry(now)) {
     failure.error.detail.retry_note = " (not retried: too many retries in this minute)";
     failure.error.message += failure.error.detail.retry_note;
     return finish(lock, fail(std::move(failure.error)));
@@ -227,7 +246,7 @@ void Call::failed(std::unique_lock<std::mutex>& lock, AttemptFailure failure) {
   ++attempt_;
   std::chrono::nanoseconds delay{0};
   if (!core_->endpoints().any_untried(tried_))
-    delay = std::min<std::chrono::nanoseconds>(backoff_.next(), (request_.deadline - now) / 2);
+    delay = std::min<std::chrono::nanoseconds>(backoff_.next(), (policy_.deadline - now) / 2);
   const auto self = shared_from_this();
   timer_ = core_->loop().at(now + delay, [self] { self->attempt(); });
 }
@@ -257,7 +276,7 @@ Error Call::out_of_time(bool unsent) const {
   const auto cause = core_->endpoints().last_error(endpoint_);
   if (unsent) {
     error = last_error_.message.empty() ? connect_timeout(*core_, endpoint_) : last_error_;
-  } else if (cause && !last_error_.message.empty() && request_.deadline - sent_at_ < kAttemptMin) {
+  } else if (cause && !last_error_.message.empty() && policy_.deadline - sent_at_ < kAttemptMin) {
     error = last_error_;
   }
   if (request_.effect != Effect::kNone && (uncertain_ || !unsent)) error.outcome = Outcome::kMayHaveHappened;
@@ -273,11 +292,9 @@ void Call::on_timer(int attempt) {
     return;
   }
   const auto now = BootClock::now();
-  if (request_.patient && exchange_ && exchange_->sent())
-    attempt_until_ = std::max(attempt_until_, sent_at_ + kPatientMax);
+  if (is_login() && exchange_ && exchange_->sent()) attempt_until_ = std::max(attempt_until_, sent_at_ + kPatientMax);
   const auto self = shared_from_this();
-  if (now + kBacklogCheck < std::min(request_.deadline, sent_at_ + kBacklogWaitMax) &&
-      core_->endpoints().backlogged()) {
+  if (now + kBacklogCheck < std::min(policy_.deadline, sent_at_ + kBacklogWaitMax) && core_->endpoints().backlogged()) {
     timer_ = core_->loop().at(now + kBacklogCheck, [self, attempt] { self->on_timer(attempt); });
     return;
   }
@@ -287,10 +304,10 @@ void Call::on_timer(int attempt) {
     if (exchange_ && !exchange_->sent()) return wait_for_connection(lock);
     return probe_member(lock);
   }
-  if (now < request_.deadline) {
+  if (now < policy_.deadline) {
     const bool with_member = request_.effect == Effect::kOnce && !given_up_unsent();
     if (!with_member) return give_up(lock, "timed out waiting for a response", false);
-    attempt_until_ = request_.deadline;  // wait for the answer as long as the caller does
+    attempt_until_ = policy_.deadline;  // wait for the answer as long as the caller does
     return wait_on(attempt);
   }
   const bool unsent = given_up_unsent();
@@ -343,7 +360,7 @@ void Call::on_finding(int attempt, Probes::Finding finding) {
 }
 
 void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead) {
-  const bool continues = exchange_ && request_.overlapping && std::ssize(overtaken_) < kHedgesMax;
+  const bool continues = exchange_ && policy_.purpose == Purpose::kKeepalive && std::ssize(overtaken_) < kHedgesMax;
   const bool unsent = continues ? !exchange_->sent() : given_up_unsent();
   if (continues) overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in
@@ -352,28 +369,26 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   // The attempt's share of a short timeout is no evidence against the member.
   const bool member_failed = dead || BootClock::now() - sent_at_ >= core_->tuning().unresponsive();
   if (!member_failed) core_->connection().unanswered(endpoint_, sent_at_);
-  failed(lock,
-         {.error =
-              unsent ? connect_timeout(*core_, endpoint_)
-                     : Error{.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
-          .repeat = true,
-          .bad_member = member_failed,
-          .may_have_happened = !unsent,
-          .unsent = unsent,
-          .dead = dead,
-          .timed_out = true,
-          .inconclusive = true});
+  AttemptFailure failure{
+      .error = {.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
+      .evidence = member_failed ? Evidence::kSilent : Evidence::kNone,
+      .retry = dead ? Retry::kFreeElsewhere : Retry::kBudgeted,
+      .may_have_happened = !unsent};
+  if (unsent) {
+    failure.error = connect_timeout(*core_, endpoint_);
+    failure.retry = Retry::kFree;
+  }
+  failed(lock, std::move(failure));
 }
 
-void Call::cancel(Code code, std::string message) {
+void Call::cancel(Error why) {
   std::unique_lock lock(mutex_);
   if (over_) return;
   if (exchange_ || posting_ != 0) core_->connection().unanswered(endpoint_, sent_at_);
   const bool unsent = given_up_unsent();
   if (exchange_ && !unsent) exchange_->cancel();
-  Error error{.code = code, .message = std::move(message)};
-  if (request_.effect != Effect::kNone && (uncertain_ || !unsent)) error.outcome = Outcome::kMayHaveHappened;
-  finish(lock, fail(std::move(error)));
+  if (request_.effect != Effect::kNone && (uncertain_ || !unsent)) why.outcome = Outcome::kMayHaveHappened;
+  finish(lock, fail(std::move(why)));
 }
 
 void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
@@ -381,18 +396,16 @@ void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   core_->loop().cancel(timer_);
   if (exchange_) std::exchange(exchange_, nullptr)->cancel();
   for (const auto& [number, earlier] : std::exchange(overtaken_, {})) earlier.exchange->cancel();
-  report_.method = std::string_view(request_.path).substr(kVersionPath.size());
+  report_.method = std::string_view(request_.method.path).substr(kVersionPath.size());
   if (report_.attempts > 0) report_.endpoint = core_->endpoints().url(endpoint_);
   if (!result) report_.error = result.error();
   report_.duration = BootClock::now() - started_at_;
-  const Done done = std::move(done_);
+  const Finished done = std::move(done_);
   const std::size_t endpoint = endpoint_;
   lock.unlock();
   if (result && request_.effect != Effect::kNone)
     core_->leader_search().wrote(endpoint, decode_header(result->json).raft_term);
-  core_->forget(this);
-  core_->finished(report_, request_.by_caller);
-  done(std::move(result));
+  done(*this, std::move(result));
 }
 
 }  // namespace conclave::inline v1::internal

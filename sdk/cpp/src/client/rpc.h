@@ -10,6 +10,7 @@
 #include <string>
 
 #include "client/attempt_failure.h"
+#include "client/calls/request.h"
 #include "client/probes.h"
 #include "codec/json.h"
 #include "conclave/call_report.h"
@@ -23,49 +24,20 @@ namespace conclave::inline v1::internal {
 
 class Core;
 
-enum class Effect : std::uint8_t {
-  kNone,        // a read: repeated at will
-  kOnce,        // a write: repeated only while nothing can have happened
-  kIdempotent,  // a write that may run twice (its keys are unique): repeated at will, and `uncertain` told
-};
-
-struct Request {
-  const char* path = nullptr;
-  std::string body = {};
-  Effect effect = Effect::kNone;
-  TimePoint deadline = kNever;
-  // For recipes, which must not give up: no attempt longer than this (a dead connection is left), no pause longer than
-  // that between two, and retries that do not count.
-  std::chrono::nanoseconds attempt_max = std::chrono::nanoseconds::max();
-  std::chrono::milliseconds pause_max{2000};
-  bool budgeted = true;
-  bool hedged = true;        // with one endpoint, a slow attempt may get another beside it
-  bool overlapping = false;  // with any number of endpoints, a timed-out attempt continues beside the next
-  bool background = false;   // also while the client is closing
-  bool patient = false;      // a login: once sent, it is awaited beyond the deadline while its member is healthy
-  bool by_caller = false;    // who waits for it reports it
-  // If set, a response without a header is valid too, provided that it has no other field than this one.
-  const char* headerless_field = nullptr;
-};
-
-struct Reply {
-  Json json;
-  std::string endpoint;
-  TimePoint sent_at{};     // no later than the sending of the attempt that succeeded
-  bool uncertain = false;  // an earlier attempt may have taken effect too
-};
-
-using Done = std::function<void(Result<Reply>)>;
+// Which thread passes a call's report to ClientOptions::on_call.
+enum class Reporter : std::uint8_t { kCallbackThread, kCaller };
 
 class Call : public std::enable_shared_from_this<Call> {
  public:
+  using Finished = std::function<void(const Call&, Result<Reply>)>;
+
   // `done` runs once: on a transport thread, the timer thread, or inside start() or cancel().
-  Call(std::shared_ptr<Core> core, Request request, Done done);
+  Call(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done);
 
   void start();
-  // Ends it with this code and message; the outcome is found out. Does nothing once it is over.
-  void cancel(Code code, std::string message);
-  bool background() const { return request_.background; }
+  // Ends it with `why`, whose outcome it determines. Does nothing once it is over.
+  void cancel(Error why);
+  bool survives_close() const { return policy_.survives_close(); }
   const CallReport& report() const { return report_; }  // once it is over
 
  private:
@@ -89,6 +61,8 @@ class Call : public std::enable_shared_from_this<Call> {
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
   TimePoint attempt_deadline() const;
+  bool is_login() const { return policy_.purpose == Purpose::kLogin; }
+  bool take_retry(TimePoint now) const;  // false if that exceeds the retry budget
   void succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent_at);
   void failed(std::unique_lock<std::mutex>& lock, AttemptFailure failure);
   void finish(std::unique_lock<std::mutex>& lock, Result<Reply> result);
@@ -98,8 +72,9 @@ class Call : public std::enable_shared_from_this<Call> {
 
   const std::shared_ptr<Core> core_;
   const Request request_;
+  const CallPolicy policy_;
   std::mutex mutex_;
-  Done done_;
+  Finished done_;
   bool over_ = false;
   int attempt_ = 0;  // the one in flight; replies to others are late
   const TimePoint started_at_ = BootClock::now();

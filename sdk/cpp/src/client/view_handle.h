@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/calls/drivers.h"
 #include "client/core.h"
 
 namespace conclave::inline v1::internal {
@@ -27,6 +28,12 @@ class ViewHandle {
   ViewHandle& operator=(const ViewHandle&) = delete;
 
   View& view() const { return *view_; }
+  Core& core() const { return *handle_->core(); }
+
+  Status wait_ready(const CallOptions& call) const { return block(core(), view_->wait_ready(Limit::of(call))); }
+  void wait_ready(const CallOptions& call, Completion<void> done) const {
+    start(core(), owning(view_, view_->wait_ready(Limit::of(call))), std::move(done));
+  }
 
  private:
   const std::shared_ptr<Handle> handle_;  // destroyed last

@@ -10,6 +10,7 @@
 
 #include "codec/json.h"
 #include "codec/key_space.h"
+#include "codec/method.h"
 #include "conclave/client.h"
 #include "conclave/kv.h"
 #include "conclave/result.h"
@@ -17,23 +18,6 @@
 #include "conclave/watch.h"
 
 namespace conclave::inline v1::internal {
-
-namespace path {
-constexpr const char* kRange = "/v3/kv/range";
-constexpr const char* kPut = "/v3/kv/put";
-constexpr const char* kDelete = "/v3/kv/deleterange";
-constexpr const char* kTxn = "/v3/kv/txn";
-constexpr const char* kBatch = "/v3/kv/batch";
-constexpr const char* kCompact = "/v3/kv/compaction";
-constexpr const char* kWatch = "/v3/watch";
-constexpr const char* kLeaseGrant = "/v3/lease/grant";
-constexpr const char* kLeaseKeepAlive = "/v3/lease/keepalive";
-constexpr const char* kLeaseRevoke = "/v3/lease/revoke";
-constexpr const char* kLeaseTimeToLive = "/v3/lease/timetolive";
-constexpr const char* kAuthenticate = "/v3/auth/authenticate";
-constexpr const char* kStatus = "/v3/maintenance/status";
-constexpr const char* kMemberList = "/v3/cluster/member/list";
-}  // namespace path
 
 Result<Json> encode_range(const RangeOptions& options, const KeySpace& keys);
 Result<Json> encode_put(std::string_view key, std::string_view value, const PutOptions& options, const KeySpace& keys);
@@ -56,9 +40,15 @@ std::vector<std::string> decode_texts(const Json& array);
 // The error in the gateway's envelope, of a call or in a stream; nothing if this is none.
 std::optional<Error> decode_error(const Json& answer);
 bool is_request_too_large(const Error& error);
-Error decode_cancel_reason(std::string_view reason);                 // of a watch that the server refused
-constexpr std::string_view kNotTlsFailure = "wrong version number";  // OpenSSL's text for a response without TLS
-Error transport_error(std::string failure, std::string endpoint);    // from HttpReply::failure
+Error decode_cancel_reason(std::string_view reason);               // of a watch that the server refused
+Error transport_error(std::string failure, std::string endpoint);  // from HttpReply::failure
+
+bool is_missing_tls(std::string_view failure);  // an https request got a response without TLS
+
+// A response from the port itself, which has not processed the request.
+enum class PortRefusal : std::uint8_t { kNone, kClosing, kTlsRequired };
+PortRefusal decode_port_refusal(int status, std::string_view body);
+constexpr std::string_view kClosingNotice = "the member is closing the connection and did not process the request";
 
 bool has_header(const Json& answer);           // true of every successful response and stream message of a member
 Revision header_revision(const Json& answer);  // both also of a stream's message

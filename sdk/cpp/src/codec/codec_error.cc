@@ -65,10 +65,23 @@ Error decode_cancel_reason(std::string_view reason) {
   return error;
 }
 
+// The status 408 alone proves nothing, because a proxy may have forwarded the request. The second text is what the TLS
+// ports of Conclave and of Go programs respond to plain HTTP.
+PortRefusal decode_port_refusal(int status, std::string_view body) {
+  constexpr int kOk = 200;
+  constexpr int kRequestTimeout = 408;
+  if (status == kRequestTimeout && body.find(kClosingNotice) != body.npos) return PortRefusal::kClosing;
+  if (status != kOk && body.starts_with("Client sent an HTTP request to an HTTPS server"))
+    return PortRefusal::kTlsRequired;
+  return PortRefusal::kNone;
+}
+
 // The transports pass on OpenSSL's errors as text.
+bool is_missing_tls(std::string_view failure) { return failure.find("wrong version number") != failure.npos; }
+
 Error transport_error(std::string failure, std::string endpoint) {
   Error error{.code = Code::kUnavailable, .message = std::move(failure), .endpoint = std::move(endpoint)};
-  if (error.message.find(kNotTlsFailure) != std::string::npos) error.detail.cause = ErrorCause::kNotTls;
+  if (is_missing_tls(error.message)) error.detail.cause = ErrorCause::kNotTls;
   return error;
 }
 

@@ -58,7 +58,8 @@ AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string
       on_change_(std::move(on_change)),
       opener_(std::make_shared<SessionOpener>(
           core_, *this,
-          SessionOpener::Options{.ttl = ttl, .urgent = true, .refused_backoff = Backoff(kRefusedPauseMax)})),
+          SessionOpener::Options{
+              .ttl = ttl, .urgency = Urgency::kUrgent, .refused_backoff = Backoff(kRefusedPauseMax)})),
       id_(given_id_) {}
 
 void AdoptionReporter::set(std::optional<std::string> record) {
@@ -137,10 +138,8 @@ void AdoptionReporter::write(const std::string& record) {
   busy_ = true;
   stored_.reset();  // unknown until the response arrives
   const LeaseId lease = session_->lease();
-  Request request = core_->persistent_request(
-      path::kPut, encode_put(keys_.instance(id_), record, {.lease = lease}, core_->keys())->dump(),
-      Effect::kIdempotent);
-  core_->start(std::move(request),
+  core_->start(put_request(core_->keys(), keys_.instance(id_), record, {.lease = lease}, Effect::kIdempotent),
+               core_->refresh_policy(),
                [self = shared_from_this(), lease, record, epoch = core_->history().epoch()](Result<Reply> reply) {
                  self->core_->loop().post([self, lease, record, epoch, reply = std::move(reply)] {
                    self->on_written(lease, record, epoch, reply);

@@ -69,8 +69,8 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
 bool ConfigApplier::history_has(const Offer& former, const ConfigView& view) const {
   const RangeOptions range{
       .key = hooks_.prefix, .prefix = true, .revision = former.values.revision, .count_only = true};
-  const auto reply = core_.call(path::kRange, encode_range(range, core_.keys()), Effect::kNone,
-                                {.timeout = std::chrono::seconds(2), .stop = hooks_.call.stop});
+  const auto reply =
+      core_.call(range_request(core_.keys(), range), {.timeout = std::chrono::seconds(2), .stop = hooks_.call.stop});
   if (reply) return decode_range(reply->json, core_.keys()).count != 0;
   // The revision may be compacted. A reloader that has followed the cluster since then would have noticed a reset.
   return former.source == ViewSource::kServer && former.values.resets == view.live.resets;

@@ -2,7 +2,7 @@
 
 #include "config/config_source.h"
 #include "runtime/guarded.h"
-#include "watch/list_watch.h"
+#include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
@@ -11,10 +11,10 @@ namespace {
 class LiveSource final : public ConfigSource {
  public:
   LiveSource(std::shared_ptr<Core> core, const std::string& prefix, Hooks hooks) : hooks_(std::move(hooks)) {
-    const auto on_list = [this, prefix](const RangeResult& all, std::uint64_t resets) {
+    const auto on_list = [this, prefix](const Listing& all) {
       const MutexGuard lock(mutex_);
-      live_ = ConfigValues::of(prefix, all);
-      live_.resets = resets;
+      live_ = ConfigValues::of(prefix, all.ranges.front());
+      live_.resets = all.resets;
       hooks_.on_change();
     };
     const auto on_batch = [this, prefix](const WatchBatch& batch) {
@@ -22,8 +22,8 @@ class LiveSource final : public ConfigSource {
       live_.apply(prefix, batch);
       hooks_.on_change();
     };
-    keys_ =
-        std::make_shared<ListWatch>(std::move(core), prefix, ListWatch::Hooks{on_list, on_batch, hooks_.on_trouble});
+    keys_ = std::make_shared<Follower>(std::move(core), follow_prefix(prefix),
+                                       Follower::Hooks{on_list, on_batch, hooks_.on_trouble});
   }
 
   void start() override { keys_->start(); }
@@ -37,7 +37,7 @@ class LiveSource final : public ConfigSource {
 
  private:
   const Hooks hooks_;
-  std::shared_ptr<ListWatch> keys_;
+  std::shared_ptr<Follower> keys_;
   AnnotatedMutex mutex_;
   ConfigValues live_ CONCLAVE_GUARDED_BY(mutex_);
 };

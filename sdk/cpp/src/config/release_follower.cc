@@ -63,8 +63,8 @@ std::chrono::milliseconds ReleaseFollower::staleness() {
   const MutexGuard lock(mutex_);
   if (!first_epoch_) return std::chrono::milliseconds::max();
   Interruptions all = reads_;
-  if (live_watch_) all.merge((*live_watch_)->interruptions());
-  if (state_watch_) all.merge((*state_watch_)->interruptions());
+  if (live_watch_) all.merge(static_cast<WatchCore&>(*(*live_watch_).get()).interruptions());
+  if (state_watch_) all.merge(static_cast<WatchCore&>(*(*state_watch_).get()).interruptions());
   return all.staleness(BootClock::now());
 }
 
@@ -74,7 +74,8 @@ void ReleaseFollower::end() {
   core_->loop().cancel(timer_);
   live_watch_.reset();
   state_watch_.reset();
-  if (const auto call = std::move(call_)) call->cancel(Code::kCancelled, "the reloader was closed");
+  if (const auto call = std::move(call_))
+    call->cancel({.code = Code::kCancelled, .message = "the reloader was closed"});
 }
 
 void ReleaseFollower::read_by(TimePoint when) {
@@ -102,7 +103,7 @@ void ReleaseFollower::on_watch_news() {
     if (!*watch) continue;
     while ((**watch)->try_next()) changed = true;
     if (!(**watch)->ended()) continue;
-    reads_.merge((**watch)->interruptions());
+    reads_.merge(static_cast<WatchCore&>(*(**watch).get()).interruptions());
     reads_.begin(BootClock::now());
     watch->reset();
     ended = true;
@@ -123,16 +124,15 @@ void ReleaseFollower::send(Query query, Throttle::Pass pass) {
   if (query.with_state) txn.then(op::get(keys_.state()));
   if (query.content != 0) txn.then(op::get(keys_.content(query.content)));
   const std::uint64_t epoch = core_->history().epoch();
-  // Encoding fails only for an empty key.
-  Request request = core_->persistent_request(path::kTxn, encode_txn(txn, core_->keys())->dump(), Effect::kNone);
   const MutexGuard lock(mutex_);
   if (ended_) return;
-  call_ = core_->start(std::move(request), [core = core_.get(), weak = weak_from_this(), query, epoch,
-                                            count = txn.then_ops().size(), pass = std::move(pass)](const auto& reply) {
-    core->loop().post([weak, query, epoch, response = decode_ranges(reply, core->keys(), count)] {
-      if (const auto self = weak.lock()) self->on_response(query, epoch, response);
-    });
-  });
+  call_ = core_->start(txn_request(core_->keys(), txn, Effect::kNone), core_->refresh_policy(),
+                       [core = core_.get(), weak = weak_from_this(), query, epoch, count = txn.then_ops().size(),
+                        pass = std::move(pass)](const auto& reply) {
+                         core->loop().post([weak, query, epoch, response = decode_ranges(reply, core->keys(), count)] {
+                           if (const auto self = weak.lock()) self->on_response(query, epoch, response);
+                         });
+                       });
 }
 
 void ReleaseFollower::on_response(Query query, std::uint64_t epoch, const Result<TxnResult>& response) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/view_handle.h"
+#include "conclave/nonblocking.h"
 #include "discovery/discovery_core.h"
 #include "discovery/record.h"
 #include "discovery/validation.h"
@@ -65,7 +66,12 @@ Result<Discovery> Discovery::open(const Client& client, DiscoveryOptions options
   return Discovery(internal::make_homebound<Impl>(handle, std::move(options)));
 }
 
-Status Discovery::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
+Status Discovery::wait_ready(CallOptions call) const { return impl_->wait_ready(call); }
+
+void nonblocking::wait_ready(const Discovery& discovery, const CallOptions& call, Completion<void> done) {
+  internal::Access::impl(discovery).wait_ready(call, std::move(done));
+}
+
 std::shared_ptr<const InstanceList> Discovery::snapshot() const { return impl_->view().snapshot(); }
 std::chrono::milliseconds Discovery::staleness() const { return impl_->view().staleness(); }
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "codec/cache_file.h"
 #include "discovery/record.h"
-#include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -86,7 +86,7 @@ void DiscoveryCore::close(Error why) {
   std::scoped_lock lock(mutex_);
   if (!closed_) closed_ = std::move(why);
   if (tell_timer_ != 0) core_->loop().cancel(std::exchange(tell_timer_, 0));
-  wake_.notify_all();
+  changed_.notify();
 }
 
 void DiscoveryCore::end_callbacks() {
@@ -125,7 +125,7 @@ void DiscoveryCore::publish(Lock& lock, InstanceList list) {
   list_ = apply_filter(unfiltered_, options_.filter);
   from_disk_ = source == ViewSource::kDisk ? core_->connection().serving_from_cache() : nullptr;
   picker_->update(list_);
-  wake_.notify_all();
+  changed_.notify();
   if (options_.on_change) tell_soon(lock);
   if (source == ViewSource::kServer && !options_.cache_file.empty()) save_soon();
 }
@@ -185,30 +185,30 @@ void DiscoveryCore::load() {
   publish(lock, {.revision = copy->revision, .source = ViewSource::kDisk});
 }
 
-Status DiscoveryCore::wait_ready(const CallOptions& call) {
-  if (core_->forked()) return fail(Core::forked_error());
-  const auto ready = [this] { return list_->source != ViewSource::kNone || closed_.has_value(); };
-  const TimePoint until = deadline_of(call, std::nullopt);
-  const TimePoint half = after(call.timeout.value_or(core_->call_timeout()) / 2);
-  Lock lock(mutex_);
+Task<Status> DiscoveryCore::wait_ready(Limit limit) {
+  const auto decided = [this] {
+    const Lock lock(mutex_);
+    return list_->source != ViewSource::kNone || closed_.has_value();
+  };
   if (!options_.cache_file.empty()) {
-    wake_.wait_until(lock, call.stop, std::min(until, half), ready);
-    if (!ready() && !call.stop.stop_requested()) {
-      lock.unlock();
-      load();
-      lock.lock();
-    }
+    const TimePoint now = BootClock::now();
+    const TimePoint half =
+        limit.deadline == kNever ? after(core_->call_timeout() / 2) : now + (limit.deadline - now) / 2;
+    const Status first_half = co_await wait_until(*core_, changed_, decided, limit.until(half));
+    const auto read_cache = [self = shared_from_this()] {
+      self->load();
+      return true;
+    };
+    if (!first_half && !limit.stopped()) co_await run_blocking_work(*core_, read_cache, limit);
   }
-  wait_until(wake_, lock, until, call.stop, ready);
-  if (list_->source != ViewSource::kNone) return {};
-  if (closed_) return fail(*closed_);
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  const std::string copy_trouble = copy_trouble_;
-  lock.unlock();  // the feed locks its own mutex first
-  const Error cause = feed_->why_not_loaded();
-  return fail({.code = Code::kDeadlineExceeded,
-               .message = options_.service + ": the instance list is not loaded yet: " + cause.message + copy_trouble,
-               .detail = cause.detail});
+  const Status waited = co_await wait_until(*core_, changed_, decided, limit);
+  const Error cause = feed_->why_not_loaded();  // the feed's mutex comes first
+  const Lock lock(mutex_);
+  if (list_->source != ViewSource::kNone) co_return Status();
+  if (closed_) co_return fail(*closed_);
+  co_return fail(explain_timeout(
+      waited.error(), options_.service + ": the instance list is not loaded yet: " + cause.message + copy_trouble_,
+      cause.detail));
 }
 
 std::shared_ptr<const InstanceList> DiscoveryCore::snapshot() const {

@@ -1,7 +1,6 @@
 // The list of one service's instances: from the cluster, or from the last copy on disk until a member answers.
 #pragma once
 
-#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -25,7 +24,7 @@ class DiscoveryCore final : public RegistrySink, public std::enable_shared_from_
   void close(Error why);  // the list stays as it is; what waits gets `why`
   void end_callbacks();
 
-  Status wait_ready(const CallOptions& call);
+  Task<Status> wait_ready(Limit limit);
   std::shared_ptr<const InstanceList> snapshot() const;
   std::chrono::milliseconds staleness() const;
   Result<Picker::Choice> pick(const PickOptions& options);
@@ -54,7 +53,7 @@ class DiscoveryCore final : public RegistrySink, public std::enable_shared_from_
   const std::shared_ptr<RegistryFeed> feed_;
 
   mutable std::mutex mutex_;
-  std::condition_variable_any wake_;
+  Condition changed_;
   InstanceTable table_;
   bool records_known_ = false;
   std::shared_ptr<const InstanceList> list_ = std::make_shared<const InstanceList>();

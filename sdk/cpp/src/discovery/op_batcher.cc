@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "client/calls/waits.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {
@@ -27,23 +29,18 @@ std::size_t put_bytes(const Op& op) {
 }
 
 // A single transaction is not nested, so that it passes the lowest limit.
-Result<Json> encode_batch(std::span<const Op> ops, const KeySpace& keys) {
-  if (const Txn* only = as_txn(ops.front()); only != nullptr && ops.size() == 1) return encode_txn(*only, keys);
+Result<Request> batch_request(std::span<const Op> ops, const KeySpace& keys, Effect effect) {
+  if (const Txn* only = as_txn(ops.front()); only != nullptr && ops.size() == 1)
+    return txn_request(keys, *only, effect);
   Txn all;
   for (const Op& op : ops) all.then(op);
-  return encode_txn(all, keys);
+  return txn_request(keys, all, effect);
 }
 
 void start_batch(const std::shared_ptr<Core>& core, std::span<const Op> ops,
                  const std::function<void(const Error&)>& on_error) {
-  const auto body = encode_batch(ops, core->keys());
-  if (!body) return on_error(body.error());
-  core->start({.path = path::kTxn,
-               .body = body->dump(),
-               .effect = Effect::kIdempotent,
-               .deadline = after(kBackgroundBatchTimeout),
-               .budgeted = false,
-               .background = true},
+  core->start(batch_request(ops, core->keys(), Effect::kIdempotent),
+              {Purpose::kCleanup, after(kBackgroundBatchTimeout)},
               [core, sent = std::vector(ops.begin(), ops.end()), on_error](const Result<Reply>& reply) {
                 if (reply) return;
                 if (sent.size() == 1 || !refused_for_content(reply.error())) return on_error(reply.error());
@@ -107,11 +104,9 @@ Result<std::vector<OpResult>> OpBatcher::send(std::span<const Op> ops, const std
   const KeySpace& keys = core_->keys();
   const auto* range = std::get_if<RangeOptions>(&ops.front().what);
   const bool plain_range = range != nullptr && ops.size() == 1;
-  const auto body = plain_range ? encode_range(*range, keys) : encode_batch(ops, keys);
-  if (!body) return fail(body.error());
-  const auto reply = core_->call(core_->persistent_request(plain_range ? path::kRange : path::kTxn, body->dump(),
-                                                           range != nullptr ? Effect::kNone : Effect::kIdempotent),
-                                 stop);
+  auto request = plain_range ? range_request(keys, *range)
+                             : batch_request(ops, keys, range != nullptr ? Effect::kNone : Effect::kIdempotent);
+  const auto reply = block(*core_, send_request(*core_, std::move(request), core_->refresh_policy(), stop));
   if (reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened) ++unanswered_;
   if (!reply) return fail(reply.error());
   std::vector<OpResult> results(1);

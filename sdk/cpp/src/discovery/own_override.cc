@@ -1,12 +1,13 @@
 #include "discovery/own_override.h"
 
 #include "discovery/record.h"
+#include "runtime/blocking.h"
 
 namespace conclave::inline v1::internal {
 
 bool OwnOverride::may_read(Core& core, ReadPermissions& permissions, const std::stop_token& stop) {
   constexpr std::chrono::minutes kRolesAgain{1};
-  if (!permissions.forbid(core, key_, stop)) return true;
+  if (!run_blocking(permissions.forbid(core, key_, stop))) return true;
   postpone(core, kRolesAgain);
   return false;
 }

@@ -5,6 +5,7 @@
 
 #include "conclave/text.h"
 #include "discovery/record.h"
+#include "runtime/blocking.h"
 #include "runtime/exception_type.h"
 #include "runtime/exhaustion.h"
 #include "runtime/thread.h"
@@ -111,7 +112,7 @@ Status RegistryCore::close(const CallOptions& call) {
     session = leaving_;
   }
   if (!session) return {};
-  auto revoked = session->revoke(rest_of(deadline, call.stop));
+  auto revoked = run_blocking(session->revoke(Limit(deadline, call.stop)));
   if (!revoked) revoked.error().outcome = Outcome::kMayHaveHappened;  // it is being revoked anyway
   return revoked;
 }

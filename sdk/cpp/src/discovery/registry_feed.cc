@@ -41,11 +41,11 @@ Error RegistryFeed::why_not_loaded() {
   return records_missing_.value_or(overrides_missing_.value_or(Error{.message = "the keys were still being read"}));
 }
 
-std::shared_ptr<ListWatch> RegistryFeed::make_watch(RegistryKeys keys, const std::string& prefix) {
-  ListWatch::Hooks hooks{weak_call(this, &RegistryFeed::on_list, keys), weak_call(this, &RegistryFeed::on_batch, keys),
-                         weak_call(this, &RegistryFeed::on_error, keys)};
+std::shared_ptr<Follower> RegistryFeed::make_watch(RegistryKeys keys, const std::string& prefix) {
+  Follower::Hooks hooks{weak_call(this, &RegistryFeed::on_list, keys), weak_call(this, &RegistryFeed::on_batch, keys),
+                        weak_call(this, &RegistryFeed::on_error, keys)};
   if (keys == RegistryKeys::kRecords) hooks.before_change = weak_call(this, &RegistryFeed::on_outage);
-  return std::make_shared<ListWatch>(core_, prefix, std::move(hooks), options_.page_keys);
+  return std::make_shared<Follower>(core_, follow_prefix(prefix, options_.page_keys), std::move(hooks));
 }
 
 void RegistryFeed::on_outage(const Outage& outage) {
@@ -53,17 +53,17 @@ void RegistryFeed::on_outage(const Outage& outage) {
   sink_.on_outage(outage);
 }
 
-void RegistryFeed::on_list(RegistryKeys keys, RangeResult all, std::uint64_t resets) {
+void RegistryFeed::on_list(RegistryKeys keys, Listing all) {
   const MutexGuard lock(mutex_);
   if (keys == RegistryKeys::kRecords) {
     // A restore is an outage, however short it was.
-    if (std::exchange(resets_, resets) != resets) sink_.on_outage({BootClock::now(), BootClock::now()});
+    if (std::exchange(resets_, all.resets) != all.resets) sink_.on_outage({BootClock::now(), BootClock::now()});
     revision_ = all.revision;
     records_missing_.reset();
   } else if (std::exchange(overrides_missing_, std::nullopt) && !options_.overrides_optional) {
-    core_->loop().at(BootClock::now(), weak_call(records_.get(), &ListWatch::start));
+    core_->loop().at(BootClock::now(), weak_call(records_.get(), &Follower::start));
   }
-  sink_.on_list(keys, std::move(all.kvs));
+  sink_.on_list(keys, std::move(all.keys()));
   publish_soon();
 }
 

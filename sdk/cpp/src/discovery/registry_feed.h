@@ -10,7 +10,7 @@
 
 #include "client/core.h"
 #include "runtime/guarded.h"
-#include "watch/list_watch.h"
+#include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
@@ -33,7 +33,7 @@ class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
     std::string records;  // key prefixes
     std::string overrides;
     bool overrides_optional = false;  // continue without them if the user may not read them
-    std::int64_t page_keys = 0;       // see ListWatch
+    std::int64_t page_keys = 0;       // see Follower
   };
   RegistryFeed(std::shared_ptr<Core> core, RegistrySink& sink, Options options);
 
@@ -43,9 +43,9 @@ class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
   Error why_not_loaded() CONCLAVE_EXCLUDES(mutex_);
 
  private:
-  std::shared_ptr<ListWatch> make_watch(RegistryKeys keys, const std::string& prefix);
+  std::shared_ptr<Follower> make_watch(RegistryKeys keys, const std::string& prefix);
   void on_outage(const Outage& outage) CONCLAVE_EXCLUDES(mutex_);
-  void on_list(RegistryKeys keys, RangeResult all, std::uint64_t resets) CONCLAVE_EXCLUDES(mutex_);
+  void on_list(RegistryKeys keys, Listing all) CONCLAVE_EXCLUDES(mutex_);
   void on_batch(RegistryKeys keys, const WatchBatch& batch) CONCLAVE_EXCLUDES(mutex_);
   void on_error(RegistryKeys keys, const Error& error) CONCLAVE_EXCLUDES(mutex_);
   void on_timer() CONCLAVE_EXCLUDES(mutex_);
@@ -55,8 +55,8 @@ class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
   const std::shared_ptr<Core> core_;
   RegistrySink& sink_;
   const Options options_;
-  std::shared_ptr<ListWatch> records_;
-  std::shared_ptr<ListWatch> overrides_;
+  std::shared_ptr<Follower> records_;
+  std::shared_ptr<Follower> overrides_;
 
   AnnotatedMutex mutex_;
   // Why a list is not loaded; empty once it is.

@@ -1,14 +1,14 @@
 #include "conclave/service_catalog.h"
 
-#include <condition_variable>
 #include <optional>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "client/view_handle.h"
+#include "conclave/nonblocking.h"
 #include "discovery/registry_feed.h"
 #include "discovery/service_tables.h"
 #include "discovery/validation.h"
-#include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1 {
@@ -35,23 +35,16 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
     feed_->end();
     const MutexGuard lock(mutex_);
     if (!closed_) closed_ = std::move(why);
-    wake_.notify_all();
+    changed_.notify();
   }
 
-  Status wait_ready(const CallOptions& call) {
-    if (core_->forked()) return fail(Core::forked_error());
-    {
-      const MutexGuard lock(mutex_);
-      wait_until(wake_, mutex_, deadline_of(call, std::nullopt), call.stop,
-                 [this]() CONCLAVE_REQUIRES(mutex_) { return snapshot_ || closed_; });
-      if (snapshot_) return {};
-      if (closed_) return fail(*closed_);
-    }
-    if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+  Task<Status> wait_ready(Limit limit) {
+    const auto decided = [this] { return readiness().has_value(); };
+    const Status waited = co_await wait_until(*core_, changed_, decided, limit);
+    if (auto result = readiness()) co_return std::move(*result);
     const Error cause = feed_->why_not_loaded();
-    return fail({.code = Code::kDeadlineExceeded,
-                 .message = prefix() + ": the service catalog is not loaded yet: " + cause.message,
-                 .detail = cause.detail});
+    co_return fail(explain_timeout(
+        waited.error(), prefix() + ": the service catalog is not loaded yet: " + cause.message, cause.detail));
   }
 
   std::shared_ptr<const CatalogSnapshot> snapshot() {
@@ -66,6 +59,12 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
 
  private:
   static constexpr std::int64_t kPageKeys = 1000;
+
+  std::optional<Status> readiness() {
+    const MutexGuard lock(mutex_);
+    if (snapshot_) return Status();
+    return closed_ ? std::optional<Status>(fail(*closed_)) : std::nullopt;
+  }
 
   void on_outage(const Outage& outage) override { tables_.note_outage(outage); }
   void on_list(RegistryKeys keys, std::vector<KeyValue> all) override {
@@ -85,7 +84,7 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
         previous->services != next->services) {
       const MutexGuard lock(mutex_);
       snapshot_ = std::move(next);
-      wake_.notify_all();
+      changed_.notify();
       if (options_.on_change && !callback_queued_)
         callback_queued_ = callbacks_->post(weak_call(this, &CatalogCore::notify));
     }
@@ -109,7 +108,7 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
   ServiceTables tables_;  // used only in calls from the feed
 
   AnnotatedMutex mutex_;
-  std::condition_variable_any wake_;
+  Condition changed_;
   std::shared_ptr<const CatalogSnapshot> snapshot_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<Error> closed_ CONCLAVE_GUARDED_BY(mutex_);
   bool callback_queued_ CONCLAVE_GUARDED_BY(mutex_) = false;
@@ -137,7 +136,12 @@ Result<ServiceCatalog> ServiceCatalog::open(const Client& client, ServiceCatalog
 }
 
 const std::string& ServiceCatalog::prefix() const { return impl_->view().prefix(); }
-Status ServiceCatalog::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
+Status ServiceCatalog::wait_ready(CallOptions call) const { return impl_->wait_ready(call); }
+
+void nonblocking::wait_ready(const ServiceCatalog& catalog, const CallOptions& call, Completion<void> done) {
+  internal::Access::impl(catalog).wait_ready(call, std::move(done));
+}
+
 std::shared_ptr<const CatalogSnapshot> ServiceCatalog::snapshot() const { return impl_->view().snapshot(); }
 std::chrono::milliseconds ServiceCatalog::staleness() const { return impl_->view().staleness(); }
 

@@ -28,7 +28,7 @@ void StrayRecordGuard::check() {
     watch_.reset();
     return retry_later();
   }
-  send(path::kRange, encode_range({.key = key_}, core_->keys()), Effect::kNone);
+  send(range_request(core_->keys(), {.key = key_}), Effect::kNone);
 }
 
 // Views take the deletion of a record that is not draining for an expiry. The mark causes the next check.
@@ -44,17 +44,17 @@ void StrayRecordGuard::on_read(const RangeResult& found) {
     Txn txn;
     txn.when(compare::mod_revision(key_) == kv.mod_revision)
         .then(marked ? op::del(key_) : op::put(key_, encode_record(*record), {.ignore_lease = true}));
-    send(path::kTxn, encode_txn(txn, core_->keys()), Effect::kIdempotent);
+    send(txn_request(core_->keys(), txn, Effect::kIdempotent), Effect::kIdempotent);
   }
 }
 
-void StrayRecordGuard::send(const char* path, const Result<Json>& body, Effect effect) {
-  if (!body || core_->closed()) return;
+void StrayRecordGuard::send(Result<Request> request, Effect effect) {
+  if (core_->closed()) return;
   const auto on_reply = [effect](StrayRecordGuard& self, const Result<Reply>& reply) {
     if (!reply) return self.retry_later();
     if (effect == Effect::kNone) self.on_read(decode_range(reply->json, self.core_->keys()));
   };
-  core_->start(core_->persistent_request(path, body->dump(), effect),
+  core_->start(std::move(request), core_->refresh_policy(),
                [core = core_.get(), handle = weak_call(this, on_reply)](Result<Reply> reply) {  // the call holds `core`
                  core->loop().post([handle, reply = std::move(reply)] { handle(reply); });
                });

@@ -21,7 +21,7 @@ class StrayRecordGuard : public std::enable_shared_from_this<StrayRecordGuard> {
  private:
   void check();
   void on_read(const RangeResult& found);
-  void send(const char* path, const Result<Json>& body, Effect effect);
+  void send(Result<Request> request, Effect effect);
   void retry_later();
 
   const std::shared_ptr<Core> core_;

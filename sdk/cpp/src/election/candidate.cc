@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "conclave/nonblocking.h"
 #include "election/candidate_core.h"
 #include "runtime/exhaustion.h"
 
@@ -50,7 +52,15 @@ Result<Candidate> Candidate::open(const Client& client, CandidateOptions options
 }
 
 CandidateState Candidate::state() const { return impl_->candidate->state(); }
-Status Candidate::wait_ready(CallOptions call) const { return impl_->candidate->wait_ready(call); }
+Status Candidate::wait_ready(CallOptions call) const {
+  return block(impl_->candidate->core(), impl_->candidate->wait_ready(internal::Limit::of(call)));
+}
+
+void nonblocking::wait_ready(const Candidate& candidate, const CallOptions& call, Completion<void> done) {
+  const auto& state = internal::Access::impl(candidate).candidate;
+  start(state->core(), owning(state, state->wait_ready(internal::Limit::of(call))), std::move(done));
+}
+
 Status Candidate::close(CallOptions call) { return impl_->candidate->close(call); }
 
 }  // namespace v1

@@ -3,9 +3,11 @@
 #include <optional>
 #include <utility>
 
-#include "lock/claim.h"
+#include "client/calls/waits.h"
+#include "election/leadership.h"
+#include "lock/acquisition.h"
+#include "runtime/blocking.h"
 #include "runtime/thread.h"
-#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -43,7 +45,7 @@ void CandidateCore::end() {
 
 Status CandidateCore::close(const CallOptions& call) {
   if (core_->forked()) return fail(Core::forked_error());
-  const TimePoint deadline = deadline_of(call, core_->call_timeout());
+  const Limit limit(call, core_->call_timeout());
   std::shared_ptr<SessionCore> session;
   {
     Lock lock(mutex_);
@@ -51,16 +53,16 @@ Status CandidateCore::close(const CallOptions& call) {
       return fail(Code::kFailedPrecondition, "close() cannot be called from inside `lead`: it would deadlock");
   }
   ask_to_stop("the candidate was closed");
+  if (!run_blocking(until([this] { return state_ == CandidateState::kClosed; }, limit)))
+    return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
+                options_.election + ": `lead` has not returned yet; it resigns when it does",
+                Outcome::kMayHaveHappened);
   {
     Lock lock(mutex_);
-    if (!wait_until(wake_, lock, deadline, call.stop, [this] { return state_ == CandidateState::kClosed; }))
-      return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
-                  options_.election + ": `lead` has not returned yet; it resigns when it does",
-                  Outcome::kMayHaveHappened);
     session = session_;
   }
   if (!session) return {};
-  auto revoked = session->revoke(rest_of(deadline, call.stop));
+  auto revoked = run_blocking(session->revoke(limit));
   if (!revoked) revoked.error().outcome = Outcome::kMayHaveHappened;  // it is being revoked anyway
   return revoked;
 }
@@ -72,16 +74,22 @@ CandidateState CandidateCore::state() const {
   return state_;
 }
 
-Status CandidateCore::wait_ready(const CallOptions& call) {
-  if (core_->forked()) return fail(Core::forked_error());
-  Lock lock(mutex_);
-  const bool ready = wait_until(wake_, lock, deadline_of(call, std::nullopt), call.stop,
-                                [this] { return state_ != CandidateState::kJoining; });
-  if (ready && state_ != CandidateState::kClosed) return {};
-  if (ready) return fail(Code::kFailedPrecondition, end_why_);
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded,
-              options_.election + ": not in the queue yet" + (why_.empty() ? std::string() : ": " + why_));
+Task<Status> CandidateCore::until(std::function<bool()> ready, Limit limit) {
+  const auto locked = [this, ready = std::move(ready)] {
+    const Lock lock(mutex_);
+    return ready();
+  };
+  return wait_until(*core_, changed_, locked, std::move(limit));
+}
+
+Task<Status> CandidateCore::wait_ready(Limit limit) {
+  const auto decided = [this] { return state_ != CandidateState::kJoining; };
+  const Status waited = co_await until(decided, limit);
+  const Lock lock(mutex_);
+  if (state_ == CandidateState::kClosed) co_return fail(Code::kFailedPrecondition, end_why_);
+  if (waited) co_return Status();
+  co_return fail(explain_timeout(
+      waited.error(), options_.election + ": not in the queue yet" + (why_.empty() ? std::string() : ": " + why_)));
 }
 
 void CandidateCore::set_state(Lock&, CandidateState state, const std::string& why) {
@@ -89,7 +97,7 @@ void CandidateCore::set_state(Lock&, CandidateState state, const std::string& wh
   if (state_ == state) return;
   state_ = state;
   if (options_.on_state) callbacks_->post([tell = options_.on_state, state, why] { tell(state, why); });
-  wake_.notify_all();
+  changed_.notify();
 }
 
 // What keeps it out of the queue. The same thing again is not logged again.
@@ -106,7 +114,7 @@ void CandidateCore::work(const std::stop_token& stop) {
     const TimePoint start = BootClock::now();
     stand(stop);
     if (BootClock::now() - start >= kShortRound) backoff.reset();
-    pause_until(after(backoff.next()), stop);
+    if (!run_blocking(pause_for(*core_, backoff.next(), Limit(kNever, stop)))) break;
   }
   leave();
 }
@@ -115,10 +123,11 @@ void CandidateCore::work(const std::stop_token& stop) {
 void CandidateCore::stand(const std::stop_token& stop) {
   if (!wait_for_session(stop)) return;
   const LockSpec spec{.name = options_.election, .kind = HoldKind::kLeadership, .value = options_.value};
-  auto hold = acquire_hold(session_, spec, kNever, stop, [this] {
+  const auto queued = [this] {
     Lock lock(mutex_);
     set_state(lock, CandidateState::kWaiting, "in the queue");
-  });
+  };
+  auto hold = run_blocking(acquire_hold(session_, spec, Limit(kNever, stop), queued));
   if (!hold) return trouble(to_string(hold.error()), stop);
   lead(std::move(*hold), stop);
 }
@@ -129,21 +138,24 @@ bool CandidateCore::wait_for_session(const std::stop_token& stop) {
   Lock lock(mutex_);
   session_ = nullptr;
   opener_->open();
-  return wait_until(wake_, lock, kNever, stop, [this] { return session_ != nullptr; });
+  lock.unlock();
+  return run_blocking(until([this] { return session_ != nullptr; }, Limit(kNever, stop))).has_value();
 }
 
 void CandidateCore::on_session(std::shared_ptr<SessionCore> session) {
   const Lock lock(mutex_);
   session_ = std::move(session);
-  wake_.notify_all();
+  changed_.notify();
 }
 
 void CandidateCore::on_grant_failed(const Error& error) { trouble(to_string(error), stop_.get_token()); }
 
 // `lead`, and the end of the term: the key is removed in the background, and the next campaign waits for that.
 void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop) {
-  Leadership mine = Access::leadership(nullptr, std::move(hold));
-  const auto ownership = Access::ownership(mine);
+  Holds holds;
+  holds.push_back(std::move(hold));
+  auto mine = Access::make<Leadership>(nullptr, std::move(holds));
+  const auto ownership = Access::impl(mine).held->ownership();
   {
     Lock lock(mutex_);
     ownership_ = ownership;

@@ -2,7 +2,6 @@
 // over again.
 #pragma once
 
-#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <stop_token>
@@ -28,7 +27,8 @@ class CandidateCore final : public SessionOwner, public std::enable_shared_from_
   Status close(const CallOptions& call);
 
   CandidateState state() const;
-  Status wait_ready(const CallOptions& call);
+  Task<Status> wait_ready(Limit limit);
+  Core& core() const { return *core_; }
 
  private:
   using Lock = std::unique_lock<std::mutex>;
@@ -40,6 +40,7 @@ class CandidateCore final : public SessionOwner, public std::enable_shared_from_
   void on_grant_failed(const Error& error) override;
   void lead(std::unique_ptr<Hold> hold, const std::stop_token& stop);
   void leave();
+  Task<Status> until(std::function<bool()> ready, Limit limit);  // `ready` runs with the mutex held
   void set_state(Lock& lock, CandidateState state, const std::string& why);
   void trouble(const std::string& why, const std::stop_token& stop);
 
@@ -49,7 +50,7 @@ class CandidateCore final : public SessionOwner, public std::enable_shared_from_
   const std::shared_ptr<SessionOpener> opener_;
 
   mutable std::mutex mutex_;
-  std::condition_variable_any wake_;
+  Condition changed_;
   CandidateState state_ = CandidateState::kJoining;
   std::string why_;                       // of the state, or the last obstacle
   std::string end_why_;                   // it was asked to stop
@@ -59,10 +60,6 @@ class CandidateCore final : public SessionOwner, public std::enable_shared_from_
   std::stop_source stop_;
   std::thread thread_;
   std::thread::id thread_id_;
-  const OnClockMoved moved_{[this] {
-    const std::scoped_lock lock(mutex_);
-    wake_.notify_all();
-  }};
 };
 
 }  // namespace conclave::inline v1::internal

@@ -2,72 +2,70 @@
 
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "conclave/nonblocking.h"
+#include "election/leadership.h"
 #include "lock/claim.h"
-#include "lock/held_key.h"
-#include "session/session_core.h"
+#include "lock/held_keys.h"
 
 namespace conclave {
 inline namespace v1 {
 
-using internal::Hold;
-
-namespace {
-constexpr const char* kGivenBack = "the leadership was released";
-}
-
-class Leadership::Impl : public internal::HeldKey {
-  using HeldKey::HeldKey;
-};
-
-Leadership internal::Access::leadership(std::shared_ptr<Handle> handle, std::unique_ptr<Hold> hold) {
-  return Leadership(make_homebound<Leadership::Impl>(std::move(handle), std::move(hold)));
-}
-
-const std::shared_ptr<internal::Ownership>& internal::Access::ownership(const Leadership& leadership) {
-  return leadership.impl_->ownership;
-}
+using internal::Access;
 
 Leadership::Leadership(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Leadership::Leadership(Leadership&&) noexcept = default;
 Leadership& Leadership::operator=(Leadership&&) noexcept = default;
 Leadership::~Leadership() = default;
 
-Token Leadership::token() const { return impl_->token; }
-const std::string& Leadership::key() const { return impl_->key; }
-std::stop_token Leadership::lost() const { return impl_->ownership->lost(); }
-bool Leadership::held() const { return impl_->ownership->held(); }
+Token Leadership::token() const { return Token{impl_->held->keys().front().created}; }
+const std::string& Leadership::key() const { return impl_->held->keys().front().key; }
+std::stop_token Leadership::lost() const { return impl_->held->ownership()->lost(); }
+bool Leadership::held() const { return impl_->held->ownership()->held(); }
 
 Status Leadership::proclaim(std::string value, CallOptions call) {
-  if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
-  return impl_->ownership->observe(impl_->writer.proclaim(value, call));
+  return block(impl_->core(), impl_->held->proclaim(std::move(value), call));
+}
+
+void nonblocking::proclaim(Leadership& leadership, std::string value, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(leadership).core(), Access::impl(leadership).held->proclaim(std::move(value), call),
+        std::move(done));
 }
 
 Result<TxnResult> Leadership::commit(const Txn& txn, CallOptions call) const {
-  if (auto usable = impl_->check_usable(kGivenBack); !usable) return fail(usable.error());
-  return impl_->ownership->observe(impl_->writer.commit(txn, call));
+  return block(impl_->core(), impl_->held->commit(txn, call));
 }
 
-Status Leadership::resign(CallOptions call) { return impl_->release(kGivenBack, call); }
+void nonblocking::commit(const Leadership& leadership, Txn txn, const CallOptions& call, Completion<TxnResult> done) {
+  start(Access::impl(leadership).core(), Access::impl(leadership).held->commit(std::move(txn), call), std::move(done));
+}
 
-class Election::Impl {
- public:
-  Impl(const Session& session, std::string name)
-      : claim_(session, {.name = std::move(name), .kind = internal::HoldKind::kLeadership}) {}
+Status Leadership::resign(CallOptions call) { return block(impl_->core(), impl_->held->release(call)); }
 
-  const internal::Claim claim_;
+void nonblocking::resign(Leadership& leadership, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(leadership).core(), Access::impl(leadership).held->release(call), std::move(done));
+}
+
+class Election::Impl : public internal::Claim {
+  using Claim::Claim;
 };
 
 Election::Election(const Session& session, std::string name)
-    : impl_(internal::make_homebound<Impl>(session, std::move(name))) {}
+    : impl_(internal::make_homebound<Impl>(
+          session, internal::LockSpec{.name = std::move(name), .kind = internal::HoldKind::kLeadership})) {}
 
 Result<Leadership> Election::campaign(std::string value, CallOptions call) const {
-  auto hold = impl_->claim_.wait(call, std::move(value));
-  if (!hold) return fail(std::move(hold.error()));
-  return internal::Access::leadership(impl_->claim_.handle(), std::move(*hold));
+  return block(impl_->core(), impl_->acquire<Leadership>(call, std::move(value)));
+}
+
+void nonblocking::campaign(const Election& election, std::string value, const CallOptions& call,
+                           Completion<Leadership> done) {
+  start(Access::impl(election).core(), Access::impl(election).acquire<Leadership>(call, std::move(value)),
+        std::move(done));
 }
 
 Result<std::optional<Leader>> Election::leader(CallOptions call) const {
-  auto keys = impl_->claim_.read_queue(call, 1);
+  auto keys = impl_->read_queue(call, 1);
   if (!keys) return fail(std::move(keys.error()));
   if (keys->empty()) return std::optional<Leader>();
   KeyValue& oldest = keys->front();

@@ -1,16 +1,16 @@
 #include "conclave/leader_view.h"
 
-#include <condition_variable>
 #include <cstdint>
 #include <map>
 #include <mutex>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "client/core.h"
 #include "client/view_handle.h"
-#include "runtime/wait_for_stop.h"
+#include "conclave/nonblocking.h"
 #include "runtime/weak_call.h"
-#include "watch/list_watch.h"
+#include "watch/follower.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -35,7 +35,7 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
   void close(Error why);  // what it knows stays; what waits gets `why`
   void end_callbacks() { callbacks_->close(); }
 
-  Status wait_ready(const CallOptions& call);
+  Task<Status> wait_ready(Limit limit);
   std::shared_ptr<const LeaderSnapshot> snapshot() const {
     if (core_->forked()) return std::make_shared<const LeaderSnapshot>();
     std::scoped_lock lock(mutex_);
@@ -43,7 +43,7 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
   }
 
  private:
-  void on_list(const RangeResult& all, std::uint64_t resets);
+  void on_list(Listing all);
   void on_batch(const WatchBatch& batch);
   void on_trouble(const Error& error);
   // With mutex_ held:
@@ -57,10 +57,10 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
   const LeaderViewOptions options_;
   const std::string range_;
   const std::unique_ptr<CallbackQueue> callbacks_;
-  std::shared_ptr<ListWatch> list_watch_;
+  std::shared_ptr<Follower> follower_;
 
   mutable std::mutex mutex_;
-  std::condition_variable_any wake_;
+  Condition changed_;
   std::map<std::string, std::int64_t> created_;                          // by key
   std::map<std::pair<std::int64_t, std::string>, KeyValue> candidates_;  // by create revision, then key
   std::shared_ptr<const LeaderSnapshot> now_ = std::make_shared<const LeaderSnapshot>();
@@ -73,27 +73,27 @@ class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
 };
 
 void LeaderCore::start() {
-  ListWatch::Hooks hooks;
+  Follower::Hooks hooks;
   hooks.on_list = weak_call(this, &LeaderCore::on_list);
   hooks.on_batch = weak_call(this, &LeaderCore::on_batch);
   hooks.on_trouble = weak_call(this, &LeaderCore::on_trouble);
-  list_watch_ = std::make_shared<ListWatch>(core_, range_, std::move(hooks));
-  list_watch_->start();
+  follower_ = std::make_shared<Follower>(core_, follow_prefix(range_), std::move(hooks));
+  follower_->start();
 }
 
 void LeaderCore::close(Error why) {
-  list_watch_->end();
+  follower_->end();
   std::scoped_lock lock(mutex_);
   if (!closed_) closed_ = std::move(why);
-  wake_.notify_all();
+  changed_.notify();
 }
 
-void LeaderCore::on_list(const RangeResult& all, std::uint64_t resets) {
+void LeaderCore::on_list(Listing all) {
   std::scoped_lock lock(mutex_);
-  resets_ = resets;
+  resets_ = all.resets;
   created_.clear();
   candidates_.clear();
-  for (const KeyValue& kv : all.kvs) put(kv);
+  for (const KeyValue& kv : all.keys()) put(kv);
   publish(all.revision);
 }
 
@@ -145,7 +145,7 @@ std::optional<Leader> LeaderCore::oldest() {
 void LeaderCore::publish(Revision revision) {
   now_ = std::make_shared<const LeaderSnapshot>(
       LeaderSnapshot{.leader = oldest(), .revision = revision, .resets = resets_});
-  wake_.notify_all();
+  changed_.notify();
   if (!options_.on_change || telling_) return;
   if (told_ && same(*told_, *now_)) return;
   telling_ = true;
@@ -163,19 +163,18 @@ void LeaderCore::tell() {
   options_.on_change(now->leader);
 }
 
-Status LeaderCore::wait_ready(const CallOptions& call) {
-  if (core_->forked()) return fail(Core::forked_error());
-  const auto ready = [this] { return number(now_->revision) != 0 || closed_.has_value(); };
-  const TimePoint until = deadline_of(call, std::nullopt);
-  std::unique_lock lock(mutex_);
-  wait_until(wake_, lock, until, call.stop, ready);
-  if (number(now_->revision) != 0) return {};
-  if (closed_) return fail(*closed_);
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(
-      {.code = Code::kDeadlineExceeded,
-       .message = options_.election + ": the leader is not known yet" + (trouble_ ? ": " + to_string(*trouble_) : ""),
-       .detail = trouble_.value_or(Error{}).detail});
+Task<Status> LeaderCore::wait_ready(Limit limit) {
+  const auto decided = [this] {
+    const std::scoped_lock lock(mutex_);
+    return number(now_->revision) != 0 || closed_.has_value();
+  };
+  const Status waited = co_await wait_until(*core_, changed_, decided, limit);
+  const std::scoped_lock lock(mutex_);
+  if (number(now_->revision) != 0) co_return Status();
+  if (closed_) co_return fail(*closed_);
+  const std::string cause = trouble_ ? ": " + to_string(*trouble_) : "";
+  co_return fail(explain_timeout(waited.error(), options_.election + ": the leader is not known yet" + cause,
+                                 trouble_.value_or(Error()).detail));
 }
 
 }  // namespace internal
@@ -196,7 +195,12 @@ Result<LeaderView> LeaderView::open(const Client& client, LeaderViewOptions opti
   return LeaderView(internal::make_homebound<Impl>(handle, std::move(options)));
 }
 
-Status LeaderView::wait_ready(CallOptions call) const { return impl_->view().wait_ready(call); }
+Status LeaderView::wait_ready(CallOptions call) const { return impl_->wait_ready(call); }
+
+void nonblocking::wait_ready(const LeaderView& view, const CallOptions& call, Completion<void> done) {
+  internal::Access::impl(view).wait_ready(call, std::move(done));
+}
+
 std::shared_ptr<const LeaderSnapshot> LeaderView::snapshot() const { return impl_->view().snapshot(); }
 std::optional<Leader> LeaderView::leader() const { return snapshot()->leader; }
 

@@ -8,13 +8,6 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-// A stopping member sends this with status 408 on idle connections. The status alone proves nothing, because a proxy
-// may have forwarded the request.
-constexpr std::string_view kClosingNotice = "the member is closing the connection and did not process the request";
-constexpr int kHttpRequestTimeout = 408;
-// The response of Conclave's and Go's TLS ports to plain HTTP, which they do not process.
-constexpr std::string_view kTlsRequired = "Client sent an HTTP request to an HTTPS server";
-
 thread_local int handlers_running = 0;
 
 struct Handling {
@@ -158,12 +151,11 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
     if (status == 0) reply.status = status_;
     reply.body = std::move(body_so_far_);
   }
-  if (reply.status == kHttpRequestTimeout && reply.body.find(kClosingNotice) != std::string::npos)
-    reply = {.failure = std::string(kClosingNotice)};
-  if (reply.status != kHttpOk && reply.body.starts_with(kTlsRequired))
-    reply = {.body = std::string(kTlsRequired), .failure = "the port requires TLS, so use https://"};
-  if (reply.failure.find(kNotTlsFailure) != std::string::npos)
-    reply.failure += "; the port may not use TLS, so try http://";
+  const PortRefusal refusal = decode_port_refusal(reply.status, reply.body);
+  if (refusal == PortRefusal::kClosing) reply = {.failure = std::string(kClosingNotice)};
+  if (refusal == PortRefusal::kTlsRequired)
+    reply = {.failure = "the port requires TLS, so use https://", .wrong_scheme = true};
+  if (is_missing_tls(reply.failure)) reply.failure += "; the port may not use TLS, so try http://";
   const HttpDone done = std::move(done_);
   done(std::move(reply));
 }

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "codec/codec.h"
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "http/transport.h"
@@ -33,25 +32,17 @@ Target target_of(const std::string& text, const Credentials& credentials) {
           .tls_context = credentials.tls_context};
 }
 
-// Through the log. A member without a leader lets it wait, and from there it could not go to another one any more.
-bool is_write(std::string_view call) {
-  constexpr std::string_view kWrites[] = {path::kPut,     path::kDelete,     path::kTxn,        path::kBatch,
-                                          path::kCompact, path::kLeaseGrant, path::kLeaseRevoke};
-  if (call.starts_with("/v3/auth/")) return call != path::kAuthenticate;
-  if (call.starts_with("/v3/cluster/member/")) return call != path::kMemberList;
-  return std::find(std::begin(kWrites), std::end(kWrites), call) != std::end(kWrites);
-}
-
 class HttpMember : public Member, public std::enable_shared_from_this<HttpMember> {
  public:
   HttpMember(std::shared_ptr<Host> host, std::unique_ptr<Dialer> dialer, Credentials credentials)
       : credentials_(std::move(credentials)), host_(std::move(host)), dialer_(std::move(dialer)) {}
 
-  std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) override {
-    auto exchange =
-        std::make_shared<HttpExchange>(StreamRequest{.path = path, .head = std::move(body)}, nullptr, std::move(done));
-    if (is_write(path)) exchange->set_header(kRequireLeader, "true");  // it refuses at once
-    admit(exchange, false, [self = shared_from_this(), exchange, fresh] { self->run(exchange, fresh); });
+  std::shared_ptr<Exchange> post(const Method& method, std::string body, bool fresh, HttpDone done) override {
+    auto exchange = std::make_shared<HttpExchange>(StreamRequest{.path = method.path, .head = std::move(body)}, nullptr,
+                                                   std::move(done));
+    if (method.needs_leader) exchange->set_header(kRequireLeader, "true");  // it refuses at once
+    const auto send = [self = shared_from_this(), exchange, fresh] { self->run(exchange, fresh); };
+    method.needs_login ? admit(exchange, false, send) : send();
     return exchange;
   }
 
@@ -86,13 +77,12 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
   // Runs `go` once the headers are known.
   void admit(const std::shared_ptr<HttpExchange>& exchange, bool lasting, std::function<void()> go) const {
     if (!credentials_.authorization) return go();
-    credentials_.authorization->get(exchange->request().path, lasting,
-                                    [exchange, go = std::move(go)](Authorization::Answer answer) {
-                                      if (answer.refusal) return exchange->refuse(std::move(*answer.refusal));
-                                      if (exchange->over()) return;  // given up meanwhile
-                                      if (!answer.token.empty()) exchange->set_header("Authorization", answer.token);
-                                      go();
-                                    });
+    credentials_.authorization->get(lasting, [exchange, go = std::move(go)](Authorization::Answer answer) {
+      if (answer.refusal) return exchange->refuse(std::move(*answer.refusal));
+      if (exchange->over()) return;  // given up meanwhile
+      if (!answer.token.empty()) exchange->set_header("Authorization", answer.token);
+      go();
+    });
   }
 
   void run(const std::shared_ptr<HttpExchange>& exchange, bool fresh) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "codec/method.h"
 #include "conclave/result.h"
 
 namespace conclave::inline v1::internal {
@@ -18,11 +19,12 @@ namespace conclave::inline v1::internal {
 inline constexpr int kHttpOk = 200;
 
 struct HttpReply {
-  int status = 0;            // 0: no answer
-  std::string body = {};     // of a stream: only that of a status other than 200
-  bool sent = false;         // the member may have the request. False: nothing can have happened
-  std::string failure = {};  // why there is no answer, or why it broke off; empty: it came whole
-  bool local = false;        // a refusal by the Authorization
+  int status = 0;             // 0: no answer
+  std::string body = {};      // of a stream: only that of a status other than 200
+  bool sent = false;          // the member may have the request. False: nothing can have happened
+  std::string failure = {};   // why there is no answer, or why it broke off; empty: it came whole
+  bool local = false;         // a refusal by the Authorization
+  bool wrong_scheme = false;  // the port refuses plain HTTP, and would do so again
 };
 
 // A request in flight. Its `done` handler runs once, unless the exchange is given up first.
@@ -68,7 +70,7 @@ class Member {
   virtual ~Member() = default;
   // POSTs `body`, which must not be empty. `fresh`: not on a connection that was idle for over kIdleForWritesMax, which
   // the member may have closed.
-  virtual std::shared_ptr<Exchange> post(const std::string& path, std::string body, bool fresh, HttpDone done) = 0;
+  virtual std::shared_ptr<Exchange> post(const Method& method, std::string body, bool fresh, HttpDone done) = 0;
   // A GET request without the Authorization header.
   virtual std::shared_ptr<Exchange> get(const std::string& path, HttpDone done) = 0;
   // `data` runs for each piece of a 200 answer, one at a time; `done` once at its end. A piece may still come while
@@ -102,7 +104,7 @@ class Authorization {
 
   virtual ~Authorization() = default;
   // `then` runs once, perhaps at once. `lasting`: the request is a stream, and nobody can repeat it.
-  virtual void get(const std::string& path, bool lasting, Then then) = 0;
+  virtual void get(bool lasting, Then then) = 0;
   virtual void stream_broke() = 0;  // the member may have been restarted, and tokens forgotten
 };
 

@@ -37,7 +37,10 @@ InformerHandle::InformerHandle(InformerHandle&&) noexcept = default;
 InformerHandle& InformerHandle::operator=(InformerHandle&&) noexcept = default;
 InformerHandle::~InformerHandle() = default;
 
-Status InformerHandle::wait_ready(const CallOptions& call) const { return impl_->view().wait_ready(call); }
+Status InformerHandle::wait_ready(const CallOptions& call) const { return impl_->wait_ready(call); }
+void InformerHandle::wait_ready(const CallOptions& call, Completion<void> done) const {
+  impl_->wait_ready(call, std::move(done));
+}
 std::shared_ptr<const InformerState> InformerHandle::snapshot() const { return impl_->view().snapshot(); }
 std::shared_ptr<const void> InformerHandle::get(std::string_view key) const { return impl_->view().get(key); }
 std::chrono::milliseconds InformerHandle::staleness() const { return impl_->view().staleness(); }

@@ -3,8 +3,8 @@
 #include <exception>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "runtime/thread.h"
-#include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -15,14 +15,14 @@ InformerCore::InformerCore(std::shared_ptr<Core> core, InformerHooks hooks)
       callbacks_(core_->callback_queue("informer of " + hooks_.prefix)) {}
 
 void InformerCore::start() {
-  ListWatch::Hooks hooks;
+  Follower::Hooks hooks;
   hooks.on_list = weak_call(this, &InformerCore::on_list);
   hooks.on_batch = weak_call(this, &InformerCore::on_batch);
   hooks.on_trouble = weak_call(this, [](InformerCore& self, const Error& error) {
     const std::scoped_lock lock(self.mutex_);
     self.trouble_ = to_string(error);
   });
-  list_watch_ = std::make_shared<ListWatch>(core_, hooks_.prefix, std::move(hooks));
+  follower_ = std::make_shared<Follower>(core_, follow_prefix(hooks_.prefix), std::move(hooks));
   try {
     for (int i = 0; i < hooks_.workers; ++i) {
       workers_.push_back(
@@ -33,16 +33,16 @@ void InformerCore::start() {
     end_callbacks();
     throw;
   }
-  list_watch_->start();
+  follower_->start();
 }
 
 void InformerCore::close(Error why) {
-  list_watch_->end();
+  follower_->end();
   const std::scoped_lock lock(mutex_);
   if (!closed_) closed_ = std::move(why);
   if (resync_timer_ != 0) core_->loop().cancel(std::exchange(resync_timer_, 0));
   work_came_.notify_all();
-  ready_.notify_all();
+  ready_.notify();
 }
 
 void InformerCore::end_callbacks() {
@@ -50,11 +50,11 @@ void InformerCore::end_callbacks() {
   for (std::thread& worker : workers_) join_or_detach(worker);
 }
 
-void InformerCore::on_list(const RangeResult& all, std::uint64_t resets) {
+void InformerCore::on_list(Listing all) {
   Lock lock(mutex_);
   const bool waiting = news_.has_value();
-  news_ = InformerNews{.whole = true, .changed = {}, .revision = all.revision, .resets = resets};
-  for (const KeyValue& kv : all.kvs) news_->changed.emplace(kv.key, kv);
+  news_ = InformerNews{.whole = true, .changed = {}, .revision = all.revision, .resets = all.resets};
+  for (const KeyValue& kv : all.keys()) news_->changed.emplace(kv.key, kv);
   if (!waiting) came(lock);
 }
 
@@ -157,7 +157,7 @@ void InformerCore::publish(const InformerNews& news, std::vector<Decoded> decode
       resync_later();
     }
     work_came_.notify_all();
-    ready_.notify_all();
+    ready_.notify();
   }
   for (const auto& [key, error] : refusals) tell(key, error);
 }
@@ -236,17 +236,17 @@ Result<Requeue> InformerCore::reconcile(const std::string& key, const Object& no
   }
 }
 
-Status InformerCore::wait_ready(const CallOptions& call) {
-  if (core_->forked()) return fail(Core::forked_error());
-  const auto over = [this] { return state_.ready || closed_.has_value(); };
-  const TimePoint until = deadline_of(call, std::nullopt);
-  Lock lock(mutex_);
-  wait_until(ready_, lock, until, call.stop, over);
-  if (state_.ready) return {};
-  if (closed_) return fail(*closed_);
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  return fail(Code::kDeadlineExceeded, hooks_.prefix + ": the initial list is not loaded yet" +
-                                           (trouble_.empty() ? std::string() : ": " + trouble_));
+Task<Status> InformerCore::wait_ready(Limit limit) {
+  const auto decided = [this] {
+    const Lock lock(mutex_);
+    return state_.ready || closed_.has_value();
+  };
+  const Status waited = co_await wait_until(*core_, ready_, decided, limit);
+  const Lock lock(mutex_);
+  if (state_.ready) co_return Status();
+  if (closed_) co_return fail(*closed_);
+  const std::string cause = trouble_.empty() ? "" : ": " + trouble_;
+  co_return fail(explain_timeout(waited.error(), hooks_.prefix + ": the initial list is not loaded yet" + cause));
 }
 
 std::shared_ptr<const InformerState> InformerCore::snapshot() {
@@ -257,7 +257,7 @@ std::shared_ptr<const InformerState> InformerCore::snapshot() {
 }
 
 std::chrono::milliseconds InformerCore::staleness() const {
-  return core_->forked() || core_->closed() ? std::chrono::milliseconds::max() : list_watch_->staleness();
+  return core_->forked() || core_->closed() ? std::chrono::milliseconds::max() : follower_->staleness();
 }
 
 std::shared_ptr<const void> InformerCore::get(std::string_view key) const {

@@ -18,7 +18,7 @@
 #include "client/core.h"
 #include "conclave/informer.h"
 #include "informer/work_queue.h"
-#include "watch/list_watch.h"
+#include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
@@ -39,7 +39,7 @@ class InformerCore : public std::enable_shared_from_this<InformerCore> {
   void close(Error why);  // nothing new starts; what waits gets `why`
   void end_callbacks();   // after close(): none of the user's code runs any more, except what called this
 
-  Status wait_ready(const CallOptions& call);
+  Task<Status> wait_ready(Limit limit);
   std::shared_ptr<const InformerState> snapshot();
   std::chrono::milliseconds staleness() const;
   std::shared_ptr<const void> get(std::string_view key) const;
@@ -53,7 +53,7 @@ class InformerCore : public std::enable_shared_from_this<InformerCore> {
     std::optional<Result<Object>> object;  // nothing: deleted
   };
 
-  void on_list(const RangeResult& all, std::uint64_t resets);
+  void on_list(Listing all);
   void on_batch(const WatchBatch& batch);
   void came(Lock& lock);
   void take_in();
@@ -70,12 +70,12 @@ class InformerCore : public std::enable_shared_from_this<InformerCore> {
   const std::shared_ptr<Core> core_;
   const InformerHooks hooks_;
   const std::unique_ptr<CallbackQueue> callbacks_;
-  std::shared_ptr<ListWatch> list_watch_;
+  std::shared_ptr<Follower> follower_;
   std::vector<std::thread> workers_;
 
   mutable std::mutex mutex_;
   std::condition_variable work_came_;
-  std::condition_variable_any ready_;
+  Condition ready_;
   std::optional<InformerNews> news_;  // there is something: take_in() is on its way
   InformerState state_;
   std::set<std::string, std::less<>> refused_;

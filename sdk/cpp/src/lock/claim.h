@@ -1,55 +1,78 @@
-// Blocking acquisition, shared by Mutex, SharedMutex, Semaphore, Election and DoubleBarrier.
+// The state of a Mutex, SharedMutex, Semaphore, MultiMutex or Election: one or more names, used through one Session.
 #pragma once
 
-#include <functional>
+#include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "client/calls/drivers.h"
 #include "conclave/call.h"
 #include "conclave/contender.h"
 #include "conclave/result.h"
-#include "lock/hold.h"
+#include "lock/held_keys.h"
 #include "lock/lock_spec.h"
 #include "session/session_source.h"
 
 namespace conclave::inline v1::internal {
 
-// Waits its turn on one lease, first among the session's callers, then among the sessions. `queued` runs in the
-// caller's thread once the key exists.
-Result<std::unique_ptr<Hold>> acquire_hold(const std::shared_ptr<SessionCore>& session, const LockSpec& spec,
-                                           TimePoint deadline, const std::stop_token& stop,
-                                           const std::function<void()>& queued = nullptr);
+constexpr std::size_t kAsyncAcquisitionsMax = 4096;  // pending per Session
 
-// One lock name used through one Session. If the session reopens, wait() and try_now() continue on the new lease.
+// Returns a live session, waiting for the replacement of a lost one.
+Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& source, const LockSpec& spec, Limit limit);
+
+// If the session reopens, an acquisition starts again on the new lease. Its tasks keep neither this object nor the
+// client alive. Thread-safe.
 class Claim {
  public:
+  // The names are acquired in the order of `specs`, which is not empty unless it is an error.
+  Claim(const Session& session, Result<std::vector<LockSpec>> specs);
   Claim(const Session& session, LockSpec spec);
 
-  Result<std::unique_ptr<Hold>> wait(const CallOptions& call, std::string value = {}) const;
-  // Null if it would have to wait.
-  Result<std::unique_ptr<Hold>> try_now(const CallOptions& call) const;
-  // For a recipe with its own protocol: `arrive` creates the key and waits.
-  using Arrive = std::function<Status(Hold& hold, TimePoint deadline)>;
-  Result<std::unique_ptr<Hold>> wait_with(const CallOptions& call, const Arrive& arrive) const;
+  Core& core() const { return *handle_->core(); }
 
-  // The keys of the queue, oldest first, read after this client's earlier releases. A `limit` of zero returns all.
+  // `Held` is Lock, MultiLock or Leadership. `value` is that of a campaign.
+  template <class Held>
+  Task<Result<Held>> acquire(const CallOptions& call, std::string value = {}) const {
+    return as<Held, Held>(handle_, holds(Mode::kWait, Limit::of(call), std::move(value)));
+  }
+  template <class Held>
+  Task<Result<std::optional<Held>>> try_acquire(const CallOptions& call) const {
+    return as<std::optional<Held>, Held>(handle_, holds(Mode::kTry, Limit(call, core().call_timeout()), {}));
+  }
+
+  // These two block, and need a single name. The keys of the queue are oldest first, and read after this client's
+  // earlier releases. A `limit` of zero returns all.
   Result<std::vector<KeyValue>> read_queue(const CallOptions& call, std::int64_t limit) const;
   Result<std::vector<Contender>> contenders(const CallOptions& call) const;
 
-  const std::shared_ptr<Handle>& handle() const { return handle_; }
-  const std::shared_ptr<SessionSource>& source() const { return source_; }
-  const LockSpec& spec() const { return spec_; }
-
  private:
-  using Attempt = std::function<Result<std::unique_ptr<Hold>>(const std::shared_ptr<SessionCore>& session)>;
-  Result<std::shared_ptr<SessionCore>> live_session(TimePoint deadline, const std::stop_token& stop) const;
-  Result<std::unique_ptr<Hold>> on_live_session(TimePoint deadline, const std::stop_token& stop,
-                                                const Attempt& attempt) const;
+  enum class Mode : std::uint8_t { kWait, kTry };
+
+  // Empty if Mode::kTry would have to wait.
+  Task<Result<Holds>> holds(Mode mode, Limit limit, std::string value) const;
+  static Task<Result<Holds>> run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,
+                                 Limit limit);
+  static Task<Result<Holds>> on_lease(std::shared_ptr<SessionCore> session, const std::vector<LockSpec>& specs,
+                                      Mode mode, Limit limit);
+
+  template <class T, class Held>
+  static Task<Result<T>> as(std::weak_ptr<Handle> client, Task<Result<Holds>> acquisition) {
+    auto holds = co_await Task<Result<Holds>>(std::move(acquisition));
+    if (!holds) co_return fail(std::move(holds.error()));
+    if constexpr (!std::is_same_v<T, Held>) {
+      if (holds->empty()) co_return T();
+    }
+    auto handle = client.lock();
+    if (!handle) co_return fail(Core::closed_error());
+    co_return T(Access::make<Held>(std::move(handle), std::move(*holds)));
+  }
 
   const std::shared_ptr<Handle> handle_;
   const std::shared_ptr<SessionSource> source_;
-  const LockSpec spec_;
+  const Result<std::vector<LockSpec>> specs_;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -1,4 +1,5 @@
-// The writes of a lock holder or leader. Each is applied exactly once, and only while the holder's key exists.
+// The writes of a lock holder or leader. Each is applied exactly once, and only while all the holder's keys
+// exist. Below, "the holder's key" is the first of them.
 //
 // A write requires the marker key to have the version that this object last saw, and rewrites that key. It can
 // therefore be sent again after a lost response: one copy is applied, and the marker shows at which revision. A marker
@@ -25,47 +26,51 @@ namespace conclave::inline v1::internal {
 // Thread-safe.
 class FencedWriter {
  public:
-  explicit FencedWriter(const Hold& hold);
+  explicit FencedWriter(const Holds& holds);
 
-  Result<TxnResult> commit(const Txn& txn, const CallOptions& call);
-  Status proclaim(const std::string& value, const CallOptions& call);
+  Task<Result<TxnResult>> commit(const Txn& txn, Limit limit);
+  Task<Status> proclaim(const std::string& value, Limit limit);
 
   struct Final {
+    Final(TxnResult response, bool all_deleted) : result(std::move(response)), deleted(all_deleted) {}
+
     TxnResult result;
-    bool deleted = false;  // no key is left, not even a witness
+    bool deleted;  // no key is left, not even a witness
   };
   // Commits `txn` and deletes the holder's keys in one transaction, or only commits if the server refuses that. One
   // call at a time, and none after an unknown outcome.
-  Result<Final> commit_final(const Txn& txn, const CallOptions& call);
+  Task<Result<Final>> commit_final(const Txn& txn, Limit limit);
 
  private:
   struct Write {
     const Txn& txn;
     std::optional<std::string> value;  // of the marker, if it changes
-    TimePoint deadline;
-    std::stop_token stop;
+    Limit limit;
   };
 
-  Result<TxnResult> without_marker(const Write& write, Effect effect) const;
+  Txn fenced(Txn txn) const;  // adds the compares of all tokens
+  Task<Result<TxnResult>> without_marker(const Write& write, Effect effect) const;
   // Returns nothing if the write was not applied and has to use the holder's own marker.
-  std::optional<Result<TxnResult>> with_spare_marker(const Write& write);
-  Result<TxnResult> in_turn(const Write& write, LocalQueue::Ticket ticket);
-  Status settle(CommitMarker& marker, const Write& next);
-  Result<TxnResult> apply(CommitMarker& marker, const Write& write);
+  Task<std::optional<Result<TxnResult>>> with_spare_marker(const Write& write);
+  Task<Result<TxnResult>> in_turn(const Write& write, const Turn& turn);
+  Task<Status> settle(CommitMarker& marker, Limit limit);
+  Task<Result<TxnResult>> apply(CommitMarker& marker, const Write& write);
   Txn request(const CommitMarker& marker, const Write& write) const;
   // The response of an unconfirmed attempt, or nothing if it was not applied. `stored` is the marker's key, or empty if
   // that was deleted with the holder's.
-  Result<std::optional<TxnResult>> resolve(const CommitMarker& marker, const Write& write,
-                                           const std::optional<KeyValue>& stored) const;
+  Task<Result<std::optional<TxnResult>>> resolve(const CommitMarker& marker, const Write& write,
+                                                 const std::optional<KeyValue>& stored) const;
+
+  Task<Result<Final>> commit_only(const Txn& txn, Limit limit);
   Txn final_writes(const Txn& txn) const;  // its first result is that of `txn`
-  Result<TxnResult> resolve_final(const Write& write) const;
-  Result<Revision> find_deletion(const Write& write) const;  // of the holder's key, which must be gone
-  Result<KeyValue> read_before(const std::string& key, Revision revision, const Write& write) const;
+  Task<Result<TxnResult>> resolve_final(const Txn& writes, Limit limit) const;
+
+  Task<Result<Revision>> find_deletion(Limit limit) const;  // of the holder's key, which must be gone
+  Task<Result<KeyValue>> read_before(const std::string& key, Revision revision, Limit limit) const;
 
   const std::shared_ptr<SessionCore> session_;
-  const std::string key_;
-  const std::string marker_key_;
-  const std::int64_t created_;
+  const std::vector<LockKey> keys_;
+  const LockKey& first_ = keys_.front();
   const Error key_gone_;
   std::atomic<Revision> existed_at_;
   LocalQueue turns_;

@@ -1,9 +1,10 @@
 #include "lock/hold.h"
 
 #include <algorithm>
-#include <atomic>
 #include <utility>
 
+#include "client/calls/kv_tasks.h"
+#include "client/calls/waits.h"
 #include "codec/codec.h"
 #include "lock/contenders.h"
 #include "lock/key_audit.h"
@@ -15,10 +16,9 @@ namespace conclave::inline v1::internal {
 LockName::LockName(std::string given, LeaseId lease)
     : name(std::move(given)), range(name + "/"), key(range + hex(static_cast<std::uint64_t>(number(lease)))) {}
 
-LockName::LockName(std::string given, const std::string& below, const std::string& kind, LeaseId lease)
+LockName::LockName(std::string given, const std::string& below, const std::string& kind, SessionCore& session)
     : name(std::move(given)), range(name + below) {
-  static std::atomic<std::uint64_t> last{0};
-  const std::string tail = kind + hex(static_cast<std::uint64_t>(number(lease))) + "-" + std::to_string(++last);
+  const std::string tail = kind + lease_name(session.lease()) + "-" + std::to_string(session.next_key_number());
   key = name + tail;
   parts = static_cast<int>(std::count(key.begin() + static_cast<std::ptrdiff_t>(range.size()), key.end(), '/')) + 1;
 }
@@ -51,60 +51,68 @@ const char* name_of(HoldKind kind) {
 
 }  // namespace
 
-Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, LocalQueue::Ticket ticket, HoldKind kind,
-           std::string value)
-    : session_(std::move(session)), name_(std::move(name)), ticket_(ticket), kind_(kind), value_(std::move(value)) {}
-
-Hold::~Hold() {
-  const bool may_appear = creating_ || unanswered_;
-  if (began_at_) KeyAudit::of(*session_).release(name_.key, may_appear);
-  if (!removed_ && (revision_ != 0 || may_appear)) {
-    remove_in_background(session_, name_, ticket_, marker(), revision_);
-  } else {
-    session_->queue().leave(name_.name, ticket_);
+std::string_view metric_kind(HoldKind kind) {
+  switch (kind) {
+    case HoldKind::kLock:
+      return "mutex";
+    case HoldKind::kWriteLock:
+      return "write";
+    case HoldKind::kReadLock:
+      return "read";
+    case HoldKind::kLeadership:
+      return "leadership";
+    case HoldKind::kPermit:
+      return "permit";
+    case HoldKind::kPresence:
+      break;
   }
+  return "barrier";
 }
 
-Status Hold::lost_error() const { return fail(session_->loss()); }
+KeyValue key_in(const TxnResult& result, std::size_t index) {
+  const RangeResult* range = index < result.results.size() ? result.results[index].range() : nullptr;
+  return range == nullptr || range->kvs.empty() ? KeyValue{} : range->kvs.front();
+}
+
+std::vector<LockKey> keys_of(const Holds& holds) {
+  std::vector<LockKey> keys;
+  keys.reserve(holds.size());
+  for (const auto& hold : holds) keys.push_back(hold->lock_key());
+  return keys;
+}
+
+Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldKind kind, std::string value)
+    : session_(std::move(session)),
+      name_(std::move(name)),
+      turn_(std::move(turn)),
+      kind_(kind),
+      value_(std::move(value)) {}
+
+Hold::~Hold() {
+  if (began_at_) KeyAudit::of(*session_).release(name_.key, unanswered_);
+  if (!removed_ && (revision_ != 0 || unanswered_)) remove_in_background(session_, lock_key(), std::move(turn_));
+}
 
 Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::string(name_of(kind_)) + what); }
 
 // A later Hold of the session may use the same key name. Each transaction therefore compares the key's create revision,
 // or creates the key only if it is missing.
-Result<Request> Hold::request(const Txn& txn, TimePoint deadline) {
-  auto body = encode_txn(txn, session_->core().keys());
-  if (!body) return fail(std::move(body.error()));
+Task<Result<TxnResult>> Hold::run(const Txn& txn, Limit limit) {
+  Core& core = session_->core();
   if (!began_at_) {
     // In this order, the audit either finds the key in use, or has read it at a revision that is not adopted.
     KeyAudit::of(*session_).add(name_.key, vanished_, names_owner(kind_));
-    began_at_ = session_->core().history().known().revision;
-    session_->core().history().readable(name_.key, false);
+    began_at_ = core.history().known().revision;
+    core.history().readable(name_.key, false);
   }
-  creating_ = revision_ == 0;
-  return Request{.path = path::kTxn,
-                 .body = body->dump(),
-                 .effect = Effect::kIdempotent,
-                 .deadline = deadline,
-                 .attempt_max = session_->core().call_timeout(),
-                 .budgeted = false};
-}
-
-Result<TxnResult> Hold::response(Result<Reply> reply) {
-  Core& core = session_->core();
+  auto reply = co_await send_request(core, txn_request(core.keys(), txn, Effect::kIdempotent), Purpose::kRecipe, limit);
   session_->on_reset(core.history().last_reset());  // this very response may have revealed a restore
   if (!reply && reply.error().code == Code::kNotFound) session_->lose("server error: " + reply.error().message, false);
   const bool uncertain = reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened;
   auto result = reply ? decode_txn(reply->json, core.keys()) : fail(std::move(reply.error()));
-  if (std::exchange(creating_, false) && (uncertain || (reply && !result))) unanswered_ = true;
-  return result;
-}
-
-Result<TxnResult> Hold::run(const Txn& txn, TimePoint deadline, const std::stop_token& stop) {
-  auto prepared = request(txn, deadline);
-  if (!prepared) return fail(std::move(prepared.error()));
-  auto result = response(session_->core().call(std::move(*prepared), stop));
-  if (session_->lost().stop_requested() || (!session_->held() && !result)) return fail(lost_error().error());
-  return result;
+  if (revision_ == 0 && (uncertain || (reply && !result))) unanswered_ = true;
+  if (session_->lost().stop_requested() || (!session_->held() && !result)) co_return fail(session_->loss_error());
+  co_return std::move(result);
 }
 
 // A lock's value has the time of its request. A campaign may repeat the value of an earlier one, and then cannot tell
@@ -135,22 +143,32 @@ Status Hold::removed_by_others() {
   return fail(Code::kAborted, name_.key + " was removed while it waited in the queue");
 }
 
-std::string Hold::marker() const {
-  return witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ? marker_key(name_.key) : name_.key;
+LockKey Hold::lock_key() const {
+  const bool separate_marker = witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock;
+  return {.name = name_.name,
+          .key = name_.key,
+          .marker = separate_marker ? marker_key(name_.key) : name_.key,
+          .created = revision_};
 }
 
-Status Hold::remove(const CallOptions& call, const std::vector<Op>& also) {
-  if (removed_) return aborted("was released");
-  if (!session_->held()) return lost_error();
-  Core& core = session_->core();
-  Txn txn = key_removal(name_.key, marker(), revision_);
+Task<Status> Hold::remove(const Holds& holds, const std::vector<Op>& also, Limit limit) {
+  Hold& first = *holds.front();
+  if (first.removed_) co_return first.aborted("was released");
+  if (!first.session_->held()) co_return fail(first.session_->loss_error());
+  Txn txn = key_removal(first.lock_key());
   for (const Op& op : also) txn.then(op);
-  auto reply = core.call(path::kTxn, encode_txn(txn, core.keys()), Effect::kIdempotent, call);
-  if (!reply) return fail(std::move(reply.error()));
-  removed_ = true;
-  // After an attempt without answer, "gone" is most likely our own doing.
-  if (reply->json["succeeded"].boolean() || reply->uncertain) return {};
-  return aborted("was already lost: its key is gone");
+  if (holds.size() > 1) {
+    txn = Txn().then(op::txn(txn));
+    for (std::size_t i = 1; i < holds.size(); ++i) txn.then(op::txn(key_removal(holds[i]->lock_key())));
+  }
+  auto sent = co_await commit_txn(first.session_->core(), txn, Effect::kIdempotent, limit, Purpose::kApplication);
+  if (!sent) co_return fail(std::move(sent.error()));
+  for (const auto& hold : holds) hold->removed_ = true;
+  const auto deleted = [](const OpResult& one) { return one.txn() == nullptr || one.txn()->succeeded; };
+  // After an attempt without a response, a missing key is most likely that attempt's doing.
+  if ((sent->result.succeeded && std::ranges::all_of(sent->result.results, deleted)) || sent->uncertain)
+    co_return Status();
+  co_return first.aborted("was already lost: its key is gone");
 }
 
 }  // namespace conclave::inline v1::internal

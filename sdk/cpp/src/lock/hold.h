@@ -10,6 +10,9 @@
 #include <vector>
 
 #include "conclave/txn.h"
+#include "lock/removal.h"
+#include "runtime/limit.h"
+#include "runtime/task.h"
 #include "session/session_core.h"
 
 namespace conclave::inline v1::internal {
@@ -24,7 +27,7 @@ struct LockName {
   LockName(std::string name, LeaseId lease);  // of a Mutex or an Election: one key for a session
   // A key of its own for each hold, so that threads of one session need not queue here: <name>/<kind>/<lease>-<n>.
   // `range` is what follows the name.
-  LockName(std::string name, const std::string& range, const std::string& kind, LeaseId lease);
+  LockName(std::string name, const std::string& range, const std::string& kind, SessionCore& session);
 };
 
 enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, kPermit, kPresence };
@@ -32,39 +35,41 @@ enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, 
 // Whether the key's value describes the owning process.
 inline bool names_owner(HoldKind kind) { return kind != HoldKind::kLeadership && kind != HoldKind::kPresence; }
 
+std::string_view metric_kind(HoldKind kind);  // the label in the metrics
+
 // kFailedPrecondition if `key`, which is in the range, belongs to a name below, or to a recipe with other keys.
 Status check_not_below(const LockName& name, const std::string& key);
 
-// A place in the queue of a name. It holds the session's ticket for that name and gives it back when the key is gone
+// The key that operation `index` of a transaction read. A missing key has version 0.
+KeyValue key_in(const TxnResult& result, std::size_t index);
+
+class Hold;
+using Holds = std::vector<std::unique_ptr<Hold>>;
+
+// A place in the queue of a name. It holds the session's turn for that name and gives it back when the key is gone
 // for certain, or the session is over.
 class Hold {
  public:
-  Hold(std::shared_ptr<SessionCore> session, LockName name, LocalQueue::Ticket ticket, HoldKind kind,
-       std::string value);
+  Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldKind kind, std::string value);
   ~Hold();  // removes the key in the background
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
 
   Op put() const { return op::put(name_.key, value_, {.lease = session_->lease()}); }  // creates the key
 
-  // The two halves of run(), for a caller that must not block.
-  Result<Request> request(const Txn& txn, TimePoint deadline);
-  Result<TxnResult> response(Result<Reply> reply);
-
   // `txn` may run twice without harm. created() takes the place from its answer, whose first operation was the put of
   // the key, or a get where it existed.
-  Result<TxnResult> run(const Txn& txn, TimePoint deadline, const std::stop_token& stop);
+  Task<Result<TxnResult>> run(const Txn& txn, Limit limit);
   Status created(const TxnResult& result);
   // Whether `found`, which has this key's name, is what an attempt of this Hold has created. Otherwise it stems from a
   // late request of an earlier Hold, or is a released key that a restore brought back.
   bool owns(const KeyValue& found) const;
   void existed_at(Revision revision) { verified_ = number(revision); }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
-  Status lost_error() const;
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
-  // `also` is applied in the same transaction, if the key still exists.
-  Status remove(const CallOptions& call, const std::vector<Op>& also = {});
+  // Deletes the keys in one transaction. `also` is part of it if the first key still exists. kAborted if any was gone.
+  static Task<Status> remove(const Holds& holds, const std::vector<Op>& also, Limit limit);
   void removed_by_commit() { removed_ = true; }
   void expect_witness() { witness_ = true; }  // of a final commit; the removal then deletes it too
 
@@ -72,7 +77,8 @@ class Hold {
   SessionCore& session() const { return *session_; }
   const LockName& name() const { return name_; }
   const std::string& key() const { return name_.key; }
-  std::string marker() const;  // the key that counts commits; see FencedWriter
+  LockKey lock_key() const;
+  HoldKind kind() const { return kind_; }
   const std::string& value() const { return value_; }
   std::int64_t revision() const { return revision_; }  // at which the key was created
   std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
@@ -80,11 +86,10 @@ class Hold {
  private:
   const std::shared_ptr<SessionCore> session_;
   const LockName name_;
-  const LocalQueue::Ticket ticket_;  // 0: none
+  Turn turn_;  // empty if the key belongs to this hold alone
   const HoldKind kind_;
   const std::string value_;  // of the key when it is created
-  bool creating_ = false;    // a request that may create the key is in flight
-  bool unanswered_ = false;  // an attempt of such a request got no response, so it may be applied at any time
+  bool unanswered_ = false;  // an attempt to create the key got no response, so it may be applied at any time
   bool witness_ = false;
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
@@ -92,5 +97,7 @@ class Hold {
   std::optional<std::int64_t> began_at_;  // the latest revision that the client had seen before the first request
   std::stop_source vanished_;
 };
+
+std::vector<LockKey> keys_of(const Holds& holds);
 
 }  // namespace conclave::inline v1::internal

@@ -3,14 +3,26 @@
 #include <algorithm>
 #include <utility>
 
-#include "codec/codec.h"
+#include "client/calls/kv_tasks.h"
 #include "lock/contenders.h"
+#include "runtime/guarded.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
+
 constexpr std::chrono::milliseconds kLookupLead{500};
+
+// The writer that blocks a reader may itself be waiting, unless it is known to be the oldest key.
+std::string describe_blocker(const LockSpec& spec, const KeyValue& kv, bool oldest) {
+  if (spec.kind == HoldKind::kLeadership)
+    return "the leader is " + quote_name(kv.value) + " (key " + quote_name(kv.key) + ")";
+  const std::string contender = to_string(decode_contender(kv));
+  if (spec.kind == HoldKind::kPermit) return "the oldest permit is held by " + contender;
+  return (oldest || spec.kind != HoldKind::kReadLock ? "held by " : "queued behind ") + contender;
 }
+
+}  // namespace
 
 RangeOptions oldest_key(std::string prefix) {
   return {.key = std::move(prefix),
@@ -20,46 +32,83 @@ RangeOptions oldest_key(std::string prefix) {
           .sort_by = SortTarget::kCreate};
 }
 
+// Shared with the reads, which may outlast the wait.
+class HolderLookup::Reader {
+ public:
+  Reader(std::shared_ptr<SessionCore> session, LockSpec spec) : session_(std::move(session)), spec_(std::move(spec)) {}
+
+  Core& core() const { return session_->core(); }
+  void end() { ended_.request_stop(); }
+
+  std::optional<KeyValue> oldest() CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    return oldest_;
+  }
+
+  Task<void> read(TimePoint deadline) {
+    auto found = co_await read_range(core(), oldest_key(spec_.queue()), Limit(deadline, ended_.get_token()));
+    if (found && !found->kvs.empty()) remember(std::move(found->kvs.front()));
+  }
+
+  Task<void> warn() {
+    co_await read(after(core().call_timeout()));
+    if (ended_.stop_requested()) co_return;
+    const std::optional<KeyValue> holder = oldest();
+    std::string text = "still waiting " + spec_.subject() + " after " + format_wait(core().tuning().long_wait) + ": ";
+    text += holder ? describe_blocker(spec_, *holder, true) : "the holder cannot be read";
+    if (holder && holder->lease == session_->lease())
+      text += "; that is this very session, and locks are not re-entrant";
+    core().log(LogLevel::kWarning, std::move(text));
+  }
+
+ private:
+  static std::string format_wait(std::chrono::milliseconds wait) {
+    return wait.count() % 1000 == 0 ? std::to_string(wait.count() / 1000) + " s" : std::to_string(wait.count()) + " ms";
+  }
+
+  void remember(KeyValue oldest) CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    oldest_ = std::move(oldest);
+  }
+
+  const std::shared_ptr<SessionCore> session_;
+  const LockSpec spec_;
+  std::stop_source ended_;
+  AnnotatedMutex mutex_;
+  std::optional<KeyValue> oldest_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
 HolderLookup::HolderLookup(std::shared_ptr<SessionCore> session, const LockSpec& spec, TimePoint deadline)
     : session_(std::move(session)), spec_(spec), deadline_(deadline) {}
 
 HolderLookup::~HolderLookup() {
-  if (timer_ != 0) session_->core().loop().cancel(timer_);
+  if (!reader_) return;
+  reader_->end();
+  for (const Loop::TimerId timer : {read_timer_, warning_timer_})
+    if (timer != 0) session_->core().loop().cancel(timer);
 }
 
 void HolderLookup::schedule() {
-  if (found_ || deadline_ == kNever) return;
-  found_ = std::make_shared<Found>();
-  const auto lead = std::min<BootClock::duration>((deadline_ - BootClock::now()) / 2, kLookupLead);
-  auto read = [session = session_, found = found_, queue = spec_.queue(), deadline = deadline_] {
-    const auto body = encode_range(oldest_key(queue), session->core().keys());
-    if (!body) return;
-    session->start_request({.path = path::kRange, .body = body->dump(), .deadline = deadline, .budgeted = false}, {},
-                           [session, found](const Result<Reply>& reply) {
-                             if (!reply) return;
-                             auto keys = decode_range(reply->json, session->core().keys()).kvs;
-                             const MutexGuard lock(found->mutex);
-                             if (!keys.empty()) found->oldest = std::move(keys.front());
-                           });
-  };
-  timer_ = session_->core().loop().at(deadline_ - lead, std::move(read));
+  if (reader_) return;
+  reader_ = std::make_shared<Reader>(session_, spec_);
+  Core& core = session_->core();
+  TimePoint read_at = kNever;
+  if (deadline_ != kNever) {
+    read_at = deadline_ - std::min<BootClock::duration>((deadline_ - BootClock::now()) / 2, kLookupLead);
+    read_timer_ = core.loop().at(read_at, [reader = reader_, deadline = deadline_] {
+      reader->core().spawn(owning(reader, reader->read(deadline)));
+    });
+  }
+  // Candidates are meant to wait, and a wait that is about to time out names the holder anyway.
+  const TimePoint warn_at = after(core.tuning().long_wait);
+  if (spec_.kind == HoldKind::kLeadership || warn_at >= read_at) return;
+  warning_timer_ =
+      core.loop().at(warn_at, [reader = reader_] { reader->core().spawn(owning(reader, reader->warn())); });
 }
 
 std::string HolderLookup::describe(const std::optional<KeyValue>& blocker) const {
-  std::optional<KeyValue> oldest;
-  if (found_) {
-    const MutexGuard lock(found_->mutex);
-    oldest = found_->oldest;
-  }
-  // The writer that blocks a reader may itself be waiting.
-  const bool holds = oldest || spec_.kind != HoldKind::kReadLock;
-  if (!oldest) oldest = blocker;
-  if (!oldest) return {};
-  if (spec_.kind == HoldKind::kLeadership)
-    return "the leader is " + quote_name(oldest->value) + " (key " + quote_name(oldest->key) + ")";
-  const std::string contender = to_string(decode_contender(*oldest));
-  if (spec_.kind == HoldKind::kPermit) return "the oldest permit is held by " + contender;
-  return (holds ? "held by " : "queued behind ") + contender;
+  if (const auto oldest = reader_ ? reader_->oldest() : std::nullopt) return describe_blocker(spec_, *oldest, true);
+  return blocker ? describe_blocker(spec_, *blocker, false) : "";
 }
 
 std::string HolderLookup::describe_local_wait() const {

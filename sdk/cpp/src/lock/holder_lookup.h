@@ -1,5 +1,5 @@
-// Finds the holder that a timeout message names. A waiter only watches the key directly before its own, so the holder
-// is read once more shortly before the deadline. This keeps the call within its timeout.
+// Finds the holder for the warning about a long wait, and for a timeout message. A waiter only watches the key directly
+// before its own, so the holder has to be read. For the timeout, that happens shortly before the deadline.
 #pragma once
 
 #include <memory>
@@ -7,7 +7,6 @@
 #include <string>
 
 #include "lock/lock_spec.h"
-#include "runtime/guarded.h"
 #include "session/session_core.h"
 
 namespace conclave::inline v1::internal {
@@ -22,22 +21,21 @@ class HolderLookup {
 
   // Call when the caller has to wait. Later calls do nothing.
   void schedule();
-  // "held by ...". Until the read has completed it names `blocker`, the oldest key that the waiter itself saw.
+
+  // "held by ...". Until a read has completed it names `blocker`, the oldest key that the waiter itself saw.
   std::string describe(const std::optional<KeyValue>& blocker) const;
   // The same for a caller that is still in its session's local queue.
   std::string describe_local_wait() const;
 
  private:
-  struct Found {
-    AnnotatedMutex mutex;
-    std::optional<KeyValue> oldest CONCLAVE_GUARDED_BY(mutex);
-  };
+  class Reader;
 
   const std::shared_ptr<SessionCore> session_;
   const LockSpec& spec_;
   const TimePoint deadline_;
-  std::shared_ptr<Found> found_;  // null until scheduled
-  Loop::TimerId timer_ = 0;
+  std::shared_ptr<Reader> reader_;  // null until scheduled
+  Loop::TimerId read_timer_ = 0;
+  Loop::TimerId warning_timer_ = 0;
 };
 
 // Reads the oldest key with this prefix.

@@ -71,23 +71,19 @@ void KeyAudit::schedule(SessionCore& session) {
     const auto owner = weak.lock();  // keeps this object alive
     if (!owner) return;
     timer_ = 0;
-    send(*owner, path::kLeaseTimeToLive, lease_body(owner->lease()).set("keys", true), Effect::kNone,
+    send(*owner, json_request(method::kLeaseTimeToLive, lease_body(owner->lease()).set("keys", true), Effect::kNone),
          std::bind_front(&KeyAudit::on_list, this));
   });
 }
 
 // Runs `handler` on the timer thread. The audit ends with the session.
-void KeyAudit::send(SessionCore& session, const char* path, const Result<Json>& body, Effect effect, Handler handler) {
+void KeyAudit::send(SessionCore& session, Result<Request> request, Handler handler) {
   Core& core = session.core();
   if (!session.held() || core.closed()) return;
-  if (!body) return handler(session, fail(body.error()));
-  core.start({.path = path,
-              .body = body->dump(),
-              .effect = effect,
-              .deadline = after(core.call_timeout()),
-              .attempt_max = core.call_timeout() / 2,
-              .pause_max = kAuditRetryPauseMax,
-              .budgeted = false},
+  CallPolicy policy(Purpose::kRecipe, after(core.call_timeout()));
+  policy.attempt_max = core.call_timeout() / 2;
+  policy.pause_max = kAuditRetryPauseMax;
+  core.start(std::move(request), policy,
              [&core, weak = session_, handler = std::move(handler)](Result<Reply> reply) {  // the call holds `core`
                core.loop().post([weak, handler, reply = std::move(reply)] {
                  if (const auto owner = weak.lock()) handler(*owner, reply);
@@ -123,7 +119,7 @@ void KeyAudit::on_list(SessionCore& session, const Result<Reply>& reply) {
 void KeyAudit::check_next(SessionCore& session) {
   if (unchecked_.empty()) return schedule(session);
   const std::string key = std::move(unchecked_.extract(unchecked_.begin()).value());
-  send(session, path::kRange, encode_range({.key = key}, session.core().keys()), Effect::kNone,
+  send(session, range_request(session.core().keys(), {.key = key}),
        [this, key, expected = revision_of(key)](SessionCore& owner, const Result<Reply>& reply) {
          if (!reply) return check_next(owner);
          const auto kvs = decode_range(reply->json, owner.core().keys()).kvs;
@@ -139,7 +135,7 @@ void KeyAudit::remove(SessionCore& session, const KeyValue& kv) {
   Txn txn;
   txn.when(compare::create_revision(kv.key) == number(kv.create_revision))
       .then(op::del(kv.key), op::del(marker_key(kv.key)));
-  send(session, path::kTxn, encode_txn(txn, session.core().keys()), Effect::kIdempotent,
+  send(session, txn_request(session.core().keys(), txn, Effect::kIdempotent),
        [this, key = kv.key](SessionCore& owner, const Result<Reply>& reply) {
          if (reply && reply->json["succeeded"].boolean())
            owner.core().log(LogLevel::kWarning, key + ": deleted the key, which existed after its release");

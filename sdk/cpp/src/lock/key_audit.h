@@ -42,7 +42,7 @@ class KeyAudit {
 
   void schedule(SessionCore& session);
   void hurry(SessionCore& session);
-  void send(SessionCore& session, const char* path, const Result<Json>& body, Effect effect, Handler handler);
+  void send(SessionCore& session, Result<Request> request, Handler handler);
   void on_list(SessionCore& session, const Result<Reply>& reply);
   void check_next(SessionCore& session);
   void remove(SessionCore& session, const KeyValue& kv);

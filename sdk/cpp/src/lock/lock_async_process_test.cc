@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "conclave/async.h"
-#include "lock/async_acquisition.h"
+#include "lock/claim.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 

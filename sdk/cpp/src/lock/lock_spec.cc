@@ -7,18 +7,18 @@ namespace conclave::inline v1::internal {
 namespace {
 
 // A writer waits for all older keys, a reader for older writers only.
-LockName keys_for(const LockSpec& spec, LeaseId lease) {
+LockName keys_for(const LockSpec& spec, SessionCore& session) {
   switch (spec.kind) {
     case HoldKind::kWriteLock:
-      return {spec.name, "/", "/write/", lease};
+      return {spec.name, "/", "/write/", session};
     case HoldKind::kReadLock:
-      return {spec.name, "/write/", "/read/", lease};
+      return {spec.name, "/write/", "/read/", session};
     case HoldKind::kPermit:
-      return {spec.name, "/holders/", "/holders/", lease};
+      return {spec.name, "/holders/", "/holders/", session};
     case HoldKind::kPresence:
-      return {spec.name, "/waiters/", "/waiters/", lease};
+      return {spec.name, "/waiters/", "/waiters/", session};
     default:
-      return {spec.name, lease};
+      return {spec.name, session.lease()};
   }
 }
 
@@ -44,16 +44,16 @@ Status LockSpec::check() const {
 
 std::string LockSpec::queue() const { return name + (kind == HoldKind::kPermit ? "/holders/" : "/"); }
 
-std::unique_ptr<Hold> LockSpec::make_hold(const std::shared_ptr<SessionCore>& session,
-                                          LocalQueue::Ticket ticket) const {
-  return std::make_unique<Hold>(session, keys_for(*this, session->lease()), ticket, kind,
+std::unique_ptr<Hold> LockSpec::make_hold(const std::shared_ptr<SessionCore>& session, Turn turn) const {
+  return std::make_unique<Hold>(session, keys_for(*this, *session), std::move(turn), kind,
                                 names_owner(kind) ? this_process_as_owner() : value);
 }
 
+std::string LockSpec::subject() const { return waiting_for(kind) + quote_name(name); }
+
 Error LockSpec::timeout(const std::string& detail) const {
   return {.code = Code::kDeadlineExceeded,
-          .message = std::string("timed out waiting ") + waiting_for(kind) + quote_name(name) +
-                     (detail.empty() ? "" : ": " + detail)};
+          .message = "timed out waiting " + subject() + (detail.empty() ? "" : ": " + detail)};
 }
 
 }  // namespace conclave::inline v1::internal

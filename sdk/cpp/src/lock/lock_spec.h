@@ -21,8 +21,9 @@ struct LockSpec {
   std::string queue() const;
   // One key per session, so that the session's callers take turns in its LocalQueue.
   bool queues_locally() const { return kind == HoldKind::kLock || kind == HoldKind::kLeadership; }
-  // Sends nothing. `ticket` is the place in the LocalQueue, or zero.
-  std::unique_ptr<Hold> make_hold(const std::shared_ptr<SessionCore>& session, LocalQueue::Ticket ticket) const;
+  // Sends nothing. `turn` is empty unless it queues locally.
+  std::unique_ptr<Hold> make_hold(const std::shared_ptr<SessionCore>& session, Turn turn) const;
+  std::string subject() const;  // continues "waiting "
   // `detail` names the holder or the cause, and may be empty.
   Error timeout(const std::string& detail) const;
 };

@@ -1,83 +1,208 @@
+// Lock, and the three classes that grant one: Mutex, SharedMutex and Semaphore.
 #include "conclave/mutex.h"
 
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "client/calls/legacy_results.h"
+#include "conclave/async.h"
+#include "conclave/nonblocking.h"
+#include "conclave/semaphore.h"
+#include "conclave/shared_mutex.h"
 #include "lock/claim.h"
-#include "lock/held_key.h"
-#include "lock/hold.h"
-#include "lock/lock_impl.h"
-#include "session/session_core.h"
+#include "lock/held_keys.h"
 
 namespace conclave {
 inline namespace v1 {
 
-using internal::Hold;
+using internal::Access;
+using internal::Claim;
+using internal::HoldKind;
+using internal::LockSpec;
 
-namespace {
-constexpr const char* kLockReleased = "the lock was released";
-}
-
-class Lock::Impl : public internal::HeldKey {
-  using HeldKey::HeldKey;
+class Lock::Impl : public internal::HeldHandle {
+  using HeldHandle::HeldHandle;
 };
 
-Lock internal::LockAccess::make(std::shared_ptr<Handle> handle, std::unique_ptr<Hold> hold) {
-  return Lock(make_homebound<Lock::Impl>(std::move(handle), std::move(hold)));
+class Mutex::Impl : public Claim {
+  using Claim::Claim;
+};
+
+class Semaphore::Impl : public Claim {
+  using Claim::Claim;
+};
+
+class SharedMutex::Impl {
+ public:
+  Impl(const Session& session, const std::string& name)
+      : writer(session, LockSpec{.name = name, .kind = HoldKind::kWriteLock}),
+        reader(session, LockSpec{.name = name, .kind = HoldKind::kReadLock}) {}
+
+  const Claim writer;
+  const Claim reader;
+};
+
+namespace {
+
+Result<Lock> wait_for_lock(const Claim& claim, const CallOptions& call) {
+  return block(claim.core(), claim.acquire<Lock>(call));
 }
+
+Result<std::optional<Lock>> try_for_lock(const Claim& claim, const CallOptions& call) {
+  return block(claim.core(), claim.try_acquire<Lock>(call));
+}
+
+void start_lock(const Claim& claim, const CallOptions& call, Completion<Lock> done) {
+  start(claim.core(), claim.acquire<Lock>(call), std::move(done));
+}
+
+void start_try_lock(const Claim& claim, const CallOptions& call, Completion<std::optional<Lock>> done) {
+  start(claim.core(), claim.try_acquire<Lock>(call), std::move(done));
+}
+
+std::future<Result<Lock>> lock_into_future(const Claim& claim, const CallOptions& call) {
+  const internal::FutureResult<Lock> result;
+  auto future = result.future();
+  if (claim.core().closed()) {
+    result(fail(claim.core().why_closed()));
+  } else {
+    claim.core().operations().start(claim.acquire<Lock>(call), result);
+  }
+  return future;
+}
+
+void lock_into_callback(const Claim& claim, const CallOptions& call, Callback<Lock> done) {
+  if (claim.core().closed() || !done) return;
+  claim.core().operations().start(claim.acquire<Lock>(call), callback_unless_closed(claim.core(), std::move(done)));
+}
+
+}  // namespace
 
 Lock::Lock(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Lock::Lock(Lock&&) noexcept = default;
 Lock& Lock::operator=(Lock&&) noexcept = default;
 Lock::~Lock() = default;
 
-Token Lock::token() const { return impl_->token; }
-const std::string& Lock::key() const { return impl_->key; }
-std::stop_token Lock::lost() const { return impl_->ownership->lost(); }
-bool Lock::held() const { return impl_->ownership->held(); }
+Token Lock::token() const { return Token{impl_->held->keys().front().created}; }
+const std::string& Lock::key() const { return impl_->held->keys().front().key; }
+std::stop_token Lock::lost() const { return impl_->held->ownership()->lost(); }
+bool Lock::held() const { return impl_->held->ownership()->held(); }
 
 Result<TxnResult> Lock::commit(const Txn& txn, CallOptions call) const {
-  if (auto usable = impl_->check_usable(kLockReleased); !usable) return fail(usable.error());
-  return impl_->ownership->observe(impl_->writer.commit(txn, call));
+  return block(impl_->core(), impl_->held->commit(txn, call));
 }
 
 Result<TxnResult> Lock::commit_and_unlock(const Txn& txn, CallOptions call) {
-  return impl_->commit_and_release(kLockReleased, txn, call);
+  return block(impl_->core(), impl_->held->commit_and_release(txn, call));
 }
 
-Status Lock::unlock(CallOptions call) { return impl_->release(kLockReleased, call); }
-
-Result<Lock> internal::LockAccess::lock(const Claim& claim, const CallOptions& call) {
-  auto hold = claim.wait(call);
-  if (!hold) return fail(std::move(hold.error()));
-  return make(claim.handle(), std::move(*hold));
-}
-
-Result<std::optional<Lock>> internal::LockAccess::try_lock(const Claim& claim, const CallOptions& call) {
-  auto hold = claim.try_now(call);
-  if (!hold) return fail(std::move(hold.error()));
-  if (!*hold) return std::optional<Lock>();
-  return std::optional<Lock>(make(claim.handle(), std::move(*hold)));
-}
-
-class Mutex::Impl {
- public:
-  Impl(const Session& session, std::string name) : claim_(session, {.name = std::move(name)}) {}
-
-  const internal::Claim claim_;
-};
-
-const internal::Claim& internal::LockAccess::claim(const Mutex& mutex) { return mutex.impl_->claim_; }
+Status Lock::unlock(CallOptions call) { return block(impl_->core(), impl_->held->release(call)); }
 
 Mutex::Mutex(const Session& session, std::string name)
-    : impl_(internal::make_homebound<Impl>(session, std::move(name))) {}
+    : impl_(internal::make_homebound<Impl>(session, LockSpec{.name = std::move(name)})) {}
 
-Result<Lock> Mutex::lock(CallOptions call) const { return internal::LockAccess::lock(impl_->claim_, call); }
+Result<Lock> Mutex::lock(CallOptions call) const { return wait_for_lock(*impl_, call); }
+Result<std::optional<Lock>> Mutex::try_lock(CallOptions call) const { return try_for_lock(*impl_, call); }
+Result<std::vector<Contender>> Mutex::contenders(CallOptions call) const { return impl_->contenders(call); }
 
-Result<std::optional<Lock>> Mutex::try_lock(CallOptions call) const {
-  return internal::LockAccess::try_lock(impl_->claim_, call);
+SharedMutex::SharedMutex(const Session& session, std::string name)
+    : impl_(internal::make_homebound<Impl>(session, name)) {}
+
+Result<Lock> SharedMutex::lock(CallOptions call) const { return wait_for_lock(impl_->writer, call); }
+Result<Lock> SharedMutex::lock_shared(CallOptions call) const { return wait_for_lock(impl_->reader, call); }
+Result<std::optional<Lock>> SharedMutex::try_lock(CallOptions call) const { return try_for_lock(impl_->writer, call); }
+Result<std::optional<Lock>> SharedMutex::try_lock_shared(CallOptions call) const {
+  return try_for_lock(impl_->reader, call);
+}
+Result<std::vector<Contender>> SharedMutex::contenders(CallOptions call) const {
+  return impl_->writer.contenders(call);
 }
 
-Result<std::vector<Contender>> Mutex::contenders(CallOptions call) const { return impl_->claim_.contenders(call); }
+Semaphore::Semaphore(const Session& session, std::string name, int limit)
+    : impl_(internal::make_homebound<Impl>(
+          session, LockSpec{.name = std::move(name), .kind = HoldKind::kPermit, .limit = limit})) {}
+
+Result<Lock> Semaphore::acquire(CallOptions call) const { return wait_for_lock(*impl_, call); }
+Result<std::optional<Lock>> Semaphore::try_acquire(CallOptions call) const { return try_for_lock(*impl_, call); }
+Result<std::vector<Contender>> Semaphore::contenders(CallOptions call) const { return impl_->contenders(call); }
+
+void nonblocking::lock(const Mutex& mutex, const CallOptions& call, Completion<Lock> done) {
+  start_lock(Access::impl(mutex), call, std::move(done));
+}
+
+void nonblocking::try_lock(const Mutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done) {
+  start_try_lock(Access::impl(mutex), call, std::move(done));
+}
+
+std::future<Result<Lock>> lock_async(const Mutex& mutex, CallOptions call) {
+  return lock_into_future(Access::impl(mutex), call);
+}
+
+void lock_async(const Mutex& mutex, CallOptions call, Callback<Lock> done) {
+  lock_into_callback(Access::impl(mutex), call, std::move(done));
+}
+
+void nonblocking::lock(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done) {
+  start_lock(Access::impl(mutex).writer, call, std::move(done));
+}
+
+void nonblocking::try_lock(const SharedMutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done) {
+  start_try_lock(Access::impl(mutex).writer, call, std::move(done));
+}
+
+std::future<Result<Lock>> lock_async(const SharedMutex& mutex, CallOptions call) {
+  return lock_into_future(Access::impl(mutex).writer, call);
+}
+
+void lock_async(const SharedMutex& mutex, CallOptions call, Callback<Lock> done) {
+  lock_into_callback(Access::impl(mutex).writer, call, std::move(done));
+}
+
+void nonblocking::lock_shared(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done) {
+  start_lock(Access::impl(mutex).reader, call, std::move(done));
+}
+
+void nonblocking::try_lock_shared(const SharedMutex& mutex, const CallOptions& call,
+                                  Completion<std::optional<Lock>> done) {
+  start_try_lock(Access::impl(mutex).reader, call, std::move(done));
+}
+
+std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, CallOptions call) {
+  return lock_into_future(Access::impl(mutex).reader, call);
+}
+
+void lock_shared_async(const SharedMutex& mutex, CallOptions call, Callback<Lock> done) {
+  lock_into_callback(Access::impl(mutex).reader, call, std::move(done));
+}
+
+void nonblocking::acquire(const Semaphore& semaphore, const CallOptions& call, Completion<Lock> done) {
+  start_lock(Access::impl(semaphore), call, std::move(done));
+}
+
+void nonblocking::try_acquire(const Semaphore& semaphore, const CallOptions& call,
+                              Completion<std::optional<Lock>> done) {
+  start_try_lock(Access::impl(semaphore), call, std::move(done));
+}
+
+std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, CallOptions call) {
+  return lock_into_future(Access::impl(semaphore), call);
+}
+
+void acquire_async(const Semaphore& semaphore, CallOptions call, Callback<Lock> done) {
+  lock_into_callback(Access::impl(semaphore), call, std::move(done));
+}
+
+void nonblocking::commit(const Lock& lock, Txn txn, const CallOptions& call, Completion<TxnResult> done) {
+  start(Access::impl(lock).core(), Access::impl(lock).held->commit(std::move(txn), call), std::move(done));
+}
+
+void nonblocking::commit_and_unlock(Lock& lock, Txn txn, const CallOptions& call, Completion<TxnResult> done) {
+  start(Access::impl(lock).core(), Access::impl(lock).held->commit_and_release(std::move(txn), call), std::move(done));
+}
+
+void nonblocking::unlock(Lock& lock, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(lock).core(), Access::impl(lock).held->release(call), std::move(done));
+}
 
 }  // namespace v1
 }  // namespace conclave

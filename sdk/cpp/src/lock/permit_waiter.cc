@@ -23,7 +23,7 @@ class PermitWaiter final : public Waiter {
     return {.key = hold_.name().range, .prefix = true, .from = watch_from_, .puts = false};
   }
   Next on_batch(const WatchBatch& batch) override;
-  Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
+  Task<Result<bool>> try_acquire(Limit limit) override;
 
  private:
   enum class Step : std::uint8_t { kEnqueue, kStoreLimit, kRead };
@@ -110,27 +110,28 @@ Waiter::Next PermitWaiter::on_batch(const WatchBatch& batch) {
 }
 
 // Reads first, and creates the key only if none was added meanwhile: an unwanted key would delay others.
-Result<bool> PermitWaiter::try_acquire(TimePoint deadline, const std::stop_token& stop) {
+Task<Result<bool>> PermitWaiter::try_acquire(Limit limit) {
   while (step_ != Step::kRead) {
     Txn txn = request();
     if (step_ == Step::kEnqueue) {
-      auto now = hold_.run(Txn().then(read_all()), deadline, stop);
-      if (!now) return fail(std::move(now.error()));
+      const Txn read = Txn().then(read_all());
+      auto now = co_await hold_.run(read, limit);
+      if (!now) co_return fail(std::move(now.error()));
       const auto all = range_result(*now, 0);
-      if (!all) return fail(all.error());
+      if (!all) co_return fail(all.error());
       const auto holders = std::ranges::count_if((*all)->kvs, [](const KeyValue& kv) { return !is_marker_key(kv); });
       if (std::cmp_greater_equal(holders, limit_)) {
         for (const KeyValue& kv : (*all)->kvs)
-          if (is_data_key(kv)) return fail(blocked_by_data_key(hold_.name().name, kv));
-        return false;
+          if (is_data_key(kv)) co_return fail(blocked_by_data_key(hold_.name().name, kv));
+        co_return false;
       }
       txn.when(compare::create_revision(hold_.name().range).all_with_prefix() < number(now->revision) + 1);
     }
-    auto result = hold_.run(txn, deadline, stop);
-    if (!result) return fail(std::move(result.error()));
-    if (auto advanced = advance(*result); !advanced) return fail(std::move(advanced.error()));
+    auto result = co_await hold_.run(txn, limit);
+    if (!result) co_return fail(std::move(result.error()));
+    if (auto advanced = advance(*result); !advanced) co_return fail(std::move(advanced.error()));
   }
-  return true;
+  co_return true;
 }
 
 }  // namespace

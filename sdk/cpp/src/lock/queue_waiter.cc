@@ -23,7 +23,7 @@ class QueueWaiter final : public Waiter {
   Result<Next> on_response(const TxnResult& result) override;
   WatchOptions watch() const override;
   Next on_batch(const WatchBatch& batch) override;
-  Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) override;
+  Task<Result<bool>> try_acquire(Limit limit) override;
 
  private:
   enum class Step : std::uint8_t { kEnqueue, kDeleteStale, kReadPredecessor, kReadOldest };
@@ -158,29 +158,29 @@ Waiter::Next QueueWaiter::on_batch(const WatchBatch& batch) {
   return Next::kAcquired;
 }
 
-Result<bool> QueueWaiter::try_acquire(TimePoint deadline, const std::stop_token& stop) {
+Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
   Txn txn;
   txn.when(compare::create_revision(hold_.name().range).all_with_prefix() == 0, compare::missing(hold_.key()))
       .then(hold_.put())
       .otherwise(op::get(hold_.key()), read_oldest());
-  auto result = hold_.run(txn, deadline, stop);
+  auto result = co_await hold_.run(txn, limit);
   while (result && (found_stale_key(*result) || found_stale_marker(*result))) {
-    result = hold_.run(delete_stale_key(), deadline, stop);
-    if (result) result = hold_.run(txn, deadline, stop);
+    result = co_await hold_.run(delete_stale_key(), limit);
+    if (result) result = co_await hold_.run(txn, limit);
   }
-  if (!result) return fail(std::move(result.error()));
+  if (!result) co_return fail(std::move(result.error()));
   const auto own = range_result(*result, 0);
   const auto oldest = range_result(*result, 1);
   if (result->succeeded || (own && !(*own)->kvs.empty())) {
-    if (auto created = hold_.created(*result); !created) return fail(std::move(created.error()));
-    if (result->succeeded) return true;
+    if (auto created = hold_.created(*result); !created) co_return fail(std::move(created.error()));
+    if (result->succeeded) co_return true;
     // If the key cannot be told from that of an earlier lock(), it may be behind others.
-    if (!oldest) return fail(oldest.error());
-    return (*oldest)->kvs.empty() || number((*oldest)->kvs.front().create_revision) >= hold_.revision();
+    if (!oldest) co_return fail(oldest.error());
+    co_return (*oldest)->kvs.empty() || number((*oldest)->kvs.front().create_revision) >= hold_.revision();
   }
   if (oldest && !(*oldest)->kvs.empty() && is_data_key((*oldest)->kvs.front()))
-    return fail(blocked_by_data_key(hold_.name().name, (*oldest)->kvs.front()));
-  return false;
+    co_return fail(blocked_by_data_key(hold_.name().name, (*oldest)->kvs.front()));
+  co_return false;
 }
 
 }  // namespace

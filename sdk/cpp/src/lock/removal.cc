@@ -1,83 +1,62 @@
 #include "lock/removal.h"
 
-#include <string>
 #include <utility>
 
-#include "codec/codec.h"
-#include "lock/hold.h"
-#include "session/cleanup.h"
+#include "client/calls/kv_tasks.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
 
-class Removal : public std::enable_shared_from_this<Removal> {
- public:
-  Removal(std::shared_ptr<SessionCore> session, LockName name, LocalQueue::Ticket ticket, std::string marker,
-          std::int64_t created)
-      : session_(std::move(session)),
-        name_(std::move(name)),
-        ticket_(ticket),
-        marker_(std::move(marker)),
-        created_(created),
-        busy_(session_->core().busy()),
-        pending_(session_->group().begin_release(name_.name)) {}
-
-  ~Removal() { session_->queue().leave(name_.name, ticket_); }
-
-  void start() {
-    run_cleanup(session_->core(), {.action = "release " + name_.name,
-                                   .send = std::bind_front(&Removal::send, shared_from_this()),
-                                   .unfinished = std::bind_front(&Removal::unfinished, shared_from_this())});
-  }
-
- private:
-  void send(Done done) {
-    const KeySpace& keys = session_->core().keys();
-    const bool read = created_ == 0;
-    const auto body = read ? encode_range({.key = name_.key, .keys_only = true}, keys)
-                           : encode_txn(key_removal(name_.key, marker_, created_), keys);
-    session_->start_request({.path = read ? path::kRange : path::kTxn,
-                             .body = body ? body->dump() : std::string(),
-                             .effect = read ? Effect::kNone : Effect::kIdempotent,
-                             .attempt_max = session_->core().call_timeout(),
-                             .budgeted = false,
-                             .background = true},
-                            session_->lost(), std::move(done));
-  }
-
-  // KeyAudit deletes a key that may not be read now, or that is created after the read.
-  bool unfinished(const Result<Reply>& reply) {
-    if (!session_->held()) return false;  // the key is deleted with the lease
-    if (!reply) return created_ != 0 || reply.error().outcome != Outcome::kNeverWorks || Login::caused(reply.error());
-    if (created_ != 0) return false;
-    for (const KeyValue& kv : decode_range(reply->json, session_->core().keys()).kvs)
-      created_ = number(kv.create_revision);
-    if (created_ != 0) start();
-    return false;
-  }
-
-  const std::shared_ptr<SessionCore> session_;
-  const LockName name_;
-  const LocalQueue::Ticket ticket_;
-  const std::string marker_;
-  std::int64_t created_;
-  const std::shared_ptr<void> busy_;
-  const std::shared_ptr<void> pending_;
+// Destroyed in reverse order, so that whatever waited for the release finds the turn free.
+struct Obligations {
+  std::shared_ptr<void> busy;
+  std::shared_ptr<void> pending;
+  Turn turn;
 };
+
+// If the session is lost, the key is deleted with its lease. KeyAudit deletes a key that may not be read now, or that
+// is created after the read.
+Task<void> remove_key(std::shared_ptr<SessionCore> session, LockKey key, [[maybe_unused]] Obligations obligations) {
+  Core& core = session->core();
+  const Limit limit(kNever, session->lost());
+  const RangeOptions own{.key = key.key, .keys_only = true};
+  CleanupRetries retries(core, "release " + key.name);
+  while (true) {
+    Error error;
+    if (key.created == 0) {
+      auto found = co_await read_range(core, own, limit, Purpose::kCleanup);
+      if (found && found->kvs.empty()) co_return;
+      if (found) {
+        key.created = number(found->kvs.front().create_revision);
+        continue;
+      }
+      error = std::move(found.error());
+      if (error.outcome == Outcome::kNeverWorks && !Login::caused(error)) co_return;
+    } else {
+      auto deleted = co_await commit_txn(core, key_removal(key), Effect::kIdempotent, limit, Purpose::kCleanup);
+      if (deleted) co_return;
+      error = std::move(deleted.error());
+    }
+    if (!session->held()) co_return;
+    const Status paused = co_await retries.after(error);
+    if (!paused) co_return;
+  }
+}
 
 }  // namespace
 
-Txn key_removal(const std::string& key, const std::string& marker, std::int64_t created) {
+Txn key_removal(const LockKey& key) {
   Txn txn;
-  txn.when(compare::create_revision(key) == created).then(op::del(key));
-  if (marker != key) txn.then(op::del(marker)).otherwise(op::del(marker));
+  txn.when(compare::create_revision(key.key) == key.created).then(op::del(key.key));
+  if (key.marker != key.key) txn.then(op::del(key.marker)).otherwise(op::del(key.marker));
   return txn;
 }
 
-void remove_in_background(const std::shared_ptr<SessionCore>& session, const LockName& name, LocalQueue::Ticket ticket,
-                          const std::string& marker, std::int64_t created) {
-  std::make_shared<Removal>(session, name, ticket, marker, created)->start();
+void remove_in_background(const std::shared_ptr<SessionCore>& session, LockKey key, Turn turn) {
+  Core& core = session->core();
+  Obligations obligations{core.busy(), core.releases().begin(key.name), std::move(turn)};
+  core.spawn(remove_key(session, std::move(key), std::move(obligations)));
 }
 
 }  // namespace conclave::inline v1::internal

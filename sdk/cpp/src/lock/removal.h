@@ -1,4 +1,4 @@
-// Removing a lock's key while nobody waits for it.
+// Removes a lock's key while no caller waits for that.
 #pragma once
 
 #include <cstdint>
@@ -11,15 +11,19 @@
 
 namespace conclave::inline v1::internal {
 
-struct LockName;
+struct LockKey {
+  std::string name;  // of the lock
+  std::string key;
+  std::string marker;        // the key that counts commits; may be `key` itself
+  std::int64_t created = 0;  // zero: not known
+};
 
-// Deletes `key` only if it has this create revision, so a late copy spares a later key of the same name. A `marker`
+// Deletes the key only if it has this create revision, so a late copy spares a later key of the same name. A marker
 // other than the key itself is of no use without that key, and is deleted in any case.
-Txn key_removal(const std::string& key, const std::string& marker, std::int64_t created);
+Txn key_removal(const LockKey& key);
 
-// Repeats key_removal() until it is certain or the session is over, then gives the ticket back. If `created` is zero,
-// the key is read first.
-void remove_in_background(const std::shared_ptr<SessionCore>& session, const LockName& name, LocalQueue::Ticket ticket,
-                          const std::string& marker, std::int64_t created);
+// Repeats key_removal() until it is certain or the session is over, then gives up `turn`. An unknown create revision is
+// read first.
+void remove_in_background(const std::shared_ptr<SessionCore>& session, LockKey key, Turn turn);
 
 }  // namespace conclave::inline v1::internal

@@ -1,5 +1,5 @@
-// The protocol that takes one Hold from no key to ownership. It decides what to send and watch but does no I/O, so the
-// blocking driver (claim.cc) and the asynchronous one (async_acquisition.cc) share it.
+// The protocol that takes one Hold from no key to ownership. It decides what to send and watch, and acquisition.cc does
+// that.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,9 @@ class Waiter {
   virtual WatchOptions watch() const = 0;
   virtual Next on_batch(const WatchBatch& batch) = 0;
 
-  // The alternative to all of the above: blocks for its own requests, and creates the key only if that needs no
+  // The alternative to all of the above: sends its own requests, and creates the key only if that needs no
   // waiting.
-  virtual Result<bool> try_acquire(TimePoint deadline, const std::stop_token& stop) = 0;
+  virtual Task<Result<bool>> try_acquire(Limit limit) = 0;
 
   // The oldest key last seen ahead of this one.
   const std::optional<KeyValue>& blocker() const { return blocker_; }

@@ -1,10 +1,11 @@
 #include "once/applied_txn.h"
 
 #include <algorithm>
+#include <array>
 #include <compare>
 #include <utility>
 
-#include "once/certain.h"
+#include "client/calls/kv_tasks.h"
 
 namespace conclave::inline v1::internal {
 
@@ -58,62 +59,80 @@ RangeResult select_keys(std::vector<KeyValue> kvs, const RangeOptions& options) 
 class ResponseBuilder {
  public:
   // `confirmed`: a marker shows that the transaction was applied, so the written keys need not be readable.
-  ResponseBuilder(Core& core, Revision revision, bool confirmed, TimePoint deadline, std::stop_token stop)
+  ResponseBuilder(Core& core, Revision revision, bool confirmed, Limit limit)
       : core_(core),
         confirmed_(confirmed),
         before_(Revision{number(revision) - 1}),
         after_(revision),
-        deadline_(deadline),
-        stop_(std::move(stop)) {}
+        limit_(std::move(limit)) {}
 
-  TxnResult build(const Txn& txn) {
-    TxnResult result{.succeeded = std::ranges::all_of(txn.compares(), [this](const Compare& one) { return held(one); }),
-                     .revision = after_,
-                     .results = {}};
-    for (const Op& op : result.succeeded ? txn.then_ops() : txn.otherwise_ops())
-      std::visit([&](const auto& what) { result.results.emplace_back().value = this->build(what); }, op.what);
-    return result;
+  Task<TxnResult> build(const Txn& txn) {
+    TxnResult result{.succeeded = true, .revision = after_, .results = {}};
+    for (const Compare& compare : txn.compares()) {
+      if (result.succeeded) result.succeeded = co_await held(compare);
+    }
+    for (const Op& op : result.succeeded ? txn.then_ops() : txn.otherwise_ops()) {
+      auto built = std::visit([this](const auto& what) { return this->result_of(what); }, op.what);
+      OpResult one = co_await Task<OpResult>(std::move(built));
+      result.results.push_back(std::move(one));
+    }
+    co_return result;
   }
 
   bool write_missing() const { return write_missing_; }  // why build() threw
 
  private:
-  TxnResult build(const std::shared_ptr<const Txn>& nested) { return build(*nested); }
+  template <class Operation>
+  Task<OpResult> result_of(const Operation& operation) {
+    auto built = co_await build(operation);
+    OpResult result;
+    result.value = std::move(built);
+    co_return result;
+  }
 
-  PutResult build(const Op::Put& put) {
-    const auto stored = read({.key = put.key, .revision = after_, .keys_only = confirmed_}, true);
+  Task<TxnResult> build(const std::shared_ptr<const Txn>& nested) { return build(*nested); }
+  Task<RangeResult> build(const RangeOptions& options) const { return build_range(options, false); }
+
+  Task<PutResult> build(const Op::Put& put) {
+    const RangeOptions key_after{.key = put.key, .revision = after_, .keys_only = confirmed_};
+    const auto stored = co_await read(key_after, true);
     if (stored.count == 0 || (stored.count > 0 && !stores(stored.kvs.at(0), put))) not_written(put.key);
     PutResult result{.revision = after_};
     if (put.options.prev_kv) {
-      for (KeyValue& kv : read({.key = put.key, .revision = before_}).kvs) result.previous = std::move(kv);
+      const RangeOptions key_before{.key = put.key, .revision = before_};
+      auto previous = co_await read(key_before, false);
+      for (KeyValue& kv : previous.kvs) result.previous = std::move(kv);
     }
-    written_.push_back(interval_of({.key = put.key}));
-    return result;
+    written_.push_back(interval_of(key_after));
+    co_return result;
   }
 
-  DeleteResult build(const Op::Delete& del) {
+  Task<DeleteResult> build(const Op::Delete& del) {
     const RangeOptions keys{.key = del.key,
                             .prefix = del.options.prefix,
                             .range_end = del.options.range_end,
                             .count_only = !del.options.prev_kv};
-    RangeResult deleted = build(keys, keys.count_only);
-    RangeOptions left = keys;
-    left.revision = after_;
-    left.count_only = true;
-    if (read(left, true).count > 0) not_written(del.key);
+    RangeResult deleted = co_await build_range(keys, keys.count_only);
+    RangeOptions keys_after = keys;
+    keys_after.revision = after_;
+    keys_after.count_only = true;
+    const RangeResult left = co_await read(keys_after, true);
+    if (left.count > 0) not_written(del.key);
     written_.push_back(interval_of(keys));
-    return {.revision = after_, .deleted = deleted.count, .previous = std::move(deleted.kvs)};
+    co_return DeleteResult{.revision = after_, .deleted = deleted.count, .previous = std::move(deleted.kvs)};
   }
 
-  RangeResult build(RangeOptions options, bool optional = false) const {
+  Task<RangeResult> build_range(RangeOptions options, bool optional) const {
     const bool current = number(options.revision) <= 0;
     if (current) options.revision = before_;
     options.serializable = false;  // a lagging member does not have the revision
-    RangeResult result = read(options, optional);
+    RangeResult result = co_await read(options, optional);
     if (current && result.count >= 0 && written(options)) {
       std::vector<KeyValue> kvs;
-      for (const Revision at : {before_, after_}) {
-        auto all = read({.key = options.key, .prefix = options.prefix, .range_end = options.range_end, .revision = at});
+      for (const Revision at : std::array<Revision, 2>{before_, after_}) {
+        const RangeOptions whole{
+            .key = options.key, .prefix = options.prefix, .range_end = options.range_end, .revision = at};
+        auto all = co_await read(whole, false);
         for (KeyValue& kv : all.kvs) {
           if (written({.key = kv.key}) == (at == after_)) kvs.push_back(std::move(kv));
         }
@@ -121,7 +140,7 @@ class ResponseBuilder {
       result = select_keys(std::move(kvs), options);
     }
     result.revision = written_.empty() ? before_ : after_;
-    return result;
+    co_return result;
   }
 
   bool stores(const KeyValue& kv, const Op::Put& put) const {
@@ -134,19 +153,19 @@ class ResponseBuilder {
                      .message = "revision " + std::to_string(number(after_)) + " did not write " + key});
   }
 
-  bool held(const Compare& compare) const {
-    const bool by_value = compare.target == CompareTarget::kValue;
-    const auto kvs = read({.key = compare.key, .prefix = compare.prefix, .revision = before_}).kvs;
-    if (kvs.empty()) return !by_value && satisfies({}, compare);
-    return std::ranges::all_of(kvs, [&](const KeyValue& kv) { return satisfies(kv, compare); });
+  Task<bool> held(const Compare& compare) const {
+    const RangeOptions compared{.key = compare.key, .prefix = compare.prefix, .revision = before_};
+    const RangeResult found = co_await read(compared, false);
+    if (found.kvs.empty()) co_return compare.target != CompareTarget::kValue&& satisfies(KeyValue(), compare);
+    co_return std::ranges::all_of(found.kvs, [&](const KeyValue& kv) { return satisfies(kv, compare); });
   }
 
   // An optional read that the user has no permission for returns a count of -1.
-  RangeResult read(const RangeOptions& options, bool optional = false) const {
-    auto found = read_range(core_, options, deadline_, stop_);
+  Task<RangeResult> read(const RangeOptions& options, bool optional) const {
+    auto found = co_await read_range(core_, options, limit_);
     if (!found && optional && confirmed_ && found.error().detail.cause == ErrorCause::kRoleLacksAccess)
-      return {.count = -1};
-    return std::move(found).or_throw();
+      co_return RangeResult{.count = -1};
+    co_return std::move(found).or_throw();
   }
 
   KeySpace::Range interval_of(const RangeOptions& options) const {
@@ -169,8 +188,7 @@ class ResponseBuilder {
   const bool confirmed_;
   const Revision before_;
   const Revision after_;
-  const TimePoint deadline_;
-  const std::stop_token stop_;
+  const Limit limit_;
   std::vector<KeySpace::Range> written_;
   bool write_missing_ = false;
 };
@@ -203,29 +221,31 @@ bool has_writes(const Txn& txn) {
 bool always_puts(const std::vector<Op>& ops) {
   return std::ranges::any_of(ops, [](const Op& op) {
     const auto* nested = std::get_if<std::shared_ptr<const Txn>>(&op.what);
-    if (nested == nullptr) return std::holds_alternative<Op::Put>(op.what);
-    const Txn& txn = **nested;
-    return always_puts(txn.then_ops()) && (txn.compares().empty() || always_puts(txn.otherwise_ops()));
+    return nested != nullptr ? always_puts(**nested) : std::holds_alternative<Op::Put>(op.what);
   });
 }
 
-Result<TxnResult> rebuild_response(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
-                                   const std::stop_token& stop) {
+bool always_puts(const Txn& txn) {
+  return always_puts(txn.then_ops()) && (txn.compares().empty() || always_puts(txn.otherwise_ops()));
+}
+
+Task<Result<TxnResult>> rebuild_response(Core& core, const Txn& txn, Revision revision, Limit limit) {
+  ResponseBuilder builder(core, revision, true, limit);
   try {
-    return ResponseBuilder(core, revision, true, deadline, stop).build(txn);
+    co_return co_await builder.build(txn);
   } catch (const Exception& failed) {
-    return fail(failed.error());
+    co_return fail(failed.error());
   }
 }
 
-Result<std::optional<TxnResult>> response_if_applied(Core& core, const Txn& txn, Revision revision, TimePoint deadline,
-                                                     const std::stop_token& stop) {
-  ResponseBuilder builder(core, revision, false, deadline, stop);
+Task<Result<std::optional<TxnResult>>> response_if_applied(Core& core, const Txn& txn, Revision revision, Limit limit) {
+  ResponseBuilder builder(core, revision, false, limit);
   try {
-    return std::optional(builder.build(txn));
+    TxnResult response = co_await builder.build(txn);
+    co_return std::optional(std::move(response));
   } catch (const Exception& failed) {
-    if (builder.write_missing()) return std::optional<TxnResult>();
-    return fail(failed.error());
+    if (builder.write_missing()) co_return std::optional<TxnResult>();
+    co_return fail(failed.error());
   }
 }
 

@@ -1,53 +1,43 @@
-// Calls of recipes that have no session: they may wait without limit, so no single attempt does, and they find out what
-// happened when an answer is lost.
+// Steps of recipes that find out what happened when a response is lost.
 #pragma once
 
 #include <functional>
-#include <stop_token>
 #include <string>
 #include <vector>
 
+#include "client/calls/kv_tasks.h"
 #include "client/core.h"
 #include "conclave/watch.h"
-#include "runtime/clock.h"
 
 namespace conclave::inline v1::internal {
 
-Result<RangeResult> read_range(Core& core, const RangeOptions& options, TimePoint deadline,
-                               const std::stop_token& stop);
-// Of the key, or what begins with it: the first change after `from`, or a gap, after which it is time to look again.
-Result<WatchBatch> next_change(const Client& client, WatchOptions options, TimePoint deadline,
-                               const std::stop_token& stop);
+// Waits for the first change from `options.from` on, or for a gap, after which the keys must be read again.
+Task<Result<WatchBatch>> next_change(Core& core, WatchOptions options, Limit limit);
 
-// Searches the history from `options.from` for a batch that `wanted` accepts. For changes that have already happened.
-Result<WatchBatch> find_change(Core& core, WatchOptions options, TimePoint deadline, const std::stop_token& stop,
-                               const std::function<bool(const WatchBatch&)>& wanted);
+// Searches the history from `options.from` for a batch that `wanted` accepts; null accepts any. For changes that have
+// already happened.
+Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit limit,
+                                     std::function<bool(const WatchBatch&)> wanted);
+
 // The error of a write whose outcome could not be determined, because of `cause`.
 Error unresolved(Error cause);
 
-struct Committed {
-  TxnResult result;
-  bool uncertain = false;  // an earlier attempt may have taken effect too
-};
-// `txn` may run twice without harm.
-Result<Committed> commit_repeatable(Core& core, const Txn& txn, TimePoint deadline, const std::stop_token& stop);
-
-// A transaction that happens exactly once or not at all. It asks that one key is still as it was seen, and changes it,
-// so that it cannot happen twice. To tell its own success from somebody else's after a lost answer, it leaves a
-// receipt, a random number, in a key next to it.
+// A transaction that is applied exactly once or not at all. It requires one key to be as it was seen, and changes that
+// key. To tell its own success from another client's after a lost response, it stores a random receipt in a second key.
 struct Change {
-  std::string key;                 // that one
-  Revision modified{};             // as it was seen; zero: it did not exist
-  Revision seen{};                 // the revision of the answer that said so
-  std::string receipt;             // the key of the receipts of this name; may be `key` itself
+  std::string key;
+  Revision modified{};             // of `key` as it was seen; zero: it did not exist
+  Revision seen{};                 // the revision of that read
+  std::string receipt;             // the key of the receipts; may be `key` itself
   std::vector<Op> then = {};       // changes `key`
   std::vector<Op> otherwise = {};  // reads what the next attempt needs
 };
+
 struct Changed {
   bool done = false;
-  TxnResult result;  // not done: the answers to `otherwise`, in their order
+  TxnResult result;  // if not done, it starts with the results of `otherwise`
 };
-Result<Changed> change_once(const Client& client, const Change& change, TimePoint deadline,
-                            const std::stop_token& stop);
+
+Task<Result<Changed>> change_once(Core& core, const Change& change, Limit limit);
 
 }  // namespace conclave::inline v1::internal

@@ -6,19 +6,19 @@
 #include <stop_token>
 
 #include "client/core.h"
+#include "runtime/limit.h"
 
 namespace conclave::inline v1::internal {
 
 // A deadline and a stop token that follow those of a call by 2 s.
 class Grace {
  public:
-  Grace(Core& core, TimePoint deadline, const std::stop_token& stop)
-      : deadline_(deadline == kNever ? kNever : deadline + kPeriod),
-        on_stop_(stop, [&core, later = later_] { core.loop().at(after(kPeriod), [later] { later.request_stop(); }); }) {
-  }
+  Grace(Core& core, const Limit& limit)
+      : deadline_(limit.deadline == kNever ? kNever : limit.deadline + kPeriod),
+        on_stop_(limit.stop,
+                 [&core, later = later_] { core.loop().at(after(kPeriod), [later] { later.request_stop(); }); }) {}
 
-  TimePoint deadline() const { return deadline_; }
-  std::stop_token stop() const { return later_.get_token(); }
+  Limit limit() const { return Limit(deadline_, later_.get_token()); }
 
  private:
   static constexpr std::chrono::seconds kPeriod{2};

@@ -7,6 +7,7 @@
 #include "conclave/conclave.h"
 #include "conclave/text.h"
 #include "once/applied_txn.h"
+#include "runtime/blocking.h"
 #include "support/lost_response.h"
 #include "support/test_wait.h"
 
@@ -264,7 +265,7 @@ TEST(RebuiltResponse, EqualsTheResponseOfTheServer) {
     const auto actual = client.commit(txn);
     if (!actual && actual.error().code == Code::kInvalidArgument) continue;  // writes one key twice
     const auto rebuilt =
-        internal::rebuild_response(internal::Access::core(client), txn, actual->revision, internal::kNever, {})
+        run_blocking(rebuild_response(internal::Access::core(client), txn, actual->revision, internal::Limit()))
             .or_throw();
     ASSERT_EQ(describe(rebuilt), describe(*actual)) << "seed " << seed;
     ++compared;

@@ -2,60 +2,95 @@
 
 #include <utility>
 
-#include "client/core.h"
+#include "client/calls/drivers.h"
+#include "conclave/nonblocking.h"
 #include "once/certain.h"
 #include "runtime/random.h"
 
 namespace conclave {
 inline namespace v1 {
 
+namespace internal {
 namespace {
-constexpr std::size_t kMarkDigits = 16;
+
+// The random value tells our own key from another client's when the first response is lost.
+Task<Status> hold_barrier(Core& core, std::string name, LeaseId lease, Limit limit) {
+  constexpr std::size_t kMarkDigits = 16;
+  const std::string mark = random_hex(kMarkDigits);
+  Txn txn;
+  txn.when(compare::missing(name)).then(op::put(name, mark, {.lease = lease})).otherwise(op::get(name));
+  auto done = co_await commit_repeatable(core, txn, limit);
+  if (!done) co_return fail(std::move(done.error()));
+  if (done->result.succeeded) co_return Status();
+  const RangeResult* now = done->result.results.empty() ? nullptr : done->result.results.front().range();
+  if (now != nullptr && !now->kvs.empty() && now->kvs.front().value == mark) co_return Status();
+  co_return fail(Code::kAlreadyExists, name + " is held already");
 }
+
+// Deletes only the key that exists now, so that a repeated request spares the next holder.
+Task<Status> release_barrier(Core& core, std::string name, Limit limit) {
+  const RangeOptions key{.key = name, .keys_only = true};
+  auto now = co_await read_range(core, key, limit);
+  if (!now) co_return fail(std::move(now.error()));
+  if (now->kvs.empty()) co_return Status();
+  Txn txn;
+  txn.when(compare::create_revision(name) == now->kvs.front().create_revision).then(op::del(name));
+  auto done = co_await commit_repeatable(core, txn, limit);
+  co_return done ? Status() : fail(std::move(done.error()));
+}
+
+Task<Status> wait_at_barrier(Core& core, std::string name, Limit limit) {
+  const RangeOptions key{.key = name, .keys_only = true};
+  while (true) {
+    auto now = co_await read_range(core, key, limit);
+    if (!now) co_return fail(std::move(now.error()));
+    if (now->kvs.empty()) co_return Status();
+    const WatchOptions deletion{.key = name, .from = Revision{number(now->revision) + 1}, .puts = false};
+    auto change = co_await next_change(core, deletion, limit);
+    if (!change) co_return fail(std::move(change.error()));
+    if (!change->gap) co_return Status();
+  }
+}
+
+}  // namespace
+}  // namespace internal
+
+using internal::Access;
+using internal::Core;
+using internal::Limit;
 
 Barrier::Barrier(const Client& client, std::string name) : client_(client), name_(std::move(name)) {}
 
-// The value, which nobody else reads, tells our own key from another's when the first answer is lost.
 Status Barrier::hold(BarrierOptions options) const {
-  const std::string mark = internal::random_hex(kMarkDigits);
-  const auto deadline = internal::deadline_of(options.call, internal::Access::core(client_).call_timeout());
-  Txn txn;
-  txn.when(compare::missing(name_)).then(op::put(name_, mark, {.lease = options.lease})).otherwise(op::get(name_));
-  auto done = internal::commit_repeatable(internal::Access::core(client_), txn, deadline, options.call.stop);
-  if (!done) return fail(std::move(done.error()));
-  if (done->result.succeeded) return {};
-  const RangeResult* now = done->result.results.empty() ? nullptr : done->result.results.front().range();
-  if (now != nullptr && !now->kvs.empty() && now->kvs.front().value == mark) return {};
-  return fail(Code::kAlreadyExists, name_ + " is held already");
+  Core& core = Access::core(client_);
+  return block(core, internal::hold_barrier(core, name_, options.lease, Limit(options.call, core.call_timeout())));
 }
 
-// Only what is there now: a repeated removal must not hit the next one who holds it.
+void nonblocking::hold(const Barrier& barrier, const BarrierOptions& options, Completion<void> done) {
+  Core& core = Access::core(Access::client_of(barrier));
+  const Limit limit(options.call, core.call_timeout());
+  start(core, internal::hold_barrier(core, Access::name_of(barrier), options.lease, limit), std::move(done));
+}
+
 Status Barrier::release(CallOptions call) const {
-  const auto deadline = internal::deadline_of(call, internal::Access::core(client_).call_timeout());
-  auto now =
-      internal::read_range(internal::Access::core(client_), {.key = name_, .keys_only = true}, deadline, call.stop);
-  if (!now) return fail(std::move(now.error()));
-  if (now->kvs.empty()) return {};
-  auto done = internal::commit_repeatable(
-      internal::Access::core(client_),
-      Txn().when(compare::create_revision(name_) == now->kvs.front().create_revision).then(op::del(name_)), deadline,
-      call.stop);
-  if (!done) return fail(std::move(done.error()));
-  return {};
+  Core& core = Access::core(client_);
+  return block(core, internal::release_barrier(core, name_, Limit(call, core.call_timeout())));
+}
+
+void nonblocking::release(const Barrier& barrier, const CallOptions& call, Completion<void> done) {
+  Core& core = Access::core(Access::client_of(barrier));
+  start(core, internal::release_barrier(core, Access::name_of(barrier), Limit(call, core.call_timeout())),
+        std::move(done));
 }
 
 Status Barrier::wait(CallOptions call) const {
-  const auto deadline = internal::deadline_of(call, std::nullopt);
-  while (true) {
-    auto now =
-        internal::read_range(internal::Access::core(client_), {.key = name_, .keys_only = true}, deadline, call.stop);
-    if (!now) return fail(std::move(now.error()));
-    if (now->kvs.empty()) return {};
-    auto change = internal::next_change(
-        client_, {.key = name_, .from = Revision{number(now->revision) + 1}, .puts = false}, deadline, call.stop);
-    if (!change) return fail(std::move(change.error()));
-    if (!change->gap) return {};
-  }
+  Core& core = Access::core(client_);
+  return block(core, internal::wait_at_barrier(core, name_, Limit::of(call)));
+}
+
+void nonblocking::wait(const Barrier& barrier, const CallOptions& call, Completion<void> done) {
+  Core& core = Access::core(Access::client_of(barrier));
+  start(core, internal::wait_at_barrier(core, Access::name_of(barrier), Limit::of(call)), std::move(done));
 }
 
 }  // namespace v1

@@ -13,21 +13,20 @@ namespace {
 
 class BarrierEntry {
  public:
-  BarrierEntry(const Client& client, Hold& own, int count, TimePoint deadline, const std::stop_token& stop)
-      : client_(client),
-        own_(own),
+  BarrierEntry(Hold& own, int count, const Limit& limit)
+      : own_(own),
         count_(count),
-        deadline_(deadline),
-        grace_(own.session().core(), deadline, stop),
-        stop_waiting_{stop, own.session().lost(), own.vanished()},
-        stop_requests_{grace_.stop(), own.session().lost(), own.vanished()} {}
+        deadline_(limit.deadline),
+        grace_(own.session().core(), limit),
+        stop_waiting_{limit.stop, own.session().lost(), own.vanished()},
+        stop_requests_{grace_.limit().stop, own.session().lost(), own.vanished()} {}
 
-  Result<Revision> run() {
-    auto opened = arrive();
-    if (opened || own_.revision() == 0) return opened;
+  Task<Result<Revision>> run() {
+    auto opened = co_await arrive();
+    if (opened || own_.revision() == 0) co_return opened;
     const Code code = opened.error().code;
-    if (code != Code::kDeadlineExceeded && code != Code::kCancelled) return opened;
-    return withdraw(std::move(opened.error()));
+    if (code != Code::kDeadlineExceeded && code != Code::kCancelled) co_return opened;
+    co_return co_await withdraw(std::move(opened.error()));
   }
 
  private:
@@ -44,25 +43,25 @@ class BarrierEntry {
     }
   };
 
-  Result<Revision> arrive();
-  Result<State> create_key();
-  Result<Revision> wait_for_round(Revision read_at);
-  Result<Revision> open_round();
-  Result<Revision> withdraw(Error why);
+  Task<Result<Revision>> arrive();
+  Task<Result<State>> create_key();
+  Task<Result<Revision>> wait_for_round(Revision read_at);
+  Task<Result<Revision>> open_round();
+  Task<Result<Revision>> withdraw(Error why);
   Status check_room(std::ptrdiff_t present) const;
-  Result<State> read_state();
+  Task<Result<State>> read_state();
   static Result<State> state_in(const TxnResult& result, std::size_t index);
 
   RangeOptions all_keys() const { return {.key = own_.name().range, .prefix = true, .keys_only = true}; }
   Compare own_key_exists() const { return compare::create_revision(own_.key()) == own_.revision(); }
   bool is_inside(const State& state) const { return number(state.opened) > own_.revision(); }
-  Result<TxnResult> send(const Txn& txn) { return own_.run(txn, grace_.deadline(), stop_requests_.token()); }
-  Result<WatchBatch> wait(WatchOptions change, Revision read_at) const {
+  Limit request_limit() const { return grace_.limit().with(stop_requests_); }
+  Task<Result<TxnResult>> send(const Txn& txn) { return own_.run(txn, request_limit()); }
+  Task<Result<WatchBatch>> wait(WatchOptions change, Revision read_at) const {
     change.from = Revision{number(read_at) + 1};
-    return next_change(client_, std::move(change), deadline_, stop_waiting_.token());
+    return next_change(own_.session().core(), std::move(change), Limit(deadline_, stop_waiting_.token()));
   }
 
-  const Client& client_;
   Hold& own_;
   const int count_;
   const std::string ready_ = ready_key(own_.name());
@@ -72,80 +71,87 @@ class BarrierEntry {
   const AnyStop stop_requests_;
 };
 
-Result<Revision> BarrierEntry::arrive() {
-  auto state = create_key();
-  if (!state) return fail(std::move(state.error()));
+Task<Result<Revision>> BarrierEntry::arrive() {
+  auto state = co_await create_key();
+  if (!state) co_return fail(std::move(state.error()));
   if (is_inside(*state)) {  // after a lost response; some may have left by now
     RangeOptions then = all_keys();
     then.revision = Revision{own_.revision()};
-    auto keys = read_range(own_.session().core(), then, grace_.deadline(), stop_requests_.token());
-    if (!keys && keys.error().code != Code::kOutOfRange) return fail(std::move(keys.error()));
+    auto keys = co_await read_range(own_.session().core(), then, request_limit());
+    if (!keys && keys.error().code != Code::kOutOfRange) co_return fail(std::move(keys.error()));
     if (keys) state->keys = std::move(*keys);
   }
   const std::ptrdiff_t before = state->created_before(own_.revision());
-  if (auto room = check_room(before); !room) return fail(std::move(room.error()));
-  if (is_inside(*state)) return state->opened;
-  return before + 1 < count_ ? wait_for_round(state->read_at) : open_round();
+  if (auto room = check_room(before); !room) co_return fail(std::move(room.error()));
+  if (is_inside(*state)) co_return state->opened;
+  if (before + 1 < count_) co_return co_await wait_for_round(state->read_at);
+  co_return co_await open_round();
 }
 
-Result<BarrierEntry::State> BarrierEntry::create_key() {
+Task<Result<BarrierEntry::State>> BarrierEntry::create_key() {
   Revision ended{};  // when a round was opened that has ended without deleting the ready key
   while (true) {
     Txn txn;
     txn.when(compare::missing(own_.key()), compare::mod_revision(ready_) == ended)
         .then(own_.put(), op::range(all_keys()), op::get(ready_))
         .otherwise(op::get(own_.key()), op::range(all_keys()), op::get(ready_));
-    auto result = send(txn);
-    if (!result) return fail(std::move(result.error()));
+    auto result = co_await send(txn);
+    if (!result) co_return fail(std::move(result.error()));
     auto state = state_in(*result, 1);
-    if (!state) return state;
+    if (!state) co_return state;
     if (state->has(own_.key())) {
-      if (auto created = own_.created(*result); !created) return fail(std::move(created.error()));
-      return state;
+      if (auto created = own_.created(*result); !created) co_return fail(std::move(created.error()));
+      co_return state;
     }
     const std::ptrdiff_t inside = state->created_before(number(state->opened));
-    if (auto room = check_room(inside); !room) return fail(std::move(room.error()));
+    if (auto room = check_room(inside); !room) co_return fail(std::move(room.error()));
     if (inside == 0) {
       ended = state->opened;
-    } else if (auto left = wait({.key = own_.name().range, .prefix = true, .puts = false}, state->read_at); !left) {
-      return fail(std::move(left.error()));
+      continue;
     }
+    const WatchOptions departures{.key = own_.name().range, .prefix = true, .puts = false};
+    auto left = co_await wait(departures, state->read_at);
+    if (!left) co_return fail(std::move(left.error()));
   }
 }
 
-Result<Revision> BarrierEntry::wait_for_round(Revision read_at) {
+Task<Result<Revision>> BarrierEntry::wait_for_round(Revision read_at) {
+  const WatchOptions openings{.key = ready_, .deletes = false};
   while (true) {
-    auto change = wait({.key = ready_, .deletes = false}, read_at);
-    if (!change) return fail(std::move(change.error()));
-    auto state = read_state();
-    if (!state) return fail(std::move(state.error()));
-    if (is_inside(*state)) return state->opened;
-    if (!change->gap) return change->revision;  // the ready key was deleted since
+    auto change = co_await wait(openings, read_at);
+    if (!change) co_return fail(std::move(change.error()));
+    auto state = co_await read_state();
+    if (!state) co_return fail(std::move(state.error()));
+    if (is_inside(*state)) co_return state->opened;
+    if (!change->gap) co_return change->revision;  // the ready key was deleted since
     read_at = state->read_at;
   }
 }
 
-Result<Revision> BarrierEntry::open_round() {
-  auto opened = send(Txn().when(own_key_exists()).then(op::put(ready_, "")));
-  if (!opened) return fail(std::move(opened.error()));
-  if (!opened->succeeded) return fail(own_.removed_by_others().error());
-  return opened->revision;
+Task<Result<Revision>> BarrierEntry::open_round() {
+  const Txn txn = Txn().when(own_key_exists()).then(op::put(ready_, ""));
+  auto opened = co_await send(txn);
+  if (!opened) co_return fail(std::move(opened.error()));
+  if (!opened->succeeded) co_return fail(own_.removed_by_others().error());
+  co_return opened->revision;
 }
 
 // Deletes the key only if no later participant can have counted it for a complete round.
-Result<Revision> BarrierEntry::withdraw(Error why) {
-  for (auto state = read_state(); state; state = read_state()) {
-    if (is_inside(*state)) return state->opened;
-    if (std::ssize(state->keys.kvs) >= count_) return open_round();
+Task<Result<Revision>> BarrierEntry::withdraw(Error why) {
+  while (true) {
+    const auto state = co_await read_state();
+    if (!state) break;
+    if (is_inside(*state)) co_return state->opened;
+    if (std::ssize(state->keys.kvs) >= count_) co_return co_await open_round();
     Txn txn;
     txn.when(own_key_exists(), compare::mod_revision(ready_) < own_.revision(),
              compare::create_revision(own_.name().range).all_with_prefix() < number(state->read_at) + 1)
         .then(op::del(own_.key()));
-    const auto deleted = send(txn);
+    const auto deleted = co_await send(txn);
     if (deleted && deleted->succeeded) own_.removed_by_commit();
     if (!deleted || deleted->succeeded) break;
   }
-  return fail(std::move(why));
+  co_return fail(std::move(why));
 }
 
 Status BarrierEntry::check_room(std::ptrdiff_t present) const {
@@ -155,12 +161,13 @@ Status BarrierEntry::check_room(std::ptrdiff_t present) const {
 }
 
 // Also proves that the own key still exists: the others count on it.
-Result<BarrierEntry::State> BarrierEntry::read_state() {
-  auto result = send(Txn().when(own_key_exists()).then(op::range(all_keys()), op::get(ready_)));
-  if (!result) return fail(std::move(result.error()));
-  if (!result->succeeded) return fail(own_.removed_by_others().error());
+Task<Result<BarrierEntry::State>> BarrierEntry::read_state() {
+  const Txn txn = Txn().when(own_key_exists()).then(op::range(all_keys()), op::get(ready_));
+  auto result = co_await send(txn);
+  if (!result) co_return fail(std::move(result.error()));
+  if (!result->succeeded) co_return fail(own_.removed_by_others().error());
   own_.existed_at(result->revision);
-  return state_in(*result, 0);
+  co_return state_in(*result, 0);
 }
 
 // The keys are the result at `index`, and the ready key follows them.
@@ -174,9 +181,9 @@ Result<BarrierEntry::State> BarrierEntry::state_in(const TxnResult& result, std:
 
 }  // namespace
 
-Result<Revision> enter_round(const Client& client, Hold& own, int count, TimePoint deadline,
-                             const std::stop_token& stop) {
-  return BarrierEntry(client, own, count, deadline, stop).run();
+Task<Result<Revision>> enter_round(Hold& own, int count, Limit limit) {
+  BarrierEntry entry(own, count, limit);
+  co_return co_await entry.run();
 }
 
 }  // namespace conclave::inline v1::internal

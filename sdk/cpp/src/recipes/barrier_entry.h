@@ -7,16 +7,14 @@
 #include <stop_token>
 #include <string>
 
-#include "conclave/client.h"
 #include "lock/hold.h"
 
 namespace conclave::inline v1::internal {
 
 inline std::string ready_key(const LockName& name) { return name.name + "/ready"; }
 
-// Creates the key of `own`, and returns the revision at which its round was opened. If the deadline or `stop` ends the
+// Creates the key of `own`, and returns the revision at which its round was opened. If `limit` ends the
 // wait after the others have counted that key, it enters the round all the same.
-Result<Revision> enter_round(const Client& client, Hold& own, int count, TimePoint deadline,
-                             const std::stop_token& stop);
+Task<Result<Revision>> enter_round(Hold& own, int count, Limit limit);
 
 }  // namespace conclave::inline v1::internal

@@ -4,7 +4,10 @@
 #include <charconv>
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "client/calls/waits.h"
 #include "client/core.h"
+#include "conclave/nonblocking.h"
 #include "once/certain.h"
 
 namespace conclave {
@@ -23,34 +26,47 @@ Result<std::int64_t> number_in(const RangeResult& found) {
   return fail(Code::kFailedPrecondition, found.kvs.front().key + " holds '" + text.substr(0, 40) + "', not a number");
 }
 
+internal::Task<Result<std::int64_t>> add_to_counter(internal::Core& core, std::string name, std::int64_t delta,
+                                                    internal::Limit limit) {
+  const RangeOptions key{.key = name};
+  internal::Backoff backoff(kAddPauseMax);
+  while (true) {
+    auto now = co_await read_range(core, key, limit);
+    if (!now) co_return fail(std::move(now.error()));
+    auto value = number_in(*now);
+    if (!value) co_return value;
+    std::int64_t sum = 0;
+    if (__builtin_add_overflow(*value, delta, &sum))
+      co_return fail(Code::kOutOfRange, name + ": " + std::to_string(*value) + " and " + std::to_string(delta) +
+                                            " overflow 64 bits when added");
+    const bool exists = !now->kvs.empty();
+    internal::Change change{.key = name,
+                            .modified = exists ? now->kvs.front().mod_revision : Revision{},
+                            .seen = now->revision,
+                            .receipt = "__" + name};
+    change.then.push_back(op::put(name, std::to_string(sum), {.ignore_lease = exists}));
+    auto changed = co_await change_once(core, change, limit);
+    if (!changed) co_return fail(std::move(changed.error()));
+    if (changed->done) co_return sum;
+    (void)co_await pause_for(core, backoff.next(), limit);  // the next read reports an interruption
+  }
+}
+
 }  // namespace
 
 Counter::Counter(const Client& client, std::string name) : client_(client), name_(std::move(name)) {}
 
 Result<std::int64_t> Counter::add(std::int64_t delta, CallOptions call) const {
-  const auto deadline = internal::deadline_of(call, internal::Access::core(client_).call_timeout());
-  internal::Backoff backoff(kAddPauseMax);
-  while (true) {
-    auto now = internal::read_range(internal::Access::core(client_), {.key = name_}, deadline, call.stop);
-    if (!now) return fail(std::move(now.error()));
-    auto value = number_in(*now);
-    if (!value) return value;
-    std::int64_t sum = 0;
-    if (__builtin_add_overflow(*value, delta, &sum))
-      return fail(Code::kOutOfRange, name_ + ": " + std::to_string(*value) + " and " + std::to_string(delta) +
-                                         " overflow 64 bits when added");
-    const bool exists = !now->kvs.empty();
-    auto changed = internal::change_once(client_,
-                                         {.key = name_,
-                                          .modified = exists ? now->kvs.front().mod_revision : Revision{},
-                                          .seen = now->revision,
-                                          .receipt = "__" + name_,
-                                          .then = {op::put(name_, std::to_string(sum), {.ignore_lease = exists})}},
-                                         deadline, call.stop);
-    if (!changed) return fail(std::move(changed.error()));
-    if (changed->done) return sum;
-    internal::pause_until(std::min(deadline, internal::after(backoff.next())), call.stop);
-  }
+  internal::Core& core = internal::Access::core(client_);
+  return block(core, add_to_counter(core, name_, delta, internal::Limit(call, core.call_timeout())));
+}
+
+void nonblocking::add(const Counter& counter, std::int64_t delta, const CallOptions& call,
+                      Completion<std::int64_t> done) {
+  using internal::Access;
+  internal::Core& core = Access::core(Access::client_of(counter));
+  start(core, add_to_counter(core, Access::name_of(counter), delta, internal::Limit(call, core.call_timeout())),
+        std::move(done));
 }
 
 Result<std::int64_t> Counter::value(CallOptions call) const {

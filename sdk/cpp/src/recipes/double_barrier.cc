@@ -1,151 +1,190 @@
-#include <string>
+#include <atomic>
 #include <utility>
-#include <vector>
 
-#include "client/core.h"
+#include "client/calls/drivers.h"
 #include "conclave/barrier.h"
+#include "conclave/nonblocking.h"
+#include "lock/acquisition.h"
 #include "lock/claim.h"
-#include "lock/hold.h"
 #include "lock/ownership.h"
 #include "once/certain.h"
 #include "recipes/barrier_entry.h"
-#include "session/session_core.h"
 
 namespace conclave {
 inline namespace v1 {
 
+namespace internal {
+namespace {
+
+// A participant that is inside a round.
+class Participant {
+ public:
+  Participant(Holds own, Revision opened)
+      : name_(own.front()->name()),
+        opened_(opened),
+        ownership_(std::make_shared<Ownership>(own)),
+        own_(std::move(own)) {
+    ownership_->start();
+  }
+  ~Participant() { ownership_->end(); }
+  Participant(const Participant&) = delete;
+  Participant& operator=(const Participant&) = delete;
+
+  Ownership& ownership() const { return *ownership_; }
+  Core& core() const { return ownership_->session().core(); }
+
+  Task<Status> leave(Limit limit) {
+    if (leaving_.exchange(true)) co_return fail(Code::kAborted, "this participant has already left the barrier");
+    ownership_->end();
+    SessionCore& session = ownership_->session();
+    const AnyStop either{limit.stop, session.lost()};
+    Status left = co_await wait_for_all(limit.with(either));
+    own_.clear();  // an unconfirmed removal continues in the background
+    if (left || session.held()) co_return left;
+    co_await ownership_->await_loss();
+    co_return fail(session.loss_error());
+  }
+
+ private:
+  Task<Status> wait_for_all(Limit limit) {
+    const RangeOptions round{.key = name_.range,
+                             .prefix = true,
+                             .order = SortOrder::kAscend,
+                             .sort_by = SortTarget::kCreate,
+                             .keys_only = true,
+                             .max_create_revision = opened_};
+    while (ownership_->session().held()) {
+      auto inside = co_await read_range(core(), round, limit);
+      if (!inside) co_return fail(std::move(inside.error()));
+      if (inside->kvs.empty()) co_return co_await remove(false, limit);  // reports it if another client was faster
+      Status stepped = co_await step(*inside, limit);
+      if (!stepped) co_return stepped;
+    }
+    co_return fail(ownership_->session().loss_error());
+  }
+
+  // As in etcd's Go client, the first participant stays and waits for the last, and all others go and wait for the
+  // first. The next round can therefore start as soon as any of them returns.
+  Task<Status> step(const RangeResult& inside, Limit limit) {
+    const bool first = !own_.empty() && inside.kvs.front().key == own_.front()->key();
+    if (first && inside.kvs.size() == 1) co_return co_await remove(true, limit);
+    if (!first) {
+      Status removed = co_await remove(false, limit);
+      if (!removed) co_return removed;
+    }
+    const WatchOptions departure{.key = (first ? inside.kvs.back() : inside.kvs.front()).key,
+                                 .from = Revision{number(inside.revision) + 1},
+                                 .puts = false};
+    auto gone = co_await next_change(core(), departure, limit);
+    co_return gone ? Status() : fail(std::move(gone.error()));  // after a gap too, the keys are read again
+  }
+
+  // The round ends in the same transaction, because a key without the ready key would count for the next round.
+  Task<Status> remove(bool end_round, Limit limit) {
+    if (own_.empty()) co_return Status();
+    std::vector<Op> also;
+    if (end_round) also.push_back(op::del(ready_key(name_)));
+    Status removed = co_await Hold::remove(own_, also, limit);
+    own_.clear();
+    co_return removed;
+  }
+
+  const LockName name_;
+  const Revision opened_;  // later keys wait for the next round
+  const std::shared_ptr<Ownership> ownership_;
+  std::atomic<bool> leaving_{false};
+  Holds own_;  // one, or none once its key is removed; belongs to the call that set `leaving_`
+};
+
+}  // namespace
+}  // namespace internal
+
 using internal::Access;
-using internal::Hold;
-using internal::LockName;
-using internal::make_homebound;
-using internal::TimePoint;
+using internal::Limit;
 
 class Presence::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> handle, std::unique_ptr<Hold> hold, Revision ready)
-      : handle_(std::move(handle)),
-        session_(hold->session().shared_from_this()),
-        name_(hold->name()),
-        ready_(ready),
-        ownership_(std::make_shared<internal::Ownership>(*hold)),
-        hold_(std::move(hold)) {
-    ownership_->start();
+  Impl(std::shared_ptr<internal::Handle> client, internal::Holds own, Revision opened)
+      : handle(std::move(client)), participant(std::make_shared<internal::Participant>(std::move(own), opened)) {}
+
+  internal::Task<Status> leave(const CallOptions& call) const {
+    return owning(participant, participant->leave(Limit::of(call)));
   }
-  ~Impl() { ownership_->end(); }
 
-  std::stop_token lost() const { return ownership_->lost(); }
-  bool held() const { return hold_ != nullptr && ownership_->held(); }
-  Status leave(const CallOptions& call);
-
- private:
-  Status step(const Client& client, const RangeResult& inside, TimePoint deadline, const std::stop_token& stop);
-  Status remove(TimePoint deadline, const std::stop_token& stop, const std::vector<Op>& also = {});
-
-  const std::shared_ptr<internal::Handle> handle_;
-  const std::shared_ptr<internal::SessionCore> session_;
-  const LockName name_;
-  const Revision ready_;  // when all had come; who came later waits for the next round
-  const std::shared_ptr<internal::Ownership> ownership_;
-  std::unique_ptr<Hold> hold_;  // null once left
+  const std::shared_ptr<internal::Handle> handle;
+  const std::shared_ptr<internal::Participant> participant;
 };
 
-Status Presence::Impl::remove(TimePoint deadline, const std::stop_token& stop, const std::vector<Op>& also) {
-  auto removed = hold_->remove(internal::rest_of(deadline, stop), also);
-  hold_ = nullptr;  // what is not certain goes on in the background
-  return removed;
+namespace internal {
+namespace {
+
+Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::shared_ptr<SessionSource> source, LockSpec spec,
+                                     int count, Limit limit) {
+  if (count < 1) co_return fail(Code::kInvalidArgument, spec.name + ": the participant count must be at least 1");
+  auto live = co_await live_session(*source, spec, limit);
+  if (!live) co_return fail(std::move(live.error()));
+  SessionCore& session = **live;
+  Holds own;
+  Hold& hold = *own.emplace_back(spec.make_hold(*live, Turn()));
+  const AnyStop either{limit.stop, session.lost()};
+  Status arrived = co_await session.core().releases().wait(spec.name, limit.with(either));
+  Result<Revision> opened;
+  if (arrived) opened = co_await enter_round(hold, count, limit);
+  if (!opened) arrived = fail(std::move(opened.error()));
+  if (hold.vanished().stop_requested()) arrived = hold.removed_by_others();
+  if (!arrived || !session.held()) {
+    Error error = co_await acquisition_error(session, spec, limit, arrived, std::string());
+    co_return fail(std::move(error));
+  }
+  auto handle = client.lock();
+  if (!handle) co_return fail(Core::closed_error());
+  co_return Access::make<Presence>(std::move(handle), std::move(own), *opened);
 }
 
-// As etcd's Go client: the first that came stays to the end and waits for the last; all others go and wait for the
-// first. So the way is clear for the next round before anybody returns.
-Status Presence::Impl::step(const Client& client, const RangeResult& inside, TimePoint deadline,
-                            const std::stop_token& stop) {
-  const std::string first = inside.kvs.front().key;
-  std::string awaited = first;
-  if (hold_ && first == hold_->key()) {
-    // In one transaction: a key without the ready key would count for the next round.
-    if (inside.kvs.size() == 1) return remove(deadline, stop, {op::del(internal::ready_key(name_))});
-    awaited = inside.kvs.back().key;
-  } else if (hold_) {
-    if (auto removed = remove(deadline, stop); !removed) return removed;
-  }
-  auto gone = internal::next_change(
-      client, {.key = awaited, .from = Revision{number(inside.revision) + 1}, .puts = false}, deadline, stop);
-  if (!gone) return fail(std::move(gone.error()));
-  return {};  // or a gap: look again
-}
-
-Status Presence::Impl::leave(const CallOptions& call) {
-  if (session_->core().forked()) return fail(internal::Core::forked_error());
-  if (!hold_) return fail(Code::kAborted, "this participant has already left the barrier");
-  ownership_->end();
-  const TimePoint deadline = internal::deadline_of(call, std::nullopt);
-  const AnyStop either{call.stop, session_->lost()};
-  const Client client = Access::client(handle_);
-  Status done;
-  bool empty = false;
-  while (done && !empty && session_->held()) {
-    auto inside = internal::read_range(internal::Access::core(client),
-                                       {.key = name_.range,
-                                        .prefix = true,
-                                        .order = SortOrder::kAscend,
-                                        .sort_by = SortTarget::kCreate,
-                                        .keys_only = true,
-                                        .max_create_revision = ready_},
-                                       deadline, either.token());
-    if (!inside) {
-      done = fail(std::move(inside.error()));
-    } else {
-      empty = inside->kvs.empty();
-      if (!empty) done = step(client, *inside, deadline, either.token());
-    }
-  }
-  if (empty && hold_) done = remove(deadline, either.token());  // it was removed by somebody: this tells
-  hold_ = nullptr;
-  if (!empty && !session_->held()) done = fail(session_->loss());
-  return ownership_->observe(std::move(done));
-}
+}  // namespace
+}  // namespace internal
 
 Presence::Presence(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Presence::Presence(Presence&&) noexcept = default;
 Presence& Presence::operator=(Presence&&) noexcept = default;
 Presence::~Presence() = default;
-std::stop_token Presence::lost() const { return impl_->lost(); }
-bool Presence::held() const { return impl_->held(); }
-Status Presence::leave(CallOptions call) { return impl_->leave(call); }
+
+std::stop_token Presence::lost() const { return impl_->participant->ownership().lost(); }
+bool Presence::held() const { return impl_->participant->ownership().held(); }
+Status Presence::leave(CallOptions call) { return block(impl_->participant->core(), impl_->leave(call)); }
+
+void nonblocking::leave(Presence& presence, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(presence).participant->core(), Access::impl(presence).leave(call), std::move(done));
+}
 
 class DoubleBarrier::Impl {
  public:
   Impl(const Session& session, std::string name, int count)
       : handle_(Access::handle(session)),
-        count_(count),
-        claim_(session, {.name = std::move(name), .kind = internal::HoldKind::kPresence}) {}
+        source_(Access::source(session)),
+        spec_{.name = std::move(name), .kind = internal::HoldKind::kPresence},
+        count_(count) {}
 
-  Result<Presence> enter(const CallOptions& call) const;
+  internal::Core& core() const { return *handle_->core(); }
+  internal::Task<Result<Presence>> enter(const CallOptions& call) const {
+    return internal::enter_barrier(handle_, source_, spec_, count_, Limit::of(call));
+  }
 
  private:
   const std::shared_ptr<internal::Handle> handle_;
+  const std::shared_ptr<internal::SessionSource> source_;
+  const internal::LockSpec spec_;
   const int count_;
-  const internal::Claim claim_;
 };
 
-Result<Presence> DoubleBarrier::Impl::enter(const CallOptions& call) const {
-  if (count_ < 1)
-    return fail(Code::kInvalidArgument, claim_.spec().name + ": the participant count must be at least 1");
-  Revision ready{};
-  auto hold = claim_.wait_with(call, [&](Hold& own, TimePoint deadline) -> Status {
-    auto opened = internal::enter_round(Access::client(handle_), own, count_, deadline, call.stop);
-    if (!opened) return fail(std::move(opened.error()));
-    ready = *opened;
-    return {};
-  });
-  if (!hold) return fail(std::move(hold.error()));
-  return Presence(make_homebound<Presence::Impl>(handle_, std::move(*hold), ready));
-}
-
 DoubleBarrier::DoubleBarrier(const Session& session, std::string name, int count)
-    : impl_(make_homebound<Impl>(session, std::move(name), count)) {}
+    : impl_(internal::make_homebound<Impl>(session, std::move(name), count)) {}
 
-Result<Presence> DoubleBarrier::enter(CallOptions call) const { return impl_->enter(call); }
+Result<Presence> DoubleBarrier::enter(CallOptions call) const { return block(impl_->core(), impl_->enter(call)); }
+
+void nonblocking::enter(const DoubleBarrier& barrier, const CallOptions& call, Completion<Presence> done) {
+  start(Access::impl(barrier).core(), Access::impl(barrier).enter(call), std::move(done));
+}
 
 }  // namespace v1
 }  // namespace conclave

@@ -4,14 +4,20 @@
 #include <charconv>
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "client/calls/waits.h"
 #include "client/core.h"
+#include "conclave/nonblocking.h"
 #include "once/certain.h"
 #include "once/grace.h"
 
 namespace conclave {
 inline namespace v1 {
 
-using internal::TimePoint;
+using internal::Access;
+using internal::Core;
+using internal::Limit;
+using internal::Task;
 
 namespace {
 
@@ -49,123 +55,156 @@ Seen seen(const RangeResult* range, Revision at) {
   return {.item = range->kvs.front(), .at = at};
 }
 
-// An item whose delete is abandoned is lost, so a delete that has started gets extra time.
-Result<internal::Changed> delete_item(const Client& client, const internal::Change& change, TimePoint deadline,
-                                      const std::stop_token& stop) {
-  if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  if (internal::BootClock::now() >= deadline) return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
-  const internal::Grace grace(internal::Access::core(client), deadline, stop);
-  return internal::change_once(client, change, grace.deadline(), grace.stop());
+Seen seen(const TxnResult& result, std::size_t index) {
+  return seen(index < result.results.size() ? result.results[index].range() : nullptr, result.revision);
 }
 
-// Somebody who pushes wakes everybody who waits; one of them gets the item, and learns in the same answer what is next.
-Result<std::optional<std::string>> take(const Client& client, const Order& order, bool wait, TimePoint deadline,
-                                        const std::stop_token& stop) {
+// An item whose delete is abandoned is lost, so a delete that has started gets extra time.
+Task<Result<internal::Changed>> delete_item(Core& core, const Order& order, const KeyValue& item, Revision seen_at,
+                                            Limit limit) {
+  if (limit.stopped()) co_return fail(internal::stopped_error());
+  if (limit.expired()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
+  internal::Change change{
+      .key = item.key, .modified = item.mod_revision, .seen = seen_at, .receipt = "__" + order.name + "/taken"};
+  change.then.push_back(op::del(item.key));
+  change.otherwise.push_back(op::range(order.first()));
+  const internal::Grace grace(core, limit);
+  co_return co_await change_once(core, change, grace.limit());
+}
+
+// A push wakes all waiting consumers. One gets the item, and the others learn from their response what is next.
+Task<Result<std::optional<std::string>>> take(Core& core, Order order, bool wait, Limit limit) {
+  const RangeOptions first = order.first();
   Seen now;
   bool known = false;
   while (true) {
     if (!known) {
-      auto range = internal::read_range(internal::Access::core(client), order.first(), deadline, stop);
-      if (!range) return fail(std::move(range.error()));
+      auto range = co_await read_range(core, first, limit);
+      if (!range) co_return fail(std::move(range.error()));
       now = seen(&*range, range->revision);
     }
     known = true;
     if (!now.item) {
-      if (!wait) return std::optional<std::string>();
-      auto change = internal::next_change(
-          client, {.key = order.name + "/", .prefix = true, .from = Revision{number(now.at) + 1}, .deletes = false},
-          deadline, stop);
-      if (!change) return fail(std::move(change.error()));
+      if (!wait) co_return std::optional<std::string>();
+      const WatchOptions pushes{
+          .key = first.key, .prefix = true, .from = Revision{number(now.at) + 1}, .deletes = false};
+      auto change = co_await next_change(core, pushes, limit);
+      if (!change) co_return fail(std::move(change.error()));
       known = !change->gap && !change->events.empty();
       if (!known) continue;
-      now = {.item = change->events.front().kv, .at = change->revision};
+      now.item = change->events.front().kv;
+      now.at = change->revision;
     }
-    if (auto checked = order.check(now.item->key); !checked) return fail(std::move(checked.error()));
-    auto taken = delete_item(client,
-                             {.key = now.item->key,
-                              .modified = now.item->mod_revision,
-                              .seen = now.at,
-                              .receipt = "__" + order.name + "/taken",
-                              .then = {op::del(now.item->key)},
-                              .otherwise = {op::range(order.first())}},
-                             deadline, stop);
-    if (!taken) return fail(std::move(taken.error()));
-    if (taken->done) return std::optional<std::string>(std::move(now.item->value));
-    const auto& results = taken->result.results;
-    now = seen(results.empty() ? nullptr : results.front().range(), taken->result.revision);
+    KeyValue& item = *now.item;
+    if (auto checked = order.check(item.key); !checked) co_return fail(std::move(checked.error()));
+    auto taken = co_await delete_item(core, order, item, now.at, limit);
+    if (!taken) co_return fail(std::move(taken.error()));
+    if (taken->done) co_return std::optional<std::string>(std::move(item.value));
+    now = seen(taken->result, 0);
   }
 }
 
-Result<std::string> pop_first(const Client& client, const Order& order, const CallOptions& call) {
-  auto item = take(client, order, true, internal::deadline_of(call, std::nullopt), call.stop);
-  if (!item) return fail(std::move(item.error()));
-  return std::move(**item);
+Task<Result<std::string>> pop_first(Core& core, Order order, Limit limit) {
+  auto item = co_await take(core, order, true, limit);
+  if (!item) co_return fail(std::move(item.error()));
+  co_return std::move(*item).value_or(std::string());
 }
 
-Result<std::optional<std::string>> try_pop_first(const Client& client, const Order& order, const CallOptions& call) {
-  return take(client, order, false, internal::deadline_of(call, internal::Access::core(client).call_timeout()),
-              call.stop);
+Task<Result<std::optional<std::string>>> try_pop_first(Core& core, Order order, const CallOptions& call) {
+  return take(core, std::move(order), false, Limit(call, core.call_timeout()));
 }
 
-Order by_arrival(const std::string& name) { return {.name = name, .by = SortTarget::kMod, .slashes = 0}; }
-Order by_priority(const std::string& name) { return {.name = name, .by = SortTarget::kKey, .slashes = 1}; }
-
-}  // namespace
-
-Result<std::string> Queue::pop(CallOptions call) const { return pop_first(client_, by_arrival(name_), call); }
-Result<std::optional<std::string>> Queue::try_pop(CallOptions call) const {
-  return try_pop_first(client_, by_arrival(name_), call);
-}
-
-PriorityQueue::PriorityQueue(const Client& client, std::string name) : client_(client), name_(std::move(name)) {}
-
-// As etcd's Go client: the number after the last one's, provided that nobody else pushed with this priority meanwhile,
-// which shows in a key next to the queue.
-Status PriorityQueue::push(std::string_view value, std::uint16_t priority, CallOptions call) const {
-  const auto deadline = internal::deadline_of(call, internal::Access::core(client_).call_timeout());
-  const std::string lane = name_ + "/" + padded(priority, kPriorityDigits);
+// As etcd's Go client does, this takes the number after the last item's, provided that no other producer has pushed
+// with this priority meanwhile. A key next to the queue shows that.
+Task<Status> push_with_priority(Core& core, std::string name, std::string value, std::uint16_t priority, Limit limit) {
+  const std::string lane = name + "/" + padded(priority, kPriorityDigits);
   const std::string last = "__" + lane;
+  Txn read;
+  read.then(op::range({.key = lane + "/",
+                       .prefix = true,
+                       .limit = 1,
+                       .order = SortOrder::kDescend,
+                       .sort_by = SortTarget::kKey,
+                       .keys_only = true}),
+            op::get(last));
   internal::Backoff backoff(kPushPauseMax);
   while (true) {
-    auto now = internal::commit_repeatable(internal::Access::core(client_),
-                                           Txn().then(op::range({.key = lane + "/",
-                                                                 .prefix = true,
-                                                                 .limit = 1,
-                                                                 .order = SortOrder::kDescend,
-                                                                 .sort_by = SortTarget::kKey,
-                                                                 .keys_only = true}),
-                                                      op::get(last)),
-                                           deadline, call.stop);
-    if (!now) return fail(std::move(now.error()));
-    const auto& results = now->result.results;
-    const Seen newest = seen(results.empty() ? nullptr : results[0].range(), now->result.revision);
-    const Seen guard = seen(results.size() < 2 ? nullptr : results[1].range(), now->result.revision);
+    auto now = co_await commit_txn(core, read, internal::Effect::kNone, limit, internal::Purpose::kRecipe);
+    if (!now) co_return fail(std::move(now.error()));
+    const Seen newest = seen(now->result, 0);
+    const Seen guard = seen(now->result, 1);
     std::uint64_t sequence = 0;
     if (newest.item) {
       const std::string& key = newest.item->key;
       const char* end = key.data() + key.size();
-      const auto read = std::from_chars(key.data() + lane.size() + 1, end, sequence);
-      if (read.ec != std::errc() || read.ptr != end)
-        return fail(Code::kFailedPrecondition, key + " is not a priority queue item");
+      const auto parsed = std::from_chars(key.data() + lane.size() + 1, end, sequence);
+      if (parsed.ec != std::errc() || parsed.ptr != end)
+        co_return fail(Code::kFailedPrecondition, key + " is not a priority queue item");
       ++sequence;
     }
-    auto pushed =
-        internal::change_once(client_,
-                              {.key = last,
-                               .modified = guard.item ? guard.item->mod_revision : Revision{},
-                               .seen = guard.at,
-                               .receipt = last,
-                               .then = {op::put(lane + "/" + padded(sequence, kSequenceDigits), std::string(value))}},
-                              deadline, call.stop);
-    if (!pushed) return fail(std::move(pushed.error()));
-    if (pushed->done) return {};
-    internal::pause_until(std::min(deadline, internal::after(backoff.next())), call.stop);
+    internal::Change change{
+        .key = last, .modified = guard.item ? guard.item->mod_revision : Revision{}, .seen = guard.at, .receipt = last};
+    change.then.push_back(op::put(lane + "/" + padded(sequence, kSequenceDigits), value));
+    auto pushed = co_await change_once(core, change, limit);
+    if (!pushed) co_return fail(std::move(pushed.error()));
+    if (pushed->done) co_return Status();
+    (void)co_await pause_for(core, backoff.next(), limit);  // the next read reports an interruption
   }
 }
 
-Result<std::string> PriorityQueue::pop(CallOptions call) const { return pop_first(client_, by_priority(name_), call); }
+Core& core_of(const auto& queue) { return Access::core(Access::client_of(queue)); }
+Order order_of(const Queue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kMod, .slashes = 0}; }
+Order order_of(const PriorityQueue& queue) {
+  return {.name = Access::name_of(queue), .by = SortTarget::kKey, .slashes = 1};
+}
+
+}  // namespace
+
+Result<std::string> Queue::pop(CallOptions call) const {
+  return block(core_of(*this), pop_first(core_of(*this), order_of(*this), Limit::of(call)));
+}
+
+void nonblocking::pop(const Queue& queue, const CallOptions& call, Completion<std::string> done) {
+  start(core_of(queue), pop_first(core_of(queue), order_of(queue), Limit::of(call)), std::move(done));
+}
+
+Result<std::optional<std::string>> Queue::try_pop(CallOptions call) const {
+  return block(core_of(*this), try_pop_first(core_of(*this), order_of(*this), call));
+}
+
+void nonblocking::try_pop(const Queue& queue, const CallOptions& call, Completion<std::optional<std::string>> done) {
+  start(core_of(queue), try_pop_first(core_of(queue), order_of(queue), call), std::move(done));
+}
+
+PriorityQueue::PriorityQueue(const Client& client, std::string name) : client_(client), name_(std::move(name)) {}
+
+Status PriorityQueue::push(std::string_view value, std::uint16_t priority, CallOptions call) const {
+  Core& core = core_of(*this);
+  return block(core, push_with_priority(core, name_, std::string(value), priority, Limit(call, core.call_timeout())));
+}
+
+void nonblocking::push(const PriorityQueue& queue, std::string value, std::uint16_t priority, const CallOptions& call,
+                       Completion<void> done) {
+  Core& core = core_of(queue);
+  const Limit limit(call, core.call_timeout());
+  start(core, push_with_priority(core, Access::name_of(queue), std::move(value), priority, limit), std::move(done));
+}
+
+Result<std::string> PriorityQueue::pop(CallOptions call) const {
+  return block(core_of(*this), pop_first(core_of(*this), order_of(*this), Limit::of(call)));
+}
+
+void nonblocking::pop(const PriorityQueue& queue, const CallOptions& call, Completion<std::string> done) {
+  start(core_of(queue), pop_first(core_of(queue), order_of(queue), Limit::of(call)), std::move(done));
+}
+
 Result<std::optional<std::string>> PriorityQueue::try_pop(CallOptions call) const {
-  return try_pop_first(client_, by_priority(name_), call);
+  return block(core_of(*this), try_pop_first(core_of(*this), order_of(*this), call));
+}
+
+void nonblocking::try_pop(const PriorityQueue& queue, const CallOptions& call,
+                          Completion<std::optional<std::string>> done) {
+  start(core_of(queue), try_pop_first(core_of(queue), order_of(queue), call), std::move(done));
 }
 
 }  // namespace v1

@@ -4,8 +4,10 @@
 #include <map>
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "client/calls/kv_tasks.h"
+#include "client/calls/waits.h"
 #include "client/core.h"
-#include "once/certain.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -56,8 +58,9 @@ Result<std::optional<std::string>> Stm::Impl::get(const std::string& key) {
     if (auto known = fresh_.extract(key)) {
       read = reads_.insert(std::move(known)).position;
     } else {
+      internal::Core& core = internal::Access::core(client_);
       auto found =
-          internal::read_range(internal::Access::core(client_), {.key = key, .revision = revision_}, deadline_, stop_);
+          block(core, read_range(core, {.key = key, .revision = revision_}, internal::Limit(deadline_, stop_)));
       if (!found) {
         stale_ = stale_ || (found.error().code == Code::kOutOfRange && revision_ != Revision{});
         return fail(std::move(found.error()));
@@ -137,8 +140,9 @@ Result<StmResult> internal::StmRun::atomically(const Client& client, const StmFu
                                       " attempts; nothing was written");
     // What came along serves the second attempt. Then there is a crowd: each waits a little and reads again.
     const bool reuse = done && attempt == 1;
-    if (!reuse) pause_until(std::min(deadline, after(backoff.next())), stop);
-    if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
+    const auto pause = reuse ? std::chrono::milliseconds(0) : backoff.next();
+    if (auto paused = run_blocking(pause_for(Access::core(client), pause, Limit(deadline, stop))); !paused)
+      return fail(std::move(paused.error()));
     if (BootClock::now() >= deadline)
       return fail(Code::kDeadlineExceeded, "concurrent writes conflicted with all " + std::to_string(attempt) +
                                                " attempts; nothing was written");

@@ -68,7 +68,7 @@ static_assert(!std::is_constructible_v<Mutex, Session, std::string>, "a temporar
 static_assert(std::is_constructible_v<Mutex, Session&, std::string>);
 static_assert(!std::is_convertible_v<std::chrono::milliseconds, std::chrono::seconds>);
 static_assert(std::is_copy_constructible_v<Client>);
-static_assert(!std::is_copy_constructible_v<Session> && !std::is_copy_constructible_v<Lock> &&
+static_assert(std::is_copy_constructible_v<Session> && !std::is_copy_constructible_v<Lock> &&
               !std::is_copy_constructible_v<Watch>);
 
 }  // namespace

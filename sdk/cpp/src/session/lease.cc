@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/drivers.h"
 #include "client/core.h"
 #include "codec/codec.h"
 #include "session/lease_requests.h"
@@ -26,16 +27,15 @@ Result<Lease> grant_lease(const Client& client, std::chrono::seconds ttl, CallOp
   if (ttl.count() < 1 || ttl > kLeaseTtlMax)
     return fail(Code::kInvalidArgument, "cannot grant a lease with a TTL of " + std::to_string(ttl.count()) +
                                             " s: it must be 1 s to " + std::to_string(kLeaseTtlMax.count()) + " s");
-  if (call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
   internal::Core& core = internal::Access::core(client);
-  auto granted = internal::request_grant(core, ttl, internal::deadline_of(call, core.call_timeout()), call.stop);
+  auto granted =
+      block(core, request_grant(core, ttl, internal::Limit(call, core.call_timeout()), internal::Urgency::kOrdinary));
   if (!granted) return fail(std::move(granted.error()));
   return granted->lease;
 }
 
 Result<std::chrono::seconds> keep_lease_alive(const Client& client, LeaseId lease, CallOptions call) {
-  auto reply = internal::Access::core(client).call(internal::path::kLeaseKeepAlive, internal::lease_body(lease),
-                                                   internal::Effect::kIdempotent, call);
+  auto reply = internal::Access::core(client).call(lease_request(internal::method::kLeaseKeepAlive, lease), call);
   if (!reply && reply.error().code != Code::kNotFound) return fail(std::move(reply.error()));
   const std::int64_t ttl = reply ? reply->json["result"]["TTL"].integer() : 0;
   if (ttl <= 0) return fail(lease_not_found("renew", lease));
@@ -44,8 +44,9 @@ Result<std::chrono::seconds> keep_lease_alive(const Client& client, LeaseId leas
 
 Result<LeaseInfo> lease_time_to_live(const Client& client, LeaseId lease, LeaseInfoOptions options) {
   internal::Core& core = internal::Access::core(client);
-  auto reply = core.call(internal::path::kLeaseTimeToLive, internal::lease_body(lease).set("keys", options.keys),
-                         internal::Effect::kNone, options.call);
+  auto reply = core.call(json_request(internal::method::kLeaseTimeToLive,
+                                      internal::lease_body(lease).set("keys", options.keys), internal::Effect::kNone),
+                         options.call);
   if (!reply) return fail(std::move(reply.error()));
   LeaseInfo info{.remaining = std::chrono::seconds(reply->json["TTL"].integer()),
                  .ttl = std::chrono::seconds(reply->json["grantedTTL"].integer())};
@@ -61,8 +62,7 @@ Result<LeaseInfo> lease_time_to_live(const Client& client, LeaseId lease, LeaseI
 }
 
 Status revoke_lease(const Client& client, LeaseId lease, CallOptions call) {
-  auto reply = internal::Access::core(client).call(internal::path::kLeaseRevoke, internal::lease_body(lease),
-                                                   internal::Effect::kIdempotent, call);
+  auto reply = internal::Access::core(client).call(lease_request(internal::method::kLeaseRevoke, lease), call);
   if (reply) return {};
   if (reply.error().code != Code::kNotFound) return fail(std::move(reply.error()));
   if (reply.error().outcome == Outcome::kMayHaveHappened) return {};  // an earlier attempt revoked it

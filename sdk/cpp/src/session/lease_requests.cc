@@ -3,84 +3,86 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "codec/codec.h"
 #include "runtime/random.h"
-#include "session/cleanup.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
+
 constexpr std::chrono::milliseconds kLeaseAttemptMin{300};
 constexpr std::chrono::seconds kRevokeMin{10};
 constexpr std::chrono::seconds kRevokeTtlMax{86400};  // a longer TTL does not prolong the retries
-}  // namespace
 
 LeaseId random_lease_id() {
   return LeaseId{static_cast<std::int64_t>(random_number() >> 1 | 1)};  // positive, never zero
 }
 
+// `busy` makes a closing client wait.
+Task<void> revoke_until_gone(Core& core, LeaseId lease, CallPolicy policy, std::shared_ptr<void> pending,
+                             [[maybe_unused]] std::shared_ptr<void> busy) {
+  CleanupRetries retries(core, "revoke lease " + lease_name(lease));
+  while (true) {
+    const auto reply =
+        co_await send_request(core, lease_request(method::kLeaseRevoke, lease), policy, std::stop_token());
+    if (reply || reply.error().code == Code::kNotFound || BootClock::now() >= policy.deadline) co_return;
+    if (!Login::caused(reply.error())) pending = nullptr;  // a missing permission must not delay unrelated locks
+    const Status paused = co_await retries.after(reply.error());
+    if (!paused) co_return;
+  }
+}
+
+}  // namespace
+
 std::string lease_name(LeaseId lease) { return hex(static_cast<std::uint64_t>(number(lease))); }
 
 Json lease_body(LeaseId lease) { return Json::object().set("ID", int64(number(lease))); }
 
-Request grant_request(LeaseId lease, std::chrono::seconds ttl, TimePoint deadline, bool confirming) {
-  Json body = lease_body(lease);
-  if (!confirming) body.set("TTL", int64(ttl.count()));
-  const char* const method = confirming ? path::kLeaseKeepAlive : path::kLeaseGrant;
-  return {.path = method, .body = body.dump(), .effect = Effect::kIdempotent, .deadline = deadline};
+Result<Request> lease_request(const Method& method, LeaseId lease) {
+  return json_request(method, lease_body(lease), Effect::kIdempotent);
 }
 
-bool may_have_granted(const Result<Reply>& reply) {
-  return reply || reply.error().outcome == Outcome::kMayHaveHappened;
-}
-
-bool grant_needs_confirming(const Result<Reply>& reply) {
-  return !reply && may_have_granted(reply) && reply.error().detail.cause == ErrorCause::kLeaseExists;
-}
-
-Result<GrantedLease> decode_grant(LeaseId lease, const Result<Reply>& reply, bool confirming) {
-  if (!reply) return fail(reply.error());
-  const std::chrono::seconds ttl((confirming ? reply->json["result"] : reply->json)["TTL"].integer());
-  if (ttl.count() <= 0) return fail(Code::kUnavailable, "the lease was granted but is gone already");
-  return GrantedLease{{lease, ttl}, reply->sent_at};
-}
-
-Result<GrantedLease> request_grant(Core& core, std::chrono::seconds ttl, TimePoint deadline,
-                                   const std::stop_token& stop) {
-  const LeaseId lease = random_lease_id();
-  auto reply = core.call(grant_request(lease, ttl, deadline, false), stop);
-  const bool confirming = grant_needs_confirming(reply);
-  if (confirming) reply = core.call(grant_request(lease, ttl, deadline, true), stop);
-  auto granted = decode_grant(lease, reply, confirming);
-  if (!granted && (confirming || may_have_granted(reply))) revoke_lease_in_background(core, lease, ttl);
-  return granted;
-}
-
-Request paced_for_ttl(Request request, std::chrono::seconds ttl) {
+CallPolicy paced_for_ttl(Purpose purpose, std::chrono::seconds ttl, TimePoint deadline) {
   const std::chrono::milliseconds millis = ttl;
-  request.attempt_max = std::max(millis / 6, kLeaseAttemptMin);
-  request.pause_max = std::max(millis / 20, std::chrono::milliseconds(50));
-  request.budgeted = false;
-  return request;
+  CallPolicy policy(purpose, deadline);
+  policy.attempt_max = std::max(millis / 6, kLeaseAttemptMin);
+  policy.pause_max = std::max(millis / 20, std::chrono::milliseconds(50));
+  return policy;
 }
 
-Request lease_request(const char* path, LeaseId lease, std::chrono::seconds ttl, TimePoint deadline) {
-  return paced_for_ttl(
-      {.path = path, .body = lease_body(lease).dump(), .effect = Effect::kIdempotent, .deadline = deadline}, ttl);
+Task<Result<GrantedLease>> request_grant(Core& core, std::chrono::seconds ttl, Limit limit, Urgency urgency) {
+  const LeaseId lease = random_lease_id();
+  const CallPolicy policy = urgency == Urgency::kUrgent ? paced_for_ttl(Purpose::kRecipe, ttl, limit.deadline)
+                                                        : CallPolicy(Purpose::kApplication, limit.deadline);
+  auto grant = json_request(method::kLeaseGrant, lease_body(lease).set("TTL", int64(ttl.count())), Effect::kIdempotent);
+  grant->linearizable = true;
+  auto reply = co_await send_request(core, std::move(grant), policy, limit.stop);
+  const bool may_exist = reply || reply.error().outcome == Outcome::kMayHaveHappened;
+  // "Already exists" after an attempt without a response means granted. A keepalive then obtains the TTL.
+  const bool confirming = !reply && may_exist && reply.error().detail.cause == ErrorCause::kLeaseExists;
+  if (confirming)
+    reply = co_await send_request(core, lease_request(method::kLeaseKeepAlive, lease), policy, limit.stop);
+  if (reply) {
+    const std::chrono::seconds granted((confirming ? reply->json["result"] : reply->json)["TTL"].integer());
+    if (granted.count() > 0) co_return GrantedLease{{lease, granted}, reply->sent_at};
+    reply = fail(Code::kUnavailable, "the lease was granted but is gone already");
+  }
+  if (may_exist && urgency == Urgency::kOrdinary) revoke_lease_in_background(core, lease, ttl);
+  co_return fail(std::move(reply.error()));
 }
 
 void revoke_lease_in_background(Core& core, LeaseId lease, std::chrono::seconds ttl, std::shared_ptr<void> pending) {
   ttl = std::min(ttl, kRevokeTtlMax);
-  Request revoke = lease_request(path::kLeaseRevoke, lease, ttl, after(std::max(2 * ttl, kRevokeMin)));
-  revoke.background = true;
-  auto unfinished = [deadline = revoke.deadline, pending = std::move(pending)](const Result<Reply>& reply) mutable {
-    if (reply || reply.error().code == Code::kNotFound) return false;
-    if (!Login::caused(reply.error())) pending = nullptr;  // a missing permission must not delay unrelated locks
-    return BootClock::now() < deadline;
-  };
-  run_cleanup(core, {.action = "revoke lease " + lease_name(lease),
-                     .send = [&core, revoke](Done done) { core.start(revoke, std::move(done)); },
-                     .unfinished = std::move(unfinished)});
+  const CallPolicy policy = paced_for_ttl(Purpose::kCleanup, ttl, after(std::max(2 * ttl, kRevokeMin)));
+  core.spawn(revoke_until_gone(core, lease, policy, std::move(pending), core.busy()));
+}
+
+Task<Status> CleanupRetries::after(const Error& error) {
+  if (core_.ended()) co_return fail(Core::closed_error());
+  if (!std::exchange(warned_, true))
+    core_.log(LogLevel::kWarning, "cannot " + action_ + "; retrying: " + to_string(error));
+  co_return co_await pause_for(core_, backoff_.next(), Limit());
 }
 
 }  // namespace conclave::inline v1::internal

@@ -1,73 +1,103 @@
 #include "conclave/session.h"
 
-#include <cstdint>
+#include <atomic>
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "conclave/nonblocking.h"
 #include "session/session_core.h"
 #include "session/session_source.h"
 
 namespace conclave {
 inline namespace v1 {
 
+namespace internal {
 namespace {
-constexpr const char* kClosed = "the session was closed";
+
+constexpr const char* kSessionClosed = "the session was closed";
+
+Task<Result<Session>> open_session(Core& core, std::weak_ptr<Handle> client, SessionOptions options, Limit limit) {
+  if (auto checked = check_ttl(options.ttl); !checked) co_return fail(std::move(checked.error()));
+  auto granted = co_await request_grant(core, options.ttl, limit, Urgency::kOrdinary);
+  if (!granted) co_return fail(std::move(granted.error()));
+  auto handle = client.lock();
+  if (!handle) {
+    revoke_lease_in_background(core, granted->lease.id, granted->lease.ttl);
+    co_return fail(Core::closed_error());
+  }
+  co_return Access::make<Session>(std::move(handle),
+                                  SessionSource::start(core.shared_from_this(), std::move(options), *granted));
+}
+
+Task<Status> wait_until_live(std::shared_ptr<SessionSource> source, Limit limit) {
+  auto live = co_await source->wait_live(limit);
+  co_return live ? Status() : fail(std::move(live.error()));
+}
+
 }  // namespace
+}  // namespace internal
+
+using internal::Access;
+using internal::Limit;
 
 class Session::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> handle, std::shared_ptr<internal::SessionSource> source)
-      : handle_(std::move(handle)), source_(std::move(source)) {
-    closer_ = handle_->core()->on_close(
-        [source = source_] { source->stop_reopening()->lose("the client was closed", true, LogLevel::kInfo); });
+  Impl(std::shared_ptr<internal::Handle> client, std::shared_ptr<internal::SessionSource> leases)
+      : handle(std::move(client)), source(std::move(leases)) {
+    closer_ = core().on_close(
+        [source = source] { source->stop_reopening()->lose("the client was closed", true, LogLevel::kInfo); });
   }
   ~Impl() {
-    handle_->core()->forget_close(closer_);
-    if (!orphaned_) source_->stop_reopening()->lose(kClosed, true, LogLevel::kInfo);
-    source_->end_callbacks();
+    core().forget_close(closer_);
+    if (!orphaned_) source->stop_reopening()->lose(internal::kSessionClosed, true, LogLevel::kInfo);
+    source->end_callbacks();
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  const std::shared_ptr<internal::Handle>& handle() const { return handle_; }
-  const std::shared_ptr<internal::SessionSource>& source() const { return source_; }
-  std::shared_ptr<internal::SessionCore> session() const { return source_->current().session; }
+  internal::Core& core() const { return *handle->core(); }
+  std::shared_ptr<internal::SessionCore> session() const { return source->current().session; }
+
   void orphan() {
     orphaned_ = true;
-    source_->stop_reopening()->orphan();
+    source->stop_reopening()->orphan();
   }
 
+  // Ends the session now; the task revokes its lease.
+  internal::Task<Status> close(const CallOptions& call) const {
+    const auto last = core().forked() ? source->first() : source->stop_reopening();
+    if (!core().forked()) last->lose(internal::kSessionClosed, false, LogLevel::kInfo);
+    return owning(last, last->revoke(Limit(call, core().call_timeout())));
+  }
+
+  const std::shared_ptr<internal::Handle> handle;
+  const std::shared_ptr<internal::SessionSource> source;
+
  private:
-  const std::shared_ptr<internal::Handle> handle_;
-  const std::shared_ptr<internal::SessionSource> source_;
   std::uint64_t closer_ = 0;
-  bool orphaned_ = false;
+  std::atomic<bool> orphaned_{false};
 };
 
-const std::shared_ptr<internal::Handle>& internal::Access::handle(const Session& session) {
-  return session.impl_->handle();
-}
-
-const std::shared_ptr<internal::SessionCore>& internal::Access::session(const Session& session) {
-  return session.impl_->source()->first();
-}
-
-const std::shared_ptr<internal::SessionSource>& internal::SessionAccess::source(const Session& session) {
-  return session.impl_->source();
-}
+const std::shared_ptr<internal::Handle>& Access::handle(const Session& session) { return session.impl_->handle; }
+const std::shared_ptr<internal::SessionSource>& Access::source(const Session& session) { return session.impl_->source; }
 
 Session::Session(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Session::Session(const Session&) = default;
+Session& Session::operator=(const Session&) = default;
 Session::Session(Session&&) noexcept = default;
 Session& Session::operator=(Session&&) noexcept = default;
 Session::~Session() = default;
 
 Result<Session> Session::open(const Client& client, SessionOptions options) {
-  if (auto checked = internal::check_ttl(options.ttl); !checked) return fail(std::move(checked.error()));
-  if (options.call.stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  const auto& handle = internal::Access::handle(client);
-  if (handle->core()->closed()) return fail(handle->core()->why_closed());
-  auto source = internal::SessionSource::open(handle->core(), std::move(options));
-  if (!source) return fail(std::move(source.error()));
-  return Session(internal::make_homebound<Impl>(handle, std::move(*source)));
+  internal::Core& core = Access::core(client);
+  const Limit limit(options.call, core.call_timeout());
+  return block(core, internal::open_session(core, Access::handle(client), std::move(options), limit));
+}
+
+void nonblocking::open_session(const Client& client, SessionOptions options, Completion<Session> done) {
+  internal::Core& core = Access::core(client);
+  const Limit limit(options.call, core.call_timeout());
+  start(core, internal::open_session(core, Access::handle(client), std::move(options), limit), std::move(done));
 }
 
 std::stop_token Session::lost() const { return impl_->session()->lost_for_application(); }
@@ -77,20 +107,22 @@ LeaseId Session::lease() const { return impl_->session()->lease(); }
 std::chrono::seconds Session::ttl() const { return impl_->session()->ttl(); }
 
 Status Session::wait_ready(CallOptions call) const {
-  auto live = impl_->source()->wait_live(internal::deadline_of(call, std::nullopt), call.stop);
-  if (!live) return fail(std::move(live.error()));
-  return {};
+  return block(impl_->core(), internal::wait_until_live(impl_->source, Limit::of(call)));
 }
 
-Status Session::close(CallOptions call) {
-  if (impl_->handle()->core()->forked()) return fail(internal::Core::forked_error());
-  const auto last = impl_->source()->stop_reopening();
-  last->lose(kClosed, false, LogLevel::kInfo);
-  return last->revoke(call);
+void nonblocking::wait_ready(const Session& session, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(session).core(), internal::wait_until_live(Access::source(session), Limit::of(call)),
+        std::move(done));
+}
+
+Status Session::close(CallOptions call) { return block(impl_->core(), impl_->close(call)); }
+
+void nonblocking::close(Session& session, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(session).core(), Access::impl(session).close(call), std::move(done));
 }
 
 void Session::orphan() {
-  if (!impl_->handle()->core()->forked()) impl_->orphan();
+  if (!impl_->core().forked()) impl_->orphan();
 }
 
 }  // namespace v1

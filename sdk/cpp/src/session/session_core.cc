@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 
@@ -31,7 +32,6 @@ SessionCore::SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted
       ttl_(granted.lease.ttl),
       epoch_(core_->history().epoch()),
       listener_(std::move(listener)),
-      group_(SessionGroup::of(*core_)),
       acknowledged_(granted.sent_at),
       deadline_(granted.sent_at + ttl_ - kToldEarly) {}
 
@@ -57,10 +57,10 @@ std::string SessionCore::explained(const std::string& why) const {
   return why == kSilent && !refusal_.empty() ? why + ": " + refusal_ : why;
 }
 
-Error SessionCore::loss() {
+Task<Error> SessionCore::loss() {
   lose(kSilent, true);
-  pause_until(after(kToldWithin), lost());
-  return loss_error();
+  (void)co_await wait_for(*core_, lost(), Limit(after(kToldWithin)));
+  co_return loss_error();
 }
 
 Error SessionCore::loss_error() const { return {.code = Code::kAborted, .message = "the session is lost: " + why()}; }
@@ -109,10 +109,10 @@ void SessionCore::keep_alive() {
     asking_ = true;
     deadline = deadline_;
   }
-  Request request = lease_request(path::kLeaseKeepAlive, lease_, ttl_, deadline);
-  // A member that is busy with handshakes would otherwise complete each one just after its client has left.
-  request.overlapping = true;
-  auto call = core_->start(std::move(request), weak_call(this, &SessionCore::on_answer));
+  // Attempts overlap, or a member that is busy with handshakes would complete each one just after its client has left.
+  auto call =
+      core_->start(lease_request(method::kLeaseKeepAlive, lease_), paced_for_ttl(Purpose::kKeepalive, ttl_, deadline),
+                   weak_call(this, &SessionCore::on_answer));
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }
@@ -185,7 +185,7 @@ void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
   core_->firing().fire(lost_for_application_);
   core_->firing().fire(lost_);
   if (level != LogLevel::kInfo) core_->metrics().session_lost();
-  if (call) call->cancel(Code::kCancelled, "the session is lost");
+  if (call) call->cancel({.code = Code::kCancelled, .message = "the session is lost"});
   core_->log(level, "session " + lease_name(lease_) + " ended: " + reason);
   if (revoke) revoke_in_background();
 }
@@ -207,22 +207,18 @@ void SessionCore::orphan() {
     // The timer keeps the session alive from now on, so that lost() fires even if the object is gone.
     check_timer_ = core_->loop().at(deadline_, [self = shared_from_this()] { self->on_timer(); });
   }
-  if (call) call->cancel(Code::kCancelled, "the session is left to expire");
+  if (call) call->cancel({.code = Code::kCancelled, .message = "the session is left to expire"});
 }
 
 void SessionCore::revoke_in_background() {
-  revoke_lease_in_background(*core_, lease_, ttl_, group_->begin_release(std::nullopt));
+  revoke_lease_in_background(*core_, lease_, ttl_, core_->releases().begin(std::nullopt));
 }
 
-Status SessionCore::revoke(const CallOptions& call) {
-  auto reply = core_->call({.path = path::kLeaseRevoke,
-                            .body = lease_body(lease_).dump(),
-                            .effect = Effect::kIdempotent,
-                            .deadline = deadline_of(call, core_->call_timeout())},
-                           call.stop);
-  if (reply || reply.error().code == Code::kNotFound) return {};
+Task<Status> SessionCore::revoke(Limit limit) {
+  auto reply = co_await send_request(*core_, lease_request(method::kLeaseRevoke, lease_), Purpose::kApplication, limit);
+  if (reply || reply.error().code == Code::kNotFound) co_return Status();
   revoke_in_background();
-  return fail(std::move(reply.error()));
+  co_return fail(std::move(reply.error()));
 }
 
 }  // namespace conclave::inline v1::internal

@@ -15,7 +15,6 @@
 #include "session/commit_markers.h"
 #include "session/lease_requests.h"
 #include "session/local_queue.h"
-#include "session/session_group.h"
 
 namespace conclave::inline v1::internal {
 
@@ -36,15 +35,11 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
 
   SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener);
 
-  SessionGroup& group() { return *group_; }
-  // Starts a request through the group's bounded queue.
-  void start_request(Request request, const std::stop_token& stop, Done done) {
-    group_->requests().start(core_, std::move(request), stop, std::move(done));
-  }
   Core& core() { return *core_; }
   LocalQueue& queue() { return queue_; }
   KeyAuditSlot& key_audit() { return key_audit_; }
   SpareMarkers& spare_markers() { return spare_markers_; }
+  std::uint64_t next_key_number() { return ++last_key_number_; }  // for keys that belong to one hold
   LeaseId lease() const { return lease_; }
   std::chrono::seconds ttl() const { return ttl_; }
   std::stop_token lost() const { return lost_.get_token(); }
@@ -55,7 +50,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   std::string why() const;  // it was lost
   // What a call ends with that needs the session. It finds out by the clock, perhaps before any timer: whoever gets
   // this finds lost() fired. Not with a lock held.
-  Error loss();
+  Task<Error> loss();
   Error loss_error() const;  // the same error, without waiting for lost()
 
   void start();
@@ -65,7 +60,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   void keep_lease_when_lost();  // lose() then never revokes; the owner calls revoke_in_background()
   void revoke_in_background();
   void check_now();  // asks the server soon whether the lease lives
-  Status revoke(const CallOptions& call);
+  Task<Status> revoke(Limit limit);
   void on_reset(const Reset& reset) override;  // a history that does not know the lease, or not what it protected
 
  private:
@@ -82,8 +77,8 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const std::chrono::seconds ttl_;
   const std::uint64_t epoch_;  // of the history in which the lease was granted
   const Listener listener_;
-  const std::shared_ptr<SessionGroup> group_;
   LocalQueue queue_;
+  std::atomic<std::uint64_t> last_key_number_{0};
   KeyAuditSlot key_audit_;
   SpareMarkers spare_markers_{lease_};
   std::stop_source lost_;

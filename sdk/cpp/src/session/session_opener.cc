@@ -2,17 +2,19 @@
 
 #include <utility>
 
+#include "client/calls/waits.h"
+
 namespace conclave::inline v1::internal {
 
 SessionOpener::SessionOpener(std::shared_ptr<Core> core, SessionOwner& owner, Options options)
     : core_(std::move(core)), options_(std::move(options)), owner_(&owner) {}
 
-void SessionOpener::open(std::chrono::milliseconds delay) { attempt_after(delay, false); }
+void SessionOpener::open(std::chrono::milliseconds delay) { core_->spawn(owning(shared_from_this(), run(delay))); }
 
 void SessionOpener::end() {
   const MutexGuard lock(mutex_);
   owner_ = nullptr;
-  if (const auto call = call_.lock(); call && !options_.urgent) call->cancel(Code::kCancelled, "stopped by the caller");
+  stop_.request_stop();
 }
 
 std::shared_ptr<SessionCore> SessionOpener::make_session(const GrantedLease& granted) {
@@ -28,42 +30,40 @@ void SessionOpener::on_lost(LeaseId lease) {
   if (owner_ != nullptr) owner_->on_session_lost(lease);
 }
 
-void SessionOpener::attempt_after(std::chrono::milliseconds delay, bool retry) {
-  core_->loop().at(after(delay), [self = shared_from_this(), retry] { self->attempt(retry); });
-}
-
-void SessionOpener::attempt(bool retry) {
-  const MutexGuard lock(mutex_);
-  if (running_ && !retry) return;
-  running_ = owner_ != nullptr && !core_->closed() && owner_->needs_session();
-  if (running_) send(random_lease_id(), false);
-}
-
-void SessionOpener::send(LeaseId lease, bool confirming) {
-  Request request = grant_request(lease, options_.ttl, after(core_->call_timeout()), confirming);
-  if (options_.urgent) request = paced_for_ttl(std::move(request), options_.ttl);
-  call_ = core_->start(std::move(request), [self = shared_from_this(), lease, confirming](const Result<Reply>& reply) {
-    // `busy` makes a closing client wait for the revocation of a lease that is no longer needed.
-    self->core_->loop().post(
-        [self, lease, confirming, reply, busy = self->core_->busy()] { self->on_reply(lease, confirming, reply); });
-  });
-}
-
-void SessionOpener::on_reply(LeaseId lease, bool confirming, const Result<Reply>& reply) {
-  const MutexGuard lock(mutex_);
-  if (owner_ != nullptr && !confirming && grant_needs_confirming(reply)) return send(lease, true);
-  const auto granted = decode_grant(lease, reply, confirming);
-  const bool orphaned = granted ? owner_ == nullptr : !options_.urgent && (confirming || may_have_granted(reply));
-  if (orphaned) revoke_lease_in_background(*core_, lease, options_.ttl);
-  if (owner_ == nullptr) return;
-  if (!granted) {
-    owner_->on_grant_failed(granted.error());
+Task<void> SessionOpener::run(std::chrono::milliseconds delay) {
+  const Limit until_end(kNever, stop_.get_token());
+  Status paused = co_await pause_for(*core_, delay, until_end);
+  if (std::exchange(running_, true)) co_return;
+  Backoff backoff;
+  Backoff refused_backoff = options_.refused_backoff;
+  while (paused && is_needed()) {
+    // An urgent request is not canceled, because its lease would then be left to expire.
+    const Limit limit(after(core_->call_timeout()),
+                      options_.urgency == Urgency::kUrgent ? std::stop_token() : until_end.stop);
+    auto busy = core_->busy();  // a closing client waits for the revocation of a lease that is no longer needed
+    const auto granted = co_await request_grant(*core_, options_.ttl, limit, options_.urgency);
+    report(granted);
+    busy = nullptr;
+    if (granted) break;
     const bool refused = usual_outcome(granted.error().code) == Outcome::kNeverWorks;
-    return attempt_after((refused ? refused_backoff_ : backoff_).next(), true);
+    const std::chrono::milliseconds pause = (refused ? refused_backoff : backoff).next();
+    paused = co_await pause_for(*core_, pause, until_end);
   }
   running_ = false;
-  backoff_.reset();
-  refused_backoff_.reset();
+}
+
+bool SessionOpener::is_needed() {
+  const MutexGuard lock(mutex_);
+  return owner_ != nullptr && !core_->closed() && owner_->needs_session();
+}
+
+void SessionOpener::report(const Result<GrantedLease>& granted) {
+  const MutexGuard lock(mutex_);
+  if (owner_ == nullptr) {
+    if (granted) revoke_lease_in_background(*core_, granted->lease.id, options_.ttl);
+    return;
+  }
+  if (!granted) return owner_->on_grant_failed(granted.error());
   const auto session = make_session(*granted);
   owner_->on_session(session);
   session->start();

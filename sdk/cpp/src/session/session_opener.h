@@ -25,9 +25,7 @@ class SessionOpener : public std::enable_shared_from_this<SessionOpener> {
  public:
   struct Options {
     std::chrono::seconds ttl{};
-    // Requests are paced like keepalives and ignore the retry budget, and a lease whose response was lost is left to
-    // expire. Otherwise they behave like request_grant().
-    bool urgent = false;
+    Urgency urgency = Urgency::kOrdinary;
     Backoff refused_backoff = Backoff();  // after errors that repeating does not cure
     SessionCore::Listener on_state = nullptr;
   };
@@ -40,21 +38,18 @@ class SessionOpener : public std::enable_shared_from_this<SessionOpener> {
   std::shared_ptr<SessionCore> make_session(const GrantedLease& granted);  // the owner is notified of its loss
 
  private:
-  void attempt_after(std::chrono::milliseconds delay, bool retry);
-  void attempt(bool retry);
-  void send(LeaseId lease, bool confirming) CONCLAVE_REQUIRES(mutex_);
-  void on_reply(LeaseId lease, bool confirming, const Result<Reply>& reply);
+  Task<void> run(std::chrono::milliseconds delay);
+  bool is_needed() CONCLAVE_EXCLUDES(mutex_);
+  void report(const Result<GrantedLease>& granted) CONCLAVE_EXCLUDES(mutex_);
   void on_lost(LeaseId lease);
 
   const std::shared_ptr<Core> core_;
   const Options options_;
 
   AnnotatedMutex mutex_;
-  SessionOwner* owner_ CONCLAVE_GUARDED_BY(mutex_);   // null after end()
-  bool running_ CONCLAVE_GUARDED_BY(mutex_) = false;  // a request or a pause is in progress
-  std::weak_ptr<Call> call_ CONCLAVE_GUARDED_BY(mutex_);
-  Backoff backoff_ CONCLAVE_GUARDED_BY(mutex_);
-  Backoff refused_backoff_ CONCLAVE_GUARDED_BY(mutex_) = options_.refused_backoff;
+  SessionOwner* owner_ CONCLAVE_GUARDED_BY(mutex_);  // null after end()
+  std::stop_source stop_;
+  bool running_ = false;  // timer thread only
 };
 
 }  // namespace conclave::inline v1::internal

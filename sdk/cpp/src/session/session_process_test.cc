@@ -114,9 +114,10 @@ TEST(Session, IsLostAtOnceWhenTheServerSaysSo) {
   const Client client = server.client();
   auto session = Session::open(client, {.ttl = 6s}).or_throw();
   StoppedAt lost(session.lost());
-  const auto revoked = Access::core(client).call(internal::path::kLeaseRevoke,
-                                                 Json::object().set("ID", internal::int64(number(session.lease()))),
-                                                 internal::Effect::kIdempotent, {});
+  const auto revoked = Access::core(client).call(
+      json_request(internal::method::kLeaseRevoke, Json::object().set("ID", internal::int64(number(session.lease()))),
+                   internal::Effect::kIdempotent),
+      {});
   ASSERT_TRUE(revoked);
   const auto start = Clock::now();
   const auto at = lost.wait(10s);

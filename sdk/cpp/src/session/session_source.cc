@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "runtime/wait_for_stop.h"
+#include "client/calls/waits.h"
 #include "runtime/weak_call.h"
 #include "session/lease_requests.h"
 
@@ -12,14 +12,13 @@ namespace {
 constexpr std::chrono::seconds kStableSession{1};  // a session lost sooner does not reset the backoff
 }
 
-Result<std::shared_ptr<SessionSource>> SessionSource::open(const std::shared_ptr<Core>& core, SessionOptions options) {
-  auto granted = request_grant(*core, options.ttl, deadline_of(options.call, core->call_timeout()), options.call.stop);
-  if (!granted) return fail(std::move(granted.error()));
+std::shared_ptr<SessionSource> SessionSource::start(const std::shared_ptr<Core>& core, SessionOptions options,
+                                                    const GrantedLease& granted) {
   auto source = std::make_shared<SessionSource>(core, std::move(options));
-  SessionOpener::Options opening{.ttl = source->options_.ttl, .urgent = true};
+  SessionOpener::Options opening{.ttl = source->options_.ttl, .urgency = Urgency::kUrgent};
   opening.on_state = weak_call(source.get(), &SessionSource::report);
   source->opener_ = std::make_shared<SessionOpener>(core, *source, std::move(opening));
-  source->first_ = source->opener_->make_session(*granted);
+  source->first_ = source->opener_->make_session(granted);
   {
     const MutexGuard lock(source->mutex_);
     source->current_ = source->first_;
@@ -40,17 +39,19 @@ SessionSource::Current SessionSource::current() const {
   return {.session = current_, .reopens = reopens_, .replaced = replaced_.get_token()};
 }
 
-Result<std::shared_ptr<SessionCore>> SessionSource::wait_live(TimePoint deadline, const std::stop_token& stop) const {
-  if (core_->forked()) return fail(Core::forked_error());
+Task<Result<std::shared_ptr<SessionCore>>> SessionSource::wait_live(Limit limit) const {
   while (true) {
-    Current now = current();
-    if (now.session->held()) return std::move(now.session);
-    if (!now.reopens) return fail(now.session->loss());
-    wait_for_stop(AnyStop{stop, now.replaced}.token(), deadline);
-    if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-    if (!now.replaced.stop_requested())
-      return fail(Code::kDeadlineExceeded,
-                  "timed out waiting for the session to reopen; it was lost: " + now.session->why());
+    const Current now = current();
+    if (now.session->held()) co_return now.session;
+    if (!now.reopens) {
+      Error loss = co_await now.session->loss();
+      co_return fail(std::move(loss));
+    }
+    Status waited = co_await wait_for(*core_, now.replaced, limit);
+    if (!waited)
+      co_return fail(
+          explain_timeout(std::move(waited.error()),
+                          "timed out waiting for the session to reopen; it was lost: " + now.session->why()));
   }
 }
 

@@ -25,15 +25,16 @@ class SessionSource final : public SessionOwner, public std::enable_shared_from_
     std::stop_token replaced = {};  // fires when it is replaced, or reopening ends; for callbacks that do not block
   };
 
-  // Grants the first lease, in the caller's thread.
-  static Result<std::shared_ptr<SessionSource>> open(const std::shared_ptr<Core>& core, SessionOptions options);
+  // Starts the keepalives of the first lease.
+  static std::shared_ptr<SessionSource> start(const std::shared_ptr<Core>& core, SessionOptions options,
+                                              const GrantedLease& granted);
   SessionSource(std::shared_ptr<Core> core, SessionOptions options);
 
   Core& core() const { return *core_; }
   const std::shared_ptr<SessionCore>& first() const { return first_; }
   Current current() const;
   // Returns a live session, waiting for the replacement of a lost one. kAborted if there will be none.
-  Result<std::shared_ptr<SessionCore>> wait_live(TimePoint deadline, const std::stop_token& stop) const;
+  Task<Result<std::shared_ptr<SessionCore>>> wait_live(Limit limit) const;
   // Whether a waiter that failed with `error` queues again. A deleted key is often the first sign of a lost lease.
   bool requeues_after(const Error& error) const { return error.code == Code::kAborted && current().reopens; }
   // Stops reopening and returns the last session. Must be called before destruction.
@@ -51,8 +52,8 @@ class SessionSource final : public SessionOwner, public std::enable_shared_from_
   const std::shared_ptr<Core> core_;
   const SessionOptions options_;
   const std::unique_ptr<CallbackQueue> callbacks_;
-  std::shared_ptr<SessionOpener> opener_;  // set by open()
-  std::shared_ptr<SessionCore> first_;     // set by open()
+  std::shared_ptr<SessionOpener> opener_;  // set by start()
+  std::shared_ptr<SessionCore> first_;     // set by start()
   std::atomic<std::size_t> async_acquisitions_{0};
 
   // Used on the timer thread only.
@@ -64,10 +65,6 @@ class SessionSource final : public SessionOwner, public std::enable_shared_from_
   std::shared_ptr<SessionCore> current_ CONCLAVE_GUARDED_BY(mutex_);
   bool reopens_ CONCLAVE_GUARDED_BY(mutex_);
   std::stop_source replaced_ CONCLAVE_GUARDED_BY(mutex_);
-};
-
-struct SessionAccess {
-  static const std::shared_ptr<SessionSource>& source(const Session& session);
 };
 
 }  // namespace conclave::inline v1::internal

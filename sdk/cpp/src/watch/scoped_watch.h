@@ -1,8 +1,7 @@
-// An internal watch that ends with its owner.
+// Starts a watch, and ends it when the client closes or this object is destroyed.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <utility>
 
@@ -13,23 +12,34 @@ namespace conclave::inline v1::internal {
 
 class ScopedWatch {
  public:
+  ScopedWatch(Core& core, WatchOptions options)
+      : ScopedWatch(std::make_shared<WatchCore>(core.shared_from_this(), std::move(options))) {}
   // `on_news` runs on the timer thread after a batch arrived or the watch ended, possibly after this object is gone.
-  ScopedWatch(const std::shared_ptr<Core>& core, WatchOptions options, std::uint64_t epoch, Loop::Work on_news)
-      : watch_(std::make_shared<WatchCore>(core, std::move(options), epoch)) {
-    watch_->set_listener([loop = &core->loop(), on_news = std::move(on_news)] { loop->post(on_news); });
+  ScopedWatch(const std::shared_ptr<Core>& core, WatchOptions options, std::uint64_t epoch, const Loop::Work& on_news)
+      : ScopedWatch(std::make_shared<WatchCore>(core, std::move(options), epoch)) {
+    watch_->set_listener([loop = &core->loop(), on_news] { loop->post(on_news); });
+    core->loop().post(on_news);
+  }
+  explicit ScopedWatch(std::shared_ptr<WatchReader> watch)
+      : watch_(std::move(watch)),
+        closer_(watch_->core().on_close([watch = watch_] { watch->end(Core::closed_error()); })) {
     watch_->start();
   }
   ~ScopedWatch() {
-    watch_->set_listener(nullptr);
-    watch_->end({.code = Code::kFailedPrecondition, .message = "the watch is no longer needed"});
+    watch_->core().forget_close(closer_);
+    close();
   }
   ScopedWatch(const ScopedWatch&) = delete;
   ScopedWatch& operator=(const ScopedWatch&) = delete;
 
-  WatchCore* operator->() const { return watch_.get(); }
+  void close() const { watch_->end({.code = Code::kFailedPrecondition, .message = "the watch is closed"}); }
+
+  const std::shared_ptr<WatchReader>& get() const { return watch_; }
+  WatchReader* operator->() const { return watch_.get(); }
 
  private:
-  const std::shared_ptr<WatchCore> watch_;
+  const std::shared_ptr<WatchReader> watch_;
+  const std::uint64_t closer_;
 };
 
 }  // namespace conclave::inline v1::internal

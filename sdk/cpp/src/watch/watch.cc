@@ -3,51 +3,54 @@
 #include <atomic>
 #include <utility>
 
+#include "client/calls/drivers.h"
 #include "client/core.h"
 #include "codec/codec.h"
-#include "runtime/weak_call.h"
-#include "watch/watch_core.h"
+#include "conclave/nonblocking.h"
+#include "watch/relisting_watch.h"
+#include "watch/scoped_watch.h"
 
 namespace conclave {
 inline namespace v1 {
 
 namespace internal {
+namespace {
 
-OwnedWatch::OwnedWatch(std::shared_ptr<Handle> handle, WatchOptions options)
-    : handle_(std::move(handle)), watch_(std::make_shared<WatchCore>(handle_->core(), std::move(options))) {
-  closer_ = handle_->core()->on_close([watch = watch_] { watch->end(Core::closed_error()); });
-}
-
-OwnedWatch::~OwnedWatch() {
-  handle_->core()->forget_close(closer_);
-  close();
-}
-
-void OwnedWatch::close() {
-  if (!core().forked()) watch_->end({.code = Code::kFailedPrecondition, .message = "the watch is closed"});
-}
-
-Result<std::shared_ptr<OwnedWatch>> OwnedWatch::make(const Client& client, WatchOptions options) {
-  const auto& handle = Access::handle(client);
-  if (handle->core()->closed()) return fail(handle->core()->why_closed());
+Result<std::shared_ptr<WatchReader>> make_watch(const std::shared_ptr<Core>& core, WatchOptions options) {
+  if (core->closed()) return fail(core->why_closed());
   if (number(options.from) < 0) return fail(Code::kInvalidArgument, "from: must not be negative");
   if (!options.puts && !options.deletes)
     return fail(Code::kInvalidArgument, "puts and deletes cannot both be disabled");
   if (options.relist && !(options.puts && options.deletes))
     return fail(Code::kInvalidArgument, "relist: needs puts and deletes");
-  if (auto body = encode_watch(options, options.from, handle->core()->keys()); !body)
-    return fail(std::move(body.error()));
-  return make_homebound<OwnedWatch>(handle, std::move(options));
+  if (auto body = encode_watch(options, options.from, core->keys()); !body) return fail(std::move(body.error()));
+  if (options.relist) return make_relisting_watch(core, std::move(options));
+  return std::shared_ptr<WatchReader>(std::make_shared<WatchCore>(core, std::move(options)));
 }
 
+struct OwnedWatch {
+  OwnedWatch(std::shared_ptr<Handle> client, std::shared_ptr<WatchReader> reader)
+      : handle(std::move(client)), watch(std::move(reader)) {}
+
+  Core& core() const { return *handle->core(); }
+  Task<Status> wait_ready(const CallOptions& call) const {
+    return owning(watch.get(), watch->wait_ready(Limit::of(call)));
+  }
+  Task<Result<WatchBatch>> next(const CallOptions& call) const {
+    return owning(watch.get(), watch->next(Limit::of(call)));
+  }
+
+  const std::shared_ptr<Handle> handle;  // destroyed last
+  const ScopedWatch watch;
+};
+
+}  // namespace
 }  // namespace internal
 
-using internal::OwnedWatch;
+using internal::Access;
 
-class Watch::Impl {
- public:
-  explicit Impl(std::shared_ptr<OwnedWatch> owned) : watch(std::move(owned)) {}
-  const std::shared_ptr<OwnedWatch> watch;
+class Watch::Impl : public internal::OwnedWatch {
+  using OwnedWatch::OwnedWatch;
 };
 
 Watch::Watch(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -56,109 +59,125 @@ Watch& Watch::operator=(Watch&&) noexcept = default;
 Watch::~Watch() = default;
 
 Result<Watch> Watch::open(const Client& client, WatchOptions options) {
-  auto watch = OwnedWatch::make(client, std::move(options));
+  const auto& handle = Access::handle(client);
+  auto watch = internal::make_watch(handle->core(), std::move(options));
   if (!watch) return fail(std::move(watch.error()));
-  (**watch)->start();
-  return Watch(std::make_shared<Impl>(std::move(*watch)));
+  return Access::make<Watch>(handle, std::move(*watch));
 }
 
-Status Watch::wait_ready(CallOptions call) const {
-  return (*impl_->watch)->wait_ready(internal::deadline_of(call, std::nullopt), call.stop);
+Status Watch::wait_ready(CallOptions call) const { return block(impl_->core(), impl_->wait_ready(call)); }
+
+void nonblocking::wait_ready(const Watch& watch, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(watch).core(), Access::impl(watch).wait_ready(call), std::move(done));
 }
 
-Result<WatchBatch> Watch::next(CallOptions call) {
-  return (*impl_->watch)->next(internal::deadline_of(call, std::nullopt), call.stop);
+Result<WatchBatch> Watch::next(CallOptions call) { return block(impl_->core(), impl_->next(call)); }
+
+void nonblocking::next(Watch& watch, const CallOptions& call, Completion<WatchBatch> done) {
+  start(Access::impl(watch).core(), Access::impl(watch).next(call), std::move(done));
 }
 
-Revision Watch::synced() const { return (*impl_->watch)->synced(); }
+Revision Watch::synced() const { return impl_->core().forked() ? Revision{} : impl_->watch->synced(); }
 
-ResponseHeader Watch::header() const { return (*impl_->watch)->header(); }
+ResponseHeader Watch::header() const { return impl_->core().forked() ? ResponseHeader{} : impl_->watch->header(); }
 
-std::chrono::milliseconds Watch::lag() const { return (*impl_->watch)->lag(); }
+std::chrono::milliseconds Watch::lag() const {
+  return impl_->core().forked() ? std::chrono::milliseconds::max() : impl_->watch->lag();
+}
 
-void Watch::close() { impl_->watch->close(); }
+void Watch::close() {
+  if (!impl_->core().forked()) impl_->watch.close();
+}
 
-// Hands the batches to the user on the callback threads, one callback a batch.
-class Subscription::Impl : public std::enable_shared_from_this<Impl> {
+// Passes the batches to the application on the callback threads, one callback for each.
+class Subscription::Impl : public internal::OwnedWatch, public std::enable_shared_from_this<Impl> {
  public:
-  Impl(std::shared_ptr<OwnedWatch> watch, WatchHandler handler, std::function<void(const Error&)> on_end)
-      : watch_(std::move(watch)), handler_(std::move(handler)), on_end_(std::move(on_end)) {
-    queue_ = watch_->core().callback_queue("subscription");
-  }
+  Impl(std::shared_ptr<internal::Handle> client, std::shared_ptr<internal::WatchReader> reader, WatchHandler handler,
+       std::function<void(const Error&)> on_end)
+      : OwnedWatch(std::move(client), std::move(reader)), handler_(std::move(handler)), on_end_(std::move(on_end)) {}
 
   void start() {
-    (*watch_)->set_listener(internal::weak_call(this, &Impl::post));
-    (*watch_)->start();
-    if ((*watch_)->ended()) post();  // the client closed before the listener was set
+    trigger_->target = weak_from_this();
+    watch->set_listener([trigger = trigger_] { trigger->pull(); });
+    trigger_->pull();  // for what arrived before
   }
 
   void end() {
-    if (watch_->core().forked()) return;
-    (*watch_)->set_listener(nullptr);
-    queue_->close();
-    watch_->close();
+    if (core().forked()) return;
+    watch->set_listener(nullptr);
+    trigger_->queue->close();
+    watch.close();
   }
-
-  OwnedWatch& watch() { return *watch_; }
 
  private:
-  // At most one callback waits or runs.
-  void post() {
-    if (posted_.exchange(true)) return;
-    queue_->post(internal::weak_call(this, &Impl::run));
-  }
+  // A transport thread holds only this, so that it never destroys the application's handlers.
+  struct Trigger {
+    explicit Trigger(std::unique_ptr<internal::CallbackQueue> callbacks) : queue(std::move(callbacks)) {}
+
+    // At most one callback waits or runs.
+    void pull() {
+      if (posted.exchange(true)) return;
+      queue->post([weak = target] {
+        if (const auto self = weak.lock()) self->run();
+      });
+    }
+
+    const std::unique_ptr<internal::CallbackQueue> queue;
+    std::weak_ptr<Impl> target;
+    std::atomic<bool> posted{false};
+  };
 
   void run() {
-    struct Again {  // also when the handler throws
-      Impl& impl;
-      ~Again() {
-        impl.posted_ = false;  // first: what comes after the look posts by itself
-        if ((*impl.watch_)->has_batch() || ((*impl.watch_)->ended() && !impl.told_end_)) impl.post();
-      }
-    } again{*this};
-    if (const auto batch = (*watch_)->try_next()) {
+    const std::shared_ptr<void> again(nullptr, [this](std::nullptr_t) {  // also when the handler throws
+      trigger_->posted = false;  // first, so that a batch that arrives after the check posts by itself
+      if (watch->has_batch() || (watch->ended() && !told_end_)) trigger_->pull();
+    });
+    if (const auto batch = watch->try_next()) {
       handler_(*batch);
-    } else if (const auto why = (*watch_)->ended(); why && !told_end_.exchange(true)) {
+    } else if (const auto why = watch->ended(); why && !told_end_.exchange(true)) {
       on_end_(*why);
     }
   }
 
-  const std::shared_ptr<OwnedWatch> watch_;
   const WatchHandler handler_;
   const std::function<void(const Error&)> on_end_;
-  std::unique_ptr<internal::CallbackQueue> queue_;
-  std::atomic<bool> posted_{false};
+  const std::shared_ptr<Trigger> trigger_ = std::make_shared<Trigger>(core().callback_queue("subscription"));
   std::atomic<bool> told_end_{false};
 };
 
 Subscription::Subscription(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Subscription::Subscription(Subscription&&) noexcept = default;
+
 Subscription& Subscription::operator=(Subscription&& other) noexcept {
   if (impl_) impl_->end();
   impl_ = std::move(other.impl_);
   return *this;
 }
+
 Subscription::~Subscription() {
   if (impl_) impl_->end();
 }
 
-Status Subscription::wait_ready(CallOptions call) const {
-  return impl_->watch()->wait_ready(internal::deadline_of(call, std::nullopt), call.stop);
+Status Subscription::wait_ready(CallOptions call) const { return block(impl_->core(), impl_->wait_ready(call)); }
+
+void nonblocking::wait_ready(const Subscription& subscription, const CallOptions& call, Completion<void> done) {
+  start(Access::impl(subscription).core(), Access::impl(subscription).wait_ready(call), std::move(done));
 }
 
 Result<Subscription> subscribe(const Client& client, WatchOptions options, WatchHandler handler,
                                std::function<void(const Error&)> on_end) {
   if (!handler) return fail(Code::kInvalidArgument, "handler: not set");
   if (!on_end) {
-    on_end = [&core = internal::Access::core(client), key = options.key](const Error& why) {
+    on_end = [&core = Access::core(client), key = options.key](const Error& why) {
       core.log(LogLevel::kWarning, key + ": the subscription has ended: " + to_string(why));
     };
   }
-  auto watch = OwnedWatch::make(client, std::move(options));
+  const auto& handle = Access::handle(client);
+  auto watch = internal::make_watch(handle->core(), std::move(options));
   if (!watch) return fail(std::move(watch.error()));
-  auto impl = internal::make_homebound<Subscription::Impl>(std::move(*watch), std::move(handler), std::move(on_end));
-  impl->start();
-  return Subscription(std::move(impl));
+  auto subscription = Access::make<Subscription>(handle, std::move(*watch), std::move(handler), std::move(on_end));
+  Access::impl(subscription).start();
+  return subscription;
 }
 
 }  // namespace v1

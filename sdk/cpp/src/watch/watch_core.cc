@@ -1,10 +1,10 @@
 #include "watch/watch_core.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "codec/codec.h"
-#include "runtime/wait_for_stop.h"
 
 namespace conclave::inline v1::internal {
 
@@ -21,24 +21,10 @@ std::size_t weight(const WatchBatch& batch) {
   return bytes;
 }
 
-// Releases `lock` on a timeout.
-template <class Ready>
-Status wait(const WatchHub& hub, std::unique_lock<std::mutex>& lock, std::condition_variable_any& wake,
-            TimePoint deadline, const std::stop_token& stop, Ready ready) {
-  wait_until(wake, lock, deadline, stop, ready);
-  if (ready()) return {};
-  if (stop.stop_requested()) return fail(Code::kCancelled, "stopped by the caller");
-  lock.unlock();  // the hub's mutex comes before a watch's
-  const std::string cause = hub.last_failure();
-  if (cause.empty()) return fail(Code::kDeadlineExceeded, "timed out waiting for watch events");
-  return fail(
-      {.code = Code::kDeadlineExceeded, .message = "timed out: " + cause, .detail = transport_error(cause, {}).detail});
-}
-
 }  // namespace
 
 WatchCore::WatchCore(std::shared_ptr<Core> core, WatchOptions options, std::uint64_t epoch)
-    : core_(std::move(core)),
+    : WatchReader(std::move(core)),
       options_(std::move(options)),
       epoch_(epoch),
       next_(number(options_.from)),
@@ -50,15 +36,7 @@ WatchCore::~WatchCore() { watch_hub(*core_).forget(this); }
 void WatchCore::start() {
   core_->history().readable(options_.key, false);
   core_->history().listen(weak_from_this(), epoch_);
-  change([this](After& after) {
-    after.wish = true;
-    after.list = listing_ = options_.relist && next_ != 1;  // before that there was nothing
-  });
-}
-
-void WatchCore::set_listener(std::function<void()> listener) {
-  std::scoped_lock lock(mutex_);
-  listener_ = std::move(listener);
+  change([](After& after) { after.wish = true; });
 }
 
 void WatchCore::end(Error why) {
@@ -69,7 +47,6 @@ void WatchCore::stop(After& after, Error why) {
   if (end_) return;
   end_ = std::move(why);
   leave_streams(after);
-  after.cancel = std::move(list_call_);
   after.notify = true;
 }
 
@@ -88,7 +65,7 @@ void WatchCore::leave_streams(After& after) {
 
 WatchCore::Wish WatchCore::wish() const {
   std::scoped_lock lock(mutex_);
-  if (end_ || paused_ || listing_) return Wish::kLeave;
+  if (end_ || paused_) return Wish::kLeave;
   return stream_ == 0 && asked_ == 0 ? Wish::kMove : Wish::kStay;
 }
 
@@ -132,7 +109,6 @@ void WatchCore::on_events(std::uint64_t stream, const Json& result) {
       const std::int64_t revision = number(batch.revision);
       if (!batch.events.empty() && revision > queued_) {
         begin_at(revision + 1);
-        if (options_.relist) known_.apply(batch);
         queue(after, std::move(batch));
       }
       batch = {};
@@ -151,7 +127,7 @@ void WatchCore::on_events(std::uint64_t stream, const Json& result) {
       const std::int64_t revision = number(batch.revision);
       begin_at(revision);
       return gap(after, Revision{revision + 1},
-                 "the events of revision " + std::to_string(revision) + " exceed the size limit", false);
+                 "the events of revision " + std::to_string(revision) + " exceed the size limit");
     }
     if (next_ > number(header_revision(result))) {
       at_tip_ = true;
@@ -179,7 +155,7 @@ void WatchCore::on_compacted(std::uint64_t stream, std::int64_t revision) {
     // The previous stream delivered the compacted revisions after this one was requested. That must include `revision`
     // itself, because etcd drops its deletions.
     if (next_ > revision) return leave_streams(after);
-    gap(after, Revision{revision + 1}, "the history was compacted", false);
+    gap(after, Revision{revision + 1}, "the history was compacted");
   });
 }
 
@@ -204,20 +180,14 @@ void WatchCore::on_reset(const Reset& reset) {
     if (end_ || reset.epoch <= epoch_) return;
     epoch_ = reset.epoch;
     if (next_ == 0) return;  // it has not begun
-    gap(after, Revision{number(reset.revision) + 1}, reset.why, true);
+    gap(after, Revision{number(reset.revision) + 1}, reset.why);
   });
 }
 
-void WatchCore::gap(After& after, Revision resume, std::string reason, bool replaced) {
+void WatchCore::gap(After& after, Revision resume, std::string reason) {
   const Revision last{std::max<std::int64_t>(next_ - 1, 0)};
   begin_at(number(resume));
   leave_streams(after);
-  if (options_.relist) {
-    gap_ = Gap{.after = gap_ ? gap_->after : last, .reason = std::move(reason)};
-    gap_replaced_ = gap_replaced_ || replaced;
-    after.list = listing_ = true;
-    return;
-  }
   queue(after, {.gap = Gap{.after = last, .resume = resume, .reason = std::move(reason)},
                 .revision = Revision{number(resume) - 1}});
 }
@@ -233,6 +203,7 @@ std::optional<WatchBatch> WatchCore::try_next() {
   if (queue_.empty()) return std::nullopt;
   WatchBatch batch = std::move(queue_.front());
   queue_.pop_front();
+  taken_ = batch.gap ? Revision{std::numeric_limits<std::int64_t>::max()} : batch.revision;
   queue_bytes_ -= std::min(queue_bytes_, weight(batch));
   if (!paused_ || queue_bytes_ > core_->tuning().watch_queue_bytes / 2) return batch;
   paused_ = false;
@@ -251,29 +222,12 @@ std::optional<Error> WatchCore::ended() const {
   return queue_.empty() ? end_ : std::nullopt;
 }
 
-Result<WatchBatch> WatchCore::next(TimePoint deadline, const std::stop_token& stop) {
-  if (core_->forked()) return fail(Core::forked_error());
-  {
-    std::unique_lock lock(mutex_);
-    if (auto waited = wait(watch_hub(*core_), lock, wake_, deadline, stop, [this] { return !queue_.empty() || end_; });
-        !waited)
-      return fail(std::move(waited.error()));
-    if (queue_.empty()) return fail(*end_);
-  }
-  return *try_next();  // one reader at a time: nobody else took it
-}
-
-Status WatchCore::wait_ready(TimePoint deadline, const std::stop_token& stop) {
-  if (core_->forked()) return fail(Core::forked_error());
-  std::unique_lock lock(mutex_);
-  if (auto waited = wait(watch_hub(*core_), lock, wake_, deadline, stop, [this] { return ready_ || end_; }); !waited)
-    return waited;
-  if (!ready_) return fail(*end_);
-  return {};
+bool WatchCore::ready() const {
+  std::scoped_lock lock(mutex_);
+  return ready_;
 }
 
 std::chrono::milliseconds WatchCore::lag() const {
-  if (core_->forked()) return std::chrono::milliseconds::max();
   const TimePoint heard_at = watch_hub(*core_).heard_at(this);
   std::scoped_lock lock(mutex_);
   const TimePoint fresh_at = at_tip_ ? std::max(fresh_at_, heard_at) : fresh_at_;
@@ -286,14 +240,22 @@ Interruptions WatchCore::interruptions() const {
 }
 
 ResponseHeader WatchCore::header() const {
-  if (core_->forked()) return {};
   std::scoped_lock lock(mutex_);
   return header_;
 }
 
 Revision WatchCore::synced() const {
-  if (core_->forked()) return {};
   std::scoped_lock lock(mutex_);
+  return synced_locked();
+}
+
+Revision WatchCore::synced_unless_taken_after(Revision passed_on) const {
+  std::scoped_lock lock(mutex_);
+  const bool gap_ahead = !queue_.empty() && queue_.front().gap;
+  return taken_ > passed_on || gap_ahead ? passed_on : synced_locked();
+}
+
+Revision WatchCore::synced_locked() const {
   const std::int64_t first = queue_.empty() ? next_ : number(queue_.front().revision);
   return Revision{std::max<std::int64_t>(first - 1, 0)};
 }

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -19,33 +18,31 @@
 #include "client/core.h"
 #include "conclave/watch.h"
 #include "watch/interruptions.h"
-#include "watch/known_keys.h"
 #include "watch/watch_hub.h"
+#include "watch/watch_reader.h"
 
 namespace conclave::inline v1::internal {
 
-class WatchCore final : public ResetListener, public std::enable_shared_from_this<WatchCore> {
+class WatchCore final : public WatchReader, public ResetListener, public std::enable_shared_from_this<WatchCore> {
  public:
   // `epoch`: of the history that `options.from` comes from.
   WatchCore(std::shared_ptr<Core> core, WatchOptions options, std::uint64_t epoch);
   WatchCore(const std::shared_ptr<Core>& core, WatchOptions options)
       : WatchCore(core, std::move(options), core->history().epoch()) {}
-  ~WatchCore();
+  ~WatchCore() override;
 
-  void start();
-  void end(Error why);  // at most once effective
+  void start() override;
+  void end(Error why) override;
+  std::optional<WatchBatch> try_next() override;
+  bool has_batch() const override;
+  std::optional<Error> ended() const override;
+  bool ready() const override;
+  Revision synced() const override;
+  ResponseHeader header() const override;
+  std::chrono::milliseconds lag() const override;
 
-  // `listener` runs after something was queued or the watch ended; on a transport or timer thread, so it must not
-  // block.
-  void set_listener(std::function<void()> listener);
-  Result<WatchBatch> next(TimePoint deadline, const std::stop_token& stop);
-  std::optional<WatchBatch> try_next();
-  bool has_batch() const;
-  std::optional<Error> ended() const;  // once the queue is empty
-  Status wait_ready(TimePoint deadline, const std::stop_token& stop);
-  Revision synced() const;
-  ResponseHeader header() const;
-  std::chrono::milliseconds lag() const;
+  // For a reader that passes batches on: synced(), or `passed_on` if try_next() has returned something newer.
+  Revision synced_unless_taken_after(Revision passed_on) const;
   Interruptions interruptions() const;  // each lasts from the request for a new stream until a member confirms one
   void on_reset(const Reset& reset) override;  // tells a gap and goes on in the new history
 
@@ -74,46 +71,30 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   struct After {
     bool notify = false;
     bool wish = false;  // it has changed
-    bool list = false;
-    std::shared_ptr<Call> cancel = nullptr;
   };
   template <class Change>
   void change(Change&& change) {
     After after;
-    std::function<void()> listener;
     {
       std::scoped_lock lock(mutex_);
       change(after);
-      if (after.notify) {
-        wake_.notify_all();
-        listener = listener_;
-      }
     }
-    if (after.cancel) after.cancel->cancel(Code::kCancelled, "it is not needed any more");
     if (after.wish) watch_hub(*core_).update(shared_from_this());
-    if (after.list) list();
-    if (listener) listener();
+    if (after.notify) notify();
   }
 
   // With the mutex held:
   void stop(After& after, Error why);
-  void gap(After& after, Revision resume, std::string reason, bool replaced);
+  void gap(After& after, Revision resume, std::string reason);
   void queue(After& after, WatchBatch batch);
   void leave_streams(After& after);
   void begin_at(std::int64_t revision);
 
-  // watch_relist.cc
-  void list();  // when it is our turn
-  void ask(Throttle::Pass pass);
-  void list_later(std::chrono::milliseconds delay);
-  void listed(const Result<Reply>& reply, std::uint64_t turn, std::uint64_t epoch);
+  Revision synced_locked() const;
 
-  const std::shared_ptr<Core> core_;
   const WatchOptions options_;
 
   mutable std::mutex mutex_;
-  std::condition_variable_any wake_;
-  std::function<void()> listener_;
   std::uint64_t stream_ = 0;  // the one that counts
   std::uint64_t asked_ = 0;   // the last one that was asked, until it accepts
   std::uint64_t epoch_ = 0;   // of the history that next_ belongs to
@@ -134,35 +115,9 @@ class WatchCore final : public ResetListener, public std::enable_shared_from_thi
   std::size_t queue_bytes_ = 0;
 
   Interruptions interruptions_;
-  TimePoint fresh_at_;    // when a member said that nothing is missing
-  bool at_tip_ = false;   // and since then the stream has told all as it came
-  bool listing_ = false;  // the range is read; no stream carries the watch until that is done
-  std::uint64_t list_turn_ = 0;
-  std::shared_ptr<Call> list_call_;
-  Backoff list_backoff_;
-  KnownKeys known_;
-  std::optional<Gap> gap_;     // to be told with the difference
-  bool gap_replaced_ = false;  // by another history
-};
-
-// A watch with its owner's hold on the client: ended when the owner or the client ends.
-class OwnedWatch {
- public:
-  // Checks the options; does not start it.
-  static Result<std::shared_ptr<OwnedWatch>> make(const Client& client, WatchOptions options);
-  OwnedWatch(std::shared_ptr<Handle> handle, WatchOptions options);
-  ~OwnedWatch();
-  OwnedWatch(const OwnedWatch&) = delete;
-  OwnedWatch& operator=(const OwnedWatch&) = delete;
-
-  Core& core() { return *handle_->core(); }
-  WatchCore* operator->() { return watch_.get(); }
-  void close();
-
- private:
-  const std::shared_ptr<Handle> handle_;
-  const std::shared_ptr<WatchCore> watch_;
-  std::uint64_t closer_ = 0;
+  TimePoint fresh_at_;   // when a member said that nothing is missing
+  bool at_tip_ = false;  // and since then the stream has told all as it came
+  Revision taken_{};     // of the last batch that try_next() returned; the maximum after a gap
 };
 
 }  // namespace conclave::inline v1::internal

@@ -46,6 +46,7 @@ void WatchHub::update(const std::shared_ptr<WatchCore>& watch) {
       return;
     }
     seat.watch = watch;
+    seat.number = ++last_seat_;
     if (add_to_running_stream(watch, seat)) return;
     waiting_.push_back(watch.get());
     open_later(small().size() < kSmallStreams ? std::chrono::milliseconds(0) : kShare);
@@ -107,12 +108,14 @@ void WatchHub::lose(After& after, std::uint64_t id, const Failure& failure) {
   // Streams that end together are one failure.
   if (!core_.endpoints().any_untried(failed_) && now >= not_before_) not_before_ = now + backoff_.next();
   erase(after, id);
+  std::map<std::uint64_t, const WatchCore*> unseated;
   for (auto& [watch, seat] : seats_) {
     if (seat.carrier != id && seat.asked != id) continue;
     if (seat.carrier == id) seat.carrier = 0;
     if (seat.asked == id) seat.asked = 0;
-    if (seat.carrier == 0 && seat.asked == 0) waiting_.push_back(watch);
+    if (seat.carrier == 0 && seat.asked == 0) unseated.emplace(seat.number, watch);
   }
+  for (const auto& [number, watch] : unseated) waiting_.push_back(watch);
   if (!waiting_.empty()) open_later({});
   check_later();
 }
@@ -300,7 +303,7 @@ void WatchHub::check() {
 }
 
 void WatchHub::launch(Carrier& carrier, const std::vector<std::shared_ptr<WatchCore>>& watches) {
-  StreamRequest request{.path = path::kWatch, .heartbeats = true, .open_ended = carrier.open_ended};
+  StreamRequest request{.path = method::kWatch.path, .heartbeats = true, .open_ended = carrier.open_ended};
   for (const auto& watch : watches) request.head += watch->create_request(carrier.id) + "\n";
   if (carrier.renewal) request.tail = kProgress;
   const auto weak = core_.weak_from_this();

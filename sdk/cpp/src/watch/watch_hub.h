@@ -18,6 +18,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -66,6 +67,7 @@ class WatchHub {
   // Where a watch is. Both zero: it waits for a stream.
   struct Seat {
     std::weak_ptr<WatchCore> watch;
+    std::uint64_t number = 0;   // orders the watches independently of their addresses
     std::uint64_t carrier = 0;  // the stream that counts
     std::uint64_t asked = 0;    // the one that was asked to take the watch, and has not answered
     std::int64_t watch_id = 0;  // on the carrier
@@ -190,9 +192,10 @@ class WatchHub {
   mutable std::mutex mutex_;
   std::unordered_map<const WatchCore*, Seat> seats_;
   std::vector<const WatchCore*> waiting_;  // may also name some that wait no more
-  std::unordered_map<std::uint64_t, CarrierPtr> carriers_;
+  std::map<std::uint64_t, CarrierPtr> carriers_;
   DuplexEndpoints duplex_;
   std::uint64_t last_id_ = 0;
+  std::uint64_t last_seat_ = 0;
   std::uint64_t failed_ = 0;                                     // members, a bit for each, since something worked
   std::set<std::pair<std::size_t, std::string_view>> reported_;  // endpoint and cause
   std::string last_failure_;

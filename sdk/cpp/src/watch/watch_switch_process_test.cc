@@ -6,6 +6,7 @@
 #include <string>
 
 #include "conclave/watch.h"
+#include "runtime/blocking.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -58,8 +59,8 @@ TEST(WatchSwitch, ResumesAfterItsQueueFilledDuringASwitch) {
   (void)watch->create_request(1000);
 
   (void)client.put("k", "v").or_throw();
-  EXPECT_EQ(watch->next(internal::after(30s), {}).or_throw().revision, Revision{2});
-  EXPECT_EQ(watch->next(internal::after(30s), {}).or_throw().revision, Revision{3});
+  EXPECT_EQ(run_blocking(watch->next(internal::Limit(internal::after(30s)))).or_throw().revision, Revision{2});
+  EXPECT_EQ(run_blocking(watch->next(internal::Limit(internal::after(30s)))).or_throw().revision, Revision{3});
 }
 
 }  // namespace

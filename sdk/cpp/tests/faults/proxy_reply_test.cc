@@ -16,6 +16,7 @@
 #include "conclave/watch.h"
 #include "sdk/cpp/testing/reserved_port.h"
 #include "session/session_core.h"
+#include "session/session_source.h"
 #include "support/test_log.h"
 #include "support/test_wait.h"
 
@@ -190,8 +191,7 @@ TEST(SlowLogin, LimitsTheWaitingRequests) {
   std::atomic<int> refused = 0;
   const Client client = Client::open({.endpoints = {proxy.url()}, .user = "app", .password = "x"}).or_throw();
   for (std::size_t i = 0; i < internal::Login::kWaitingMax + 3; ++i)
-    internal::Access::core(client).login()->get("/", false,
-                                                [&](const auto& answer) { refused += answer.refusal ? 1 : 0; });
+    internal::Access::core(client).login()->get(false, [&](const auto& answer) { refused += answer.refusal ? 1 : 0; });
   EXPECT_GE(refused, 3);
   EXPECT_LT(refused, 10);  // the client's own probes may be waiting too
 }
@@ -201,7 +201,7 @@ TEST(ProxyReply, ToAKeepaliveDoesNotEndTheSession) {
     return Response{200, request.starts_with("POST /v3/lease/keepalive") ? kMaintenance : kGranted};
   });
   const Session session = Session::open(proxy.client(), {.ttl = 600s}).or_throw();
-  internal::Access::session(session)->check_now();
+  internal::Access::source(session)->first()->check_now();
   EXPECT_TRUE(eventually([&] { return proxy.requests() >= 3; }));
   EXPECT_TRUE(session.held());
 }

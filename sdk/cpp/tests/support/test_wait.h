@@ -95,8 +95,9 @@ inline bool keys_become(const Client& client, const std::string& prefix, std::in
 
 inline void revoke(const Client& client, LeaseId lease) {
   (void)internal::Access::core(client)
-      .call(internal::path::kLeaseRevoke, internal::Json::object().set("ID", internal::int64(number(lease))),
-            internal::Effect::kOnce, {})
+      .call(json_request(internal::method::kLeaseRevoke,
+                         internal::Json::object().set("ID", internal::int64(number(lease))), internal::Effect::kOnce),
+            {})
       .or_throw();
 }
 

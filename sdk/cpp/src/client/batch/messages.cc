@@ -1,26 +1,9 @@
 #include "client/batch/messages.h"
 
 #include "client/proxy_reply.h"
-#include "client/rpc.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {
-
-namespace {
-constexpr std::size_t kBatchedBodyBytesMax = 4096;  // so that a batch is far below every server's request limit
-}
-
-const char* batch_field(const Request& request) {
-  const std::string_view path = request.path;
-  const auto has = [&request](std::string_view field) { return request.body.find(field) != std::string::npos; };
-  if (request.body.size() > kBatchedBodyBytesMax) return nullptr;
-  if (has("\"serializable\"")) return nullptr;  // must not wait with others for a leader
-  if (request.effect == Effect::kNone && has("\"range_end\"")) return nullptr;  // may be large and slow
-  if (path == path::kRange) return "request_range";
-  if (path == path::kPut) return "request_put";
-  if (path == path::kDelete) return "request_delete_range";
-  return path == path::kTxn ? "request_txn" : nullptr;
-}
 
 void append_to_batch(std::string& batch, const char* field, std::string_view body) {
   if (batch.empty()) {

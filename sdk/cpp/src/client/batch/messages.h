@@ -11,13 +11,8 @@
 
 namespace conclave::inline v1::internal {
 
-struct Request;
-
 // Stands for the response of a read that must be sent again, alone.
 inline constexpr std::string_view kResendResponse = R"({"resend":true})";
-
-// The field that holds the request in a batch; null if it is always sent alone.
-const char* batch_field(const Request& request);
 
 // Adds a call to the body of a batch, which starts as an empty string.
 void append_to_batch(std::string& batch, const char* field, std::string_view body);

@@ -21,7 +21,7 @@ bool BatchSupport::is_confirmed(Member& member) {
   if (confirmed_) return true;
   TimePoint due = next_check_;
   if (BootClock::now() < due || !next_check_.compare_exchange_strong(due, after(kSupportCheckInterval))) return false;
-  auto check = member.post(path::kBatch, "{}", true, weak_call(this, [](BatchSupport& self, const HttpReply& reply) {
+  auto check = member.post(method::kBatch, "{}", true, weak_call(this, [](BatchSupport& self, const HttpReply& reply) {
                              self.confirmed_ = batch_responses(reply, 0).has_value();
                            }));
   {

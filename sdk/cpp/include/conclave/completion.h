@@ -1,0 +1,43 @@
+// The handler of a call that does not block.
+#pragma once
+
+#include <concepts>
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+#include "conclave/result.h"
+
+namespace conclave {
+inline namespace v1 {
+
+// Owns a function that takes a Result<T>. Unlike std::function, it accepts functions that can only be moved.
+template <class T>
+class Completion {
+ public:
+  // Converts implicitly, so that a lambda can be passed wherever a Completion is expected.
+  template <class Function>
+  requires(!std::same_as<Function, Completion> && std::invocable<Function&, Result<T>>) Completion(Function function)
+      : target_(std::make_unique<Holder<Function>>(std::move(function))) {}
+
+  // Calls the function and then destroys it. Call it at most once.
+  void operator()(Result<T> result) && { std::exchange(target_, nullptr)->call(std::move(result)); }
+
+ private:
+  struct Target {
+    virtual ~Target() = default;
+    virtual void call(Result<T> result) = 0;
+  };
+
+  template <class Function>
+  struct Holder final : Target {
+    explicit Holder(Function given) : function(std::move(given)) {}
+    void call(Result<T> result) override { function(std::move(result)); }
+    Function function;
+  };
+
+  std::unique_ptr<Target> target_;
+};
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,75 @@
+#include "client/calls/request.h"
+
+#include <variant>
+
+#include "codec/codec.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr std::size_t kBatchedBodyBytesMax = 4096;  // so that a batch is far below every server's request limit
+
+// What occurs in a request, in any branch and at any depth.
+struct Contents {
+  bool put = false;
+  bool read = false;
+  bool serializable_read = false;
+  bool many_keys = false;
+
+  void operator()(const RangeOptions& range) {
+    read = true;
+    serializable_read = serializable_read || range.serializable;
+    many_keys = many_keys || range.prefix || !range.range_end.empty();
+  }
+  void operator()(const Op::Put& /*unused*/) { put = true; }
+  void operator()(const Op::Delete& /*unused*/) {}
+  void operator()(const std::shared_ptr<const Txn>& nested) { (*this)(*nested); }
+  void operator()(const Txn& txn) {
+    for (const Compare& compare : txn.compares()) many_keys = many_keys || compare.prefix;
+    for (const Op& op : txn.then_ops()) std::visit(*this, op.what);
+    for (const Op& op : txn.otherwise_ops()) std::visit(*this, op.what);
+  }
+};
+
+// A serializable read must not wait with others for a leader, and a read of many keys may be large and slow.
+Result<Request> kv_request(const Method& method, const Result<Json>& body, Effect effect, const Contents& contents) {
+  auto request = json_request(method, body, effect);
+  if (!request) return request;
+  request->linearizable = contents.put || (contents.read && !contents.serializable_read);
+  request->batchable = request->body.size() <= kBatchedBodyBytesMax && !contents.serializable_read &&
+                       !(effect == Effect::kNone && contents.many_keys);
+  return request;
+}
+
+}  // namespace
+
+Result<Request> json_request(const Method& method, const Result<Json>& body, Effect effect) {
+  if (!body) return fail(body.error());
+  return Request{.method = method, .body = body->dump(), .effect = effect};
+}
+
+Result<Request> range_request(const KeySpace& keys, const RangeOptions& options) {
+  Contents contents;
+  contents(options);
+  return kv_request(method::kRange, encode_range(options, keys), Effect::kNone, contents);
+}
+
+Result<Request> put_request(const KeySpace& keys, std::string_view key, std::string_view value,
+                            const PutOptions& options, Effect effect) {
+  return kv_request(method::kPut, encode_put(key, value, options, keys), effect, {.put = true});
+}
+
+Result<Request> delete_request(const KeySpace& keys, std::string_view key, const DeleteOptions& options) {
+  auto request = kv_request(method::kDelete, encode_delete(key, options, keys), Effect::kOnce, {});
+  if (request) request->linearizable = true;
+  return request;
+}
+
+Result<Request> txn_request(const KeySpace& keys, const Txn& txn, Effect effect) {
+  Contents contents;
+  contents(txn);
+  return kv_request(method::kTxn, encode_txn(txn, keys), effect, contents);
+}
+
+}  // namespace conclave::inline v1::internal

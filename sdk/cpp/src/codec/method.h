@@ -1,0 +1,39 @@
+// The routes of etcd's JSON gateway, and what the client must know about each.
+#pragma once
+
+namespace conclave::inline v1::internal {
+
+struct Method {
+  const char* path = nullptr;
+  // It goes through the log. A member without a leader would hold it back, and it could then not be sent to another.
+  bool needs_leader = false;
+  bool needs_login = true;
+  bool expensive = false;             // each attempt costs the member much work, so attempts never overlap
+  const char* batch_field = nullptr;  // its name in a batch; null if it cannot be part of one
+  // If set, a response without a header is valid too, provided that it has no other field than this one.
+  const char* headerless_field = nullptr;
+};
+
+namespace method {
+inline constexpr Method kRange{.path = "/v3/kv/range", .batch_field = "request_range"};
+inline constexpr Method kPut{.path = "/v3/kv/put", .needs_leader = true, .batch_field = "request_put"};
+inline constexpr Method kDelete{
+    .path = "/v3/kv/deleterange", .needs_leader = true, .batch_field = "request_delete_range"};
+inline constexpr Method kTxn{.path = "/v3/kv/txn", .needs_leader = true, .batch_field = "request_txn"};
+inline constexpr Method kBatch{.path = "/v3/kv/batch", .needs_leader = true};
+inline constexpr Method kCompact{.path = "/v3/kv/compaction", .needs_leader = true};
+inline constexpr Method kWatch{.path = "/v3/watch", .needs_leader = true};
+inline constexpr Method kLeaseGrant{.path = "/v3/lease/grant", .needs_leader = true};
+inline constexpr Method kLeaseKeepAlive{.path = "/v3/lease/keepalive"};
+inline constexpr Method kLeaseRevoke{.path = "/v3/lease/revoke", .needs_leader = true};
+inline constexpr Method kLeaseTimeToLive{.path = "/v3/lease/timetolive"};
+inline constexpr Method kAuthenticate{.path = "/v3/auth/authenticate", .needs_login = false};
+inline constexpr Method kStatus{.path = "/v3/maintenance/status"};
+inline constexpr Method kMemberList{.path = "/v3/cluster/member/list"};
+
+// A route that reads or changes users, roles or members.
+constexpr Method administrative(const char* path) { return {.path = path, .needs_leader = true}; }
+inline constexpr Method kAuthStatus = administrative("/v3/auth/status");
+}  // namespace method
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,90 @@
+#include "lock/held_keys.h"
+
+#include "once/applied_txn.h"
+
+namespace conclave::inline v1::internal {
+
+HeldKeys::HeldKeys(Holds holds)
+    : keys_(keys_of(holds)),
+      kind_(holds.front()->kind()),
+      released_error_{
+          .code = Code::kAborted,
+          .message = kind_ == HoldKind::kLeadership ? "the leadership was released" : "the lock was released"},
+      ownership_(std::make_shared<Ownership>(holds)),
+      writer_(holds),
+      holds_(std::move(holds)) {
+  ownership_->start();
+}
+
+HeldKeys::~HeldKeys() { finish_release(); }
+
+Task<Result<TxnResult>> HeldKeys::commit_while_held(Txn txn, Limit limit) {
+  if (released_) co_return fail(released_error_);
+  co_return co_await writer_.commit(txn, limit);
+}
+
+Task<Status> HeldKeys::proclaim_while_held(std::string value, Limit limit) {
+  if (released_) co_return fail(released_error_);
+  co_return co_await writer_.proclaim(value, limit);
+}
+
+HeldKeys::Releasing HeldKeys::begin_release() {
+  if (core().forked()) return fail(Core::forked_error());
+  if (released_) return fail(released_error_);
+  if (releasing_.exchange(true))
+    return fail(Code::kFailedPrecondition, keys_.front().key + ": another call is releasing it");
+  ownership_->suspend();
+  return std::shared_ptr<void>(nullptr, [self = shared_from_this()](std::nullptr_t) {
+    self->ownership_->resume();
+    self->releasing_ = self->released_.load();
+  });
+}
+
+Task<Status> HeldKeys::release(const CallOptions& call) {
+  return observed(shared_from_this(), remove(begin_release(), limit_of(call)));
+}
+
+Task<Result<TxnResult>> HeldKeys::commit_and_release(Txn txn, const CallOptions& call) {
+  return observed(shared_from_this(), commit_final(begin_release(), std::move(txn), limit_of(call)));
+}
+
+Task<Result<TxnResult>> HeldKeys::commit_final(Releasing releasing, Txn txn, Limit limit) {
+  if (!releasing) co_return fail(std::move(releasing.error()));
+  if (!always_puts(txn)) holds_.front()->expect_witness();
+  auto done = co_await writer_.commit_final(txn, limit);
+  if (!done && done.error().outcome != Outcome::kMayHaveHappened) {
+    if (done.error().code == Code::kAborted) drop_holds();  // the session's next caller gets its turn
+    co_return fail(std::move(done.error()));
+  }
+  if (done && !done->deleted) {
+    (void)co_await remove(releasing, limit);  // the transaction is applied, whatever happens to the keys
+  } else if (done) {
+    for (const auto& hold : holds_) hold->removed_by_commit();
+  }
+  finish_release();
+  if (!done) co_return fail(std::move(done.error()));
+  co_return std::move(done->result);
+}
+
+Task<Status> HeldKeys::remove(Releasing releasing, Limit limit) {
+  if (!releasing) co_return fail(std::move(releasing.error()));
+  ownership_->end();
+  const std::vector<Op> nothing_else;
+  Status removed = co_await Hold::remove(holds_, nothing_else, limit);
+  finish_release();
+  co_return removed;
+}
+
+void HeldKeys::finish_release() {
+  ownership_->end();
+  drop_holds();
+}
+
+// An unconfirmed removal continues in the background.
+void HeldKeys::drop_holds() {
+  if (released_.exchange(true)) return;
+  core().metrics().held(metric_kind(kind_), BootClock::now() - acquired_at_);
+  holds_.clear();
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,87 @@
+#include "runtime/handler_queue.h"
+
+#include <exception>
+
+#include "runtime/signal_mask.h"
+#include "runtime/weak_call.h"
+
+namespace conclave::inline v1::internal {
+
+void HandlerQueue::push(std::function<void()> handler) {
+  {
+    const MutexGuard lock(mutex_);
+    if (mode_ == Mode::kDiscard) return;
+    waiting_.push_back(std::move(handler));
+    if (mode_ == Mode::kCallbackThread) {
+      if (!std::exchange(posted_, true)) queue_->post(weak_call(this, &HandlerQueue::run_next));
+      return;
+    }
+  }
+  run_all();
+}
+
+void HandlerQueue::discard() {
+  std::deque<std::function<void()>> dropped;
+  {
+    const MutexGuard lock(mutex_);
+    mode_ = Mode::kDiscard;
+    dropped.swap(waiting_);
+  }
+  queue_->close();
+}
+
+void HandlerQueue::flush() {
+  {
+    const MutexGuard lock(mutex_);
+    mode_ = Mode::kInline;
+  }
+  run_all();
+}
+
+std::function<void()> HandlerQueue::take() {
+  const MutexGuard lock(mutex_);
+  if (waiting_.empty() || running_) return nullptr;
+  running_ = true;
+  std::function<void()> handler = std::move(waiting_.front());
+  waiting_.pop_front();
+  return handler;
+}
+
+void HandlerQueue::run_next() {
+  std::exception_ptr thrown;
+  try {
+    if (const auto handler = take()) handler();
+  } catch (...) {
+    thrown = std::current_exception();
+  }
+  after_handler();
+  if (thrown) std::rethrow_exception(thrown);  // the callback pool logs and counts it
+}
+
+void HandlerQueue::after_handler() {
+  {
+    const MutexGuard lock(mutex_);
+    running_ = false;
+    if (mode_ != Mode::kInline) {
+      posted_ = !waiting_.empty();
+      if (posted_) queue_->post(weak_call(this, &HandlerQueue::run_next));
+      return;
+    }
+  }
+  run_all();
+}
+
+void HandlerQueue::run_all() {
+  const ApplicationSignals signals;
+  while (auto handler = take()) {
+    try {
+      handler();
+    } catch (...) {  // the client has ended, and its log with it
+    }
+    handler = nullptr;
+    const MutexGuard lock(mutex_);
+    running_ = false;
+  }
+}
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,296 @@
+#include "watch/follower.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "codec/codec.h"
+#include "conclave/text.h"
+#include "runtime/weak_call.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr std::chrono::seconds kListAfterRefusedWatch{2};
+
+Error no_longer_followed() { return {.code = Code::kCancelled, .message = "the keys are no longer followed"}; }
+
+RangeOptions keys_of(const WatchOptions& range) {
+  return {.key = range.key, .prefix = range.prefix, .range_end = range.range_end};
+}
+
+}  // namespace
+
+Follower::Follower(std::shared_ptr<Core> core, Options options, Hooks hooks)
+    : core_(std::move(core)),
+      options_(std::move(options)),
+      hooks_(std::move(hooks)),
+      epoch_(options_.epoch.value_or(core_->history().epoch())) {
+  for (const WatchOptions& range : options_.ranges) reported_.push_back(Revision{number(range.from) - 1});
+}
+
+void Follower::start() {
+  Deferred deferred;
+  {
+    const MutexGuard lock(mutex_);
+    if (phase_ == Phase::kEnded) return;
+    const std::int64_t from = number(options_.ranges.front().from);
+    in_past_ = from > 1 && options_.past == Past::kListKeys;  // no key precedes revision 1
+    from == 0 || in_past_ ? begin_listing(deferred) : watch(deferred);
+  }
+  run(deferred);
+}
+
+void Follower::end() {
+  Deferred deferred;
+  std::shared_ptr<Call> call;
+  {
+    const MutexGuard lock(mutex_);
+    phase_ = Phase::kEnded;
+    core_->loop().cancel(timer_);
+    unwatch(deferred);
+    call = call_.lock();
+  }
+  if (call) call->cancel(no_longer_followed());
+  run(deferred);
+}
+
+void Follower::refresh() {
+  Deferred deferred;
+  {
+    const MutexGuard lock(mutex_);
+    begin_listing(deferred);
+  }
+  run(deferred);
+}
+
+void Follower::resume() {
+  Deferred deferred;
+  {
+    const MutexGuard lock(mutex_);
+    take_batches(deferred);
+  }
+  run(deferred);
+}
+
+void Follower::run(const Deferred& deferred) {
+  for (const auto& watch : deferred.end) {
+    watch->set_listener(nullptr);
+    watch->end(no_longer_followed());
+  }
+  for (const auto& watch : deferred.start) watch->start();
+  if (deferred.list) core_->lists().enter(weak_call(this, &Follower::send_list));
+}
+
+void Follower::begin_listing(Deferred& deferred) {
+  if (phase_ == Phase::kListing) phase_ = Phase::kListingAgain;
+  if (phase_ != Phase::kWatching && phase_ != Phase::kPausing) return;
+  phase_ = Phase::kListing;
+  core_->loop().cancel(timer_);
+  deferred.list = true;
+  const MutexGuard status(status_mutex_);
+  lists_.begin(BootClock::now());
+}
+
+void Follower::list_after(std::chrono::milliseconds delay) {
+  phase_ = Phase::kPausing;
+  timer_ = core_->loop().at(after(delay), weak_call(this, &Follower::refresh));
+}
+
+Result<Request> Follower::list_request() const {
+  if (options_.ranges.size() > 1) {
+    Txn txn;
+    for (const WatchOptions& range : options_.ranges) txn.then(op::range(keys_of(range)));
+    return txn_request(core_->keys(), txn, Effect::kNone);
+  }
+  RangeOptions range = keys_of(options_.ranges.front());
+  if (!listing_.ranges.empty()) {
+    range = {.key = listing_.ranges.front().kvs.back().key + '\0',
+             .range_end = prefix_end(range.key),
+             .revision = listing_.revision};
+  }
+  range.limit = options_.page_keys;
+  range.keys_only = in_past_;
+  if (in_past_) range.revision = reported_.front();
+  return range_request(core_->keys(), range);
+}
+
+void Follower::send_list(Throttle::Pass pass) {
+  const std::uint64_t epoch = core_->history().epoch();
+  Result<Request> request;
+  {
+    const MutexGuard lock(mutex_);
+    if (phase_ == Phase::kEnded) return;
+    if (std::exchange(listing_.epoch, epoch) != epoch) listing_.ranges.clear();
+    if (listing_.ranges.empty()) phase_ = Phase::kListing;  // this request also serves the refresh() calls so far
+    request = list_request();
+  }
+  const auto call = core_->start(std::move(request), core_->refresh_policy(),
+                                 [weak = weak_from_this(), epoch, pass = std::move(pass)](Result<Reply> reply) {
+                                   if (const auto self = weak.lock()) self->on_response(epoch, std::move(reply));
+                                 });
+  const MutexGuard lock(mutex_);
+  call_ = call;
+}
+
+void Follower::on_response(std::uint64_t epoch, Result<Reply> reply) {
+  Deferred deferred;
+  {
+    const MutexGuard lock(mutex_);
+    if (phase_ == Phase::kEnded || core_->closed()) return;
+    const Result<bool> complete = add_response(std::move(reply));
+    if (!complete) {
+      on_list_failed(deferred, complete.error());
+    } else if (!*complete || core_->history().epoch() != epoch) {  // the response may be from the replaced history
+      deferred.list = true;
+    } else {
+      publish(deferred);
+    }
+  }
+  run(deferred);
+}
+
+Result<bool> Follower::add_response(Result<Reply> reply) {
+  if (!reply) return fail(std::move(reply.error()));
+  if (options_.ranges.size() > 1) {
+    auto txn = decode_txn(reply->json, core_->keys());
+    if (!txn) return fail(std::move(txn.error()));
+    for (OpResult& result : txn->results)
+      if (auto* range = std::get_if<RangeResult>(&result.value)) listing_.ranges.push_back(std::move(*range));
+    listing_.revision = txn->revision;
+    if (listing_.ranges.size() == options_.ranges.size()) return true;
+    return fail(Code::kInternal, "the response does not match the transaction");
+  }
+  RangeResult page = take_range(reply->json, core_->keys());
+  const bool more = std::exchange(page.more, false) && !page.kvs.empty();
+  if (listing_.ranges.empty()) {
+    listing_.revision = in_past_ ? reported_.front() : page.revision;
+    listing_.ranges.push_back(std::move(page));
+  } else {
+    std::ranges::move(page.kvs, std::back_inserter(listing_.keys()));
+  }
+  return !more;
+}
+
+void Follower::on_list_failed(Deferred& deferred, const Error& error) {
+  listing_.ranges.clear();                            // the revision of the pages may have been compacted
+  if (in_past_ && error.code == Code::kOutOfRange) {  // the watch reports the gap
+    in_past_ = false;
+    return watch(deferred);
+  }
+  report(error);
+  list_refused_ = list_refused_ || error.outcome == Outcome::kNeverWorks;
+  list_after((error.code == Code::kPermissionDenied ? denied_backoff_ : backoff_).next());
+}
+
+void Follower::publish(Deferred& deferred) {
+  if (std::exchange(list_refused_, false)) {
+    log(LogLevel::kInfo, "the keys can be read again");
+    refusal_.clear();
+    denied_backoff_.reset();
+  }
+  backoff_.reset();
+  in_past_ = false;
+  if (std::exchange(epoch_, listing_.epoch) != listing_.epoch) unwatch(deferred);
+  std::ranges::fill(reported_, listing_.revision);
+  const bool again = phase_ == Phase::kListingAgain;
+  watch(deferred);
+  {
+    const MutexGuard status(status_mutex_);
+    listing_.resets = epoch_ - first_epoch_.value_or(epoch_);
+  }
+  announce_change();
+  hooks_.on_list(std::exchange(listing_, {}));
+  again ? begin_listing(deferred) : take_batches(deferred);
+}
+
+void Follower::watch(Deferred& deferred) {
+  phase_ = Phase::kWatching;
+  const MutexGuard status(status_mutex_);
+  first_epoch_ = first_epoch_.value_or(epoch_);
+  lists_.end(BootClock::now());
+  if (!watches_.empty()) return;
+  for (std::size_t i = 0; i < options_.ranges.size(); ++i) {
+    WatchOptions range = options_.ranges[i];
+    range.from = Revision{number(reported_[i]) + 1};
+    watches_.push_back(std::make_shared<WatchCore>(core_, std::move(range), epoch_));
+    watches_.back()->set_listener(weak_call(this, &Follower::resume));
+  }
+  deferred.start = watches_;
+}
+
+void Follower::unwatch(Deferred& deferred) {
+  const MutexGuard status(status_mutex_);
+  lists_ = interruptions();
+  std::ranges::move(std::exchange(watches_, {}), std::back_inserter(deferred.end));
+}
+
+void Follower::take_batches(Deferred& deferred) {
+  const Watches all = watches();
+  for (std::size_t i = 0; i < all.size() && phase_ == Phase::kWatching;) {
+    if (hooks_.has_room && !hooks_.has_room()) return;
+    auto batch = all[i]->try_next();
+    if (batch && batch->gap) {
+      log(LogLevel::kWarning, batch->gap->reason + "; reading it again");
+      listing_.gap = std::move(batch->gap);
+      unwatch(deferred);
+      begin_listing(deferred);
+    } else if (batch && batch->revision > reported_[i]) {
+      reported_[i] = batch->revision;
+      announce_change();
+      hooks_.on_batch(std::move(*batch));
+    } else if (const auto why = batch ? std::nullopt : all[i]->ended()) {
+      report(*why);
+      unwatch(deferred);
+      list_after(kListAfterRefusedWatch);
+      const MutexGuard status(status_mutex_);
+      lists_.begin(BootClock::now());
+    } else if (!batch) {
+      ++i;
+    }
+  }
+}
+
+void Follower::report(const Error& error) {
+  if (error.outcome == Outcome::kNeverWorks && std::exchange(refusal_, error.message) != error.message)
+    log(LogLevel::kWarning, "cannot follow the keys, retrying: " + to_string(error));
+  if (hooks_.on_trouble) hooks_.on_trouble(error);
+}
+
+void Follower::announce_change() {
+  if (!hooks_.before_change) return;
+  Outage outage;
+  {
+    const MutexGuard status(status_mutex_);
+    outage = interruptions().last_outage(BootClock::now());
+  }
+  hooks_.before_change(outage);
+}
+
+void Follower::log(LogLevel level, const std::string& text) const {
+  if (!options_.name.empty()) core_->log(level, options_.name + ": " + text);
+}
+
+Follower::Watches Follower::watches() const {
+  const MutexGuard status(status_mutex_);
+  return watches_;
+}
+
+std::shared_ptr<const WatchCore> Follower::first_watch() const {
+  const Watches all = watches();
+  return all.empty() ? nullptr : all.front();
+}
+
+Interruptions Follower::interruptions() const {
+  Interruptions all = lists_;
+  for (const auto& watch : watches_) all.merge(watch->interruptions());
+  return all;
+}
+
+std::chrono::milliseconds Follower::staleness() const {
+  const MutexGuard status(status_mutex_);
+  return first_epoch_ ? interruptions().staleness(BootClock::now()) : std::chrono::milliseconds::max();
+}
+
+}  // namespace conclave::inline v1::internal
