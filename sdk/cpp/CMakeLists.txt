@@ -39,7 +39,7 @@ add_library(conclave_sdk STATIC $<TARGET_OBJECTS:conclave_transport>)
 add_library(conclave::sdk ALIAS conclave_sdk)
 conclave_sdk_sources(conclave_sdk core runtime codec client client/batch client/calls)
 conclave_sdk_sources(conclave_sdk coordination session once lock election recipes admin)
-conclave_sdk_sources(conclave_sdk views watch discovery informer)
+conclave_sdk_sources(conclave_sdk views watch keeper discovery informer)
 conclave_sdk_sources(conclave_sdk config config)
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads
   PRIVATE OpenSSL::SSL OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

@@ -3,16 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "codec/codec.h"
+#include "client/calls/waits.h"
 #include "conclave/text.h"
 #include "config/text.h"
+#include "runtime/blocking.h"
 #include "runtime/host.h"
 #include "runtime/random.h"
-#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 namespace {
 
+constexpr std::chrono::seconds kRefusedPauseMax{10};  // the server audits each refusal
 constexpr std::size_t kInstanceIdMax = 128;
 constexpr std::size_t kInstanceLabelsMax = 32;
 constexpr std::size_t kInstanceLabelBytesMax = 256;
@@ -49,48 +50,98 @@ Status prepare_adoption(std::string& prefix, AdoptionOptions& options) {
   return {};
 }
 
+// The report under one ID. The keeper owns it, and it keeps the reporter alive until the keeper has ended.
+class AdoptionReporter::ReportKey final : public LeasedKey {
+ public:
+  ReportKey(std::shared_ptr<AdoptionReporter> reporter, std::string key)
+      : LeasedKey(std::move(key)), reporter_(std::move(reporter)) {}
+
+ private:
+  Plan plan() override {
+    const MutexGuard lock(reporter_->mutex_);
+    return {.goal = reporter_->key_ == this ? Goal::kStore : Goal::kWait, .version = reporter_->wanted_.version};
+  }
+
+  Value value() override {
+    const MutexGuard lock(reporter_->mutex_);
+    return reporter_->wanted_;
+  }
+
+  // Of two instances with one ID, the one that wrote last keeps it. A restarted program thus replaces its own stale
+  // report at once.
+  bool yields_to(const KeyValue& other) override {
+    const MutexGuard lock(reporter_->mutex_);
+    if (reporter_->key_ != this || reporter_->stored_version_ == 0 || other.lease == LeaseId{}) return false;
+    reporter_->change_id();
+    return true;
+  }
+
+  void on_stored(std::uint64_t version) override {
+    const MutexGuard lock(reporter_->mutex_);
+    if (reporter_->key_ != this) return;
+    reporter_->stored_version_ = version;
+    if (std::exchange(reporter_->warned_, false))
+      reporter_->core_->log(LogLevel::kInfo, reporter_->name_ + ": reporting adoption again");
+    reporter_->become(Standing::kVisible);
+  }
+
+  void on_lost(Loss loss, const std::string& /*why*/) override {
+    const MutexGuard lock(reporter_->mutex_);
+    if (reporter_->key_ != this || loss != Loss::kLease) return;
+    reporter_->stored_version_ = 0;
+    if (reporter_->standing_ == Standing::kVisible) reporter_->standing_ = Standing::kInterrupted;
+  }
+
+  void on_error(const Error& error) override {
+    const MutexGuard lock(reporter_->mutex_);
+    if (reporter_->key_ == this) reporter_->on_error(error);
+  }
+
+  void on_end(End /*end*/) override {}
+
+  const std::shared_ptr<AdoptionReporter> reporter_;
+};
+
 AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string& prefix, std::string id,
                                    std::chrono::seconds ttl, Loop::Work on_change)
     : core_(std::move(core)),
       keys_(prefix),
       name_("configuration " + config::quote(prefix)),
       given_id_(std::move(id)),
+      ttl_(ttl),
       on_change_(std::move(on_change)),
-      opener_(std::make_shared<SessionOpener>(
-          core_, *this,
-          SessionOpener::Options{
-              .ttl = ttl, .urgency = Urgency::kUrgent, .refused_backoff = Backoff(kRefusedPauseMax)})),
       id_(given_id_) {}
 
 void AdoptionReporter::set(std::optional<std::string> record) {
   const MutexGuard lock(mutex_);
-  wanted_ = std::move(record);
-  if (!wanted_) {
-    drop_session("the release data is not readable");
+  if (!record) {
+    withdraw();
     standing_ = Standing::kUntried;
+  } else if (!ended_ && !core_->closed()) {
+    if (*record != wanted_.text) wanted_ = {std::move(*record), wanted_.version + 1};
+    keeper_ ? keeper_->wake() : add_key();
   }
-  advance_locked();
 }
 
 void AdoptionReporter::end() {
-  opener_->end();
   const MutexGuard lock(mutex_);
   ended_ = true;
-  drop_session("the reloader was closed");
-  progress_.notify_all();
+  withdraw();
 }
 
 void AdoptionReporter::wait(TimePoint deadline, const std::stop_token& stop) {
-  const MutexGuard lock(mutex_);
-  const auto limit = std::min<BootClock::duration>(deadline - BootClock::now(), 2 * core_->call_timeout());
-  progress_.wait_for(mutex_, stop, limit, [this]() CONCLAVE_REQUIRES(mutex_) {
-    return ended_ || wanted_ == stored_ || standing_ == Standing::kInterrupted || standing_ == Standing::kRefused;
-  });
+  const auto settled = [this] {
+    const MutexGuard lock(mutex_);
+    return !keeper_ || stored_version_ == wanted_.version || standing_ == Standing::kInterrupted ||
+           standing_ == Standing::kRefused;
+  };
+  (void)run_blocking(
+      wait_until(*core_, progress_, settled, Limit(deadline, stop).until(after(2 * core_->call_timeout()))));
 }
 
 AdoptionReporter::Standing AdoptionReporter::standing() const {
   const MutexGuard lock(mutex_);
-  const bool lapsed = standing_ == Standing::kVisible && !(session_ && session_->held());
+  const bool lapsed = standing_ == Standing::kVisible && !(keeper_ && keeper_->holds_lease());
   return lapsed ? Standing::kInterrupted : standing_;
 }
 
@@ -100,108 +151,34 @@ std::string AdoptionReporter::id() const {
   return id_;
 }
 
-void AdoptionReporter::advance() {
-  const MutexGuard lock(mutex_);
-  advance_locked();
-}
-
-void AdoptionReporter::advance_locked() {
-  if (ended_ || busy_ || !wanted_ || core_->closed()) return;
-  const std::string record = *wanted_;
-  if (session_ && !session_->held()) {
-    drop_session("no keepalive was acknowledged within its TTL");
-    return pause(backoff_.next());
+void AdoptionReporter::add_key() {
+  if (!keeper_) {
+    keeper_ = KeyKeeper::start(
+        core_, {.owner = "the adoption report",
+                .lease = {.ttl = ttl_, .urgency = Urgency::kUrgent, .refused_backoff = Backoff(kRefusedPauseMax)}});
   }
-  if (!session_) return opener_->open();
-  check_foreign_changes();
-  if (stored_ != record) write(record);
+  const auto key = std::make_shared<ReportKey>(shared_from_this(), keys_.instance(id_));
+  key_ = key.get();
+  stored_version_ = 0;
+  keeper_->add(key);
 }
 
-bool AdoptionReporter::needs_session() {
-  const MutexGuard lock(mutex_);
-  return wanted_ && !session_;
-}
-
-void AdoptionReporter::on_session(std::shared_ptr<SessionCore> session) {
-  const MutexGuard lock(mutex_);
-  session_ = std::move(session);
-  if (!wanted_) drop_session("the release data is not readable");
-  advance_locked();
-}
-
-void AdoptionReporter::on_grant_failed(const Error& error) {
-  const MutexGuard lock(mutex_);
-  note_failure(error);
-}
-
-void AdoptionReporter::write(const std::string& record) {
-  busy_ = true;
-  stored_.reset();  // unknown until the response arrives
-  const LeaseId lease = session_->lease();
-  core_->start(put_request(core_->keys(), keys_.instance(id_), record, {.lease = lease}, Effect::kIdempotent),
-               core_->refresh_policy(),
-               [self = shared_from_this(), lease, record, epoch = core_->history().epoch()](Result<Reply> reply) {
-                 self->core_->loop().post([self, lease, record, epoch, reply = std::move(reply)] {
-                   self->on_written(lease, record, epoch, reply);
-                 });
-               });
-}
-
-void AdoptionReporter::on_written(LeaseId lease, const std::string& record, std::uint64_t epoch,
-                                  const Result<Reply>& reply) {
-  const MutexGuard lock(mutex_);
-  busy_ = false;
-  if (!session_ || session_->lease() != lease) return advance_locked();
-  if (!reply && reply.error().code == Code::kNotFound) {
-    core_->log(LogLevel::kWarning, name_ + ": the lease of the adoption report is gone; reporting again");
-    drop_session("the server reports that the lease is gone");
-    return pause(backoff_.next());
-  }
-  if (!reply) {
-    note_failure(reply.error());
-    return pause((report_is_refused(reply.error()) ? refused_backoff_ : backoff_).next());
-  }
-  stored_ = record;
-  stored_at_ = header_revision(reply->json);
-  backoff_.reset();
-  refused_backoff_.reset();
-  if (std::exchange(warned_, false)) core_->log(LogLevel::kInfo, name_ + ": reporting adoption again");
-  if (!watch_) {
-    watch_.emplace(core_, WatchOptions{.key = keys_.instance(id_), .from = Revision{number(stored_at_) + 1}}, epoch,
-                   weak_call(this, &AdoptionReporter::advance));
-  }
-  become(Standing::kVisible);
-  advance_locked();
-}
-
-// Of two instances with one ID, the one that wrote last keeps it. A restarted program thus replaces its own stale
-// report at once. Other changes include a delayed attempt of this instance overtaking a newer report.
-void AdoptionReporter::check_foreign_changes() {
-  if (!watch_) return;
-  bool displaced = false;
-  while (const auto batch = (*watch_)->try_next()) {
-    if (batch->gap) stored_.reset();
-    for (const Event& event : batch->events) {
-      if (event.kv.mod_revision <= stored_at_) continue;
-      stored_.reset();
-      const LeaseId holder = event.kv.lease;
-      displaced = holder != LeaseId{} && holder != session_->lease() && holder != former_lease_;
-    }
-  }
-  if ((*watch_)->ended()) watch_.reset();  // the next write starts another
-  if (displaced) change_id();
+// Revoking the lease needs no permission for the key.
+void AdoptionReporter::withdraw() {
+  if (keeper_) std::exchange(keeper_, nullptr)->end();
+  key_ = nullptr;
+  progress_.notify();
 }
 
 void AdoptionReporter::change_id() {
   const std::string taken = std::exchange(id_, given_id_ + "-" + random_hex(8));
   core_->log(LogLevel::kWarning, name_ + ": another instance reports as " + config::quote(taken) + "; continuing as " +
                                      config::quote(id_) + ". Give each instance its own ID");
-  watch_.reset();
+  add_key();
   become(Standing::kInterrupted);
 }
 
-void AdoptionReporter::note_failure(const Error& error) {
-  if (ended_ || core_->closed()) return;
+void AdoptionReporter::on_error(const Error& error) {
   const bool refused = report_is_refused(error);
   if (!std::exchange(warned_, true) || (refused && standing_ != Standing::kRefused)) {
     const std::string remedy = error.code == Code::kPermissionDenied
@@ -210,34 +187,15 @@ void AdoptionReporter::note_failure(const Error& error) {
     core_->log(LogLevel::kWarning,
                name_ + ": cannot report adoption, so this instance takes no new canary: " + error.message + remedy);
   }
-  if (refused && stored_at_ != Revision{}) drop_session("the report can no longer be updated");
+  if (refused && stored_version_ != 0) {  // the stored report can no longer be updated
+    withdraw();
+    add_key();
+  }
   if (standing_ != Standing::kRefused) become(refused ? Standing::kRefused : Standing::kInterrupted);
 }
 
-void AdoptionReporter::pause(std::chrono::milliseconds delay) {
-  busy_ = true;
-  core_->loop().at(after(delay), weak_call(this, &AdoptionReporter::resume));
-}
-
-void AdoptionReporter::resume() {
-  const MutexGuard lock(mutex_);
-  busy_ = false;
-  advance_locked();
-}
-
-void AdoptionReporter::drop_session(const std::string& why) {
-  watch_.reset();
-  stored_.reset();
-  stored_at_ = {};
-  if (standing_ == Standing::kVisible) standing_ = Standing::kInterrupted;
-  if (const auto session = std::move(session_)) {
-    former_lease_ = session->lease();
-    session->lose(why, true, LogLevel::kInfo);
-  }
-}
-
 void AdoptionReporter::become(Standing standing) {
-  progress_.notify_all();
+  progress_.notify();
   if (std::exchange(standing_, standing) != standing) core_->loop().post(on_change_);
 }
 

@@ -2,19 +2,19 @@
 // whole or not at all.
 #include "conclave/config.h"
 
-#include <condition_variable>
 #include <exception>
 #include <mutex>
 #include <optional>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "client/core.h"
 #include "config/config_applier.h"
 #include "config/redaction.h"
 #include "config/release_follower.h"
+#include "runtime/blocking.h"
 #include "runtime/callbacks.h"
 #include "runtime/settle.h"
-#include "runtime/wait_for_stop.h"
 #include "runtime/weak_call.h"
 
 namespace conclave {
@@ -69,7 +69,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   std::optional<ConfigView> applied_view_;  // for recheck(); the source's view may not have settled
 
   mutable std::mutex mutex_;
-  std::condition_variable_any news_came_;
+  Condition news_came_;
   bool news_ = false;         // a view that open() has not applied
   bool recheck_due_ = false;  // for open()
   bool open_ = false;
@@ -93,12 +93,12 @@ void Reloader::Impl::start() {
     source_ = make_live_source(handle_->core(), hooks_.prefix, hooks);
   }
   applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporter_.get());
+  source_->start();
   closer_ = core().on_close([source = source_, reporter = reporter_, wake = weak_call(this, &Impl::wake_open)] {
     source->end();
     if (reporter) reporter->end();
     wake();
   });
-  source_->start();
   schedule_recheck();
 }
 
@@ -114,10 +114,13 @@ Status Reloader::Impl::open() {
   while (true) {
     bool has_news = false;
     bool recheck_due = false;
+    const auto has_work = [this] {
+      const std::lock_guard lock(mutex_);
+      return news_ || recheck_due_ || core().closed();
+    };
+    (void)run_blocking(wait_until(core(), news_came_, has_work, Limit(until, hooks_.call.stop)));
     {
-      std::unique_lock lock(mutex_);
-      wait_until(news_came_, lock, until, hooks_.call.stop,
-                 [this] { return news_ || recheck_due_ || core().closed(); });
+      const std::lock_guard lock(mutex_);
       has_news = std::exchange(news_, false);
       recheck_due = !has_news && std::exchange(recheck_due_, false);
     }
@@ -170,17 +173,14 @@ void Reloader::Impl::end() {
   queue_->close();
 }
 
-void Reloader::Impl::wake_open() {
-  const std::lock_guard lock(mutex_);
-  news_came_.notify_all();
-}
+void Reloader::Impl::wake_open() { news_came_.notify(); }
 
 void Reloader::Impl::on_change() {
   // The first list of the live keys counts as a change, so those are debounced only after open().
   const std::lock_guard lock(mutex_);
   if (!hooks_.adoption && !open_) {
     news_ = true;
-    return news_came_.notify_all();
+    return news_came_.notify();
   }
   core().loop().cancel(timer_);
   timer_ = core().loop().at(settle_.again(BootClock::now()), weak_call(this, &Impl::refresh));
@@ -199,7 +199,7 @@ void Reloader::Impl::on_view() {
   const std::lock_guard lock(mutex_);
   if (open_) queue_->post(weak_call(this, &Impl::apply));
   news_ = true;
-  news_came_.notify_all();
+  news_came_.notify();
 }
 
 void Reloader::Impl::on_trouble(const Error& error) {
@@ -220,7 +220,7 @@ void Reloader::Impl::on_recheck_timer() {
   const std::lock_guard lock(mutex_);
   if (open_) queue_->post(weak_call(this, &Impl::recheck));
   recheck_due_ = true;
-  news_came_.notify_all();
+  news_came_.notify();
 }
 
 // Needs no response from the cluster, so local failures are also retried during an outage.

@@ -1,26 +1,26 @@
 #include "discovery/own_override.h"
 
+#include <utility>
+
 #include "discovery/record.h"
-#include "runtime/blocking.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
-bool OwnOverride::may_read(Core& core, ReadPermissions& permissions, const std::stop_token& stop) {
+void OwnOverride::on_forbidden() {
   constexpr std::chrono::minutes kRolesAgain{1};
-  if (!run_blocking(permissions.forbid(core, key_, stop))) return true;
-  postpone(core, kRolesAgain);
-  return false;
+  postpone(kRolesAgain);
 }
 
-Status OwnOverride::on_read(Core& core, const Result<OpResult>& read, std::uint64_t epoch) {
+Status OwnOverride::on_read(const Result<OpResult>& read, std::uint64_t epoch) {
   constexpr std::chrono::minutes kAfterDenial{10};  // long, because the server audits it
   if (!read) {
     if (read.error().code != Code::kPermissionDenied) return fail(read.error());
-    postpone(core, kAfterDenial);
+    postpone(kAfterDenial);
     return {};
   }
   const RangeResult& found = *read->range();
-  found.kvs.empty() ? value_.clear() : accept(found.kvs.front().value);
+  accept(found.kvs.empty() ? nullptr : &found.kvs.front());
   read_at_ = kNever;
   revision_ = found.revision;
   epoch_ = epoch;
@@ -28,41 +28,46 @@ Status OwnOverride::on_read(Core& core, const Result<OpResult>& read, std::uint6
   return {};
 }
 
-void OwnOverride::watch(const std::shared_ptr<Core>& core, std::function<void()> listener) {
-  watch_ =
-      std::make_shared<WatchCore>(core, WatchOptions{.key = key_, .from = Revision{number(revision_) + 1}}, epoch_);
-  watch_->set_listener(std::move(listener));
-  watch_->start();
+void OwnOverride::follow() {
+  if (read_at_ != kNever || follower_) return;
+  Follower::Hooks hooks;
+  hooks.on_list = weak_call(
+      this, [](OwnOverride& self, Listing now) { self.accept(now.keys().empty() ? nullptr : &now.keys().front()); });
+  hooks.on_batch = weak_call(this, [](OwnOverride& self, const WatchBatch& batch) {
+    for (const Event& event : batch.events) self.accept(event.type == EventType::kDelete ? nullptr : &event.kv);
+  });
+  hooks.on_trouble = weak_call(this, [](OwnOverride& self, const Error& error) {
+    if (error.outcome == Outcome::kNeverWorks) self.core_->loop().post(weak_call(&self, &OwnOverride::on_refused));
+  });
+  follower_ = std::make_shared<Follower>(
+      core_, Follower::Options{.ranges = {{.key = key_, .from = Revision{number(revision_) + 1}}}, .epoch = epoch_},
+      std::move(hooks));
+  follower_->start();
 }
 
-void OwnOverride::poll() {
-  constexpr std::chrono::seconds kAfterRefusedWatch{2};
-  if (!watch_) return;
-  while (const auto batch = watch_->try_next()) {
-    if (batch->gap) return unwatch();
-    for (const Event& event : batch->events) event.type == EventType::kDelete ? value_.clear() : accept(event.kv.value);
-  }
-  if (!watch_->ended()) return;
-  unwatch();
-  read_at_ = after(kAfterRefusedWatch);
+// The follower would retry without checking the roles, and each denial is audited.
+void OwnOverride::on_refused() {
+  constexpr std::chrono::seconds kAfterRefusal{2};
+  if (!follower_) return;
+  unfollow();
+  read_at_ = after(kAfterRefusal);
+  hooks_.on_read_due();
 }
 
-void OwnOverride::unwatch() {
+void OwnOverride::unfollow() {
   if (read_at_ == kNever) read_at_ = {};
-  if (!watch_) return;
-  watch_->set_listener(nullptr);
-  watch_->end({.code = Code::kFailedPrecondition, .message = "the override is no longer followed"});
-  watch_ = nullptr;
+  if (follower_) std::exchange(follower_, nullptr)->end();
 }
 
 // As in a view, an invalid override leaves the previous one active.
-void OwnOverride::accept(const std::string& value) {
-  if (Override::decode(value)) value_ = value;
+void OwnOverride::accept(const KeyValue* kv) const {
+  if (kv == nullptr || Override::decode(kv->value)) hooks_.on_value(kv == nullptr ? "" : kv->value);
 }
 
-void OwnOverride::postpone(Core& core, std::chrono::minutes delay) {
+void OwnOverride::postpone(std::chrono::minutes delay) {
   if (!std::exchange(logged_, true))
-    core.log(LogLevel::kInfo, key_ + ": the user may not read this override, so it does not affect the record's Addr");
+    core_->log(LogLevel::kInfo,
+               key_ + ": the user may not read this override, so it does not affect the record's Addr");
   read_at_ = after(delay);
 }
 

@@ -1,48 +1,50 @@
-// Follows the override of one registration, if the user may read it. Used only by the registry's worker.
+// Follows the override of one registration, if the user may read it.
 #pragma once
 
-#include <cstdint>
+#include <chrono>
 #include <functional>
 #include <memory>
-#include <stop_token>
 #include <string>
-#include <utility>
 
 #include "client/core.h"
-#include "client/own_permissions.h"
 #include "conclave/txn.h"
-#include "watch/watch_core.h"
+#include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
-class OwnOverride {
+// The registry reads the overrides in batches, and checks the user's roles first. Only for the timer thread.
+class OwnOverride : public std::enable_shared_from_this<OwnOverride> {
  public:
-  explicit OwnOverride(std::string key) : key_(std::move(key)) {}
+  struct Hooks {
+    std::function<void(const std::string&)> on_value;  // a valid override, or empty; on any SDK thread
+    std::function<void()> on_read_due;                 // read_at() is earlier than before
+  };
+
+  OwnOverride(std::shared_ptr<Core> core, std::string key, Hooks hooks)
+      : core_(std::move(core)), key_(std::move(key)), hooks_(std::move(hooks)) {}
 
   const std::string& key() const { return key_; }
-  const std::string& value() const { return value_; }  // the last valid one; empty if there is none
-  TimePoint read_at() const { return read_at_; }       // when a read is due; kNever while the key is followed
+  TimePoint read_at() const { return read_at_; }  // when a read is due; kNever while the key is followed
 
-  // May block. If the user's roles forbid the read, postpones it and returns false.
-  bool may_read(Core& core, ReadPermissions& permissions, const std::stop_token& stop);
+  void on_forbidden();  // by the user's roles, so that no read was sent
   // Takes the result of a read that was sent in `epoch`. A missing permission is not an error.
-  Status on_read(Core& core, const Result<OpResult>& read, std::uint64_t epoch);
-  bool needs_watch() const { return read_at_ == kNever && !watch_; }
-  // Follows the key from the last read on. `listener` signals that poll() is due.
-  void watch(const std::shared_ptr<Core>& core, std::function<void()> listener);
-  void poll();
-  void unwatch();  // makes a read due, unless it was postponed
+  Status on_read(const Result<OpResult>& read, std::uint64_t epoch);
+
+  void follow();    // from the last read on, unless a read is due or it is followed already
+  void unfollow();  // makes a read due, unless it was postponed
 
  private:
-  void accept(const std::string& value);
-  void postpone(Core& core, std::chrono::minutes delay);
+  void accept(const KeyValue* kv) const;  // null: there is none
+  void on_refused();
+  void postpone(std::chrono::minutes delay);
 
+  const std::shared_ptr<Core> core_;
   const std::string key_;
-  std::string value_;
+  const Hooks hooks_;
   TimePoint read_at_{};
   Revision revision_{};  // of the last read
   std::uint64_t epoch_ = 0;
-  std::shared_ptr<WatchCore> watch_;
+  std::shared_ptr<Follower> follower_;
   bool logged_ = false;
 };
 

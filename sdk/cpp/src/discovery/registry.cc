@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "conclave/nonblocking.h"
 #include "discovery/record.h"
 #include "discovery/registry_core.h"
 #include "discovery/validation.h"
@@ -62,11 +64,34 @@ class Registration::Impl {
         registry(std::move(registry)),
         registration(std::move(registration)),
         fixed_bytes(fixed_bytes) {}
-  ~Impl() { registry->forget(registration); }
+  ~Impl() { registry->forget(*registration); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
+  internal::Core& core() const { return registration->core(); }
+
+  internal::Task<Status> wait_ready(const CallOptions& call) const {
+    return owning(registration, registration->wait_ready(internal::Limit::of(call)));
+  }
+  internal::Task<Status> set_weight(int weight, const CallOptions& call) const {
+    return update(
+        internal::check_weight(weight), [weight](Instance& record) { record.weight = weight; }, call);
+  }
+  internal::Task<Status> set_metadata(std::map<std::string, std::string> metadata, const CallOptions& call) const {
+    Status valid = internal::check_metadata(metadata, fixed_bytes);
+    return update(
+        std::move(valid), [metadata = std::move(metadata)](Instance& record) { record.metadata = metadata; }, call);
+  }
+  internal::Task<Status> drain(DrainOptions options) const {
+    return owning(registration, registration->drain(std::move(options)));
+  }
+
  private:
+  internal::Task<Status> update(Status valid, std::function<void(Instance&)> edit, const CallOptions& call) const {
+    if (!valid) return internal::ready(std::move(valid));
+    return owning(registration, registration->update(std::move(edit), internal::Limit(call, core().call_timeout())));
+  }
+
   const std::shared_ptr<internal::Handle> handle_;  // ends last
 
  public:
@@ -80,21 +105,52 @@ Registration::Registration(Registration&&) noexcept = default;
 Registration& Registration::operator=(Registration&&) noexcept = default;
 Registration::~Registration() = default;
 
-const std::string& Registration::id() const { return impl_->registration->id; }
-RegistrationState Registration::state() const { return impl_->registry->state(impl_->registration); }
-Status Registration::wait_ready(CallOptions call) const {
-  return impl_->registry->wait_ready(impl_->registration, call);
+const std::string& Registration::id() const { return impl_->registration->id(); }
+RegistrationState Registration::state() const { return impl_->registration->state(); }
+
+Status Registration::wait_ready(CallOptions call) const { return block(impl_->core(), impl_->wait_ready(call)); }
+
+void nonblocking::wait_ready(const Registration& registration, const CallOptions& call, Completion<void> done) {
+  const auto& impl = internal::Access::impl(registration);
+  start(impl.core(), impl.wait_ready(call), std::move(done));
 }
+
 Status Registration::set_weight(int weight, CallOptions call) {
-  if (auto checked = internal::check_weight(weight); !checked) return checked;
-  return impl_->registry->update(impl_->registration, call, [&](Instance& record) { record.weight = weight; });
+  return block(impl_->core(), impl_->set_weight(weight, call));
 }
+
+void nonblocking::set_weight(Registration& registration, int weight, const CallOptions& call, Completion<void> done) {
+  const auto& impl = internal::Access::impl(registration);
+  start(impl.core(), impl.set_weight(weight, call), std::move(done));
+}
+
 Status Registration::set_metadata(std::map<std::string, std::string> metadata, CallOptions call) {
-  if (auto checked = internal::check_metadata(metadata, impl_->fixed_bytes); !checked) return checked;
-  return impl_->registry->update(impl_->registration, call,
-                                 [&](Instance& record) { record.metadata = std::move(metadata); });
+  return block(impl_->core(), impl_->set_metadata(std::move(metadata), call));
 }
-Status Registration::drain(DrainOptions options) { return impl_->registry->drain(impl_->registration, options); }
+
+void nonblocking::set_metadata(Registration& registration, std::map<std::string, std::string> metadata,
+                               const CallOptions& call, Completion<void> done) {
+  const auto& impl = internal::Access::impl(registration);
+  start(impl.core(), impl.set_metadata(std::move(metadata), call), std::move(done));
+}
+
+Status Registration::drain(DrainOptions options) { return block(impl_->core(), impl_->drain(std::move(options))); }
+
+// The task ends on the timer thread, which must not destroy the application's function. The handler therefore owns it.
+void nonblocking::drain(Registration& registration, DrainOptions options, Completion<void> done) {
+  const auto idle = std::make_shared<std::function<bool()>>(std::exchange(options.idle, nullptr));
+  if (*idle) {
+    options.idle = [weak = std::weak_ptr(idle)] {
+      const auto function = weak.lock();
+      return function && (*function)();
+    };
+  }
+  const auto& impl = internal::Access::impl(registration);
+  start(
+      impl.core(), impl.drain(std::move(options)),
+      Completion<void>([idle, done = std::move(done)](Status status) mutable { std::move(done)(std::move(status)); }));
+}
+
 Status Registration::close(CallOptions call) {
   return drain({.grace = std::chrono::milliseconds::zero(), .call = std::move(call)});
 }

@@ -2,33 +2,28 @@
 #pragma once
 
 #include <memory>
-#include <optional>
-#include <string>
 
 #include "client/core.h"
 #include "conclave/discovery.h"
-#include "watch/scoped_watch.h"
+#include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
-// Watches the key until it is destroyed. It leaves the records of other registrations alone, also those with the same
-// ID. All its work runs on the timer thread.
-class StrayRecordGuard : public std::enable_shared_from_this<StrayRecordGuard> {
+// Follows the key until it is destroyed. It leaves the records of other registrations alone, also those with the same
+// ID.
+class StrayRecordGuard {
  public:
-  static std::shared_ptr<StrayRecordGuard> start(std::shared_ptr<Core> core, const Instance& record);
-  StrayRecordGuard(std::shared_ptr<Core> core, const Instance& record);
+  StrayRecordGuard(const std::shared_ptr<Core>& core, const Instance& record);
+  ~StrayRecordGuard() { follower_->end(); }
+  StrayRecordGuard(const StrayRecordGuard&) = delete;
+  StrayRecordGuard& operator=(const StrayRecordGuard&) = delete;
 
  private:
-  void check();
-  void on_read(const RangeResult& found);
-  void send(Result<Request> request, Effect effect);
-  void retry_later();
+  void on_record(const KeyValue& kv) const;
 
-  const std::shared_ptr<Core> core_;
-  const std::string key_;
+  Core& core_;               // the follower keeps it alive
   const std::string start_;  // identifies the registration
-  std::optional<ScopedWatch> watch_;
-  Loop::TimerId retry_ = 0;
+  std::shared_ptr<Follower> follower_;
 };
 
 }  // namespace conclave::inline v1::internal

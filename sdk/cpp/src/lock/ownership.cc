@@ -30,7 +30,8 @@ void Ownership::start() {
 
 void Ownership::follow() {
   const auto follower = std::make_shared<Follower>(
-      session_->core().shared_from_this(), Follower::Options{.ranges = watches_, .name = keys_.front().key},
+      session_->core().shared_from_this(),
+      Follower::Options{.ranges = watches_, .name = keys_.front().key, .log_gaps = false},
       Follower::Hooks{
           .on_list = weak_call(this, &Ownership::on_list),
           .on_batch = weak_call(this, [](Ownership& self, const WatchBatch& /*deletion*/) { self.gone(); })});

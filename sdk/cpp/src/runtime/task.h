@@ -100,6 +100,11 @@ class [[nodiscard]] Task {
   std::coroutine_handle<Promise> frame_;
 };
 
+template <class T>
+Task<T> ready(T value) {
+  co_return std::move(value);
+}
+
 // Returns a task that keeps `owner` alive while `task`, which refers to it, runs.
 template <class T>
 Task<T> owning([[maybe_unused]] std::shared_ptr<const void> owner, Task<T> task) {

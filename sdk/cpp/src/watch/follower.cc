@@ -232,7 +232,7 @@ void Follower::take_batches(Deferred& deferred) {
     if (hooks_.has_room && !hooks_.has_room()) return;
     auto batch = all[i]->try_next();
     if (batch && batch->gap) {
-      log(LogLevel::kWarning, batch->gap->reason + "; reading it again");
+      if (options_.log_gaps) log(LogLevel::kWarning, batch->gap->reason + "; reading it again");
       listing_.gap = std::move(batch->gap);
       unwatch(deferred);
       begin_listing(deferred);

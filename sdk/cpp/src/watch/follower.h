@@ -40,7 +40,8 @@ class Follower : public std::enable_shared_from_this<Follower> {
   struct Options {
     std::vector<WatchOptions> ranges = {};  // either all or none have `from`
     std::string name = {};                  // for warnings about gaps and refusals; empty: none are logged
-    std::int64_t page_keys = 0;             // per response, for a single prefix; zero: no limit
+    bool log_gaps = true;
+    std::int64_t page_keys = 0;  // per response, for a single prefix; zero: no limit
     Past past = Past::kKnown;
     std::optional<std::uint64_t> epoch = std::nullopt;  // of `from`; unset: the current one
   };

@@ -14,12 +14,6 @@ class ScopedWatch {
  public:
   ScopedWatch(Core& core, WatchOptions options)
       : ScopedWatch(std::make_shared<WatchCore>(core.shared_from_this(), std::move(options))) {}
-  // `on_news` runs on the timer thread after a batch arrived or the watch ended, possibly after this object is gone.
-  ScopedWatch(const std::shared_ptr<Core>& core, WatchOptions options, std::uint64_t epoch, const Loop::Work& on_news)
-      : ScopedWatch(std::make_shared<WatchCore>(core, std::move(options), epoch)) {
-    watch_->set_listener([loop = &core->loop(), on_news] { loop->post(on_news); });
-    core->loop().post(on_news);
-  }
   explicit ScopedWatch(std::shared_ptr<WatchReader> watch)
       : watch_(std::move(watch)),
         closer_(watch_->core().on_close([watch = watch_] { watch->end(Core::closed_error()); })) {

@@ -69,10 +69,4 @@ void start(Core& core, Task<Result<T>> task, Completion<T> done) {
     core.operations().start(std::move(task), std::bind_front(&PendingResult<T>::complete, std::move(pending)));
 }
 
-// For a result that is known at once, such as an invalid argument.
-template <class T>
-void complete(Core& core, Result<T> result, Completion<T> done) {
-  if (const auto pending = PendingResult<T>::admit(core, std::move(done))) pending->complete(std::move(result));
-}
-
 }  // namespace conclave::inline v1::internal

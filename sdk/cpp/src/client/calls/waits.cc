@@ -85,12 +85,12 @@ Task<Status> pause_for(Core& core, std::chrono::nanoseconds delay, Limit limit) 
   co_return waited;
 }
 
-Task<bool> run_blocking_work(Core& core, std::function<bool()> work, Limit limit) {
+Task<bool> run_blocking_work(Core& core, const std::function<bool()>& work, Limit limit) {
   const bool blocking = co_await on_callers_thread();
   if (blocking) co_return work();
   const auto result = std::make_shared<std::atomic<bool>>(false);
   std::stop_source over;  // the work has returned or thrown, or is no longer wanted
-  core.completions().push([work = std::move(work), result, over]() mutable {
+  core.completions().push([work, result, over]() mutable {
     const std::shared_ptr<void> ending(nullptr, [&over](std::nullptr_t) { over.request_stop(); });
     if (!over.stop_requested()) *result = work();
   });

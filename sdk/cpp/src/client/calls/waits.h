@@ -29,6 +29,6 @@ Task<Status> pause_for(Core& core, std::chrono::nanoseconds delay, Limit limit);
 
 // Returns the result of `work`, which may block. It runs in the thread of a blocking call, and otherwise on a callback
 // thread. It must own what it uses, because the wait may end first. The result is then false.
-Task<bool> run_blocking_work(Core& core, std::function<bool()> work, Limit limit);
+Task<bool> run_blocking_work(Core& core, const std::function<bool()>& work, Limit limit);
 
 }  // namespace conclave::inline v1::internal

@@ -1,9 +1,8 @@
-#include "discovery/op_batcher.h"
+#include "keeper/op_batcher.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/calls/drivers.h"
 #include "client/calls/waits.h"
 #include "codec/codec.h"
 
@@ -12,7 +11,6 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::size_t kBatchBytesMax = 512 << 10;  // etcd allows 1.5 MiB; nginx allows 1 MiB, in base64
-constexpr std::chrono::seconds kBackgroundBatchTimeout{2};
 
 const Txn* as_txn(const Op& op) {
   const auto* nested = std::get_if<std::shared_ptr<const Txn>>(&op.what);
@@ -37,10 +35,26 @@ Result<Request> batch_request(std::span<const Op> ops, const KeySpace& keys, Eff
   return txn_request(keys, all, effect);
 }
 
+class FirstError {
+ public:
+  void add(const Error& error) CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    if (status_) status_ = fail(error);
+  }
+  Status get() CONCLAVE_EXCLUDES(mutex_) {
+    const MutexGuard lock(mutex_);
+    return status_;
+  }
+
+ private:
+  AnnotatedMutex mutex_;
+  Status status_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
+// `on_error` is destroyed after the last response.
 void start_batch(const std::shared_ptr<Core>& core, std::span<const Op> ops,
                  const std::function<void(const Error&)>& on_error) {
-  core->start(batch_request(ops, core->keys(), Effect::kIdempotent),
-              {Purpose::kCleanup, after(kBackgroundBatchTimeout)},
+  core->start(batch_request(ops, core->keys(), Effect::kIdempotent), {Purpose::kCleanup, after(core->call_timeout())},
               [core, sent = std::vector(ops.begin(), ops.end()), on_error](const Result<Reply>& reply) {
                 if (reply) return;
                 if (sent.size() == 1 || !refused_for_content(reply.error())) return on_error(reply.error());
@@ -58,7 +72,11 @@ bool refused_for_content(const Error& error) {
          !Login::caused(error);
 }
 
-std::vector<Result<OpResult>> OpBatcher::run(std::span<const Op> ops, const std::stop_token& stop) {
+bool cluster_refused(const Error& error) {
+  return error.code != Code::kUnavailable && error.code != Code::kDeadlineExceeded && error.code != Code::kCancelled;
+}
+
+Task<std::vector<Result<OpResult>>> OpBatcher::run(std::span<const Op> ops, std::stop_token stop) {
   std::vector<Result<OpResult>> results;
   results.reserve(ops.size());
   std::vector<std::size_t> ends{ops.size()};  // of the enclosing halves, innermost last
@@ -66,7 +84,7 @@ std::vector<Result<OpResult>> OpBatcher::run(std::span<const Op> ops, const std:
     while (ends.back() == results.size()) ends.pop_back();
     const auto half = ops.first(ends.back()).subspan(results.size());
     const auto batch = half.first(fitting(half));
-    auto sent = send(batch, stop);
+    auto sent = co_await send(batch, stop);
     if (sent) {
       for (OpResult& result : *sent) results.emplace_back(std::move(result));
     } else if (!refused_for_content(sent.error())) {
@@ -80,15 +98,22 @@ std::vector<Result<OpResult>> OpBatcher::run(std::span<const Op> ops, const std:
       ends.push_back(results.size() + batch.size() / 2);
     }
   }
-  return results;
+  co_return results;
 }
 
-void OpBatcher::run_in_background(std::span<const Op> ops, const std::function<void(const Error&)>& on_error) const {
-  while (!ops.empty()) {
-    const std::size_t count = fitting(ops);
-    start_batch(core_, ops.first(count), on_error);
-    ops = ops.subspan(count);
+Task<Status> OpBatcher::run_while_closing(std::span<const Op> ops) const {
+  const auto first_error = std::make_shared<FirstError>();
+  std::stop_source answered;
+  {
+    const std::shared_ptr<void> pending(nullptr, [answered](std::nullptr_t) mutable { answered.request_stop(); });
+    while (!ops.empty()) {
+      const std::size_t count = fitting(ops);
+      start_batch(core_, ops.first(count), [first_error, pending](const Error& error) { first_error->add(error); });
+      ops = ops.subspan(count);
+    }
   }
+  const Status waited = co_await wait_for(*core_, answered.get_token(), Limit());
+  co_return waited ? first_error->get() : waited;
 }
 
 std::size_t OpBatcher::fitting(std::span<const Op> ops) const {
@@ -100,33 +125,33 @@ std::size_t OpBatcher::fitting(std::span<const Op> ops) const {
   return count;
 }
 
-Result<std::vector<OpResult>> OpBatcher::send(std::span<const Op> ops, const std::stop_token& stop) {
+Task<Result<std::vector<OpResult>>> OpBatcher::send(std::span<const Op> ops, const std::stop_token& stop) {
   const KeySpace& keys = core_->keys();
   const auto* range = std::get_if<RangeOptions>(&ops.front().what);
   const bool plain_range = range != nullptr && ops.size() == 1;
   auto request = plain_range ? range_request(keys, *range)
                              : batch_request(ops, keys, range != nullptr ? Effect::kNone : Effect::kIdempotent);
-  const auto reply = block(*core_, send_request(*core_, std::move(request), core_->refresh_policy(), stop));
+  const auto reply = co_await send_request(*core_, std::move(request), core_->refresh_policy(), stop);
   if (reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened) ++unanswered_;
-  if (!reply) return fail(reply.error());
+  if (!reply) co_return fail(reply.error());
   std::vector<OpResult> results(1);
   if (plain_range) {
     results.front().value = decode_range(reply->json, keys);
-    return results;
+    co_return results;
   }
   auto txn = decode_txn(reply->json, keys);
-  if (!txn) return fail(std::move(txn.error()));
+  if (!txn) co_return fail(std::move(txn.error()));
   if (ops.size() == 1) {
     results.front().value = std::move(*txn);
-    return results;
+    co_return results;
   }
   const auto expected = [&](const OpResult& one) { return range ? one.range() != nullptr : one.txn() != nullptr; };
   if (txn->results.size() != ops.size() || !std::ranges::all_of(txn->results, expected))
-    return fail(Code::kInternal, "the server's response does not match the transaction", Outcome::kMayHaveHappened);
+    co_return fail(Code::kInternal, "the server's response does not match the transaction", Outcome::kMayHaveHappened);
   for (OpResult& one : txn->results) {
     if (auto* found = std::get_if<RangeResult>(&one.value)) found->revision = txn->revision;
   }
-  return std::move(txn->results);
+  co_return std::move(txn->results);
 }
 
 }  // namespace conclave::inline v1::internal
