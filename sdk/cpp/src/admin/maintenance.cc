@@ -66,6 +66,8 @@ Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& 
   const Json body = Json::object().set("revision", internal::int64(number(revision)));
   constexpr internal::Method kHashKv{.path = "/v3/maintenance/hashkv", .expensive = true};  // reads the whole store
   const auto reply = core.call(json_request(kHashKv, body, internal::Effect::kNone), call);
+  if (!reply && reply.error().detail.http_status == 404)
+    return fail(Code::kUnimplemented, "the server has no /v3/maintenance/hashkv; etcd 3.4 offers it only over gRPC");
   if (!reply) return fail(reply.error());
   return KeyValueHash{.header = internal::decode_header(reply->json),
                       .hash = static_cast<std::uint32_t>(reply->json["hash"].unsigned_integer()),

@@ -253,8 +253,9 @@ void Follower::take_batches(Deferred& deferred) {
 }
 
 void Follower::report(const Error& error) {
+  const std::string action = options_.ranges.front().prefix ? "follow the keys" : "watch the key";
   if (error.outcome == Outcome::kNeverWorks && std::exchange(refusal_, error.message) != error.message)
-    log(LogLevel::kWarning, "cannot follow the keys, retrying: " + to_string(error));
+    log(LogLevel::kWarning, "cannot " + action + ", retrying: " + to_string(error));
   if (hooks_.on_trouble) hooks_.on_trouble(error);
 }
 

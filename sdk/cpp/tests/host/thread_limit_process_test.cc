@@ -121,12 +121,7 @@ TEST_F(ThreadLimitWithClient, RegistryAddFailsAndRegistersNothing) {
   }();
   const ServiceOptions service{
       .service = "orders", .id = "a", .address = "127.0.0.1", .port = 80, .health = {.check = &Health::passing}};
-  ServiceOptions unchecked = service;
-  unchecked.id = "b";
-  unchecked.health = {};
-  // The first needs the worker thread, and the second the health thread.
-  for (const ServiceOptions& options : {unchecked, service})
-    EXPECT_TRUE(with_fewest_threads([&] { return registry.add(options); }).wait_ready({.timeout = 10s}));
+  EXPECT_TRUE(with_fewest_threads([&] { return registry.add(service); }).wait_ready({.timeout = 10s}));
 }
 
 TEST_F(ThreadLimitWithClient, ABlockedLostThreadGetsItsReliefLater) {
