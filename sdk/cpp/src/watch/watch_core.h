@@ -1,8 +1,8 @@
 // One watch: a position in the history, and the queue for its reader.
 //
 // `next_` is the first revision that may have events not yet queued. Whatever becomes of the stream that carries the
-// watch (watch_hub.h), the next one starts there, and what a stream repeats is dropped, so each event is queued exactly
-// once.
+// watch (stream_plan.h), the next one starts there, and what a stream repeats is dropped, so each event is queued
+// exactly once.
 #pragma once
 
 #include <chrono>
