@@ -19,7 +19,8 @@ set_property(TEST reference ci_self_test APPEND PROPERTY LABELS tooling)
 add_test(NAME links COMMAND ${python} ${here}/links.py ${PROJECT_SOURCE_DIR})
 add_test(NAME links_self_test COMMAND ${python} ${here}/links_test.py)
 add_test(NAME bench_gateway COMMAND ${python} ${PROJECT_SOURCE_DIR}/bench/sizes/gateway_test.py)
-set_tests_properties(links links_self_test bench_gateway PROPERTIES TIMEOUT 60 LABELS checks)
+add_test(NAME coroutines COMMAND ${python} ${here}/coroutines_test.py)
+set_tests_properties(coroutines links links_self_test bench_gateway PROPERTIES TIMEOUT 60 LABELS checks)
 
 # Unity builds and precompiled headers hide missing includes.
 foreach(transport cpprestsdk beast)

@@ -63,7 +63,7 @@ class QueuePush {
     if (core_.denials().contains(receipts_)) co_return co_await without_receipt();
     const ReceiptKeyCache::Entry cached = cache_->get();
     Result<bool> pushed = false;
-    if (cached.created != Revision{}) pushed = co_await attempt(cached);
+    if (number(cached.created) != 0) pushed = co_await attempt(cached);
     while (pushed && !*pushed) pushed = co_await read_and_attempt();
     if (pushed) co_return Status();
     if (pushed.error().outcome != Outcome::kNeverWorks || pushed.error().detail.cause != ErrorCause::kRoleLacksAccess)

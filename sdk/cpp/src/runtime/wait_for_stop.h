@@ -10,13 +10,6 @@
 
 namespace conclave::inline v1::internal {
 
-// Also ends when `ready` is true, and returns its last result.
-template <class Lock, class Ready>
-bool wait_until(std::condition_variable_any& wake, Lock& lock, TimePoint deadline, const std::stop_token& stop,
-                Ready ready) {
-  return deadline == kNever ? wake.wait(lock, stop, ready) : wake.wait_until(lock, stop, deadline, ready);
-}
-
 inline void wait_for_stop(const std::stop_token& stop, TimePoint deadline = kNever) {
   if (deadline != kNever) return pause_until(deadline, stop);
   std::mutex mutex;
