@@ -18,6 +18,8 @@ from pathlib import Path
 from tidy_cache import TidyCache
 
 BATCH_FILES = 24
+# These compile only after a header that the application chooses, so they are checked through the files that include them.
+DEPENDENT_HEADERS = {"asio.h"}
 # In a batch, a use in one file would hide an unused declaration in another, so this check also runs on single files.
 USING_CHECK = "--checks=-*,misc-unused-using-decls"
 USING_DECLARATION = re.compile(r"\busing\s+(?!namespace\b)[\w:<>, ]+(operator[^;]+)?;")
@@ -35,8 +37,8 @@ class Tidy:
         self.build, self.files, self.flags = build, files, read_flags(build)
         self.hosts = {file: self.nearest_source(file) if file.suffix == ".h" else file for file in files}
         # A header with a source file of the same name is checked through that file.
-        self.units = [file for file in files
-                      if file.suffix != ".h" or {file.with_suffix(".cc"), file.with_suffix(".c")}.isdisjoint(files)]
+        self.units = [file for file in files if file.name not in DEPENDENT_HEADERS
+                      and (file.suffix != ".h" or {file.with_suffix(".cc"), file.with_suffix(".c")}.isdisjoint(files))]
         self.cache = TidyCache({file: self.flags[self.hosts[file]] for file in self.units if self.hosts[file] in self.flags},
                                set(files))
 

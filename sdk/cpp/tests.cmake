@@ -65,6 +65,21 @@ conclave_sdk_process_test(sdk_host_tests PER_FILE sdk_ LABELS sdk_process thread
 # UBSan needs a free descriptor to check a virtual call.
 set_tests_properties(sdk_descriptor_limit_process_test PROPERTIES LABELS "process;threads")
 
+# conclave/asio.h with both kinds of Asio. Older versions do not detect that clang supports coroutines.
+conclave_sdk_process_test(sdk_asio_process_test SOURCES tests/asio/asio_process_test.cc LIBS Boost::headers
+  LABELS sdk_process threads)
+target_compile_definitions(sdk_asio_process_test PRIVATE BOOST_ASIO_HAS_CO_AWAIT=1)
+target_compile_options(sdk_asio_process_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)  # for Asio's fences
+find_path(CONCLAVE_ASIO_INCLUDE_DIR asio/bind_cancellation_slot.hpp DOC "Standalone Asio 1.21 or later (Debian: libasio-dev)")
+if(CONCLAVE_ASIO_INCLUDE_DIR)
+  conclave_sdk_process_test(sdk_standalone_asio_process_test SOURCES tests/asio/asio_process_test.cc)
+  target_include_directories(sdk_standalone_asio_process_test SYSTEM PRIVATE ${CONCLAVE_ASIO_INCLUDE_DIR})
+  target_compile_definitions(sdk_standalone_asio_process_test PRIVATE CONCLAVE_TEST_STANDALONE_ASIO ASIO_HAS_CO_AWAIT=1)
+  target_compile_options(sdk_standalone_asio_process_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
+else()
+  conclave_skip_tests("it needs standalone Asio (libasio-dev)" sdk_standalone_asio_process_test)
+endif()
+
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)

@@ -59,7 +59,7 @@ foreign=$(nm -D --defined-only "$libraries/libconclave.so" | awk '{print $3}' | 
 
 cd "$work/prefix/include"
 : >empty.cc
-ls conclave/*.h | grep -v spdlog.h | xargs -P "$(nproc)" -I '{}' \
+ls conclave/*.h | grep -v -e spdlog.h -e asio.h | xargs -P "$(nproc)" -I '{}' \
   ${CMAKE_CXX_COMPILER_LAUNCHER:-} "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fsyntax-only -I. -include '{}' -c empty.cc
 "$cxx" -std=c++20 -Wall -Wextra -Wpedantic -Werror -fno-exceptions -fsyntax-only -I. -include conclave/conclave.h -x c++ /dev/null
 for header in conclave/*.h; do

@@ -1,0 +1,502 @@
+// The calls of nonblocking.h as asynchronous operations of the application's Asio.
+//
+//   auto lock = co_await conclave::asio::lock(mutex, 5s, asio::use_awaitable);
+//   if (!lock) co_return conclave::fail(lock.error());
+//
+// Include Boost.Asio (1.74 or later) or standalone Asio (1.18 or later) before this header. To choose explicitly,
+// define CONCLAVE_USE_BOOST_ASIO or CONCLAVE_USE_STANDALONE_ASIO. conclave.h does not include this header.
+//
+// An operation takes the arguments of its function in nonblocking.h. Then comes optionally a timeout, a CallOptions or
+// the function's own options, and last any completion token. The completion signature is `void(Result<T>)`.
+//
+// - The handler is posted to its associated executor, so it never runs inside the call. A handler without one runs on
+//   Asio's system thread pool. The executor has outstanding work until then, so `io_context::run` does not return.
+// - From Boost 1.77 and Asio 1.19, terminal and partial cancellation stop the call, as `call.stop` does. The handler
+//   still runs, with kCancelled or with the result if the call had already finished.
+// - While an io_context is stopped, results wait in its queue. Destroying it cancels its pending calls, and destroys
+//   their handlers without running them. An executor that has no execution context must outlive its calls.
+// - Arguments are copied. An object that cannot be copied, such as a Lock or Watch, must exist until the operation
+//   starts. With `use_awaitable` and `deferred`, that is when the operation is awaited or launched.
+//
+// GCC 12 miscompiles braced options and capturing lambdas that are temporaries in a `co_await` expression. Pass a
+// duration there, or declare the options as a variable first.
+#pragma once
+
+#include "conclave/language.h"
+
+#if defined(CONCLAVE_USE_BOOST_ASIO) && defined(CONCLAVE_USE_STANDALONE_ASIO)
+#error "conclave/asio.h: define only one of CONCLAVE_USE_BOOST_ASIO and CONCLAVE_USE_STANDALONE_ASIO"
+#elif !defined(CONCLAVE_USE_BOOST_ASIO) && !defined(CONCLAVE_USE_STANDALONE_ASIO)
+#if defined(BOOST_ASIO_DETAIL_CONFIG_HPP) && !defined(ASIO_DETAIL_CONFIG_HPP)
+#define CONCLAVE_USE_BOOST_ASIO
+#elif defined(ASIO_DETAIL_CONFIG_HPP) && !defined(BOOST_ASIO_DETAIL_CONFIG_HPP)
+#define CONCLAVE_USE_STANDALONE_ASIO
+#else
+#error \
+    "conclave/asio.h: include exactly one Asio first, or define CONCLAVE_USE_BOOST_ASIO or CONCLAVE_USE_STANDALONE_ASIO"
+#endif
+#endif
+
+#include <chrono>
+#include <concepts>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "conclave/nonblocking.h"
+
+#if defined(CONCLAVE_USE_BOOST_ASIO)
+#include <boost/asio/associated_executor.hpp>
+#include <boost/asio/async_result.hpp>
+#include <boost/asio/execution/context.hpp>
+#include <boost/asio/execution_context.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/query.hpp>
+#include <boost/asio/system_executor.hpp>
+#include <boost/asio/version.hpp>
+#define CONCLAVE_ASIO_LIBRARY ::boost::asio
+#define CONCLAVE_ASIO_ABI for_boost_asio
+#define CONCLAVE_ASIO_HAS_CANCELLATION (BOOST_ASIO_VERSION >= 101900)
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+#include <boost/asio/associated_cancellation_slot.hpp>
+#endif
+#elif defined(CONCLAVE_USE_STANDALONE_ASIO)
+#include <asio/associated_executor.hpp>
+#include <asio/async_result.hpp>
+#include <asio/execution/context.hpp>
+#include <asio/execution_context.hpp>
+#include <asio/executor_work_guard.hpp>
+#include <asio/post.hpp>
+#include <asio/query.hpp>
+#include <asio/system_executor.hpp>
+#include <asio/version.hpp>
+#define CONCLAVE_ASIO_LIBRARY ::asio
+#define CONCLAVE_ASIO_ABI for_standalone_asio
+#define CONCLAVE_ASIO_HAS_CANCELLATION (ASIO_VERSION >= 101900)
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+#include <asio/associated_cancellation_slot.hpp>
+#endif
+#endif
+
+#if defined(CONCLAVE_ASIO_LIBRARY)
+
+#if defined(__clang__)
+#define CONCLAVE_ASIO_THREAD_SAFETY(annotation) __attribute__((annotation))
+#else
+#define CONCLAVE_ASIO_THREAD_SAFETY(annotation)
+#endif
+
+namespace conclave {
+inline namespace v1 {
+
+namespace internal::asio {
+// The namespace depends on the library, so that different files of one program can use different ones.
+inline namespace CONCLAVE_ASIO_ABI {
+
+namespace net = CONCLAVE_ASIO_LIBRARY;
+
+// The fallback is explicit because the latest versions default to an executor that cannot post.
+template <class Handler>
+auto executor_of(const Handler& handler) {
+  return net::get_associated_executor(handler, net::system_executor());
+}
+
+// Stops a call. It is both a stop callback and a handler for a cancellation slot.
+struct RequestStop {
+  std::stop_source source;
+
+  void operator()() const { std::stop_source(source).request_stop(); }  // a copy, as the stop may destroy this object
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+  // Total cancellation promises that nothing happened, which a request in flight cannot.
+  void operator()(net::cancellation_type type) const {
+    if (!!(type & (net::cancellation_type::terminal | net::cancellation_type::partial))) (*this)();
+  }
+#endif
+};
+
+// A call that has started, and whose handler has not been posted yet.
+class PendingCall {
+ public:
+  explicit PendingCall(const std::stop_token& callers) : link_(callers, RequestStop{source_}) {}
+  virtual ~PendingCall() = default;
+
+  std::stop_source stop_source() const { return source_; }
+
+ private:
+  std::stop_source source_;
+  std::stop_callback<RequestStop> link_;
+};
+
+template <class T, class Handler>
+class PendingHandler final : public PendingCall {
+ public:
+  PendingHandler(Handler handler, const std::stop_token& callers)
+      : PendingCall(callers), work_(executor_of(handler)), handler_(std::move(handler)) {
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+    auto slot = net::get_associated_cancellation_slot(handler_);
+    if (slot.is_connected()) slot.assign(RequestStop{stop_source()});
+#endif
+  }
+
+  void post(Result<T> result) {
+    net::post(work_.get_executor(), [handler = std::move(handler_), result = std::move(result)]() mutable {
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+      net::get_associated_cancellation_slot(handler).clear();  // slots are not thread-safe, so only the executor may
+#endif
+      std::move(handler)(std::move(result));
+    });
+  }
+
+ private:
+  net::executor_work_guard<net::associated_executor_t<Handler, net::system_executor>> work_;
+  Handler handler_;
+};
+
+// Owns the pending calls of one execution context. It outlives the context until the SDK has completed them all.
+class PendingCalls {
+ public:
+  using Id = std::uint64_t;
+
+  // Returns nothing, and drops the call, if the context has shut down.
+  std::optional<Id> add(std::unique_ptr<PendingCall> call) {
+    const Guard guard(mutex_);
+    if (shut_down_) return std::nullopt;
+    calls_.emplace(++last_id_, std::move(call));
+    return last_id_;
+  }
+
+  // Posts the call's handler, unless the context has shut down.
+  template <class Pending, class T>
+  void complete(Id id, Result<T> result) noexcept {
+    std::unique_ptr<PendingCall> call;
+    {
+      const Guard guard(mutex_);
+      auto node = calls_.extract(id);
+      if (node.empty()) return;
+      call = std::move(node.mapped());
+      ++posting_;
+    }
+    static_cast<Pending&>(*call).post(std::move(result));
+    call.reset();  // ends the outstanding work, which also uses the context
+    const Guard guard(mutex_);
+    if (--posting_ == 0) posted_.notify_all();
+  }
+
+  // Cancels all calls and destroys their handlers. Afterwards, no thread of the SDK uses the context.
+  void shut_down() {
+    std::map<Id, std::unique_ptr<PendingCall>> abandoned;
+    {
+      const Guard guard(mutex_);
+      shut_down_ = true;
+      abandoned.swap(calls_);
+      while (posting_ != 0) posted_.wait(mutex_);
+    }
+    for (const auto& entry : abandoned) entry.second->stop_source().request_stop();
+  }
+
+ private:
+  struct CONCLAVE_ASIO_THREAD_SAFETY(capability("mutex")) AnnotatedMutex : std::mutex {};
+  struct CONCLAVE_ASIO_THREAD_SAFETY(scoped_lockable) Guard {
+    explicit Guard(AnnotatedMutex& mutex) CONCLAVE_ASIO_THREAD_SAFETY(acquire_capability(mutex)) : held(mutex) {}
+    ~Guard() CONCLAVE_ASIO_THREAD_SAFETY(release_capability()) = default;
+    std::lock_guard<std::mutex> held;
+  };
+
+  AnnotatedMutex mutex_;
+  std::condition_variable_any posted_;
+  std::map<Id, std::unique_ptr<PendingCall>> calls_ CONCLAVE_ASIO_THREAD_SAFETY(guarded_by(mutex_));
+  Id last_id_ CONCLAVE_ASIO_THREAD_SAFETY(guarded_by(mutex_)) = 0;
+  int posting_ CONCLAVE_ASIO_THREAD_SAFETY(guarded_by(mutex_)) = 0;
+  bool shut_down_ CONCLAVE_ASIO_THREAD_SAFETY(guarded_by(mutex_)) = false;
+};
+
+// Notifies the pending calls when their execution context is destroyed.
+class Service final : public net::execution_context::service {
+ public:
+  static inline net::execution_context::id id;
+
+  explicit Service(net::execution_context& context) : service(context) {}
+
+  template <class Executor>
+  static std::shared_ptr<PendingCalls> calls_of(const Executor& executor) {
+    if constexpr (requires { of(net::query(executor, net::execution::context)); }) {
+      return of(net::query(executor, net::execution::context));
+    } else if constexpr (requires { of(executor.context()); }) {
+      return of(executor.context());
+    } else {
+      return std::make_shared<PendingCalls>();
+    }
+  }
+
+ private:
+  static std::shared_ptr<PendingCalls> of(net::execution_context& context) {
+    return net::use_service<Service>(context).calls_;
+  }
+  void shutdown() override { calls_->shut_down(); }
+
+  const std::shared_ptr<PendingCalls> calls_ = std::make_shared<PendingCalls>();
+};
+
+template <class Options>
+CallOptions& call_of(Options& options) {
+  if constexpr (std::same_as<Options, CallOptions>) {
+    return options;
+  } else {
+    return options.call;
+  }
+}
+
+// How an operation keeps a parameter until it starts: as a copy if possible, and otherwise as a reference.
+template <class Parameter, class Value = std::remove_cvref_t<Parameter>>
+using Kept = std::conditional_t<std::same_as<Value, std::string_view>, std::string,
+                                std::conditional_t<std::is_copy_constructible_v<Value>, Value,
+                                                   std::reference_wrapper<std::remove_reference_t<Parameter>>>>;
+
+// One function of nonblocking.h, with its ways of passing options. `T` is its result.
+template <class Signature, class OptionsParameter = const CallOptions&>
+class Form;
+
+template <class T, class Object, class... Parameters, class OptionsParameter>
+class Form<T(Object, Parameters...), OptionsParameter> {
+  using Function = void (*)(Object, Parameters..., OptionsParameter, Completion<T>);
+  using Options = std::remove_cvref_t<OptionsParameter>;
+  static constexpr bool kOptional = !std::same_as<Options, RangeOptions>;  // those contain the key
+
+ public:
+  constexpr explicit Form(Function function) : function_(function) {}
+
+  template <class Token>
+  auto operator()(Object object, Parameters... arguments, const Options& options, Token&& token) const {
+    return net::async_initiate<Token, void(Result<T>)>(
+        Initiation{function_, object, Arguments(std::move(arguments)...), options}, token);
+  }
+
+  template <class Token>
+  requires kOptional auto operator()(Object object, Parameters... arguments, Token&& token) const {
+    return (*this)(object, std::move(arguments)..., Options(), std::forward<Token>(token));
+  }
+
+  template <class Rep, class Period, class Token>
+  requires kOptional auto operator()(Object object, Parameters... arguments, std::chrono::duration<Rep, Period> timeout,
+                                     Token&& token) const {
+    CallOptions call;
+    call.timeout = milliseconds_of(timeout);
+    return (*this)(object, std::move(arguments)..., call, std::forward<Token>(token));
+  }
+
+  // `Call` is deduced so that a braced list always means the function's own options.
+  template <std::same_as<CallOptions> Call, class Token>
+  requires(kOptional && !std::same_as<Options, Call>) auto operator()(Object object, Parameters... arguments,
+                                                                      const Call& call, Token&& token) const {
+    Options options;
+    options.call = call;
+    return (*this)(object, std::move(arguments)..., options, std::forward<Token>(token));
+  }
+
+ private:
+  using Arguments = std::tuple<Kept<Parameters>...>;
+
+  struct Initiation {
+    Function function;
+    Kept<Object> object;
+    Arguments arguments;
+    Options options;
+
+    template <class Handler>
+    void operator()(Handler handler) && {
+      start(std::move(*this), std::move(handler));
+    }
+    template <class Handler>
+    void operator()(Handler handler) const& {
+      start(*this, std::move(handler));
+    }
+  };
+
+  // Takes `call` by value: a coroutine frame that holds the original can be gone before the function returns, and a
+  // copy of a Client or Session that stayed there would keep it running.
+  template <class Handler>
+  static void start(Initiation call, Handler handler) {
+    using Pending = PendingHandler<T, Handler>;
+    auto calls = Service::calls_of(executor_of(handler));
+    std::stop_token& stop = call_of(call.options).stop;
+    auto pending = std::make_unique<Pending>(std::move(handler), stop);
+    stop = pending->stop_source().get_token();
+    const auto id = calls->add(std::move(pending));
+    if (!id) return;
+    Completion<T> done = [calls, id = *id](Result<T> result) {
+      calls->template complete<Pending>(id, std::move(result));
+    };
+    std::apply(
+        [&](auto&... arguments) {
+          call.function(call.object, std::move(arguments)..., std::move(call.options), std::move(done));
+        },
+        call.arguments);
+  }
+
+  // Rounds up, and saturates where the conversion would overflow, as for `std::chrono::hours::max()`.
+  template <class Rep, class Period>
+  static std::chrono::milliseconds milliseconds_of(std::chrono::duration<Rep, Period> timeout) {
+    using Milliseconds = std::chrono::milliseconds;
+    const std::chrono::duration<double, std::milli> inexact = timeout;
+    if (inexact >= Milliseconds::max()) return Milliseconds::max();
+    return inexact.count() > 0 ? std::chrono::ceil<Milliseconds>(timeout) : Milliseconds::zero();
+  }
+
+  Function function_;
+};
+
+template <class... Forms>
+struct Overloads : Forms... {
+  using Forms::operator()...;
+};
+template <class... Forms>
+Overloads(Forms...) -> Overloads<Forms...>;
+
+// Refers to an Informer of any type, so that one Form covers them all.
+class AnyInformer {
+ public:
+  template <class T>
+  AnyInformer(const Informer<T>& informer)
+      : informer_(&informer), wait_([](const void* erased, const CallOptions& call, Completion<void> done) {
+          nonblocking::wait_ready(*static_cast<const Informer<T>*>(erased), call, std::move(done));
+        }) {}
+
+  static void wait_ready(AnyInformer informer, const CallOptions& call, Completion<void> done) {
+    informer.wait_(informer.informer_, call, std::move(done));
+  }
+
+ private:
+  const void* informer_;
+  void (*wait_)(const void*, const CallOptions&, Completion<void>);
+};
+
+}  // namespace CONCLAVE_ASIO_ABI
+}  // namespace internal::asio
+
+namespace asio {
+
+using internal::asio::Form;
+using internal::asio::Overloads;
+
+// NOLINTBEGIN(readability-identifier-naming): these objects are called like functions.
+
+// Reads one key. Completes with nothing if it does not exist.
+inline constexpr auto get =
+    Form<std::optional<KeyValue>(const Client&, std::string_view), const GetOptions&>(nonblocking::get);
+// Reads a range of keys. The options are required, and `options.call` has the timeout.
+inline constexpr auto range = Form<RangeResult(const Client&), const RangeOptions&>(nonblocking::range);
+// Stores a value under a key.
+inline constexpr auto put =
+    Form<PutResult(const Client&, std::string_view, std::string_view), const PutOptions&>(nonblocking::put);
+// Deletes a key or a range.
+inline constexpr auto del = Form<DeleteResult(const Client&, std::string_view), const DeleteOptions&>(nonblocking::del);
+// Runs a transaction. Under a lock or leadership, it runs exactly once, or completes with kAborted if that was lost.
+inline constexpr auto commit = Overloads{Form<TxnResult(const Client&, const Txn&)>(nonblocking::commit),
+                                         Form<TxnResult(const Lock&, Txn)>(nonblocking::commit),
+                                         Form<TxnResult(const MultiLock&, Txn)>(nonblocking::commit),
+                                         Form<TxnResult(const Leadership&, Txn)>(nonblocking::commit)};
+
+// Obtains a lease. The handler owns the session. A duration is the timeout of this call, not the TTL.
+inline constexpr auto open_session = Form<Session(const Client&), SessionOptions>(nonblocking::open_session);
+// Ends a session at once, and completes when the cluster has revoked its lease.
+inline constexpr auto close = Form<void(Session&)>(nonblocking::close);
+
+// Waits for an exclusive lock. The handler owns it, and releases it in the background by dropping it.
+inline constexpr auto lock =
+    Overloads{Form<Lock(const Mutex&)>(nonblocking::lock), Form<Lock(const SharedMutex&)>(nonblocking::lock),
+              Form<MultiLock(const MultiMutex&)>(nonblocking::lock)};
+// Waits for a read lock. The handler owns it.
+inline constexpr auto lock_shared = Form<Lock(const SharedMutex&)>(nonblocking::lock_shared);
+// Waits for a permit. The handler owns it.
+inline constexpr auto acquire = Form<Lock(const Semaphore&)>(nonblocking::acquire);
+// Takes an exclusive lock if that needs no waiting. The handler owns it, or gets nothing.
+inline constexpr auto try_lock = Overloads{Form<std::optional<Lock>(const Mutex&)>(nonblocking::try_lock),
+                                           Form<std::optional<Lock>(const SharedMutex&)>(nonblocking::try_lock),
+                                           Form<std::optional<MultiLock>(const MultiMutex&)>(nonblocking::try_lock)};
+// Takes a read lock if that needs no waiting. The handler owns it, or gets nothing.
+inline constexpr auto try_lock_shared = Form<std::optional<Lock>(const SharedMutex&)>(nonblocking::try_lock_shared);
+// Takes a permit if that needs no waiting. The handler owns it, or gets nothing.
+inline constexpr auto try_acquire = Form<std::optional<Lock>(const Semaphore&)>(nonblocking::try_acquire);
+// Runs a transaction and releases the lock in one step.
+inline constexpr auto commit_and_unlock = Overloads{Form<TxnResult(Lock&, Txn)>(nonblocking::commit_and_unlock),
+                                                    Form<TxnResult(MultiLock&, Txn)>(nonblocking::commit_and_unlock)};
+// Releases a lock. Completes with kAborted if it was lost before.
+inline constexpr auto unlock =
+    Overloads{Form<void(Lock&)>(nonblocking::unlock), Form<void(MultiLock&)>(nonblocking::unlock)};
+
+// Waits to be elected with a value. The handler owns the leadership, and resigns in the background by dropping it.
+inline constexpr auto campaign = Form<Leadership(const Election&, std::string)>(nonblocking::campaign);
+// Replaces the leader's value.
+inline constexpr auto proclaim = Form<void(Leadership&, std::string)>(nonblocking::proclaim);
+// Ends the term. Completes with kAborted if it was lost before.
+inline constexpr auto resign = Form<void(Leadership&)>(nonblocking::resign);
+
+// Waits for the next batch of a watch. A call that fails consumes none. Run one call at a time for each watch.
+inline constexpr auto next = Form<WatchBatch(Watch&)>(nonblocking::next);
+
+// Adds an item to a queue exactly once. A PriorityQueue also takes its priority.
+inline constexpr auto push = Overloads{Form<void(const Queue&, std::string)>(nonblocking::push),
+                                       Form<void(const PriorityQueue&, std::string, std::uint16_t)>(nonblocking::push)};
+// Waits for an item and removes it. The item is lost if the execution context is destroyed before the handler runs.
+inline constexpr auto pop = Overloads{Form<std::string(const Queue&)>(nonblocking::pop),
+                                      Form<std::string(const PriorityQueue&)>(nonblocking::pop)};
+// Removes the first item. Completes with nothing if the queue is empty.
+inline constexpr auto try_pop = Overloads{Form<std::optional<std::string>(const Queue&)>(nonblocking::try_pop),
+                                          Form<std::optional<std::string>(const PriorityQueue&)>(nonblocking::try_pop)};
+// Adds to a counter exactly once. Completes with the new value.
+inline constexpr auto add = Form<std::int64_t(const Counter&, std::int64_t)>(nonblocking::add);
+
+// Holds a barrier. Completes with kAlreadyExists if it is held.
+inline constexpr auto hold = Form<void(const Barrier&), const BarrierOptions&>(nonblocking::hold);
+// Releases a barrier, whichever client holds it.
+inline constexpr auto release = Form<void(const Barrier&)>(nonblocking::release);
+// Waits until a barrier is not held.
+inline constexpr auto wait = Form<void(const Barrier&)>(nonblocking::wait);
+// Waits until all participants have arrived. The handler owns the place in the barrier.
+inline constexpr auto enter = Form<Presence(const DoubleBarrier&)>(nonblocking::enter);
+// Leaves a double barrier, and waits until all participants have.
+inline constexpr auto leave = Form<void(Presence&)>(nonblocking::leave);
+
+// Completes when the object's own wait_ready() would return.
+inline constexpr auto wait_ready =
+    Overloads{Form<void(const Session&)>(nonblocking::wait_ready),
+              Form<void(const Watch&)>(nonblocking::wait_ready),
+              Form<void(const Subscription&)>(nonblocking::wait_ready),
+              Form<void(const Registration&)>(nonblocking::wait_ready),
+              Form<void(const Discovery&)>(nonblocking::wait_ready),
+              Form<void(const ServiceCatalog&)>(nonblocking::wait_ready),
+              Form<void(const LeaderView&)>(nonblocking::wait_ready),
+              Form<void(const Candidate&)>(nonblocking::wait_ready),
+              Form<void(internal::asio::AnyInformer)>(internal::asio::AnyInformer::wait_ready)};
+
+// Changes an instance's weight, and completes when the cluster has stored it.
+inline constexpr auto set_weight = Form<void(Registration&, int)>(nonblocking::set_weight);
+// Replaces an instance's metadata, and completes when the cluster has stored it.
+inline constexpr auto set_metadata =
+    Form<void(Registration&, std::map<std::string, std::string>)>(nonblocking::set_metadata);
+// Drains an instance and removes it. A duration is the timeout of its requests, not the grace period. `options.idle`
+// runs on a callback thread of the SDK, not on the handler's executor.
+inline constexpr auto drain = Form<void(Registration&), DrainOptions>(nonblocking::drain);
+
+// NOLINTEND(readability-identifier-naming)
+
+}  // namespace asio
+}  // namespace v1
+}  // namespace conclave
+
+#undef CONCLAVE_ASIO_THREAD_SAFETY
+#undef CONCLAVE_ASIO_ABI
+#undef CONCLAVE_ASIO_LIBRARY
+
+#endif

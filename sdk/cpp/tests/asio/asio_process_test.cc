@@ -1,0 +1,380 @@
+// conclave/asio.h against a server. Compiled once with Boost.Asio and once with standalone Asio.
+#include <utility>  // Boost 1.74 uses std::exchange without including this
+
+#if defined(CONCLAVE_TEST_STANDALONE_ASIO)
+#include <asio/bind_executor.hpp>
+#include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
+#include <asio/io_context.hpp>
+#include <asio/strand.hpp>
+#include <asio/use_awaitable.hpp>
+#include <asio/use_future.hpp>
+#else
+#include <boost/asio/bind_executor.hpp>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/strand.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/asio/use_future.hpp>
+namespace asio = boost::asio;
+#endif
+
+#include <gtest/gtest.h>
+
+#include "conclave/asio.h"
+#include "support/test_server.h"
+#include "support/test_wait.h"
+
+// The standalone build needs Asio 1.21 or later, and covers what Boost 1.74 lacks.
+#if defined(CONCLAVE_TEST_STANDALONE_ASIO)
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/cancellation_signal.hpp>
+#if __has_include(<asio/deferred.hpp>)
+#include <asio/deferred.hpp>
+using asio::deferred;
+#else
+#include <asio/experimental/deferred.hpp>
+using asio::experimental::deferred;
+#endif
+#endif
+
+namespace {
+
+using namespace std::chrono_literals;
+namespace ops = conclave::asio;
+using conclave::Code;
+using conclave::Lock;
+using conclave::Result;
+using conclave::Status;
+using conclave::testing::keys_become;
+
+class Asio : public ::testing::Test {
+ protected:
+  // Runs one operation on the context and returns its result. All operations of one result type share the handler's
+  // type, which keeps the compile time down.
+  template <class T, class Operation, class... Arguments>
+  Result<T> run(const Operation& operation, Arguments&&... arguments) {
+    std::optional<Result<T>> result;
+    operation(std::forward<Arguments>(arguments)..., store(result));
+    run_context();
+    return std::move(result).value();
+  }
+
+  template <class T>
+  struct Store {
+    std::optional<Result<T>>* place;
+    void operator()(Result<T> result) const { place->emplace(std::move(result)); }
+  };
+  template <class T>
+  asio::executor_binder<Store<T>, asio::io_context::executor_type> store(std::optional<Result<T>>& place) {
+    return asio::bind_executor(io_, Store<T>{&place});
+  }
+
+  void run_context() {
+    io_.restart();
+    io_.run();
+  }
+
+  const conclave::testing::TestServer server_;
+  const conclave::Client client_ = server_.client();
+  conclave::Session session_ = conclave::Session::open(client_).or_throw();
+  const conclave::Mutex mutex_{session_, "m"};
+  // Another session's, so that its waiters have keys of their own.
+  const conclave::Session other_ = conclave::Session::open(client_).or_throw();
+  const conclave::Mutex rival_{other_, "m"};
+  asio::io_context io_;
+};
+
+conclave::Txn put_txn(const std::string& key, const std::string& value) {
+  return conclave::Txn().then(conclave::op::put(key, value));
+}
+
+TEST_F(Asio, CallbackRunsOnItsStrandAndRunWaitsForIt) {
+  auto held = std::make_optional(rival_.lock().or_throw());
+  const auto strand = asio::make_strand(io_);
+  int calls = 0;
+  ops::lock(mutex_, asio::bind_executor(strand, [&, move_only = std::make_unique<int>(1)](Result<Lock> lock) {
+              EXPECT_TRUE(strand.running_in_this_thread());
+              EXPECT_TRUE(lock && lock->held());
+              calls += *move_only;
+            }));
+  io_.poll();
+  EXPECT_FALSE(io_.stopped()) << "the pending call is outstanding work";
+  held.reset();
+  io_.run();
+  EXPECT_EQ(calls, 1);
+}
+
+TEST_F(Asio, HandlerIsPostedEvenIfTheLoopItselfEndsTheCall) {
+  auto client = std::make_optional(server_.client());
+  std::optional<Result<std::string>> popped;
+  asio::post(io_, [&] {
+    ops::pop(conclave::Queue(*client, "q"), store(popped));
+    client.reset();  // completes the call on this thread
+    EXPECT_FALSE(popped);
+  });
+  io_.run();
+  ASSERT_TRUE(popped);
+  EXPECT_FALSE(*popped);
+}
+
+TEST_F(Asio, FutureAndPlainCallbackNeedNoContext) {
+  EXPECT_TRUE(ops::lock(mutex_, asio::use_future).get());
+  std::promise<std::thread::id> ran;
+  auto thread = ran.get_future();
+  ops::lock(mutex_, [ran = std::move(ran)](const Result<Lock>&) mutable { ran.set_value(std::this_thread::get_id()); });
+  EXPECT_NE(thread.get(), std::this_thread::get_id());
+}
+
+TEST_F(Asio, TakesATimeoutCallOptionsOrItsOwnOptions) {
+  const Lock held = rival_.lock().or_throw();
+  EXPECT_EQ(run<Lock>(ops::lock, mutex_, 20ms).error().code, Code::kDeadlineExceeded);
+  EXPECT_EQ(run<conclave::PutResult>(ops::put, client_, "k", "v", 0s).error().code, Code::kDeadlineExceeded);
+  EXPECT_TRUE(run<conclave::PutResult>(ops::put, client_, "k", "v", std::chrono::hours::max()));
+
+  std::stop_source stop;
+  const conclave::CallOptions call{.stop = stop.get_token()};
+  std::optional<Result<Lock>> waiting;
+  ops::lock(mutex_, call, store(waiting));
+  ASSERT_TRUE(keys_become(client_, "m/", 2));
+  stop.request_stop();
+  run_context();
+  EXPECT_EQ(waiting.value().error().code, Code::kCancelled);
+  EXPECT_EQ(run<conclave::PutResult>(ops::put, client_, "k", "x", call).error().code, Code::kCancelled);
+
+  std::optional<Result<conclave::PutResult>> stored;
+  ops::put(client_, "k", "w", {.prev_kv = true}, store(stored));
+  run_context();
+  EXPECT_EQ(stored.value()->previous.value().value, "v");
+}
+
+TEST_F(Asio, ResultWaitsInAStoppedContext) {
+  std::optional<Result<Lock>> lock;
+  io_.stop();
+  ops::lock(mutex_, store(lock));
+  ASSERT_TRUE(keys_become(client_, "m/", 1));
+  io_.run();
+  EXPECT_FALSE(lock);
+  run_context();
+  EXPECT_TRUE(lock.value());
+}
+
+TEST_F(Asio, DestroyingTheContextCancelsCallsAndDestroysTheirHandlers) {
+  const Lock held = rival_.lock().or_throw();
+  const auto captured = std::make_shared<int>();
+  {
+    asio::io_context io;
+    ops::lock(mutex_, asio::bind_executor(io, [captured](const Result<Lock>&) { ADD_FAILURE() << "the handler ran"; }));
+    ASSERT_TRUE(keys_become(client_, "m/", 2));
+  }
+  EXPECT_EQ(captured.use_count(), 1);
+  EXPECT_TRUE(keys_become(client_, "m/", 1));
+}
+
+TEST_F(Asio, ContextCanBeDestroyedWhileResultsArrive) {
+  for (int round = 0; round < 20; ++round) {
+    std::vector<std::optional<Result<Lock>>> locks(20);
+    asio::io_context io;
+    for (std::size_t i = 0; i < locks.size(); ++i) {
+      ops::lock(conclave::Mutex(session_, "many/" + std::to_string(i)),
+                asio::bind_executor(io, Store<Lock>{&locks[i]}));
+    }
+    io.run_one();
+  }
+  EXPECT_TRUE(keys_become(client_, "many/", 0)) << "a lock that reached no handler is released";
+}
+
+// The table of operations is the same for every Asio, so one build covers it.
+#if !defined(CONCLAVE_TEST_STANDALONE_ASIO)
+
+TEST_F(Asio, KeyValueCallsAndWatches) {
+  auto watch = conclave::Watch::open(client_, {.key = "k"}).or_throw();
+  ASSERT_TRUE(run<void>(ops::wait_ready, watch));
+  ASSERT_TRUE(run<conclave::TxnResult>(ops::commit, client_, put_txn("k", "v")));
+  EXPECT_EQ(run<conclave::WatchBatch>(ops::next, watch)->events.at(0).kv.value, "v");
+  EXPECT_EQ(run<std::optional<conclave::KeyValue>>(ops::get, client_, "k")->value().value, "v");
+  EXPECT_EQ(run<conclave::RangeResult>(ops::range, client_, conclave::RangeOptions{.key = "k"})->count, 1);
+  EXPECT_EQ(run<conclave::DeleteResult>(ops::del, client_, "k")->deleted, 1);
+}
+
+TEST_F(Asio, SessionsLocksAndElections) {
+  auto session = run<conclave::Session>(ops::open_session, client_).or_throw();
+  const conclave::SharedMutex shared{session, "rw"};
+  auto reader = run<Lock>(ops::lock_shared, shared).or_throw();
+  EXPECT_FALSE(run<std::optional<Lock>>(ops::try_lock, shared).or_throw());
+  EXPECT_TRUE(run<std::optional<Lock>>(ops::try_lock_shared, shared).or_throw());
+  EXPECT_TRUE(run<void>(ops::unlock, reader));
+  EXPECT_FALSE(reader.held());
+
+  const conclave::Semaphore semaphore{session, "s", 1};
+  const auto permit = run<Lock>(ops::acquire, semaphore).or_throw();
+  EXPECT_FALSE(run<std::optional<Lock>>(ops::try_acquire, semaphore).or_throw());
+
+  const conclave::Election election{session, "e"};
+  auto term = run<conclave::Leadership>(ops::campaign, election, "first").or_throw();
+  EXPECT_TRUE(run<void>(ops::proclaim, term, "second"));
+  EXPECT_EQ(election.leader().or_throw().value().value, "second");
+  EXPECT_TRUE(run<void>(ops::resign, term));
+  EXPECT_EQ(run<conclave::TxnResult>(ops::commit, term, put_txn("k", "v")).error().code, Code::kAborted);
+
+  EXPECT_TRUE(run<void>(ops::close, session));
+  EXPECT_FALSE(permit.held());
+}
+
+TEST_F(Asio, QueuesCountersAndBarriers) {
+  const conclave::PriorityQueue queue{client_, "q"};
+  ASSERT_TRUE(run<void>(ops::push, queue, "late", 2));
+  ASSERT_TRUE(run<void>(ops::push, queue, "early", 1, 5s));
+  EXPECT_EQ(run<std::string>(ops::pop, queue).or_throw(), "early");
+  EXPECT_EQ(run<std::optional<std::string>>(ops::try_pop, queue).or_throw(), "late");
+  EXPECT_EQ(run<std::int64_t>(ops::add, conclave::Counter(client_, "c"), 7).or_throw(), 7);
+
+  const conclave::Barrier barrier{client_, "b"};
+  ASSERT_TRUE(run<void>(ops::hold, barrier));
+  EXPECT_EQ(run<void>(ops::wait, barrier, 20ms).error().code, Code::kDeadlineExceeded);
+  ASSERT_TRUE(run<void>(ops::release, barrier));
+  EXPECT_TRUE(run<void>(ops::wait, barrier));
+  auto presence = run<conclave::Presence>(ops::enter, conclave::DoubleBarrier(session_, "d", 1)).or_throw();
+  EXPECT_TRUE(run<void>(ops::leave, presence));
+  EXPECT_FALSE(presence.held());
+}
+
+TEST_F(Asio, RegistrationsAndInformers) {
+  conclave::Registry registry{client_};
+  auto self = registry.add({.service = "orders", .address = "127.0.0.1", .port = 80}).or_throw();
+  ASSERT_TRUE(run<void>(ops::wait_ready, self));
+  ASSERT_TRUE(run<void>(ops::set_weight, self, 4711));
+  const std::map<std::string, std::string> metadata{{"rack", "r12"}};
+  ASSERT_TRUE(run<void>(ops::set_metadata, self, metadata));
+
+  conclave::InformerOptions<std::string> options;
+  options.prefix = "/services/orders/";
+  options.decode = [](const conclave::KeyValue& kv) -> Result<std::string> { return kv.value; };
+  options.reconcile = [](const auto&, const auto&) -> Result<conclave::Requeue> { return conclave::Requeue::done(); };
+  const auto informer = conclave::Informer<std::string>::open(client_, options).or_throw();
+  ASSERT_TRUE(run<void>(ops::wait_ready, informer));
+  const auto record = informer.get(options.prefix + self.id());
+  ASSERT_TRUE(record);
+  EXPECT_NE(record->value.find("4711"), std::string::npos);
+  EXPECT_NE(record->value.find("r12"), std::string::npos);
+
+  EXPECT_TRUE(run<void>(ops::drain, self, conclave::DrainOptions{.grace = 1ms}));
+  EXPECT_EQ(conclave::testing::keys_below(client_, options.prefix), 0);
+}
+
+#endif
+
+struct Transfer {
+  std::string from_lock;
+  std::string to_lock;
+  std::string receipt;
+  conclave::Txn as_txn() const { return put_txn(receipt, from_lock + " to " + to_lock); }
+};
+
+asio::awaitable<conclave::Status> transfer(conclave::Session session, Transfer t) {
+  const conclave::MultiMutex accounts{session, {t.from_lock, t.to_lock}};
+  auto locks = co_await conclave::asio::lock(accounts, 5s, asio::use_awaitable);
+  if (!locks) co_return conclave::fail(locks.error());
+  auto done = co_await conclave::asio::commit_and_unlock(*locks, t.as_txn(), asio::use_awaitable);
+  if (!done) co_return conclave::fail(done.error());
+  co_return conclave::Status{};
+}
+
+TEST_F(Asio, CoroutinesTransferInOppositeDirections) {
+  const std::string a = "locks/a-name-that-is-allocated-on-the-heap";
+  const std::string b = "locks/b";
+  int succeeded = 0;
+  for (const Transfer& t : {Transfer{a, b, "receipts/1"}, Transfer{b, a, "receipts/2"}}) {
+    asio::co_spawn(io_, transfer(session_, t),
+                   [&](const std::exception_ptr& thrown, const Status& done) { succeeded += !thrown && done; });
+  }
+  io_.run();
+  EXPECT_EQ(succeeded, 2);
+  EXPECT_EQ(client_.get("receipts/2").or_throw().value().value, b + " to " + a);
+  EXPECT_TRUE(keys_become(client_, "locks/", 0));
+}
+
+asio::awaitable<void> put_later(conclave::Client client) {
+  std::string key = "a-key-that-is-allocated-on-the-heap";
+  auto operation = ops::put(conclave::Client(client), key, std::string(40, 'v'), asio::use_awaitable);
+  key.assign(key.size(), 'x');
+  (co_await std::move(operation)).or_throw();
+}
+
+TEST_F(Asio, AnOperationThatStartsLaterHasCopiedItsArguments) {
+  asio::co_spawn(io_, put_later(client_), asio::detached);
+  io_.run();
+  EXPECT_EQ(client_.get("a-key-that-is-allocated-on-the-heap").or_throw().value().value, std::string(40, 'v'));
+}
+
+asio::awaitable<void> wait_with_own_client(conclave::Client client) {
+  const auto session = (co_await ops::open_session(client, asio::use_awaitable)).or_throw();
+  const conclave::Mutex mutex{session, "m"};
+  (void)co_await ops::lock(mutex, asio::use_awaitable);
+  ADD_FAILURE() << "the coroutine was resumed";
+}
+
+TEST_F(Asio, DestroyingTheContextUnwindsACoroutineThatOwnsTheClient) {
+  const Lock held = rival_.lock().or_throw();
+  const auto captured = std::make_shared<int>();
+  {
+    asio::io_context io;
+    asio::co_spawn(io, wait_with_own_client(server_.client()), [captured](const std::exception_ptr&) {});
+    ASSERT_TRUE(conclave::testing::eventually([&] {
+      io.poll();
+      return conclave::testing::keys_below(client_, "m/") == 2;
+    }));
+  }
+  EXPECT_EQ(captured.use_count(), 1);
+}
+
+#if defined(CONCLAVE_TEST_STANDALONE_ASIO)
+
+TEST_F(Asio, CancellationSlotAndStopTokenBothEndAWait) {
+  const Lock held = rival_.lock().or_throw();
+  for (const bool through_slot : {true, false}) {
+    asio::cancellation_signal signal;
+    std::stop_source stop;
+    std::optional<Result<Lock>> lock;
+    ops::lock(mutex_, {.stop = stop.get_token()}, asio::bind_cancellation_slot(signal.slot(), store(lock)));
+    ASSERT_TRUE(keys_become(client_, "m/", 2));
+    if (through_slot) {
+      signal.emit(asio::cancellation_type::terminal);
+    } else {
+      stop.request_stop();
+    }
+    run_context();
+    EXPECT_EQ(lock.value().error().code, Code::kCancelled);
+    EXPECT_EQ(stop.stop_requested(), !through_slot);
+    EXPECT_FALSE(signal.slot().has_handler());
+    ASSERT_TRUE(keys_become(client_, "m/", 1));
+  }
+}
+
+TEST_F(Asio, TotalCancellationIsIgnored) {
+  auto held = std::make_optional(rival_.lock().or_throw());
+  asio::cancellation_signal signal;
+  std::optional<Result<Lock>> lock;
+  ops::lock(mutex_, asio::bind_cancellation_slot(signal.slot(), store(lock)));
+  signal.emit(asio::cancellation_type::total);
+  held.reset();
+  run_context();
+  EXPECT_TRUE(lock.value());
+}
+
+TEST_F(Asio, DeferredOperationStartsEachTimeItIsLaunched) {
+  auto add = ops::add(conclave::Counter(client_, "c"), 1, deferred);
+  EXPECT_FALSE(client_.get("c").or_throw());
+  std::optional<Result<std::int64_t>> value;
+  auto again = add;
+  std::move(add)(store(value));
+  run_context();
+  std::move(again)(store(value));
+  run_context();
+  EXPECT_EQ(*value.value(), 2);
+}
+
+#endif
+
+}  // namespace
