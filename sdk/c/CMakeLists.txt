@@ -13,6 +13,7 @@ add_library(conclave_c_objects OBJECT
   src/election.cc
   src/kv.cc
   src/lease.cc
+  src/multi_mutex.cc
   src/mutex.cc
   src/queue.cc
   src/registry.cc

@@ -1,53 +1,115 @@
+// The *_async functions, and the *_start functions of the key-value calls, which differ only when the client closes.
 #include "conclave_c/async.h"
 
 #include "conclave/async.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::Callback;
 using conclave::fail;
-using conclave::Result;
 using conclave::Status;
 
 namespace {
 
-// What is handed to the callback belongs to it.
-template <class Answer>
-conclave_kv_result* give(Answer answer) {
-  return result_of(std::move(answer)).release();
-}
-conclave_txn_result* give(conclave::TxnResult answer) { return result_of(std::move(answer)); }
-conclave_lock* give(conclave::Lock lock) { return new_lock(std::move(lock)); }
+enum class Form : std::uint8_t {
+  kAsync,  // a closed client runs no callbacks, so it refuses the call
+  kStart,  // the callback always runs
+};
 
-template <class Answer, class Handle>
-Callback<Answer> tell(void (*done)(Handle*, const conclave_error*, void*), void* user) {
-  return [done, user](Result<Answer> answer) {
-    conclave_error error;
-    if (!answer) {
-      failed(answer.error(), &error);
-      return done(nullptr, &error, user);
-    }
-    succeeded(&error);
-    done(give(std::move(*answer)), &error, user);
-  };
-}
+constexpr auto kNewKvResult = [](auto response) { return result_of(std::move(response)).release(); };
 
-// A client that is closed calls nobody back; so whoever asks is told at once.
-Status ready(const conclave_client* client, bool done) {
-  if (auto given = need({{"client", client}}); !given) return given;
-  if (!done) return fail(conclave::Code::kInvalidArgument, "done: must not be NULL");
-  if (client->client.state() != conclave::ConnectionState::kClosed) return {};
-  auto refused = client->client.status();
+Status check_open(const conclave_client& client) {
+  if (client.client.state() != conclave::ConnectionState::kClosed) return {};
+  auto refused = client.client.status();
   return refused ? Status() : fail(std::move(refused.error()));
 }
 
-template <class Start>
+conclave_code start_get(Form form, conclave_client* client, conclave_str key, const conclave_get_options* options,
+                        conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&]() -> Status {
+    auto get = get_from(key, options);
+    if (!get) return fail(std::move(get.error()));
+    const auto then = handler(done, user, kNewKvResult);
+    if (form == Form::kStart) {
+      conclave::nonblocking::range(client->client, *get, then);
+    } else {
+      if (auto open = check_open(*client); !open) return open;
+      range_async(client->client, std::move(*get), then);
+    }
+    return {};
+  });
+}
+
+conclave_code start_range(Form form, conclave_client* client, const conclave_range_options* options,
+                          conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}, {"options", options}}, done, error, [&]() -> Status {
+    auto range = range_from(options);
+    if (!range) return fail(std::move(range.error()));
+    const auto then = handler(done, user, kNewKvResult);
+    if (form == Form::kStart) {
+      conclave::nonblocking::range(client->client, *range, then);
+    } else {
+      if (auto open = check_open(*client); !open) return open;
+      range_async(client->client, std::move(*range), then);
+    }
+    return {};
+  });
+}
+
+conclave_code start_put(Form form, conclave_client* client, conclave_str key, conclave_str value,
+                        const conclave_put_options* options, conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&]() -> Status {
+    auto put = put_from(options);
+    if (!put) return fail(std::move(put.error()));
+    const auto then = handler(done, user, kNewKvResult);
+    if (form == Form::kStart) {
+      conclave::nonblocking::put(client->client, view(key), view(value), *put, then);
+    } else {
+      if (auto open = check_open(*client); !open) return open;
+      put_async(client->client, view(key), view(value), std::move(*put), then);
+    }
+    return {};
+  });
+}
+
+conclave_code start_delete(Form form, conclave_client* client, conclave_str key, const conclave_delete_options* options,
+                           conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&]() -> Status {
+    auto removal = delete_from(options);
+    if (!removal) return fail(std::move(removal.error()));
+    const auto then = handler(done, user, kNewKvResult);
+    if (form == Form::kStart) {
+      conclave::nonblocking::del(client->client, view(key), *removal, then);
+    } else {
+      if (auto open = check_open(*client); !open) return open;
+      remove_async(client->client, view(key), std::move(*removal), then);
+    }
+    return {};
+  });
+}
+
+conclave_code start_commit(Form form, conclave_client* client, const conclave_txn* txn, int64_t timeout_ms,
+                           conclave_stop* stop, conclave_txn_done done, void* user, conclave_error* error) {
+  return start({{"client", client}, {"txn", txn}}, done, error, [&]() -> Status {
+    if (txn->bad) return fail(*txn->bad);
+    const auto then = handler(done, user, new_txn_result);
+    if (form == Form::kStart) {
+      conclave::nonblocking::commit(client->client, txn->txn, call_of(timeout_ms, stop), then);
+    } else {
+      if (auto open = check_open(*client); !open) return open;
+      commit_async(client->client, txn->txn, call_of(timeout_ms, stop), then);
+    }
+    return {};
+  });
+}
+
+template <class Acquire>
 conclave_code start_acquisition(const conclave_session* session, conclave_lock_done done, void* user,
-                                conclave_error* error, Start start) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}}); !given) return given;
-    if (auto usable = ready(&session->client, done != nullptr); !usable) return usable;
-    start(tell<conclave::Lock>(done, user));
+                                conclave_error* error, Acquire acquire) {
+  return start({{"session", session}}, done, error, [&]() -> Status {
+    if (auto open = check_open(session->client); !open) return open;
+    acquire(handler(done, user, new_lock));
     return {};
   });
 }
@@ -56,59 +118,54 @@ conclave_code start_acquisition(const conclave_session* session, conclave_lock_d
 
 conclave_code conclave_get_async(conclave_client* client, conclave_str key, const conclave_get_options* options,
                                  conclave_kv_done done, void* user, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto usable = ready(client, done != nullptr); !usable) return usable;
-    auto get = get_from(key, options);
-    if (!get) return fail(std::move(get.error()));
-    range_async(client->client, std::move(*get), tell<conclave::RangeResult>(done, user));
-    return {};
-  });
+  return start_get(Form::kAsync, client, key, options, done, user, error);
+}
+
+conclave_code conclave_get_start(conclave_client* client, conclave_str key, const conclave_get_options* options,
+                                 conclave_kv_done done, void* user, conclave_error* error) {
+  return start_get(Form::kStart, client, key, options, done, user, error);
 }
 
 conclave_code conclave_range_async(conclave_client* client, const conclave_range_options* options,
                                    conclave_kv_done done, void* user, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto usable = ready(client, done != nullptr); !usable) return usable;
-    if (auto given = need({{"options", options}}); !given) return given;
-    auto range = range_from(options);
-    if (!range) return fail(std::move(range.error()));
-    range_async(client->client, std::move(*range), tell<conclave::RangeResult>(done, user));
-    return {};
-  });
+  return start_range(Form::kAsync, client, options, done, user, error);
+}
+
+conclave_code conclave_range_start(conclave_client* client, const conclave_range_options* options,
+                                   conclave_kv_done done, void* user, conclave_error* error) {
+  return start_range(Form::kStart, client, options, done, user, error);
 }
 
 conclave_code conclave_put_async(conclave_client* client, conclave_str key, conclave_str value,
                                  const conclave_put_options* options, conclave_kv_done done, void* user,
                                  conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto usable = ready(client, done != nullptr); !usable) return usable;
-    auto put = put_from(options);
-    if (!put) return fail(std::move(put.error()));
-    put_async(client->client, view(key), view(value), std::move(*put), tell<conclave::PutResult>(done, user));
-    return {};
-  });
+  return start_put(Form::kAsync, client, key, value, options, done, user, error);
+}
+
+conclave_code conclave_put_start(conclave_client* client, conclave_str key, conclave_str value,
+                                 const conclave_put_options* options, conclave_kv_done done, void* user,
+                                 conclave_error* error) {
+  return start_put(Form::kStart, client, key, value, options, done, user, error);
 }
 
 conclave_code conclave_delete_async(conclave_client* client, conclave_str key, const conclave_delete_options* options,
                                     conclave_kv_done done, void* user, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto usable = ready(client, done != nullptr); !usable) return usable;
-    auto removal = delete_from(options);
-    if (!removal) return fail(std::move(removal.error()));
-    remove_async(client->client, view(key), std::move(*removal), tell<conclave::DeleteResult>(done, user));
-    return {};
-  });
+  return start_delete(Form::kAsync, client, key, options, done, user, error);
+}
+
+conclave_code conclave_delete_start(conclave_client* client, conclave_str key, const conclave_delete_options* options,
+                                    conclave_kv_done done, void* user, conclave_error* error) {
+  return start_delete(Form::kStart, client, key, options, done, user, error);
 }
 
 conclave_code conclave_commit_async(conclave_client* client, const conclave_txn* txn, int64_t timeout_ms,
                                     conclave_stop* stop, conclave_txn_done done, void* user, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto usable = ready(client, done != nullptr); !usable) return usable;
-    if (auto given = need({{"txn", txn}}); !given) return given;
-    if (txn->bad) return fail(*txn->bad);
-    commit_async(client->client, txn->txn, call_of(timeout_ms, stop), tell<conclave::TxnResult>(done, user));
-    return {};
-  });
+  return start_commit(Form::kAsync, client, txn, timeout_ms, stop, done, user, error);
+}
+
+conclave_code conclave_commit_start(conclave_client* client, const conclave_txn* txn, int64_t timeout_ms,
+                                    conclave_stop* stop, conclave_txn_done done, void* user, conclave_error* error) {
+  return start_commit(Form::kStart, client, txn, timeout_ms, stop, done, user, error);
 }
 
 conclave_code conclave_mutex_lock_async(conclave_session* session, conclave_str name, int64_t timeout_ms,

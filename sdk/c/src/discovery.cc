@@ -3,6 +3,7 @@
 #include "binding.h"
 #include "conclave/discovery.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -185,5 +186,13 @@ conclave_code conclave_list_services(conclave_client* client, int64_t timeout_ms
     if (!listed) return fail(std::move(listed.error()));
     *names = new conclave_strings{std::move(*listed)};
     return {};
+  });
+}
+
+conclave_code conclave_discovery_wait_ready_start(conclave_discovery* discovery, int64_t timeout_ms,
+                                                  conclave_stop* stop, conclave_done done, void* user,
+                                                  conclave_error* error) {
+  return start({{"discovery", discovery}}, done, error, [&] {
+    conclave::nonblocking::wait_ready(discovery->discovery, call_of(timeout_ms, stop), handler(done, user));
   });
 }

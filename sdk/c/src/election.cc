@@ -5,6 +5,7 @@
 #include "conclave/leader_view.h"
 #include "handles.h"
 #include "lost_callback.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -28,6 +29,8 @@ struct conclave_leader_view {
 
 namespace {
 
+conclave_leadership* new_leadership(conclave::Leadership term) { return new conclave_leadership(std::move(term)); }
+
 conclave_leader* new_leader(std::optional<conclave::Leader> leader) {
   return leader ? new conclave_leader{std::move(*leader)} : nullptr;
 }
@@ -42,7 +45,7 @@ conclave_code conclave_election_campaign(conclave_session* session, conclave_str
     if (auto given = need({{"session", session}, {"leadership", leadership}}); !given) return given;
     auto term = conclave::Election(session->session, text(name)).campaign(text(value), call_of(timeout_ms, stop));
     if (!term) return fail(std::move(term.error()));
-    *leadership = new conclave_leadership(std::move(*term));
+    *leadership = new_leadership(std::move(*term));
     return {};
   });
 }
@@ -77,7 +80,7 @@ conclave_code conclave_leadership_commit(conclave_leadership* leadership, const 
     if (txn->bad) return fail(*txn->bad);
     auto done = leadership->leadership.commit(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));
-    if (result != nullptr) *result = result_of(std::move(*done));
+    if (result != nullptr) *result = new_txn_result(std::move(*done));
     return {};
   });
 }
@@ -151,3 +154,45 @@ conclave_leader* conclave_leader_view_leader(const conclave_leader_view* view) {
   return view != nullptr ? new_leader(view->view.leader()) : nullptr;
 }
 void conclave_leader_view_free(conclave_leader_view* view) { delete view; }
+
+conclave_code conclave_election_campaign_start(conclave_session* session, conclave_str name, conclave_str value,
+                                               int64_t timeout_ms, conclave_stop* stop, conclave_leadership_done done,
+                                               void* user, conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::campaign(conclave::Election(session->session, text(name)), text(value),
+                                    call_of(timeout_ms, stop), handler(done, user, new_leadership));
+  });
+}
+
+conclave_code conclave_leadership_proclaim_start(conclave_leadership* leadership, conclave_str value,
+                                                 int64_t timeout_ms, conclave_stop* stop, conclave_done done,
+                                                 void* user, conclave_error* error) {
+  return start({{"leadership", leadership}}, done, error, [&] {
+    conclave::nonblocking::proclaim(leadership->leadership, text(value), call_of(timeout_ms, stop),
+                                    handler(done, user));
+  });
+}
+
+conclave_code conclave_leadership_commit_start(conclave_leadership* leadership, const conclave_txn* txn,
+                                               int64_t timeout_ms, conclave_stop* stop, conclave_txn_done done,
+                                               void* user, conclave_error* error) {
+  return start({{"leadership", leadership}, {"txn", txn}}, done, error, [&]() -> Status {
+    if (txn->bad) return fail(*txn->bad);
+    conclave::nonblocking::commit(leadership->leadership, txn->txn, call_of(timeout_ms, stop),
+                                  handler(done, user, new_txn_result));
+    return {};
+  });
+}
+
+conclave_code conclave_leadership_resign_start(conclave_leadership* leadership, int64_t timeout_ms, conclave_stop* stop,
+                                               conclave_done done, void* user, conclave_error* error) {
+  return start({{"leadership", leadership}}, done, error, [&] {
+    conclave::nonblocking::resign(leadership->leadership, call_of(timeout_ms, stop), handler(done, user));
+  });
+}
+
+conclave_code conclave_leader_view_wait_ready_start(conclave_leader_view* view, int64_t timeout_ms, conclave_stop* stop,
+                                                    conclave_done done, void* user, conclave_error* error) {
+  return start({{"view", view}}, done, error,
+               [&] { conclave::nonblocking::wait_ready(view->view, call_of(timeout_ms, stop), handler(done, user)); });
+}

@@ -60,7 +60,7 @@ std::unique_ptr<conclave_kv_result> result_of(RangeResult found);
 std::unique_ptr<conclave_kv_result> result_of(PutResult stored);
 std::unique_ptr<conclave_kv_result> result_of(DeleteResult gone);
 
-conclave_txn_result* result_of(TxnResult done);
+conclave_txn_result* new_txn_result(TxnResult done);
 
 conclave_lock* new_lock(Lock lock);
 
@@ -77,6 +77,21 @@ conclave_code locked(conclave_session* session, conclave_lock** lock, conclave_e
     } else if (*got) {
       *lock = new_lock(std::move(**got));
     }
+    return {};
+  });
+}
+
+// Runs `commit`, a member function of the Lock or MultiLock in `lock`.
+template <class Commit, class Handle>
+conclave_code commit_under_lock(Commit commit, Handle* lock, const conclave_txn* txn, int64_t timeout_ms,
+                                conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
+  if (result != nullptr) *result = nullptr;
+  return guarded(error, [&]() -> Status {
+    if (auto given = need({{"lock", lock}, {"txn", txn}}); !given) return given;
+    if (txn->bad) return fail(*txn->bad);
+    auto done = (lock->lock.*commit)(txn->txn, call_of(timeout_ms, stop));
+    if (!done) return fail(std::move(done.error()));
+    if (result != nullptr) *result = new_txn_result(std::move(*done));
     return {};
   });
 }

@@ -4,6 +4,7 @@
 #include "conclave/mutex.h"
 #include "handles.h"
 #include "lost_callback.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -39,24 +40,6 @@ void conclave_lock_on_lost(conclave_lock* lock, void (*lost)(void* user), void* 
   if (lock != nullptr) lock->on_lost.set(lock->lock.lost(), lost, user);
 }
 
-namespace {
-
-template <class Commit>
-conclave_code commit_under_lock(Commit commit, conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
-                                conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
-  if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"lock", lock}, {"txn", txn}}); !given) return given;
-    if (txn->bad) return fail(*txn->bad);
-    auto done = (lock->lock.*commit)(txn->txn, call_of(timeout_ms, stop));
-    if (!done) return fail(std::move(done.error()));
-    if (result != nullptr) *result = result_of(std::move(*done));
-    return {};
-  });
-}
-
-}  // namespace
-
 conclave_code conclave_lock_commit(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
                                    conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
   return commit_under_lock(&conclave::Lock::commit, lock, txn, timeout_ms, stop, result, error);
@@ -76,3 +59,48 @@ conclave_code conclave_lock_unlock(conclave_lock* lock, int64_t timeout_ms, conc
 }
 
 void conclave_lock_free(conclave_lock* lock) { delete lock; }
+
+conclave_code conclave_mutex_lock_start(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                        conclave_stop* stop, conclave_lock_done done, void* user,
+                                        conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::lock(conclave::Mutex(session->session, text(name)), call_of(timeout_ms, stop),
+                                handler(done, user, new_lock));
+  });
+}
+
+conclave_code conclave_mutex_try_lock_start(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                            conclave_stop* stop, conclave_lock_done done, void* user,
+                                            conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::try_lock(conclave::Mutex(session->session, text(name)), call_of(timeout_ms, stop),
+                                    handler(done, user, new_lock));
+  });
+}
+
+conclave_code conclave_lock_commit_start(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
+                                         conclave_stop* stop, conclave_txn_done done, void* user,
+                                         conclave_error* error) {
+  return start({{"lock", lock}, {"txn", txn}}, done, error, [&]() -> Status {
+    if (txn->bad) return fail(*txn->bad);
+    conclave::nonblocking::commit(lock->lock, txn->txn, call_of(timeout_ms, stop), handler(done, user, new_txn_result));
+    return {};
+  });
+}
+
+conclave_code conclave_lock_commit_and_unlock_start(conclave_lock* lock, const conclave_txn* txn, int64_t timeout_ms,
+                                                    conclave_stop* stop, conclave_txn_done done, void* user,
+                                                    conclave_error* error) {
+  return start({{"lock", lock}, {"txn", txn}}, done, error, [&]() -> Status {
+    if (txn->bad) return fail(*txn->bad);
+    conclave::nonblocking::commit_and_unlock(lock->lock, txn->txn, call_of(timeout_ms, stop),
+                                             handler(done, user, new_txn_result));
+    return {};
+  });
+}
+
+conclave_code conclave_lock_unlock_start(conclave_lock* lock, int64_t timeout_ms, conclave_stop* stop,
+                                         conclave_done done, void* user, conclave_error* error) {
+  return start({{"lock", lock}}, done, error,
+               [&] { conclave::nonblocking::unlock(lock->lock, call_of(timeout_ms, stop), handler(done, user)); });
+}

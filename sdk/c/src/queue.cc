@@ -2,6 +2,7 @@
 
 #include "conclave/queue.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -16,6 +17,8 @@ struct conclave_item {
 
 namespace {
 
+conclave_item* new_item(std::string value) { return new conclave_item{std::move(value)}; }
+
 template <class Kind>
 conclave_code pop(conclave_client* client, conclave_str name, const conclave::CallOptions& call, conclave_item** item,
                   conclave_error* error) {
@@ -24,7 +27,7 @@ conclave_code pop(conclave_client* client, conclave_str name, const conclave::Ca
     if (auto given = need({{"client", client}, {"item", item}}); !given) return given;
     auto value = Kind(client->client, text(name)).pop(call);
     if (!value) return fail(std::move(value.error()));
-    *item = new conclave_item{std::move(*value)};
+    *item = new_item(std::move(*value));
     return {};
   });
 }
@@ -37,7 +40,7 @@ conclave_code try_pop(conclave_client* client, conclave_str name, std::int64_t t
     if (auto given = need({{"client", client}, {"item", item}}); !given) return given;
     auto value = Kind(client->client, text(name)).try_pop(call_of(timeout_ms));
     if (!value) return fail(std::move(value.error()));
-    if (*value) *item = new conclave_item{std::move(**value)};
+    *item = wrapped(new_item, std::move(*value));
     return {};
   });
 }
@@ -83,4 +86,58 @@ conclave_code conclave_priority_queue_pop(conclave_client* client, conclave_str 
 conclave_code conclave_priority_queue_try_pop(conclave_client* client, conclave_str name, int64_t timeout_ms,
                                               conclave_item** item, conclave_error* error) {
   return try_pop<PriorityQueue>(client, name, timeout_ms, item, error);
+}
+
+conclave_code conclave_queue_push_start(conclave_client* client, conclave_str name, conclave_str value,
+                                        int64_t timeout_ms, conclave_stop* stop, conclave_done done, void* user,
+                                        conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::push(Queue(client->client, text(name)), text(value), call_of(timeout_ms, stop),
+                                handler(done, user));
+  });
+}
+
+conclave_code conclave_queue_pop_start(conclave_client* client, conclave_str name, int64_t timeout_ms,
+                                       conclave_stop* stop, conclave_item_done done, void* user,
+                                       conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::pop(Queue(client->client, text(name)), call_of(timeout_ms, stop),
+                               handler(done, user, new_item));
+  });
+}
+
+conclave_code conclave_queue_try_pop_start(conclave_client* client, conclave_str name, int64_t timeout_ms,
+                                           conclave_stop* stop, conclave_item_done done, void* user,
+                                           conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::try_pop(Queue(client->client, text(name)), call_of(timeout_ms, stop),
+                                   handler(done, user, new_item));
+  });
+}
+
+conclave_code conclave_priority_queue_push_start(conclave_client* client, conclave_str name, conclave_str value,
+                                                 uint16_t priority, int64_t timeout_ms, conclave_stop* stop,
+                                                 conclave_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::push(PriorityQueue(client->client, text(name)), text(value), priority,
+                                call_of(timeout_ms, stop), handler(done, user));
+  });
+}
+
+conclave_code conclave_priority_queue_pop_start(conclave_client* client, conclave_str name, int64_t timeout_ms,
+                                                conclave_stop* stop, conclave_item_done done, void* user,
+                                                conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::pop(PriorityQueue(client->client, text(name)), call_of(timeout_ms, stop),
+                               handler(done, user, new_item));
+  });
+}
+
+conclave_code conclave_priority_queue_try_pop_start(conclave_client* client, conclave_str name, int64_t timeout_ms,
+                                                    conclave_stop* stop, conclave_item_done done, void* user,
+                                                    conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::try_pop(PriorityQueue(client->client, text(name)), call_of(timeout_ms, stop),
+                                   handler(done, user, new_item));
+  });
 }

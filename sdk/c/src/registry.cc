@@ -3,6 +3,7 @@
 #include "binding.h"
 #include "conclave/registry.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -22,6 +23,18 @@ static_assert(static_cast<int>(conclave::RegistrationState::kGone) == CONCLAVE_G
 constexpr std::int64_t kPortMax = 65535;
 constexpr std::int64_t kWeightMax = 65535;
 
+Status check_weight(std::int64_t weight) {
+  if (weight < 0 || weight > kWeightMax) return fail(conclave::Code::kInvalidArgument, "weight: must be 0 to 65535");
+  return {};
+}
+
+conclave::DrainOptions drain_options(const conclave_registration& registration, std::int64_t grace_ms,
+                                     const conclave_stop* stop) {
+  conclave::DrainOptions drain{.idle = registration.idle, .call = call_of(-1, stop)};
+  if (grace_ms != -1) drain.grace = std::chrono::milliseconds(grace_ms);
+  return drain;
+}
+
 // A level that is none counts as critical, as an exception does.
 std::function<conclave::Health()> check_of(const conclave_service_options& options) {
   if (options.check == nullptr) return nullptr;
@@ -37,8 +50,7 @@ std::function<conclave::Health()> check_of(const conclave_service_options& optio
 conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_options& given) {
   if (given.port < 0 || given.port > kPortMax)
     return fail(conclave::Code::kInvalidArgument, "port: " + std::to_string(given.port));
-  if (given.weight < 0 || given.weight > kWeightMax)
-    return fail(conclave::Code::kInvalidArgument, "weight: must be 0 to 65535");
+  if (auto valid = check_weight(given.weight); !valid) return fail(std::move(valid.error()));
   auto metadata = map_of(given.metadata, given.metadata_count, "metadata");
   if (!metadata) return fail(std::move(metadata.error()));
   conclave::ServiceOptions service{.service = text(given.service),
@@ -108,7 +120,7 @@ conclave_code conclave_registration_set_weight(conclave_registration* registrati
                                                conclave_error* error) {
   return guarded(error, [&]() -> Status {
     if (auto given = need({{"registration", registration}}); !given) return given;
-    if (weight < 0 || weight > kWeightMax) return fail(conclave::Code::kInvalidArgument, "weight: must be 0 to 65535");
+    if (auto valid = check_weight(weight); !valid) return valid;
     return registration->registration.set_weight(static_cast<int>(weight), call_of(timeout_ms));
   });
 }
@@ -127,10 +139,7 @@ conclave_code conclave_registration_drain(conclave_registration* registration, i
                                           conclave_error* error) {
   return guarded(error, [&]() -> Status {
     if (auto given = need({{"registration", registration}}); !given) return given;
-    conclave::DrainOptions drain;
-    if (grace_ms != -1) drain.grace = std::chrono::milliseconds(grace_ms);
-    drain.idle = registration->idle;
-    return registration->registration.drain(std::move(drain));
+    return registration->registration.drain(drain_options(*registration, grace_ms, nullptr));
   });
 }
 
@@ -143,3 +152,44 @@ conclave_code conclave_registration_close(conclave_registration* registration, i
 }
 
 void conclave_registration_free(conclave_registration* registration) { delete registration; }
+
+conclave_code conclave_registration_wait_ready_start(conclave_registration* registration, int64_t timeout_ms,
+                                                     conclave_stop* stop, conclave_done done, void* user,
+                                                     conclave_error* error) {
+  return start({{"registration", registration}}, done, error, [&] {
+    conclave::nonblocking::wait_ready(registration->registration, call_of(timeout_ms, stop), handler(done, user));
+  });
+}
+
+conclave_code conclave_registration_set_weight_start(conclave_registration* registration, int64_t weight,
+                                                     int64_t timeout_ms, conclave_stop* stop, conclave_done done,
+                                                     void* user, conclave_error* error) {
+  return start({{"registration", registration}}, done, error, [&]() -> Status {
+    if (auto valid = check_weight(weight); !valid) return valid;
+    conclave::nonblocking::set_weight(registration->registration, static_cast<int>(weight), call_of(timeout_ms, stop),
+                                      handler(done, user));
+    return {};
+  });
+}
+
+conclave_code conclave_registration_set_metadata_start(conclave_registration* registration,
+                                                       const conclave_pair* metadata, size_t metadata_count,
+                                                       int64_t timeout_ms, conclave_stop* stop, conclave_done done,
+                                                       void* user, conclave_error* error) {
+  return start({{"registration", registration}}, done, error, [&]() -> Status {
+    auto entries = map_of(metadata, metadata_count, "metadata");
+    if (!entries) return fail(std::move(entries.error()));
+    conclave::nonblocking::set_metadata(registration->registration, std::move(*entries), call_of(timeout_ms, stop),
+                                        handler(done, user));
+    return {};
+  });
+}
+
+conclave_code conclave_registration_drain_start(conclave_registration* registration, int64_t grace_ms,
+                                                conclave_stop* stop, conclave_done done, void* user,
+                                                conclave_error* error) {
+  return start({{"registration", registration}}, done, error, [&] {
+    conclave::nonblocking::drain(registration->registration, drain_options(*registration, grace_ms, stop),
+                                 handler(done, user));
+  });
+}

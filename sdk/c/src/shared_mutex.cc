@@ -2,6 +2,7 @@
 
 #include "conclave/shared_mutex.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::SharedMutex;
@@ -28,4 +29,40 @@ conclave_code conclave_shared_mutex_try_lock_shared(conclave_session* session, c
                                                     conclave_stop* stop, conclave_lock** lock, conclave_error* error) {
   return locked(session, lock, error,
                 [&] { return SharedMutex(session->session, text(name)).try_lock_shared(call_of(timeout_ms, stop)); });
+}
+
+conclave_code conclave_shared_mutex_lock_start(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                               conclave_stop* stop, conclave_lock_done done, void* user,
+                                               conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::lock(SharedMutex(session->session, text(name)), call_of(timeout_ms, stop),
+                                handler(done, user, new_lock));
+  });
+}
+
+conclave_code conclave_shared_mutex_lock_shared_start(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                                      conclave_stop* stop, conclave_lock_done done, void* user,
+                                                      conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::lock_shared(SharedMutex(session->session, text(name)), call_of(timeout_ms, stop),
+                                       handler(done, user, new_lock));
+  });
+}
+
+conclave_code conclave_shared_mutex_try_lock_start(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                                   conclave_stop* stop, conclave_lock_done done, void* user,
+                                                   conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::try_lock(SharedMutex(session->session, text(name)), call_of(timeout_ms, stop),
+                                    handler(done, user, new_lock));
+  });
+}
+
+conclave_code conclave_shared_mutex_try_lock_shared_start(conclave_session* session, conclave_str name,
+                                                          int64_t timeout_ms, conclave_stop* stop,
+                                                          conclave_lock_done done, void* user, conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::try_lock_shared(SharedMutex(session->session, text(name)), call_of(timeout_ms, stop),
+                                           handler(done, user, new_lock));
+  });
 }

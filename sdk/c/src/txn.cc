@@ -45,7 +45,7 @@ void add(conclave_txn& txn, conclave_branch branch, conclave::Op op) {
 
 namespace conclave::c {
 
-conclave_txn_result* result_of(TxnResult done) {
+conclave_txn_result* new_txn_result(TxnResult done) {
   auto result = std::make_unique<conclave_txn_result>();
   result->succeeded = done.succeeded;
   result->revision = done.revision;
@@ -99,7 +99,7 @@ conclave_code conclave_commit(conclave_client* client, const conclave_txn* txn, 
     if (txn->bad) return fail(*txn->bad);
     auto done = client->client.commit(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));
-    if (result != nullptr) *result = result_of(std::move(*done));
+    if (result != nullptr) *result = new_txn_result(std::move(*done));
     return {};
   });
 }

@@ -3,6 +3,7 @@
 #include "binding.h"
 #include "conclave/watch.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -38,6 +39,12 @@ struct conclave_watch_batch {
   std::vector<conclave_key_value> kvs;  // never grows beyond what was reserved
   std::vector<conclave_event> events;
 };
+
+namespace {
+
+conclave_watch_batch* new_batch(conclave::WatchBatch batch) { return new conclave_watch_batch(std::move(batch)); }
+
+}  // namespace
 
 static_assert(static_cast<int>(conclave::EventType::kDelete) == CONCLAVE_EVENT_DELETE);
 
@@ -76,7 +83,7 @@ conclave_code conclave_watch_next(conclave_watch* watch, int64_t timeout_ms, con
     if (auto given = need({{"watch", watch}, {"batch", batch}}); !given) return given;
     auto next = watch->watch.next(call_of(timeout_ms, stop));
     if (!next) return fail(std::move(next.error()));
-    *batch = new conclave_watch_batch(std::move(*next));
+    *batch = new_batch(std::move(*next));
     return {};
   });
 }
@@ -103,3 +110,17 @@ const conclave_event* conclave_watch_batch_at(const conclave_watch_batch* batch,
   return batch != nullptr && index < batch->events.size() ? &batch->events[index] : nullptr;
 }
 void conclave_watch_batch_free(conclave_watch_batch* batch) { delete batch; }
+
+conclave_code conclave_watch_wait_ready_start(conclave_watch* watch, int64_t timeout_ms, conclave_stop* stop,
+                                              conclave_done done, void* user, conclave_error* error) {
+  return start({{"watch", watch}}, done, error, [&] {
+    conclave::nonblocking::wait_ready(watch->watch, call_of(timeout_ms, stop), handler(done, user));
+  });
+}
+
+conclave_code conclave_watch_next_start(conclave_watch* watch, int64_t timeout_ms, conclave_stop* stop,
+                                        conclave_watch_batch_done done, void* user, conclave_error* error) {
+  return start({{"watch", watch}}, done, error, [&] {
+    conclave::nonblocking::next(watch->watch, call_of(timeout_ms, stop), handler(done, user, new_batch));
+  });
+}

@@ -100,6 +100,14 @@ int main(int argc, char** argv) {
       {"session_reopens", session_reopens},
       {"async_mutex_and_contenders", async_mutex_and_contenders},
       {"async_shared_mutex_and_semaphore", async_shared_mutex_and_semaphore},
+      {"multi_mutex_excludes", multi_mutex_excludes},
+      {"multi_mutex_is_lost", multi_mutex_is_lost},
+      {"start_keys_and_watch", start_keys_and_watch},
+      {"start_locks", start_locks},
+      {"start_election", start_election},
+      {"start_queues_and_barriers", start_queues_and_barriers},
+      {"start_registration", start_registration},
+      {"start_completes_when_the_client_ends", start_completes_when_the_client_ends},
   };
   check_layout();
   for (size_t i = 0; argc == 3 && i < sizeof all / sizeof *all; ++i) {

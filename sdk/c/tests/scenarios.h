@@ -71,5 +71,13 @@ void plain_leases(const char* endpoint);
 void session_reopens(const char* endpoint);
 void async_mutex_and_contenders(const char* endpoint);
 void async_shared_mutex_and_semaphore(const char* endpoint);
+void multi_mutex_excludes(const char* endpoint);
+void multi_mutex_is_lost(const char* endpoint);
+void start_keys_and_watch(const char* endpoint);
+void start_locks(const char* endpoint);
+void start_election(const char* endpoint);
+void start_queues_and_barriers(const char* endpoint);
+void start_registration(const char* endpoint);
+void start_completes_when_the_client_ends(const char* endpoint);
 
 #endif

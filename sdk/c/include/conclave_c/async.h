@@ -8,6 +8,8 @@
 //
 // 64 calls of a client are under way at once, the others wait their turn while their time runs. They may happen in any
 // order. Options, errors and outcomes are those of kv.h and txn.h; the keys and values given are copied.
+//
+// These functions drop their callbacks when the client closes. Those of nonblocking.h always run them.
 #ifndef CONCLAVE_C_ASYNC_H
 #define CONCLAVE_C_ASYNC_H
 
@@ -18,9 +20,9 @@
 extern "C" {
 #endif
 
-// Runs once for each call, on a callback thread, one at a time for each client, never inside the call; not any more
-// once the client is closed, or freed with all that was made from it. `result` is to be freed, here or later; NULL
-// after an error. `error` belongs to the library and is never NULL; code 0: success.
+// Runs once for each call, on a callback thread, one at a time for each client, never inside the call. For the _async
+// functions, it does not run once the client is closed, or freed with all that was made from it. It owns `result`,
+// which is NULL after an error. `error` belongs to the library and is never NULL; code 0 means success.
 typedef void (*conclave_kv_done)(conclave_kv_result* result, const conclave_error* error, void* user);
 typedef void (*conclave_txn_done)(conclave_txn_result* result, const conclave_error* error, void* user);
 
