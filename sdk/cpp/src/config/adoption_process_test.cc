@@ -379,7 +379,7 @@ TEST(ConfigAdoptionPermissions, AnInstanceThatCannotReportReloadsButTakesNoCanar
   };
   const LogCounter warnings("");
   const LogCounter unreadable("no permission to read the release data below /config-releases/v1/config/orders/#");
-  const LogCounter unwritable("grant write permission for /config-releases/v1/config/orders/#instance/");
+  const LogCounter unwritable("grant read and write permission for /config-releases/v1/config/orders/#instance/");
   const Instance blind(connect("blind", unreadable, warnings), {.id = "blind"});
   const Instance mute(connect("mute", unwritable, warnings), {.id = "mute"});
   EXPECT_EQ(blind.value(), "one");
@@ -398,6 +398,23 @@ TEST(ConfigAdoptionPermissions, AnInstanceThatCannotReportReloadsButTakesNoCanar
   EXPECT_EQ(unreadable.count(), 1);
   EXPECT_EQ(unwritable.count(), 1);
   EXPECT_EQ(warnings.count(), 3);
+}
+
+TEST(ConfigAdoptionPermissions, AnInstanceWithoutTheReleaseDataWaitsForChangesToSettle) {
+  const testing::AuthServer auth;
+  (void)auth.root.put(kModeKey, "first").or_throw();
+  testing::add_user(auth.root, "blind", {{.access = AuthAccess::kRead, .range = AuthRange::prefix(kPrefix)}});
+  const auto reloader =
+      Reloader::open(Client::open(auth.options("blind")).or_throw(), {.prefix = kPrefix,
+                                                                      .bind = bind_mode,
+                                                                      .call = {.timeout = 30s},
+                                                                      .settle = 60s,
+                                                                      .adoption = AdoptionOptions{.id = "blind"}})
+          .or_throw();
+  (void)auth.root.put(kModeKey, "unsettled").or_throw();
+  // The denied read is repeated several times meanwhile.
+  const auto changed = [&] { return reloader.snapshot()->value != "first" || reloader.staleness() > 1h; };
+  EXPECT_FALSE(testing::eventually(changed, 1500ms));
 }
 
 }  // namespace

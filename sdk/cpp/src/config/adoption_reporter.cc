@@ -181,9 +181,9 @@ void AdoptionReporter::change_id() {
 void AdoptionReporter::on_error(const Error& error) {
   const bool refused = report_is_refused(error);
   if (!std::exchange(warned_, true) || (refused && standing_ != Standing::kRefused)) {
-    const std::string remedy = error.code == Code::kPermissionDenied
-                                   ? "; grant write permission for " + config::printable(keys_.instances(), 400)
-                                   : "";
+    const std::string remedy = error.code == Code::kPermissionDenied ? "; grant read and write permission for " +
+                                                                           config::printable(keys_.instances(), 400)
+                                                                     : "";
     core_->log(LogLevel::kWarning,
                name_ + ": cannot report adoption, so this instance takes no new canary: " + error.message + remedy);
   }

@@ -34,6 +34,15 @@ void ReleaseFollower::start() {
   both_->start();
 }
 
+void ReleaseFollower::refresh() {
+  {
+    const MutexGuard lock(mutex_);
+    settling_ = false;
+    due_ = true;
+  }
+  both_->refresh();
+}
+
 ConfigView ReleaseFollower::view() {
   const MutexGuard lock(mutex_);
   return view_.value_or(ConfigView());
@@ -42,7 +51,9 @@ ConfigView ReleaseFollower::view() {
 std::chrono::milliseconds ReleaseFollower::staleness() {
   const MutexGuard lock(mutex_);
   if (!view_) return std::chrono::milliseconds::max();
-  return fallback_ ? std::min(both_->staleness(), fallback_->staleness()) : both_->staleness();
+  const auto unfollowed = fallback_ ? std::min(both_->staleness(), fallback_->staleness()) : both_->staleness();
+  if (!outdated_since_) return unfollowed;
+  return std::max(unfollowed, std::chrono::ceil<std::chrono::milliseconds>(BootClock::now() - *outdated_since_));
 }
 
 void ReleaseFollower::end() {
@@ -55,32 +66,58 @@ std::shared_ptr<Follower> ReleaseFollower::make_follower(bool with_state) {
   Follower::Options options{.ranges = {{.key = prefix_, .prefix = true}}};
   if (with_state) options.ranges.push_back({.key = keys_.state()});
   Follower::Hooks hooks;
-  hooks.on_list = weak_call(this, [](ReleaseFollower& self, Listing listing) {
-    self.core_->spawn(owning(self.shared_from_this(), self.publish(std::move(listing))));
-  });
-  hooks.on_batch = [on_change = hooks_.on_change](const WatchBatch& /*unused*/) { on_change(); };
+  hooks.on_list = weak_call(this, &ReleaseFollower::on_list);
+  hooks.on_batch = weak_call(this, [](ReleaseFollower& self, const WatchBatch& /*unused*/) { self.on_change(); });
   hooks.on_trouble = weak_call(this, [with_state](ReleaseFollower& self, const Error& error) {
     self.core_->loop().post(weak_call(&self, &ReleaseFollower::on_trouble, with_state, error));
   });
   return std::make_shared<Follower>(core_, std::move(options), std::move(hooks));
 }
 
-std::shared_ptr<Follower> ReleaseFollower::exchange_fallback(std::shared_ptr<Follower> next) {
-  const MutexGuard lock(mutex_);
-  return std::exchange(fallback_, std::move(next));
+// A follower also lists by itself, after a gap or a failure. That may be in the middle of a series of changes.
+void ReleaseFollower::on_list(Listing listing) {
+  bool settled = false;
+  {
+    const MutexGuard lock(mutex_);
+    settled = std::exchange(due_, false) || !view_ || (!settling_ && !listing.gap);
+  }
+  if (settled) return core_->spawn(owning(shared_from_this(), publish(std::move(listing))));
+  if (listing.gap) on_change();
+}
+
+void ReleaseFollower::on_change() {
+  {
+    const MutexGuard lock(mutex_);
+    settling_ = true;
+  }
+  hooks_.on_change();
+}
+
+void ReleaseFollower::use_fallback() {
+  std::shared_ptr<Follower> fallback;
+  bool exists = false;
+  {
+    const MutexGuard lock(mutex_);
+    exists = fallback_ != nullptr;
+    if (ended_.stop_requested() || (exists && !due_)) return;
+    if (!exists) fallback_ = make_follower(false);
+    fallback = fallback_;
+  }
+  exists ? fallback->refresh() : fallback->start();
 }
 
 void ReleaseFollower::drop_fallback() {
-  if (const auto fallback = exchange_fallback(nullptr)) fallback->end();
+  std::shared_ptr<Follower> fallback;
+  {
+    const MutexGuard lock(mutex_);
+    fallback.swap(fallback_);
+  }
+  if (fallback) fallback->end();
 }
 
 // The live keys are read alone only directly after a denial, so that a view never omits a state that is readable.
 void ReleaseFollower::on_trouble(bool with_state, const Error& error) {
-  if (with_state && error.code == Code::kPermissionDenied) {
-    const auto fallback = make_follower(false);
-    if (const auto previous = exchange_fallback(fallback)) previous->end();
-    return ended_.stop_requested() ? drop_fallback() : fallback->start();
-  }
+  if (with_state && error.code == Code::kPermissionDenied) return use_fallback();
   if (!with_state) drop_fallback();
   if (error.outcome == Outcome::kNeverWorks) warn_once("cannot follow the keys, retrying: " + to_string(error));
   hooks_.on_trouble(error);
@@ -90,7 +127,7 @@ Task<void> ReleaseFollower::publish(Listing listing) {
   const bool with_state = listing.ranges.size() > 1;
   const std::pair position(listing.epoch, listing.revision);
   if (position < newest_) {  // the other follower has overtaken it
-    if (with_state) refresh();
+    if (with_state) both_->refresh();
     co_return;
   }
   newest_ = position;
@@ -103,8 +140,7 @@ Task<void> ReleaseFollower::publish(Listing listing) {
     const Status read = co_await read_canary(*view.state->canary, listing.revision);
     if (number != listings_ || ended_.stop_requested()) co_return;
     if (!read && read.error().code != Code::kPermissionDenied) {
-      hooks_.on_trouble(read.error());
-      core_->loop().at(after(backoff_.next()), weak_call(this, &ReleaseFollower::refresh));
+      retry_later(read.error());
       co_return;
     }
     if (read) {
@@ -150,8 +186,18 @@ Task<Status> ReleaseFollower::read_canary(releases::CanaryRecord canary, Revisio
   co_return Status();
 }
 
+void ReleaseFollower::retry_later(const Error& error) {
+  {
+    const MutexGuard lock(mutex_);
+    outdated_since_ = outdated_since_.value_or(BootClock::now());
+  }
+  hooks_.on_trouble(error);
+  core_->loop().at(after(backoff_.next()), weak_call(both_.get(), &Follower::refresh));
+}
+
 void ReleaseFollower::set_view(ConfigView view) {
   const MutexGuard lock(mutex_);
+  outdated_since_.reset();
   view_ = std::move(view);
 }
 

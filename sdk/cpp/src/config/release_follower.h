@@ -15,7 +15,7 @@
 
 namespace conclave::inline v1::internal {
 
-// The public functions are thread-safe. Everything else runs on the timer thread.
+// Thread-safe. The members without a mutex belong to the timer thread.
 class ReleaseFollower final : public ConfigSource, public std::enable_shared_from_this<ReleaseFollower> {
  public:
   using Selected = std::function<bool(const releases::Selector&)>;  // whether a canary selects this instance
@@ -23,21 +23,24 @@ class ReleaseFollower final : public ConfigSource, public std::enable_shared_fro
   ReleaseFollower(std::shared_ptr<Core> core, std::string prefix, Selected selected, Hooks hooks);
 
   void start() override;
-  void refresh() override { both_->refresh(); }
+  void refresh() override CONCLAVE_EXCLUDES(mutex_);
   ConfigView view() override CONCLAVE_EXCLUDES(mutex_);
   std::chrono::milliseconds staleness() override CONCLAVE_EXCLUDES(mutex_);
   void end() override;
 
  private:
   std::shared_ptr<Follower> make_follower(bool with_state);
-  std::shared_ptr<Follower> exchange_fallback(std::shared_ptr<Follower> next) CONCLAVE_EXCLUDES(mutex_);
-  void drop_fallback();
+  void on_list(Listing listing) CONCLAVE_EXCLUDES(mutex_);
+  void on_change() CONCLAVE_EXCLUDES(mutex_);
+  void use_fallback() CONCLAVE_EXCLUDES(mutex_);
+  void drop_fallback() CONCLAVE_EXCLUDES(mutex_);
   void on_trouble(bool with_state, const Error& error);
 
   Task<void> publish(Listing listing);
   std::optional<releases::StateRecord> state_in(const Listing& listing);
   // Sets `canary_` to the content of `canary`, as it was at `revision`.
   Task<Status> read_canary(releases::CanaryRecord canary, Revision revision);
+  void retry_later(const Error& error) CONCLAVE_EXCLUDES(mutex_);
   void set_view(ConfigView view) CONCLAVE_EXCLUDES(mutex_);
   void warn_of_denial();
   void warn_once(std::string message);
@@ -60,7 +63,10 @@ class ReleaseFollower final : public ConfigSource, public std::enable_shared_fro
 
   AnnotatedMutex mutex_;
   std::optional<ConfigView> view_ CONCLAVE_GUARDED_BY(mutex_);
-  std::shared_ptr<Follower> fallback_ CONCLAVE_GUARDED_BY(mutex_);  // of the live keys, while the state is denied
+  std::optional<TimePoint> outdated_since_ CONCLAVE_GUARDED_BY(mutex_);  // a listing has not become the view
+  bool settling_ CONCLAVE_GUARDED_BY(mutex_) = false;                    // there was a change, and no refresh() since
+  bool due_ CONCLAVE_GUARDED_BY(mutex_) = false;                         // there was a refresh(), and no listing since
+  std::shared_ptr<Follower> fallback_ CONCLAVE_GUARDED_BY(mutex_);       // of the live keys, while the state is denied
 };
 
 }  // namespace conclave::inline v1::internal
