@@ -111,7 +111,7 @@ Result<Request> Follower::list_request() const {
              .revision = listing_.revision};
   }
   range.limit = options_.page_keys;
-  range.keys_only = in_past_;
+  range.keys_only = options_.past == Past::kListKeys && !listing_.gap;
   if (in_past_) range.revision = reported_.front();
   return range_request(core_->keys(), range);
 }

@@ -34,7 +34,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   // How the owner learns the state before the `from` of the ranges, if that is set.
   enum class Past : std::uint8_t {
     kKnown,
-    kListKeys,  // from a first listing without values; skipped if that revision is compacted
+    kListKeys,  // from a first listing, unless that revision is compacted; only listings after a gap have values
   };
 
   struct Options {

@@ -1,6 +1,7 @@
 // What a watch tells after a gap when it reads its range again, and how far it says it is behind.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -40,6 +41,14 @@ class Relist : public ::testing::Test {
   const Client writer = server.client();
   const Client client = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
 };
+
+TEST_F(Relist, ReadsNoValuesAtItsStart) {
+  std::atomic<bool> keys_only{false};
+  proxy.intercept("keys_only", [&](const auto& /*deliver*/) { keys_only = true; });
+  const auto watch = Watch::open(client, {.key = "r/", .prefix = true, .relist = true}).or_throw();
+  watch.wait_ready({.timeout = 20s}).or_throw();
+  EXPECT_TRUE(keys_only);
+}
 
 TEST_F(Relist, TellsTheDifferenceOfWhatWasCompactedWhileItWasAway) {
   for (const char* key : {"r/changed", "r/gone", "r/same"}) (void)writer.put(key, "1").or_throw();
