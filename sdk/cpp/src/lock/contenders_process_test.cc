@@ -201,8 +201,8 @@ TEST_F(Contenders, AreNamedByEveryKindOfTimeout) {
   EXPECT_TRUE(contains(holder, "pid " + std::to_string(::getpid()) + ", since 20"));
   const std::string expected = "timed out waiting for the lock \"m\": held by " + holder;
   EXPECT_EQ(other_session.get(), expected);
-  EXPECT_EQ(same_session.get(), expected + "; another caller of this session is ahead");
-  EXPECT_EQ(async_local.get().error().message, expected + "; another caller of this session is ahead");
+  EXPECT_EQ(same_session.get(), expected + "; that is this very session, and locks are not re-entrant");
+  EXPECT_EQ(async_local.get().error().message, expected + "; that is this very session, and locks are not re-entrant");
   EXPECT_TRUE(contains(writing.get().error().message, reader.key()));
   EXPECT_TRUE(contains(reading.get(), writer.key()));
   EXPECT_TRUE(contains(acquiring.get(), permit.key()));

@@ -24,6 +24,7 @@ Result<std::vector<internal::LockSpec>> in_locking_order(std::vector<std::string
     return fail(Code::kInvalidArgument, "MultiMutex: it has " + std::to_string(names.size()) +
                                             " names, and must have 1 to " + std::to_string(MultiMutex::kNamesMax));
   }
+  if (names.front().empty()) return fail(Code::kInvalidArgument, "MultiMutex: a name is empty");
   std::vector<internal::LockSpec> specs;
   for (std::string& name : names) {
     for (const internal::LockSpec& earlier : specs) {

@@ -91,7 +91,7 @@ TEST_F(MultiMutexes, RefuseInvalidNamesAndCountRepeatedOnesOnce) {
   std::vector<std::string> too_many = most;
   too_many.emplace_back("locks/more");
   // "a-b" sorts between "a" and "a/b".
-  for (const auto& names : std::vector<std::vector<std::string>>{{}, {"a/b", "a-b", "a"}, too_many}) {
+  for (const auto& names : std::vector<std::vector<std::string>>{{}, {"a", ""}, {"a/b", "a-b", "a"}, too_many}) {
     const MultiMutex mutex{session_, names};
     const auto locks = mutex.lock({.timeout = 5s});
     ASSERT_FALSE(locks) << names.size() << " names";
