@@ -115,14 +115,16 @@ class Core : public std::enable_shared_from_this<Core> {
   // Makes a call of the application and blocks. Its deadline is that of `call`, or call_timeout.
   Result<Reply> call(Result<Request> request, const CallOptions& call);
 
-  // Two limiters, so that a backlog of the application's calls does not delay an unlock.
+  // Separate limiters, so that a backlog of key-value calls does not delay a recipe, and neither delays the SDK's own
+  // work, such as the release of a destroyed lock.
   CallLimiter& application_calls() { return application_calls_; }
-  CallLimiter& recipe_calls() { return recipe_calls_; }
+  CallLimiter& task_calls(Driver driver) { return driver == Driver::kBackground ? background_calls_ : recipe_calls_; }
 
   Operations& operations() { return *operations_; }
   // Runs a task in the background. It must end once its waits fail because the client has ended.
   void spawn(Task<void> task) {
-    operations_->start(std::move(task), [self = shared_from_this()] {});
+    operations_->start(
+        std::move(task), [self = shared_from_this()] {}, Driver::kBackground);
   }
   HandlerQueue& completions() { return *completions_; }            // each of them runs
   HandlerQueue& legacy_callbacks() { return *legacy_callbacks_; }  // none runs after close()
@@ -178,6 +180,7 @@ class Core : public std::enable_shared_from_this<Core> {
   PendingReleases releases_{*this};
   CallLimiter application_calls_{*this};
   CallLimiter recipe_calls_{*this};
+  CallLimiter background_calls_{*this};
   Denials denials_;
   RetryBudget budget_;
   std::shared_ptr<CallbackPool> callbacks_;

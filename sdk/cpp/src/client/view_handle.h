@@ -3,8 +3,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <tuple>
 #include <utility>
 
+#include "client/callback_owner.h"
 #include "client/calls/drivers.h"
 #include "client/core.h"
 
@@ -15,7 +17,7 @@ class ViewHandle {
  public:
   template <class Options>
   ViewHandle(std::shared_ptr<Handle> handle, Options options)
-      : handle_(std::move(handle)), view_(std::make_shared<View>(handle_->core(), std::move(options))) {
+      : handle_(std::move(handle)), view_(std::make_shared<View>(handle_->core(), take_callbacks(std::move(options)))) {
     view_->start();
     closer_ = handle_->core()->on_close([view = view_] { view->close(Core::closed_error()); });
   }
@@ -36,7 +38,13 @@ class ViewHandle {
   }
 
  private:
+  auto take_callbacks(auto options) {
+    return std::apply([&](auto... members) { return callbacks_.take(std::move(options), members...); },
+                      View::kCallbacks);
+  }
+
   const std::shared_ptr<Handle> handle_;  // destroyed last
+  CallbackOwner callbacks_;
   const std::shared_ptr<View> view_;
   std::uint64_t closer_ = 0;
 };

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <tuple>
 
 #include "client/core.h"
 #include "conclave/discovery.h"
@@ -18,6 +19,7 @@ namespace conclave::inline v1::internal {
 class DiscoveryCore final : public RegistrySink, public std::enable_shared_from_this<DiscoveryCore> {
  public:
   static constexpr const char* kClosedMessage = "the discovery is closed";
+  static constexpr std::tuple kCallbacks{&DiscoveryOptions::on_change};
   DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions options);
 
   void start();

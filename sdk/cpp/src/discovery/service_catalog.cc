@@ -1,6 +1,7 @@
 #include "conclave/service_catalog.h"
 
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "client/calls/waits.h"
@@ -17,6 +18,7 @@ namespace internal {
 class CatalogCore final : public RegistrySink, public std::enable_shared_from_this<CatalogCore> {
  public:
   static constexpr const char* kClosedMessage = "the service catalog is closed";
+  static constexpr std::tuple kCallbacks{&ServiceCatalogOptions::on_change};
 
   CatalogCore(std::shared_ptr<Core> core, ServiceCatalogOptions options)
       : core_(std::move(core)),

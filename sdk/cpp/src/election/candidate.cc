@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/callback_owner.h"
 #include "client/calls/drivers.h"
 #include "conclave/nonblocking.h"
 #include "election/candidate_core.h"
@@ -14,7 +15,9 @@ class Candidate::Impl {
  public:
   Impl(std::shared_ptr<internal::Handle> handle, CandidateOptions options)
       : handle_(std::move(handle)),
-        candidate(std::make_shared<internal::CandidateCore>(handle_->core(), std::move(options))) {
+        candidate(std::make_shared<internal::CandidateCore>(
+            handle_->core(),
+            callbacks_.take(std::move(options), &CandidateOptions::lead, &CandidateOptions::on_state))) {
     candidate->start();
     closer_ = handle_->core()->on_close([candidate = candidate] { candidate->ask_to_stop("the client was closed"); });
   }
@@ -27,6 +30,7 @@ class Candidate::Impl {
 
  private:
   const std::shared_ptr<internal::Handle> handle_;  // ends last
+  internal::CallbackOwner callbacks_;
 
  public:
   const std::shared_ptr<internal::CandidateCore> candidate;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <tuple>
 #include <utility>
 
 #include "client/calls/waits.h"
@@ -25,6 +26,7 @@ bool same(const LeaderSnapshot& a, const LeaderSnapshot& b) { return a.leader ==
 class LeaderCore : public std::enable_shared_from_this<LeaderCore> {
  public:
   static constexpr const char* kClosedMessage = "the view is closed";
+  static constexpr std::tuple kCallbacks{&LeaderViewOptions::on_change};
   LeaderCore(const std::shared_ptr<Core>& core, LeaderViewOptions options)
       : core_(core),
         options_(std::move(options)),

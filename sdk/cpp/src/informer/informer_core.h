@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <tuple>
 #include <vector>
 
 #include "client/core.h"
@@ -33,6 +34,7 @@ struct InformerNews {
 class InformerCore : public std::enable_shared_from_this<InformerCore> {
  public:
   static constexpr const char* kClosedMessage = "the informer is closed";
+  static constexpr std::tuple kCallbacks{&InformerHooks::decode, &InformerHooks::reconcile, &InformerHooks::on_error};
   InformerCore(std::shared_ptr<Core> core, InformerHooks hooks);
 
   void start();

@@ -80,8 +80,8 @@ Task<Result<Holds>> Claim::run(std::shared_ptr<SessionSource> source, Result<std
                                Limit limit) {
   if (!specs) co_return fail(std::move(specs.error()));
   const LockSpec& first = specs->front();
-  const bool blocking = co_await on_callers_thread();
-  const auto slot = blocking ? Result<std::shared_ptr<void>>() : admit_acquisition(source, first);
+  const Driver driver = co_await current_driver();
+  const auto slot = driver == Driver::kCaller ? Result<std::shared_ptr<void>>() : admit_acquisition(source, first);
   if (!slot) co_return fail(slot.error());
 
   const TimePoint began_at = BootClock::now();

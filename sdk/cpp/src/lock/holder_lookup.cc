@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kLookupLead{500};
 
+constexpr const char* kOwnSession = "; that is this very session, and locks are not re-entrant";
+
 // The writer that blocks a reader may itself be waiting, unless it is known to be the oldest key.
 std::string describe_blocker(const LockSpec& spec, const KeyValue& kv, bool oldest) {
   if (spec.kind == HoldKind::kLeadership)
@@ -33,11 +35,15 @@ RangeOptions oldest_key(std::string prefix) {
 }
 
 // Shared with the reads, which may outlast the wait.
-class HolderLookup::Reader {
+class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
  public:
   Reader(std::shared_ptr<SessionCore> session, LockSpec spec) : session_(std::move(session)), spec_(std::move(spec)) {}
 
   Core& core() const { return session_->core(); }
+  // Thousands of waits may read at once, so these do not count as the SDK's own work.
+  void start(Task<void> task) {
+    core().operations().start(std::move(task), [self = shared_from_this()] {});
+  }
   void end() { ended_.request_stop(); }
 
   std::optional<KeyValue> oldest() CONCLAVE_EXCLUDES(mutex_) {
@@ -56,8 +62,7 @@ class HolderLookup::Reader {
     const std::optional<KeyValue> holder = oldest();
     std::string text = "still waiting " + spec_.subject() + " after " + format_wait(core().tuning().long_wait) + ": ";
     text += holder ? describe_blocker(spec_, *holder, true) : "the holder cannot be read";
-    if (holder && holder->lease == session_->lease())
-      text += "; that is this very session, and locks are not re-entrant";
+    if (holder && holder->lease == session_->lease()) text += kOwnSession;
     core().log(LogLevel::kWarning, std::move(text));
   }
 
@@ -95,24 +100,26 @@ void HolderLookup::schedule() {
   TimePoint read_at = kNever;
   if (deadline_ != kNever) {
     read_at = deadline_ - std::min<BootClock::duration>((deadline_ - BootClock::now()) / 2, kLookupLead);
-    read_timer_ = core.loop().at(read_at, [reader = reader_, deadline = deadline_] {
-      reader->core().spawn(owning(reader, reader->read(deadline)));
-    });
+    read_timer_ =
+        core.loop().at(read_at, [reader = reader_, deadline = deadline_] { reader->start(reader->read(deadline)); });
   }
   // Candidates are meant to wait, and a wait that is about to time out names the holder anyway.
   const TimePoint warn_at = after(core.tuning().long_wait);
   if (spec_.kind == HoldKind::kLeadership || warn_at >= read_at) return;
-  warning_timer_ =
-      core.loop().at(warn_at, [reader = reader_] { reader->core().spawn(owning(reader, reader->warn())); });
+  warning_timer_ = core.loop().at(warn_at, [reader = reader_] { reader->start(reader->warn()); });
 }
 
 std::string HolderLookup::describe(const std::optional<KeyValue>& blocker) const {
-  if (const auto oldest = reader_ ? reader_->oldest() : std::nullopt) return describe_blocker(spec_, *oldest, true);
-  return blocker ? describe_blocker(spec_, *blocker, false) : "";
+  const std::optional<KeyValue> oldest = reader_ ? reader_->oldest() : std::nullopt;
+  const std::optional<KeyValue>& named = oldest ? oldest : blocker;
+  if (!named) return "";
+  const bool own = named->lease == session_->lease() && spec_.kind != HoldKind::kLeadership;
+  return describe_blocker(spec_, *named, oldest.has_value()) + (own ? kOwnSession : "");
 }
 
 std::string HolderLookup::describe_local_wait() const {
   const std::string holder = describe(std::nullopt);
+  if (holder.ends_with(kOwnSession)) return holder;
   return holder + (holder.empty() ? "" : "; ") + "another caller of this session is ahead";
 }
 

@@ -194,6 +194,67 @@ TEST_F(Nonblocking, ForkedChildCompletesNewCallsInlineAndLeavesThePendingOnes) {
   expect_each_failed_once();
 }
 
+TEST_F(Nonblocking, BacklogOfCallsDoesNotDelayTheReleaseOfADestroyedLock) {
+  constexpr int kBacklog = 2000;
+  std::optional lock = Mutex(session_, "a").lock().or_throw();
+  const auto token = number(lock->token());
+  auto deletions = Watch::open(client_, {.key = lock->key(), .from = Revision{token + 1}}).or_throw();
+  server_.pause();
+  for (int i = 0; i < kBacklog; ++i)
+    nonblocking::hold(Barrier(client_, "barriers/" + std::to_string(i)), {.call = {.timeout = 60s}},
+                      [](const auto&) {});
+  lock.reset();
+  nonblocking::wait_ready(session_, {}, probes_[0].handler());  // needs no request, and begins after the release
+  EXPECT_TRUE(probes_[0].completes());
+  server_.resume();
+  EXPECT_LT(number(deletions.next({.timeout = 60s}).or_throw().revision) - token, kBacklog / 2);
+}
+
+// Returns a callback whose destructor records its thread.
+auto notes_its_end(std::atomic<std::thread::id>& thread) {
+  return [end = std::shared_ptr<void>(nullptr, [&thread](void*) { thread = std::this_thread::get_id(); })](
+             const auto&...) {};
+}
+
+TEST_F(Nonblocking, PendingCallDoesNotKeepTheCallbacksOfItsObject) {
+  std::vector<std::atomic<std::thread::id>> ended_on(3);
+  {
+    const auto session = Session::open(client_, {.on_state = notes_its_end(ended_on[0])}).or_throw();
+    server_.pause();
+    const auto view = LeaderView::open(client_, {.election = "e", .on_change = notes_its_end(ended_on[1])}).or_throw();
+    const auto candidate = Candidate::open(client_, {.election = "e", .lead = notes_its_end(ended_on[2])}).or_throw();
+    nonblocking::lock(Mutex(session, "held"), {}, probes_[0].handler());
+    nonblocking::wait_ready(view, {}, probes_[1].handler());
+    nonblocking::wait_ready(candidate, {}, probes_[2].handler());
+  }
+  for (std::size_t i = 0; i < ended_on.size(); ++i) {
+    EXPECT_EQ(ended_on[i].load(), std::this_thread::get_id()) << "object " << i;
+    EXPECT_TRUE(probes_[i].completes());
+  }
+  server_.resume();
+}
+
+TEST_F(Nonblocking, SessionThatFailsToOpenEndsItsCallbackOnTheHandlersThread) {
+  std::atomic<std::thread::id> ended_on;
+  std::promise<std::thread::id> handled_on;
+  SessionOptions options{.on_state = notes_its_end(ended_on), .call = {.timeout = 0s}};
+  nonblocking::open_session(client_, std::move(options),
+                            [&](const auto&) { handled_on.set_value(std::this_thread::get_id()); });
+  const std::thread::id expected = handled_on.get_future().get();
+  EXPECT_EQ(ended_on.load(), expected);
+}
+
+TEST_F(Nonblocking, ClosingTheClientCompletesThePendingCloseOfASession) {
+  for (int round = 0; round < 5; ++round) {
+    Client client = server_.client();
+    Session session = Session::open(client, {.ttl = 60s}).or_throw();
+    const Lock lock = Mutex(session, "a").lock({.timeout = 10s}).or_throw();
+    nonblocking::close(session, {}, [](const auto&) {});
+    client.close({.timeout = 30s}).or_throw();
+    ASSERT_EQ(testing::keys_below(client_, "a/"), 0);
+  }
+}
+
 TEST_F(Nonblocking, SessionRefusesAcquisitionsBeyondItsLimit) {
   constexpr int kLimit = 4096;
   std::stop_source stop;

@@ -21,7 +21,7 @@ class CallerStrand final : public Strand {
     posted_.notify_one();
   }
 
-  bool is_callers_thread() const override { return true; }
+  Driver driver() const override { return Driver::kCaller; }
 
   void run_step() {
     std::unique_lock lock(mutex_);

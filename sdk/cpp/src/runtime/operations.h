@@ -18,16 +18,16 @@
 namespace conclave::inline v1::internal {
 
 // Thread-safe.
-class Operations final : public Strand, public std::enable_shared_from_this<Operations> {
+class Operations : public std::enable_shared_from_this<Operations> {
  public:
   explicit Operations(Loop& loop) : loop_(loop) {}
 
   // Runs `task` later, destroys it, and passes its result to `done`, which must not block. Tasks begin in the order of
   // these calls. After finish(), both are destroyed unused.
   template <class T, class Done>
-  void start(Task<T> task, Done done) {
+  void start(Task<T> task, Done done, Driver driver = Driver::kHandler) {
     const std::coroutine_handle<Root::Promise> root = run(track(), std::move(task), std::move(done)).frame;
-    root.promise().strand = shared_from_this();
+    root.promise().strand = {shared_from_this(), driver == Driver::kHandler ? &handlers_ : &background_};
     if (!enqueue([root] { root.resume(); })) root.destroy();
   }
 
@@ -38,10 +38,18 @@ class Operations final : public Strand, public std::enable_shared_from_this<Oper
   // must have been interrupted.
   void finish() CONCLAVE_EXCLUDES(mutex_);
 
-  void post(Executor::Work step) override { enqueue(std::move(step)); }
-  bool is_callers_thread() const override { return false; }
-
  private:
+  class Lane final : public Strand {
+   public:
+    Lane(Operations& operations, Driver driver) : operations_(operations), driver_(driver) {}
+    void post(Executor::Work step) override { operations_.enqueue(std::move(step)); }
+    Driver driver() const override { return driver_; }
+
+   private:
+    Operations& operations_;
+    const Driver driver_;
+  };
+
   // A coroutine that destroys itself when it ends.
   struct Root {
     struct Promise : TaskState {
@@ -74,6 +82,8 @@ class Operations final : public Strand, public std::enable_shared_from_this<Oper
   void run_first() CONCLAVE_REQUIRES(mutex_);  // unlocks meanwhile
 
   Loop& loop_;
+  Lane handlers_{*this, Driver::kHandler};
+  Lane background_{*this, Driver::kBackground};
   AnnotatedMutex mutex_;
   std::condition_variable_any changed_;
   std::deque<Executor::Work> steps_ CONCLAVE_GUARDED_BY(mutex_);  // at most one per task

@@ -17,12 +17,18 @@
 
 namespace conclave::inline v1::internal {
 
+enum class Driver : std::uint8_t {
+  kCaller,      // a blocking call
+  kHandler,     // a call that does not block, or work on its behalf
+  kBackground,  // the SDK's own work, such as releasing a lock
+};
+
 // Runs the steps of a task, and of all tasks that it awaits, one at a time.
 class Strand {
  public:
   virtual ~Strand() = default;
   virtual void post(Executor::Work step) = 0;  // thread-safe; never runs `step` inside the call
-  virtual bool is_callers_thread() const = 0;  // true for a blocking call
+  virtual Driver driver() const = 0;
 };
 
 struct TaskState {
@@ -140,20 +146,20 @@ class Wakeup {
   std::coroutine_handle<> task_;
 };
 
-// `co_await on_callers_thread()` returns whether the task belongs to a blocking call. It does not suspend.
-class StrandQuery : public std::suspend_always {
+// `co_await current_driver()` returns who runs the task. It does not suspend.
+class DriverQuery : public std::suspend_always {
  public:
   template <class Promise>
   bool await_suspend(std::coroutine_handle<Promise> task) {
-    result_ = task.promise().strand->is_callers_thread();
+    result_ = task.promise().strand->driver();
     return false;
   }
-  bool await_resume() const { return result_; }
+  Driver await_resume() const { return result_; }
 
  private:
-  bool result_ = false;
+  Driver result_ = Driver::kCaller;
 };
 
-inline StrandQuery on_callers_thread() { return {}; }
+inline DriverQuery current_driver() { return {}; }
 
 }  // namespace conclave::inline v1::internal

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <utility>
 
+#include "client/callback_owner.h"
 #include "client/calls/drivers.h"
 #include "conclave/nonblocking.h"
 #include "session/session_core.h"
@@ -14,9 +15,8 @@ inline namespace v1 {
 namespace internal {
 namespace {
 
-constexpr const char* kSessionClosed = "the session was closed";
-
-Task<Result<Session>> open_session(Core& core, std::weak_ptr<Handle> client, SessionOptions options, Limit limit) {
+Task<Result<Session>> grant_session(Core& core, std::weak_ptr<Handle> client, std::weak_ptr<CallbackOwner> callbacks,
+                                    SessionOptions options, Limit limit) {
   if (auto checked = check_ttl(options.ttl); !checked) co_return fail(std::move(checked.error()));
   auto granted = co_await request_grant(core, options.ttl, limit, Urgency::kOrdinary);
   if (!granted) co_return fail(std::move(granted.error()));
@@ -25,8 +25,17 @@ Task<Result<Session>> open_session(Core& core, std::weak_ptr<Handle> client, Ses
     revoke_lease_in_background(core, granted->lease.id, granted->lease.ttl);
     co_return fail(Core::closed_error());
   }
-  co_return Access::make<Session>(std::move(handle),
+  co_return Access::make<Session>(std::move(handle), callbacks.lock(),
                                   SessionSource::start(core.shared_from_this(), std::move(options), *granted));
+}
+
+// The caller keeps `callbacks` until it has the result.
+Task<Result<Session>> open_session(const Client& client, SessionOptions options,
+                                   const std::shared_ptr<CallbackOwner>& callbacks) {
+  Core& core = Access::core(client);
+  const Limit limit(options.call, core.call_timeout());
+  return grant_session(core, Access::handle(client), callbacks,
+                       callbacks->take(std::move(options), &SessionOptions::on_state), limit);
 }
 
 Task<Status> wait_until_live(std::shared_ptr<SessionSource> source, Limit limit) {
@@ -42,14 +51,16 @@ using internal::Limit;
 
 class Session::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> client, std::shared_ptr<internal::SessionSource> leases)
-      : handle(std::move(client)), source(std::move(leases)) {
+  Impl(std::shared_ptr<internal::Handle> client, std::shared_ptr<internal::CallbackOwner> callbacks,
+       std::shared_ptr<internal::SessionSource> leases)
+      : handle(std::move(client)), source(std::move(leases)), callbacks_(std::move(callbacks)) {
     closer_ = core().on_close(
         [source = source] { source->stop_reopening()->lose("the client was closed", true, LogLevel::kInfo); });
   }
   ~Impl() {
     core().forget_close(closer_);
-    if (!orphaned_) source->stop_reopening()->lose(internal::kSessionClosed, true, LogLevel::kInfo);
+    if (!orphaned_)
+      source->stop_reopening()->lose("the session was closed: its last copy was destroyed", true, LogLevel::kInfo);
     source->end_callbacks();
   }
   Impl(const Impl&) = delete;
@@ -65,15 +76,17 @@ class Session::Impl {
 
   // Ends the session now; the task revokes its lease.
   internal::Task<Status> close(const CallOptions& call) const {
-    const auto last = core().forked() ? source->first() : source->stop_reopening();
-    if (!core().forked()) last->lose(internal::kSessionClosed, false, LogLevel::kInfo);
-    return owning(last, last->revoke(Limit(call, core().call_timeout())));
+    if (core().forked()) return internal::ready<Status>(fail(internal::Core::forked_error()));
+    const auto last = source->stop_reopening();
+    last->lose("the session was closed", false, LogLevel::kInfo);
+    return last->revoke(Limit(call, core().call_timeout()));
   }
 
   const std::shared_ptr<internal::Handle> handle;
   const std::shared_ptr<internal::SessionSource> source;
 
  private:
+  const std::shared_ptr<internal::CallbackOwner> callbacks_;
   std::uint64_t closer_ = 0;
   std::atomic<bool> orphaned_{false};
 };
@@ -89,15 +102,19 @@ Session& Session::operator=(Session&&) noexcept = default;
 Session::~Session() = default;
 
 Result<Session> Session::open(const Client& client, SessionOptions options) {
-  internal::Core& core = Access::core(client);
-  const Limit limit(options.call, core.call_timeout());
-  return block(core, internal::open_session(core, Access::handle(client), std::move(options), limit));
+  const auto callbacks = std::make_shared<internal::CallbackOwner>();
+  return block(Access::core(client), internal::open_session(client, std::move(options), callbacks));
 }
 
 void nonblocking::open_session(const Client& client, SessionOptions options, Completion<Session> done) {
-  internal::Core& core = Access::core(client);
-  const Limit limit(options.call, core.call_timeout());
-  start(core, internal::open_session(core, Access::handle(client), std::move(options), limit), std::move(done));
+  auto callbacks = std::make_shared<internal::CallbackOwner>();
+  auto task = internal::open_session(client, std::move(options), callbacks);
+  Completion<Session> owner = [callbacks = std::move(callbacks),
+                               done = std::move(done)](Result<Session> session) mutable {
+    callbacks = nullptr;
+    std::move(done)(std::move(session));
+  };
+  start(Access::core(client), std::move(task), std::move(owner));
 }
 
 std::stop_token Session::lost() const { return impl_->session()->lost_for_application(); }

@@ -214,11 +214,34 @@ void SessionCore::revoke_in_background() {
   revoke_lease_in_background(*core_, lease_, ttl_, core_->releases().begin(std::nullopt));
 }
 
+namespace {
+
+// Until it is confirmed, a closing client waits for it. It continues in the background if its task fails or never runs.
+struct Revocation {
+  explicit Revocation(std::shared_ptr<SessionCore> of) : session(std::move(of)), busy(session->core().busy()) {}
+  ~Revocation() {
+    if (!confirmed) session->revoke_in_background();
+  }
+  Revocation(const Revocation&) = delete;
+  Revocation& operator=(const Revocation&) = delete;
+
+  const std::shared_ptr<SessionCore> session;
+  const std::shared_ptr<void> busy;
+  bool confirmed = false;
+};
+
+Task<Status> send_revocation(std::unique_ptr<Revocation> revocation, Limit limit) {
+  SessionCore& session = *revocation->session;
+  auto request = lease_request(method::kLeaseRevoke, session.lease());
+  auto reply = co_await send_request(session.core(), std::move(request), Purpose::kApplication, limit);
+  revocation->confirmed = reply || reply.error().code == Code::kNotFound;
+  co_return revocation->confirmed ? Status() : fail(std::move(reply.error()));
+}
+
+}  // namespace
+
 Task<Status> SessionCore::revoke(Limit limit) {
-  auto reply = co_await send_request(*core_, lease_request(method::kLeaseRevoke, lease_), Purpose::kApplication, limit);
-  if (reply || reply.error().code == Code::kNotFound) co_return Status();
-  revoke_in_background();
-  co_return fail(std::move(reply.error()));
+  return send_revocation(std::make_unique<Revocation>(shared_from_this()), std::move(limit));
 }
 
 }  // namespace conclave::inline v1::internal

@@ -35,8 +35,8 @@ Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy
     awaited->reply = std::move(reply);
     awaited->wakeup.wake();
   };
-  const bool blocking = co_await on_callers_thread();
-  if (blocking) {
+  const Driver driver = co_await current_driver();
+  if (driver == Driver::kCaller) {
     const auto call = core.start(std::move(request), policy, std::move(done), Reporter::kCaller);
     const std::stop_callback on_stop(stop, CancelCall{call});
     co_await awaited->wakeup.wait();
@@ -44,7 +44,7 @@ Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy
   } else if (core.ended()) {
     co_return fail(Core::closed_error());
   } else {
-    core.recipe_calls().start(std::move(*request), policy, stop, std::move(done));
+    core.task_calls(driver).start(std::move(*request), policy, stop, std::move(done));
     co_await awaited->wakeup.wait();
   }
   co_return std::move(*awaited->reply);  // NOLINT(bugprone-unchecked-optional-access): likewise
@@ -86,8 +86,8 @@ Task<Status> pause_for(Core& core, std::chrono::nanoseconds delay, Limit limit) 
 }
 
 Task<bool> run_blocking_work(Core& core, const std::function<bool()>& work, Limit limit) {
-  const bool blocking = co_await on_callers_thread();
-  if (blocking) co_return work();
+  const Driver driver = co_await current_driver();
+  if (driver == Driver::kCaller) co_return work();
   const auto result = std::make_shared<std::atomic<bool>>(false);
   std::stop_source over;  // the work has returned or thrown, or is no longer wanted
   core.completions().push([work, result, over]() mutable {
