@@ -10,9 +10,11 @@
 // the function's own options, and last any completion token. The completion signature is `void(Result<T>)`.
 //
 // - The handler is posted to its associated executor, so it never runs inside the call. A handler without one runs on
-//   Asio's system thread pool. The executor has outstanding work until then, so `io_context::run` does not return.
+//   Asio's system thread pool. That executor has outstanding work until then, so its `run` does not return.
 // - From Boost 1.77 and Asio 1.19, terminal and partial cancellation stop the call, as `call.stop` does. The handler
 //   still runs, with kCancelled or with the result if the call had already finished.
+// - `||` between awaitables discards the result of the one that loses. Give pop, try_pop, next and writes a timeout
+//   instead of racing them with a timer, which can lose an item, a batch of events or the outcome.
 // - While an io_context is stopped, results wait in its queue. Destroying it cancels its pending calls, and destroys
 //   their handlers without running them. An executor that has no execution context must outlive its calls.
 // - Arguments are copied. An object that cannot be copied, such as a Lock or Watch, must exist until the operation

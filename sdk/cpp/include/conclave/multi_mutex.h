@@ -36,7 +36,7 @@ class [[nodiscard]] MultiLock {
   Token token(std::string_view name) const;
 
   // Fires when the session is lost, or within 1 s after another client deletes any of the keys. Unlocking does not fire
-  // it. The remaining locks stay taken until this object is unlocked or destroyed.
+  // it. The remaining locks stay taken until this object is unlocked or destroyed, or its commit_and_unlock is aborted.
   std::stop_token lost() const;
 
   // Returns true while all locks are held.

@@ -10,10 +10,13 @@
 // - A pending call does not keep the client running. When the client's last object is destroyed, that destructor runs
 //   the remaining handlers. In a forked child, `done` runs inside the call.
 // - Arguments are copied, and the object need not outlive the call. Destroying a Lock, MultiLock, Leadership or
-//   Presence releases it after its pending calls. Destroying a Session, Watch, view or Candidate ends its waits.
+//   Presence releases it after its pending calls. Destroying a Session, Watch, view or Candidate ends its waits, and
+//   destroying a Registration ends the grace period of its drain.
+// - An exception from `done` is logged, and its result is destroyed.
 // - A client has at most 65,536 pending calls, and a session at most 4,096 pending acquisitions. Further calls complete
 //   with kResourceExhausted.
-// - Calls that are pending at the same time may be applied in any order. Waiters for one lock keep their order.
+// - Calls that are pending at the same time may be applied in any order. Those of one session for one Mutex or
+//   Election keep their order.
 #pragma once
 
 #include <cstdint>
