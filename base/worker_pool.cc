@@ -24,6 +24,18 @@ void WorkerPool::stop() {
   threads_.clear();
 }
 
+bool WorkerPool::run_one() {
+  std::function<void()> job;
+  {
+    MutexLock lock(mutex_);
+    if (queue_.empty()) return false;
+    job = std::move(queue_.front());
+    queue_.pop_front();
+  }
+  job();
+  return true;
+}
+
 void WorkerPool::run() {
   begin_thread(name_);
   while (true) {

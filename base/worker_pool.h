@@ -18,6 +18,8 @@ class WorkerPool {
 
   bool submit(std::function<void()> job) EXCLUDES(mutex_);  // false if the queue is full or stopped
   void stop() EXCLUDES(mutex_);                             // waits for running jobs and drops the queued ones
+  // Runs the first queued job on the calling thread, for a pool without threads. Returns false if there is none.
+  bool run_one() EXCLUDES(mutex_);
 
  private:
   void run() EXCLUDES(mutex_);

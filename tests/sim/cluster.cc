@@ -136,10 +136,10 @@ void Cluster::start_the_wanted() {
   }
 }
 
-void Cluster::step() {
+void Cluster::step(member::Time wake_at) {
   start_the_wanted();
   std::vector<Machine::Choice> ready;
-  member::Time next = member::kWhenWoken;
+  member::Time next = wake_at;
   for (const auto& node : nodes_) {
     if (!node->is_open()) {
       if (node->wanted) next = std::min(next, node->start_at);

@@ -49,8 +49,8 @@ class Cluster {
   void resume(size_t index);
 
   // Does the next thing that is due; nothing is: time goes on. A machine whose power goes, or whose member gives up,
-  // in this step is down after it, and started again later.
-  void step();
+  // in this step is down after it, and started again later. Idle time ends at `wake_at` at the latest.
+  void step(member::Time wake_at = member::kWhenWoken);
   // Steps until `done`, at most for so much virtual time.
   template <class Done>
   bool run_until(Done done, std::chrono::nanoseconds within) {
