@@ -1,7 +1,5 @@
 #include "lock/contenders.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <ctime>
@@ -30,7 +28,9 @@ std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::s
   return Json::object().set("host", ascii).set("pid", pid).set("since_unix_ms", millis).dump();
 }
 
-std::string this_process_as_owner() { return encode_owner(host_name(), ::getpid(), platform().wall_time()); }
+std::string this_process_as_owner() {
+  return encode_owner(host_name(), platform().process_id(), platform().wall_time());
+}
 
 Contender decode_contender(const KeyValue& kv) {
   Contender contender{.key = kv.key, .lease = kv.lease, .token = Token{number(kv.create_revision)}};

@@ -1,7 +1,5 @@
 #include "lock/key_audit.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -175,7 +173,7 @@ bool KeyAudit::was_released(const KeyValue& kv) {
   const Contender owner = decode_contender(kv);
   const MutexGuard lock(mutex_);
   if (in_use_.contains(kv.key)) return false;
-  return (owner.since && owner.pid == ::getpid()) ||
+  return (owner.since && owner.pid == platform().process_id()) ||
          std::find(stems_.begin(), stems_.end(), stem(kv.key)) != stems_.end();
 }
 

@@ -1,20 +1,15 @@
 // The identity of this host and process.
 #pragma once
 
-#include <unistd.h>
-
-#include <array>
 #include <string>
 
+#include "runtime/platform.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
 
 // Any bytes; empty if unknown.
-inline std::string host_name() {
-  std::array<char, 256> name{};
-  return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
-}
+inline std::string host_name() { return platform().host_name(); }
 
 // "<host>-<pid>-<8 hex digits>": at most 128 letters, digits, dots and hyphens.
 inline std::string default_instance_id() {
@@ -24,7 +19,7 @@ inline std::string default_instance_id() {
     const bool allowed = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.';
     if (!allowed) c = '-';
   }
-  return (host.empty() ? "host" : host) + "-" + std::to_string(::getpid()) + "-" + random_hex(8);
+  return (host.empty() ? "host" : host) + "-" + std::to_string(platform().process_id()) + "-" + random_hex(8);
 }
 
 }  // namespace conclave::inline v1::internal

@@ -1,5 +1,8 @@
 #include "runtime/platform.h"
 
+#include <unistd.h>
+
+#include <array>
 #include <ctime>
 #include <optional>
 #include <random>
@@ -25,6 +28,12 @@ class SystemPlatform final : public Platform {
     if (!source || source->birthplace.left()) source.emplace();  // a forked child must not repeat its parent's IDs
     return source->engine();
   }
+
+  std::string host_name() override {
+    std::array<char, 256> name{};
+    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+  }
+  std::int64_t process_id() override { return ::getpid(); }
 
   std::unique_ptr<Loop> start_loop(const char* name) override { return std::make_unique<ThreadLoop>(name); }
   std::unique_ptr<Executor> start_pool(const std::string& name, int threads) override {

@@ -1,4 +1,5 @@
-// Time, randomness and threads. The SDK's engine gets them only from here, so that the simulator can replace them.
+// Time, randomness, identity and threads. The SDK's engine gets them only from here, so that the simulator can replace
+// them.
 #pragma once
 
 #include <chrono>
@@ -22,6 +23,8 @@ class Platform {
   virtual TimePoint now() = 0;
   virtual std::chrono::system_clock::time_point wall_time() = 0;
   virtual std::uint64_t random() = 0;
+  virtual std::string host_name() = 0;  // any bytes; empty if unknown
+  virtual std::int64_t process_id() = 0;
 
   // These throw std::system_error if the process has no thread or descriptor left.
   virtual std::unique_ptr<Loop> start_loop(const char* name) = 0;
