@@ -1,0 +1,290 @@
+#include "sim/sdk/members.h"
+
+#include <utility>
+
+#include "auth/password.h"
+#include "base/check.h"
+#include "base/log.h"
+#include "sim/cluster.h"
+#include "sim/commands.h"
+#include "sim/sdk/members/client_port.h"
+
+namespace sim::sdk {
+
+namespace {
+
+using conclavepb::AuthChange;
+
+constexpr std::chrono::milliseconds kSweepInterval{250};
+constexpr std::chrono::seconds kSetupTimeout{30};
+constexpr const char* kOperatorKey = "operator";  // each write of the operator also puts this key
+
+member::Options member_options(size_t node, size_t nodes) {
+  member::Options options = cluster_options(node, nodes);
+  // The server's own simulations cover its storage. Here, that work would only cost time.
+  const member::Options usual;
+  options.row_checks = {.at_start = member::RowChecks::AtStart::kOff};
+  options.snapshot_count = 200;
+  options.checkpoint_from_bytes = usual.checkpoint_from_bytes;
+  options.store_wal_bytes_max = usual.store_wal_bytes_max;
+  return options;
+}
+
+const std::string& password_hash() {
+  static const std::string hash = [] {
+    constexpr uint32_t kLowestCost = 4;
+    SeededRandom random(1);
+    return auth::hash_password(kPassword, auth::new_salt(kLowestCost, random)).value();
+  }();
+  return hash;
+}
+
+conclavepb::Entry auth_change(AuthChange::Kind kind, const std::string& user = "", const std::string& role = "") {
+  conclavepb::Entry entry;
+  AuthChange& change = *entry.mutable_auth_change();
+  change.set_kind(kind);
+  change.set_user(user);
+  change.set_role(role);
+  if (kind == AuthChange::ADD_USER) change.set_password_hash(password_hash());
+  return entry;
+}
+
+conclavepb::Entry permission_change(Members::Permission permission) {
+  const bool revokes = permission == Members::Permission::kNone;
+  auto entry = auth_change(revokes ? AuthChange::REVOKE_PERMISSION : AuthChange::GRANT_PERMISSION, "", kUser);
+  authpb::Permission& range = *entry.mutable_auth_change()->mutable_permission();
+  range.set_permtype(permission == Members::Permission::kRead ? authpb::Permission::READ
+                                                              : authpb::Permission::READWRITE);
+  range.set_key(std::string(1, '\0'));
+  range.set_range_end(std::string(1, '\0'));
+  return entry;
+}
+
+class SimulatedMembers final : public Members {
+ public:
+  explicit SimulatedMembers(const Options& options)
+      : options_(options), nodes_(options.size), cluster_(options.seed, options.size, member_options) {
+    cluster_.after_step = [this](size_t index, const char*) {
+      if (index < nodes_.size() && cluster_.is_up(index)) serve(index);
+    };
+    cluster_.before_down = [this](size_t index) {
+      if (nodes_[index].process != 0) nodes_[index].port->close(!nodes_[index].powered_off);
+      nodes_[index].process = 0;
+    };
+    CHECK(cluster_.run_until([this] { return all_ready(); }, kSetupTimeout), options.seed);
+    if (options.authentication) enable_authentication();
+  }
+
+  ~SimulatedMembers() override {
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      nodes_[i].powered_off = true;  // the clients are gone, and must get no reset
+      cluster_.kill(i);
+    }
+  }
+
+  Time now() override { return cluster_.clock.monotonic(); }
+  void spend(Time time) override { cluster_.clock.advance(time); }
+
+  void step(Time wake_at) override {
+    const bool sweeps = now() >= next_sweep_;
+    if (sweeps) next_sweep_ = now() + kSweepInterval;
+    bool received = false;
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      if (nodes_[i].process == 0 || !cluster_.is_up(i)) continue;
+      if (sweeps) nodes_[i].port->sweep();
+      received = nodes_[i].port->poll() || received;
+    }
+    // A response that was sent just now may be due before `wake_at`.
+    if (!sweeps && !received) cluster_.step(std::min(wake_at, next_sweep_));
+  }
+
+  Reach reach(size_t index) const override {
+    if (nodes_[index].process != 0) return Reach::kListening;
+    return nodes_[index].powered_off ? Reach::kSilent : Reach::kRefusing;
+  }
+  uint64_t process(size_t index) const override { return nodes_[index].process; }
+  std::weak_ptr<MemberCall> accept(size_t index, RequestHead head, Respond respond) override {
+    CHECK(cluster_.is_up(index), index);
+    return nodes_[index].port->accept(std::move(head), std::move(respond));
+  }
+
+  void freeze(size_t index) override {
+    if (cluster_.is_up(index)) cluster_.pause(index);
+  }
+  void kill(size_t index) override {
+    cluster_.node(index).wanted = false;
+    cluster_.kill(index);
+  }
+  void power_off(size_t index) override {
+    nodes_[index].powered_off = true;
+    cluster_.node(index).wanted = false;
+    cluster_.crash(index);
+  }
+  void isolate(size_t index) override {
+    for (size_t other = 0; other < nodes_.size(); ++other) {
+      if (other != index) cluster_.network.cut_off(place(index), {place(other)});
+    }
+    nodes_[index].isolated = true;
+  }
+  void recover(size_t index) override {
+    if (cluster_.node(index).paused) cluster_.resume(index);
+    cluster_.node(index).wanted = true;
+    nodes_[index].powered_off = nodes_[index].isolated = false;
+    cluster_.network.heal_all();
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      if (nodes_[i].isolated) isolate(i);
+    }
+  }
+
+  void write(const std::vector<Edit>& edits) override {
+    etcdserverpb::TxnRequest txn;
+    txn.add_success()->mutable_request_put()->set_key(kOperatorKey);
+    for (const Edit& edit : edits) {
+      if (edit.value) {
+        *txn.add_success()->mutable_request_put() = command::put(edit.key, *edit.value).put();
+      } else {
+        txn.add_success()->mutable_request_delete_range()->set_key(edit.key);
+      }
+    }
+    propose(command::txn(std::move(txn)));
+  }
+  void revoke(int64_t lease) override { propose(command::revoke(lease)); }
+  void compact(int64_t revision) override {
+    histories_.back().compacted = std::max(histories_.back().compacted, revision);
+    propose(command::compaction(revision));
+  }
+  void permit(Permission permission) override { propose(permission_change(permission)); }
+
+  void back_up() override {
+    for (size_t i = 0; i < nodes_.size(); ++i) nodes_[i].backup = cluster_.node(i).machine->disk().clone();
+    backup_revision_ = histories_.back().revision();
+  }
+
+  void restore(bool new_cluster_id) override {
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      cluster_.kill(i);
+      cluster_.replace_machine(i, std::move(nodes_[i].backup));
+    }
+    cluster_id_offset_ += new_cluster_id;
+    histories_.push_back(histories_.back().until(backup_revision_));
+  }
+
+  const std::deque<History>& histories() const override { return histories_; }
+
+  bool converged() override {
+    if (!all_ready()) return false;
+    const uint64_t last = cluster_.member(0).state().raft.last_index;
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      const member::Member::State state = cluster_.member(i).state();
+      if (state.raft.last_index != last || state.published.applied_index != last) return false;
+    }
+    return true;
+  }
+
+  std::optional<size_t> leases() override {
+    const auto leader = cluster_.leader();
+    return leader ? std::optional(cluster_.member(*leader).leases().list().size()) : std::nullopt;
+  }
+
+  std::optional<Permission> permission() override {
+    const auto leader = cluster_.leader();
+    if (!leader) return std::nullopt;
+    const auth::StatePtr state = cluster_.member(*leader).auth().state();
+    const auto& ranges = state->role(kUser)->permissions();
+    if (ranges.empty()) return Permission::kNone;
+    return ranges[0].permtype() == authpb::Permission::READ ? Permission::kRead : Permission::kReadWrite;
+  }
+
+  uint64_t trace() const override { return cluster_.trace(); }
+  std::string failure() const override { return cluster_.stopped() ? cluster_.faults().front() : ""; }
+
+ private:
+  struct Node {
+    std::unique_ptr<ClientPort> port;  // closed while `process` is zero
+    uint64_t process = 0;
+    bool powered_off = false;
+    bool isolated = false;
+    std::unique_ptr<MemoryDisk> backup;
+  };
+
+  static SimulatedNetwork::Node place(size_t index) { return static_cast<SimulatedNetwork::Node>(index); }
+
+  bool all_ready() {
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      if (nodes_[i].process == 0 || !cluster_.member(i).state().ready) return false;
+    }
+    return true;
+  }
+
+  void serve(size_t index) {
+    Node& node = nodes_[index];
+    member::Member& member = cluster_.member(index);
+    if (node.process == 0) {
+      node.process = cluster_.node(index).starts;
+      node.port = std::make_unique<ClientPort>(
+          member, cluster_.clock, cluster_.node(index).machine->disk(),
+          ClientPort::Options{cluster_.random.next(), options_.etcd_features, cluster_id_offset_});
+    }
+    if (member.revision() > histories_.back().revision()) record(member);
+  }
+
+  void record(member::Member& member) {
+    History& history = histories_.back();
+    const int64_t first = history.revision() + 1;
+    const auto reader = member.reader();
+    const auto append = [&history](const mvcc::EventBatch& batch) {
+      CHECK(batch.revision == history.revision() + 1, batch.revision);
+      Commit commit{.revision = batch.revision};
+      for (const mvcc::Event& event : batch.events) {
+        const mvcc::KeyValue& kv = *event.kv;
+        commit.by_operator = commit.by_operator || kv.key == kOperatorKey;
+        commit.changes.push_back({kv.key, kv.value, kv.create_revision, batch.revision, kv.lease, event.is_delete});
+      }
+      history.append(std::move(commit));
+      return true;
+    };
+    const Status read = reader->history(
+        first, reader->at().revision, [](std::string_view) { return true; }, append);
+    CHECK(read.has_value(), read.error().message);
+    for (int64_t revision = first; revision <= history.revision(); ++revision) on_commit(history.commit(revision));
+  }
+
+  void propose(
+      conclavepb::Entry entry, member::Done done = [](const Result<apply::Message>&) {}) {
+    entry.set_internal(true);
+    if (const auto leader = cluster_.leader()) cluster_.member(*leader).propose(std::move(entry), std::move(done));
+  }
+
+  void enable_authentication() {
+    for (const conclavepb::Entry& entry :
+         {auth_change(AuthChange::ADD_USER, "root"), auth_change(AuthChange::GRANT_ROLE, "root", "root"),
+          auth_change(AuthChange::ADD_USER, kUser), auth_change(AuthChange::ADD_ROLE, "", kUser),
+          auth_change(AuthChange::GRANT_ROLE, kUser, kUser), permission_change(Permission::kReadWrite),
+          auth_change(AuthChange::ENABLE)}) {
+      bool applied = false;
+      propose(entry, [&applied](const Result<apply::Message>& result) {
+        CHECK(result.has_value(), result.error().message);
+        applied = true;
+      });
+      CHECK(cluster_.run_until([&applied] { return applied; }, kSetupTimeout), options_.seed);
+    }
+  }
+
+  const Options options_;
+  std::vector<Node> nodes_;
+  std::deque<History> histories_{1};
+  int64_t backup_revision_ = 0;
+  uint64_t cluster_id_offset_ = 0;
+  Time next_sweep_{};
+  Cluster cluster_;
+};
+
+}  // namespace
+
+std::unique_ptr<Members> Members::start(const Options& options) {
+  static const Status quiet = open_log({.level = LogLevel::kError, .json = false});  // each crash logs warnings
+  CHECK(quiet.has_value());
+  return std::make_unique<SimulatedMembers>(options);
+}
+
+}  // namespace sim::sdk

@@ -1,0 +1,88 @@
+#include "sim/sdk/plan.h"
+
+#include <algorithm>
+#include <array>
+
+#include "sim/sdk/workloads/workload.h"
+
+namespace sim::sdk {
+
+namespace {
+
+constexpr std::array kFaultNames{"member frozen",    "member killed", "member powered off", "member isolated",
+                                 "stream cut",       "client paused", "permission revoked", "restore",
+                                 "compaction",       "client ended",  "key deleted",        "session ended",
+                                 "callback blocked", "large message"};
+constexpr Fault kFirstReliableFault = Fault::kCompact;  // it and the later ones leave the cluster reachable
+
+MessageFaults choose_message_faults(Dice& dice) {
+  const auto rate = [&dice] { return dice.pick<std::uint64_t>({0, 2, 5, 15}); };
+  return {.drop_request = rate(),
+          .delay_request = rate(),
+          .drop_response = rate(),
+          .delay_response = rate(),
+          .spare_leases = !dice.one_in(3),
+          .delay_max = dice.pick<Time>({200ms, 2s, 10s})};
+}
+
+std::set<Fault> choose_faults(Dice& dice, Fault first) {
+  std::set<Fault> faults;
+  for (auto i = static_cast<std::size_t>(first); i < kFaultNames.size(); ++i) {
+    const auto fault = static_cast<Fault>(i);
+    if (dice.percent(fault >= kFirstReliableFault ? 40 : 18)) faults.insert(fault);
+  }
+  return faults;
+}
+
+}  // namespace
+
+const char* name_of(Fault fault) { return kFaultNames.at(static_cast<std::size_t>(fault)); }
+
+Plan Plan::of(std::uint64_t seed, const std::string& workload) {
+  Dice dice(seed);
+  Plan plan;
+  plan.cluster = {.seed = seed, .size = dice.pick<std::size_t>({1, 3}), .etcd_features = dice.one_in(3)};
+  plan.clients = 2 + dice.below(2);
+  plan.load_time = dice.between(4s, 10s);
+  plan.fault_interval_max = dice.pick<Time>({400ms, 1500ms, 4s});
+  plan.restless_watches = dice.one_in(2);
+
+  const std::uint64_t severity = dice.below(10);
+  if (severity >= 1) plan.faults = choose_faults(dice, severity == 1 ? kFirstReliableFault : Fault{});
+  if (severity >= 3) plan.messages = choose_message_faults(dice);
+  plan.cluster.authentication = dice.one_in(10) || plan.has(Fault::kRevokePermission);
+  plan.restore_keeps_cluster_id = dice.one_in(2);
+
+  const std::vector<WorkloadType>& types = workload_types();
+  plan.workloads = {types[seed % types.size()].name};
+  if (const char* second = types[dice.below(types.size())].name; dice.one_in(4) && second != plan.workloads[0])
+    plan.workloads.emplace_back(second);
+  if (!workload.empty()) plan.workloads = {workload};
+  for (const WorkloadType& type : types) {
+    if (type.needs_visible_restore && std::ranges::count(plan.workloads, type.name) > 0)
+      plan.restore_keeps_cluster_id = false;
+  }
+  return plan;
+}
+
+bool Plan::has_message_faults() const {
+  return messages.drop_request + messages.delay_request + messages.drop_response + messages.delay_response > 0;
+}
+
+bool Plan::reliable() const {
+  return !has_message_faults() && (faults.empty() || *faults.begin() >= kFirstReliableFault);
+}
+
+std::string Plan::describe() const {
+  std::string text = std::to_string(cluster.size) + " members, " + std::to_string(clients) + " clients";
+  for (const std::string& workload : workloads) text += ", " + workload;
+  if (cluster.etcd_features) text += ", etcd's features";
+  if (cluster.authentication) text += ", authentication";
+  text += "; faults:";
+  if (has_message_faults()) text += " [messages]";
+  for (const Fault fault : faults) text += std::string(" [") + name_of(fault) + "]";
+  if (has(Fault::kRestore) && restore_keeps_cluster_id) text += " [same cluster ID]";
+  return text;
+}
+
+}  // namespace sim::sdk

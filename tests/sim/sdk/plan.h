@@ -1,0 +1,54 @@
+// What a seed chooses before its run starts. Each seed enables only some faults, so that rare ones are not masked.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/sdk/clients/client_network.h"
+
+namespace sim::sdk {
+
+enum class Fault : std::uint8_t {
+  kFreezeMember,
+  kKillMember,
+  kPowerOffMember,
+  kIsolateMember,
+  kCutStream,
+  kPauseClient,
+  kRevokePermission,
+  kRestore,
+  kCompact,
+  kEndClient,  // Client::close or destruction, with calls pending
+  // The workloads inject these.
+  kDeleteKey,
+  kEndSession,
+  kBlockCallback,
+  kLargeMessage,
+};
+
+struct Plan {
+  // A `workload` that is not empty replaces the seed's choice.
+  static Plan of(std::uint64_t seed, const std::string& workload = "");
+
+  bool has(Fault fault) const { return faults.contains(fault); }
+  bool has_message_faults() const;
+  bool faultless() const { return faults.empty() && !has_message_faults(); }  // calls still time out and are canceled
+  bool reliable() const;                                                      // every client can always reach a leader
+  std::string describe() const;
+
+  Members::Options cluster = {};
+  std::size_t clients = 2;
+  std::vector<std::string> workloads = {};
+  Time load_time = 8s;
+  MessageFaults messages = {};
+  std::set<Fault> faults = {};
+  Time fault_interval_max = 1s;
+  bool restore_keeps_cluster_id = false;
+  bool restless_watches = false;  // the client replaces and merges its watch streams much more often than usual
+};
+
+const char* name_of(Fault fault);
+
+}  // namespace sim::sdk

@@ -1,0 +1,71 @@
+// The state that all parts of one run share.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "sim/sdk/clients/client_network.h"
+#include "sim/sdk/plan.h"
+
+namespace sim::sdk {
+
+// How far the cluster had committed at some time.
+struct Moment {
+  Time time{};
+  std::size_t history = 0;
+  std::int64_t revision = 0;
+};
+
+// One call of the SDK, and what it reported.
+struct CallRecord {
+  enum class Outcome : std::uint8_t { kPending, kSucceeded, kNoEffect, kUnknown };
+
+  std::string id;    // unique; workloads write it as a value, to find the call in the history
+  std::string name;  // for messages
+  Moment began;
+  Moment ended = {};
+  Outcome outcome = Outcome::kPending;
+  std::string error = {};
+  bool unanswered = false;  // its process had a request without a successful response meanwhile
+  Work cancel = nullptr;
+  // Once the load has ended, the call is canceled while this returns true. Otherwise it must complete by itself.
+  std::function<bool()> has_reason_to_wait = nullptr;
+
+  bool succeeded() const { return outcome == Outcome::kSucceeded; }
+  std::string describe() const;
+};
+
+class Simulation {
+ public:
+  explicit Simulation(Plan chosen);
+
+  const History& history() const { return members->histories().back(); }
+  Moment moment() const { return {members->now(), members->histories().size() - 1, history().revision()}; }
+
+  // Returns true if `fault` is enabled, the load is running and a chance of one in `cases` occurs. Counts it.
+  bool injects(Fault fault, std::uint64_t cases);
+  void after(Time delay, Work work) { operator_thread_->after(delay, std::move(work)); }
+
+  // Whether `holds` is true at some revision between the beginning and the end of the call.
+  bool sometime_during(const CallRecord& call, const std::function<bool(const History&, std::int64_t)>& holds) const;
+  bool in_any_history(const std::function<bool(const History&)>& holds) const;
+  // Checks the reported outcome of a write against the number of times that each history has applied it.
+  void check_outcome(const CallRecord& call, const std::function<std::size_t(const History&)>& times_applied);
+
+  const Plan plan;
+  const std::unique_ptr<Members> members;
+  Journal journal;
+  Dice dice;
+  Scheduler scheduler;
+  ClientNetwork network;
+  std::deque<CallRecord> calls;
+  bool loading = true;  // false once the faults are healed and the workloads wind down
+
+ private:
+  ThreadGroup operator_;
+  const std::shared_ptr<Thread> operator_thread_;
+};
+
+}  // namespace sim::sdk

@@ -1,0 +1,143 @@
+// Registry and Discovery: each application registers an instance, changes and drains it, and follows the service.
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "conclave/nonblocking.h"
+#include "sim/sdk/call.h"
+#include "sim/sdk/workloads/workload.h"
+
+namespace sim::sdk {
+
+namespace {
+
+namespace nonblocking = conclave::nonblocking;
+using conclave::InstanceList;
+using conclave::Registration;
+
+constexpr const char* kService = "orders";
+constexpr std::string_view kRecords = "/services/orders/";
+
+class DiscoveryWorkload final : public Workload {
+ public:
+  explicit DiscoveryWorkload(Simulation& sim) : sim_(sim) {}
+
+  void start(App& app) override {
+    Service& service = services_.emplace_back(Service{.app = &app});
+    conclave::DiscoveryOptions options{.service = kService, .protection = {.share = 1}};
+    options.on_change = [this, &service](const std::shared_ptr<const InstanceList>& list) { on_change(service, list); };
+    app.keep<conclave::Discovery>(conclave::Discovery::open(app.client(), std::move(options)).or_throw());
+    const auto registry =
+        app.keep<conclave::Registry>(app.client(), conclave::RegistryOptions{sim_.dice.pick({2s, 5s})});
+    ++app.leases_needed;
+    app.spawn(serve(service, *registry, *app.keep<std::optional<Registration>>()));
+  }
+
+  void tick() override {
+    const auto records = sim_.history().range(kRecords, sim_.history().revision());
+    if (records.empty()) return;
+    const Change& record = *records[sim_.dice.below(records.size())];
+    if (sim_.injects(Fault::kDeleteKey, 15)) sim_.members->write({{record.key}});
+    if (sim_.injects(Fault::kEndSession, 20)) sim_.members->revoke(record.lease);
+  }
+
+  std::string why_unsettled() override {
+    std::map<std::string, const Service*> expected;
+    std::set<std::string> ids;
+    for (const Service& service : services_) {
+      if (service.app->ending() || service.weights.empty()) continue;
+      expected[service.app->name()] = &service;
+      ids.insert(service.app->name());
+    }
+    if (ids_at(sim_.history(), sim_.history().revision()) != ids)
+      return "the records are not those of the registrations";
+    for (const Service& follower : services_) {
+      if (follower.app->ending()) continue;
+      const std::string why = follower.app->name() + "'s view of the service does not converge";
+      if (!follower.list || ids_of(*follower.list) != ids) return why;
+      for (const conclave::Instance& instance : follower.list->instances) {
+        if (instance.draining || !expected[instance.id]->weights.contains(instance.weight)) return why;
+      }
+    }
+    return {};
+  }
+
+ private:
+  struct Service {
+    App* app = nullptr;
+    std::set<int> weights = {};  // that its record may end up with; empty while it is not registered
+    std::shared_ptr<const InstanceList> list = nullptr;
+  };
+
+  static std::set<std::string> ids_at(const History& history, std::int64_t revision) {
+    std::set<std::string> ids;
+    for (const Change* record : history.range(kRecords, revision)) ids.insert(record->key.substr(kRecords.size()));
+    return ids;
+  }
+
+  static std::set<std::string> ids_of(const InstanceList& list) {
+    std::set<std::string> ids;
+    for (const conclave::Instance& instance : list.instances) ids.insert(instance.id);
+    return ids;
+  }
+
+  void on_change(Service& service, const std::shared_ptr<const InstanceList>& list) {
+    const auto before = std::exchange(service.list, list);
+    const std::string view = service.app->name() + "'s instances at " + std::to_string(number(list->revision));
+    sim_.journal.count("instance list checked");
+    if (before && list->revision < before->revision && list->resets == before->resets)
+      sim_.journal.violation(view + " are older than the previous ones");
+    if (!sim_.in_any_history(
+            [&](const History& history) { return ids_at(history, number(list->revision)) == ids_of(*list); }))
+      sim_.journal.violation(view + " are wrong");
+  }
+
+  Task serve(Service& service, conclave::Registry& registry, std::optional<Registration>& registration) {
+    App& app = *service.app;
+    while (sim_.loading) {
+      co_await app.sleep_up_to(4s);
+      const int weight = ++weights_;
+      if (!registration) {
+        registration.emplace(
+            registry.add({.service = kService, .id = app.name(), .address = "10.0.0.1", .port = 80, .weight = weight})
+                .or_throw());
+        service.weights = {weight};
+        Call<void> call(app, "wait_registered");
+        nonblocking::wait_ready(*registration, call.options(), call.done());
+        (void)co_await call;
+      } else if (sim_.dice.one_in(4)) {
+        service.weights.clear();
+        if (sim_.dice.one_in(2)) co_await drain(app, *registration);
+        co_await app.sleep_up_to(1ms);  // the destructor may block
+        registration.reset();
+      } else {
+        Call<void> call(app, "set_weight");
+        nonblocking::set_weight(*registration, weight, call.options(), call.done());
+        (void)co_await call;
+        if (call.record().outcome != CallRecord::Outcome::kNoEffect) service.weights = {weight};
+      }
+    }
+  }
+
+  Task drain(App& app, Registration& registration) {
+    Call<void> call(app, "drain");
+    nonblocking::drain(registration, {.grace = sim_.dice.pick({0ms, 200ms}), .call = call.options()}, call.done());
+    const auto drained = co_await call;
+    const auto is_gone = [&app](const History& history, std::int64_t revision) {
+      return !ids_at(history, revision).contains(app.name());
+    };
+    if (drained && !sim_.sometime_during(call.record(), is_gone))
+      sim_.journal.violation(call.record().describe() + " left the record");
+  }
+
+  Simulation& sim_;
+  std::deque<Service> services_;
+  int weights_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> make_discovery(Simulation& sim) { return std::make_unique<DiscoveryWorkload>(sim); }
+
+}  // namespace sim::sdk
