@@ -24,7 +24,9 @@ Task<Status> hold_barrier(Core& core, std::string name, LeaseId lease, Limit lim
   if (done->result.succeeded) co_return Status();
   const RangeResult* now = done->result.results.empty() ? nullptr : done->result.results.front().range();
   if (now != nullptr && !now->kvs.empty() && now->kvs.front().value == mark) co_return Status();
-  co_return fail(Code::kAlreadyExists, name + " is held already");
+  // An earlier attempt may have held the barrier until another client released it, or may still arrive.
+  const Outcome outcome = done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened;
+  co_return fail(Code::kAlreadyExists, name + " is held already", outcome);
 }
 
 // Deletes only the key that exists now, so that a repeated request spares the next holder.

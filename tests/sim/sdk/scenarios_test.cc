@@ -1,0 +1,39 @@
+// Scripted forms of the faults that random runs have found, because a seed's run changes with the code.
+#include <gtest/gtest.h>
+
+#include "conclave/barrier.h"
+#include "conclave/mutex.h"
+#include "conclave/watch.h"
+#include "sim/sdk/app.h"
+
+namespace sim::sdk {
+namespace {
+
+using conclave::Code;
+using conclave::Outcome;
+
+// Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
+void play(const std::function<void(Simulation&, const conclave::Client&)>& script, std::uint64_t seed = 1) {
+  Simulation sim(Plan{.cluster = {.seed = seed}, .faults = {Fault::kRestore}});
+  App app(sim, 0);
+  app.post({}, [&] { script(sim, app.client()); });
+  app.end();
+  while (!app.ended()) sim.scheduler.step();
+  sim.scheduler.stop_all();
+}
+
+TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->write({{"barrier"}}); });
+    sim.after(200ms, [&sim] { sim.members->write({{"barrier", "another holder"}}); });
+    const conclave::Status held = conclave::Barrier(client, "barrier").hold();
+    ASSERT_EQ(sim.history().changes("barrier").size(), 3U);
+    ASSERT_FALSE(held);
+    EXPECT_EQ(held.error().code, Code::kAlreadyExists);
+    EXPECT_EQ(held.error().outcome, Outcome::kMayHaveHappened);
+  });
+}
+
+}  // namespace
+}  // namespace sim::sdk
