@@ -35,5 +35,23 @@ TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened)
   });
 }
 
+conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
+
+TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
+    sim.network.lose_next_response();
+    sim.after(100ms, [&] { sim.members->write({{lock.key()}}); });
+    ASSERT_TRUE(lock.commit(put("first")));
+
+    sim.network.lose_next_request();
+    const auto second = lock.commit(put("second"));
+    EXPECT_TRUE(sim.history().puts("data", "second").empty());
+    ASSERT_FALSE(second);
+    EXPECT_EQ(second.error().code, Code::kAborted);
+  });
+}
+
 }  // namespace
 }  // namespace sim::sdk

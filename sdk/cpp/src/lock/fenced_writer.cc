@@ -215,6 +215,7 @@ Txn FencedWriter::request(const CommitMarker& marker, const Write& write) const 
 // Repeats only if the marker was changed by another client or by an abandoned request.
 Task<Result<TxnResult>> FencedWriter::apply(CommitMarker& marker, const Write& write) {
   while (session_->held()) {
+    if (gone_) co_return fail(key_gone_);
     auto sent = co_await commit_repeatable(session_->core(), request(marker, write), write.limit);
     if (!sent) co_return abandon(marker, std::move(sent.error()));
     if (sent->result.succeeded) {
@@ -226,6 +227,7 @@ Task<Result<TxnResult>> FencedWriter::apply(CommitMarker& marker, const Write& w
     std::size_t intact = 0;  // leading keys that still exist
     while (intact < keys_.size() && number(key_in(sent->result, intact).create_revision) == keys_[intact].created)
       ++intact;
+    if (intact < keys_.size()) gone_ = true;
     std::optional<KeyValue> stored = key_in(sent->result, keys_.size());
     if (intact == 0 && (&marker == &own_ || stored->version == 0))
       stored.reset();  // a spare marker outlasts the holder

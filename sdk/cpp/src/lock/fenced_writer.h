@@ -73,6 +73,8 @@ class FencedWriter {
   const LockKey& first_ = keys_.front();
   const Error key_gone_;
   std::atomic<Revision> existed_at_;
+  // A response has shown that a key is missing. The marker's version is then unknown, so no further write is sent.
+  std::atomic<bool> gone_{false};
   LocalQueue turns_;
   CommitMarker own_;  // belongs to the caller that is first in `turns_`
 };
