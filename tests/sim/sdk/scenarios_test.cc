@@ -53,5 +53,20 @@ TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {
   });
 }
 
+TEST(Scenario, ACommitStopsSearchingAHistoryThatWasRestored) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    sim.members->back_up();
+    const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->restore(true); });
+    const Time began = sim.scheduler.now();
+    const auto done = lock.commit(put("lost"), {.timeout = 1min});
+    EXPECT_LT(sim.scheduler.now() - began, 15s);
+    ASSERT_FALSE(done);
+    EXPECT_EQ(done.error().outcome, Outcome::kMayHaveHappened);
+  });
+}
+
 }  // namespace
 }  // namespace sim::sdk

@@ -10,6 +10,7 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::size_t kReceiptDigits = 16;
+constexpr int kSilentSearchesMax = 3;
 
 const KeyValue* only_key(const OpResult& result) {
   const RangeResult* range = result.range();
@@ -48,10 +49,12 @@ Task<Result<WatchBatch>> next_change(Core& core, WatchOptions options, Limit lim
   co_return co_await watch->next(limit);
 }
 
-// The history is sent at once, so a silent stream is replaced.
+// The history is sent at once, so a silent stream is replaced. If several that a member has accepted stay silent, a
+// restore has removed the change.
 Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit limit,
                                      std::function<bool(const WatchBatch&)> wanted) {
   std::optional<ScopedWatch> watch;
+  int silent_searches = 0;
   while (true) {
     if (!watch) watch.emplace(core, options);
     auto batch = co_await (*watch)->next(limit.until(after(core.call_timeout() / 2)));
@@ -60,6 +63,8 @@ Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit lim
       continue;
     }
     if (batch || batch.error().code != Code::kDeadlineExceeded || limit.expired()) co_return batch;
+    if ((*watch)->ready() && ++silent_searches == kSilentSearchesMax)
+      co_return fail(Code::kUnavailable, options.key + ": the change is not in the history; was the cluster restored?");
     watch.reset();
   }
 }
