@@ -68,5 +68,23 @@ TEST(Scenario, ACommitStopsSearchingAHistoryThatWasRestored) {
   });
 }
 
+TEST(Scenario, AWatchReportsARestoreBeforeAnyEventOfTheNewHistory) {
+  const auto script = [](Simulation& sim, const conclave::Client& client) {
+    sim.members->back_up();
+    auto watch = conclave::Watch::open(client, {.key = "key", .from = conclave::Revision{2}}).or_throw();
+    sim.members->write({{"key", "old"}});
+    ASSERT_TRUE(watch.next());
+
+    sim.network.hold_requests(0, true);
+    sim.members->restore(true);
+    sim.scheduler.run_for(1s);
+    for (const char* value : {"missed", "new"}) sim.members->write({{"key", value}});
+    sim.scheduler.run_for(100ms);
+    sim.network.hold_requests(0, false);
+    EXPECT_TRUE(watch.next().or_throw().gap);
+  };
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) play(script, seed);  // the transport races with the timer thread
+}
+
 }  // namespace
 }  // namespace sim::sdk

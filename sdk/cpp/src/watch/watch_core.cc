@@ -83,6 +83,8 @@ std::string WatchCore::create_request(std::uint64_t stream) {
 }
 
 void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
+  // This very response may have revealed a restore, and the stream's events can overtake the notification.
+  on_reset(core_->history().last_reset());
   core_->history().readable(options_.key, true);
   change([&](After& after) {
     if (end_ || stream != asked_) return;
