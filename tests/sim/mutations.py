@@ -27,8 +27,10 @@ import subprocess
 import sys
 import time
 
-from mutations_table import TABLE
+import mutations_table
+import sdk.mutations_table
 
+TABLE = mutations_table.TABLE + sdk.mutations_table.TABLE
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 SEED_SECONDS_MAX = 60  # a run that hangs has noticed something, too
 BUILD_SECONDS_MAX = 3600
@@ -54,7 +56,10 @@ SUITES = {
     "exports": ("sim_scenario_tests", "SnapshotExport.*", None),
     "cuts": ("sim_scenario_tests", "CutPoints.OfASnapshotInstall", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),
+    "sdk": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
 }
+SDK_SEEDS_FACTOR = 15  # a seed runs one or two of that many workloads
+SDK_SEEDS_PER_PROCESS = 100
 RAFT_SEEDS = 6000  # some take less than the start of a process: all in one, and alone only the one that fails
 
 
@@ -166,6 +171,8 @@ class Copy:
 
     def notice(self, suite, seeds):
         """The first seed that notices something and what that is, or None."""
+        if suite == "sdk":
+            return self.notice_in_sdk(seeds * SDK_SEEDS_FACTOR)
         first = 1
         if SUITES[suite][2] is None:
             seeds = 1
@@ -180,6 +187,14 @@ class Copy:
             said = self.run(suite, variables)
             if said:
                 return seed, said[0]
+        return None
+
+    def notice_in_sdk(self, seeds):
+        """As notice(), with many seeds in each process. After a crash, the seed is the first of its process."""
+        for first in range(1, seeds + 1, SDK_SEEDS_PER_PROCESS):
+            said = self.run("sdk", {"CONCLAVE_SIM_FIRST": str(first), "CONCLAVE_SIM_SEEDS": str(SDK_SEEDS_PER_PROCESS)})
+            if said:
+                return int(said[1] or first), said[0]
         return None
 
     def run(self, suite, variables):

@@ -3,6 +3,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/test_stride.h"
 #include "sim/sdk/run.h"
@@ -11,7 +13,32 @@
 namespace sim::sdk {
 namespace {
 
-constexpr std::uint64_t kDefaultSeeds = 450;
+constexpr std::uint64_t kDefaultSeeds = 390;
+
+// What the seeds must reach, or they could pass by doing nothing. A fifth of them reach the common situations.
+// clang-format off
+const std::vector<std::string> kCommonSituations{
+    "done: add", "done: campaign", "done: commit", "done: commit_and_unlock", "done: enter", "done: get",
+    "done: hold", "done: leave", "done: lock", "done: next", "done: pop", "done: proclaim", "done: push", "done: put",
+    "done: release", "done: resign", "done: set_weight", "done: try_lock", "done: try_pop", "done: unlock",
+    "done: wait", "error: aborted", "error: cancelled", "error: deadline exceeded", "fault: client ended",
+    "fault: client paused", "fault: compaction", "fault: key deleted", "fault: member frozen",
+    "fault: member isolated", "fault: member killed", "fault: member powered off", "fault: permission revoked",
+    "fault: request delayed", "fault: request dropped", "fault: response delayed", "fault: response dropped",
+    "fault: restore", "fault: stream cut", "barrier round", "call pending when its client ended",
+    "configuration checked", "duplex stream", "hold granted after waiting", "instance list checked",
+    "leader view checked", "member reported as failed", "request arrived after the client gave up",
+    "run with etcd's features", "run without faults", "session lost", "uncertain write was applied",
+    "uncertain write was not applied", "watch batch", "write succeeded despite a lost message"};
+const std::vector<std::string> kRareSituations{
+    "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
+    "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
+    "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted"};
+// clang-format on
+
+void expect_covered(const Coverage& coverage, const std::vector<std::string>& situations) {
+  for (const std::string& situation : situations) EXPECT_TRUE(coverage.contains(situation)) << situation;
+}
 
 std::string setting(const char* name, const std::string& otherwise) {
   const char* text = std::getenv(name);
@@ -34,6 +61,8 @@ TEST(Sdk, KeepsItsGuaranteesUnderRandomFaults) {
   }
   for (const auto& [situation, count] : coverage)
     std::printf("%9s %s\n", std::to_string(count).c_str(), situation.c_str());
+  if (workload.empty() && seeds >= kDefaultSeeds / 5) expect_covered(coverage, kCommonSituations);
+  if (workload.empty() && seeds >= kDefaultSeeds) expect_covered(coverage, kRareSituations);
 }
 
 TEST(Sdk, ReplaysASeedIdentically) {

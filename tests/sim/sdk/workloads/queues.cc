@@ -33,8 +33,11 @@ class QueueWorkload final : public Workload {
       });
     }
     std::vector<Removal> removals = find_removals();
-    for (const Pop& pop : pops_) {
-      if (pop.item) match_delivery(pop, removals);
+    for (const bool spans_restore : {false, true}) {  // those can match a removal in either history, so they go last
+      for (const Pop& pop : pops_) {
+        if (pop.item && (pop.call->began.history != pop.call->ended.history) == spans_restore)
+          match_delivery(pop, removals);
+      }
     }
     std::set<const CallRecord*> used;
     for (const Removal& removal : removals) {
@@ -60,6 +63,8 @@ class QueueWorkload final : public Workload {
       co_await app.sleep_up_to(3s);
       Call<void> call(app, "push");
       pushes_.push_back(&call.record());
+      // Without permission for its receipt, a push is sent once, and only its timeout ends the wait for a response.
+      call.record().has_reason_to_wait = [this] { return sim_.plan.has(Fault::kRevokePermission); };
       if constexpr (std::is_same_v<Queue, conclave::PriorityQueue>) {
         const auto priority = static_cast<std::uint16_t>(sim_.dice.below(3));
         nonblocking::push(queue, call.id(), priority, call.options(), call.done());

@@ -1,0 +1,90 @@
+"""Deliberate faults of the SDK for ../mutations.py, in the form of ../mutations_table.py. Each edits one source file."""
+
+from mutations_table import Mutation
+
+SDK = ("sdk",)
+SRC = "sdk/cpp/src/"
+
+TABLE = [
+    # --- Locks
+    Mutation("cleanup_deletes_any_key", "the late cleanup of a failed acquisition deletes the session's next key", SDK, [
+        (SRC + "lock/removal.cc", "    if (key.created == 0) {", "    if (key.created < 0) {"),
+        (SRC + "lock/removal.cc", "  txn.when(compare::create_revision(key.key) == key.created).then(op::del(key.key));",
+         "  if (key.created != 0) txn.when(compare::create_revision(key.key) == key.created);\n"
+         "  txn.then(op::del(key.key));"),
+    ]),
+    Mutation("hold_adopts_any_key", "an acquisition takes over the key of an earlier one", SDK, [
+        (SRC + "lock/hold.cc", "  return unanswered_ && found.value == value_ && found.version == 1 &&\n",
+         "  return found.version > 0 ||\n"),
+    ]),
+    Mutation("late_key_stays", "a key that a late request has created again is never deleted", SDK, [
+        (SRC + "lock/key_audit.cc", "bool KeyAudit::was_released(const KeyValue& kv) {\n",
+         "bool KeyAudit::was_released(const KeyValue& kv) {\n  if (kv.version > 0) return false;\n"),
+    ]),
+    Mutation("final_commit_without_witness", "commit_and_unlock takes another client's deletion for its own", SDK, [
+        (SRC + "lock/fenced_writer.cc",
+         "    if (!always_puts(branch)) return op::put(marker_key(first_.key), \"\", {.lease = session_->lease()});\n",
+         "    (void)branch;\n"),
+    ]),
+    Mutation("deletion_search_ignores_gap", "a commit waits out its timeout if a compaction hides its outcome", SDK, [
+        (SRC + "once/certain.cc", "    if (batch && wanted && !wanted(*batch)) {",
+         "    if (batch && (wanted ? !wanted(*batch) : batch->gap && !options.puts)) {"),
+        (SRC + "once/certain.cc", "++silent_searches == kSilentSearchesMax",
+         "options.puts && ++silent_searches == kSilentSearchesMax"),
+    ]),
+    Mutation("witness_takes_a_permit", "try_acquire counts a commit's witness as a holder", SDK, [
+        (SRC + "lock/permit_waiter.cc", "[](const KeyValue& kv) { return !is_marker_key(kv); }",
+         "[](const KeyValue&) { return true; }"),
+    ]),
+    Mutation("commit_after_key_is_gone", "a commit takes the previous commit's write for its own", SDK, [
+        (SRC + "lock/fenced_writer.cc", "    if (gone_) co_return fail(key_gone_);\n", ""),
+    ]),
+    Mutation("lost_fires_in_sequence", "a blocked lost() callback of one lock delays those of its session's others", SDK, [
+        (SRC + "lock/ownership.cc", "  session_->core().firing().fire(lost_);\n  end();", "  lost_.request_stop();\n  end();"),
+    ]),
+    Mutation("session_shares_its_token", "a blocked callback on Session::lost() delays the locks' lost()", SDK, [
+        (SRC + "session/session.cc", "impl_->session()->lost_for_application()", "impl_->session()->lost()"),
+    ]),
+    # --- Queues, counters and barriers
+    Mutation("pop_without_grace", "a timeout abandons the deletion of an item", SDK, [
+        (SRC + "recipes/queue.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),
+    ]),
+    Mutation("first_add_applied_late", "a late first add recreates a deleted counter", SDK, [
+        (SRC + "once/certain.cc", "  if (change.modified == Revision{})\n", "  if (change.modified < Revision{})\n"),
+    ]),
+    Mutation("search_outlasts_restore", "a write whose history was restored waits forever", SDK, [
+        (SRC + "once/certain.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),
+    ]),
+    Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", SDK, [
+        (SRC + "recipes/barrier.cc", "done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened",
+         "Outcome::kNothingHappened"),
+    ]),
+    Mutation("enter_misses_its_round", "enter waits forever if its round opens before its retry", SDK, [
+        (SRC + "recipes/barrier_entry.cc", "  if (is_inside(*state)) co_return state->opened;\n  if (before + 1", "  if (before + 1"),
+    ]),
+    Mutation("rounds_mix", "a participant of the next round counts those of the last", SDK, [
+        (SRC + "recipes/barrier_entry.cc", "compare::missing(own_.key()), compare::mod_revision(ready_) == ended)",
+         "compare::missing(own_.key()), compare::mod_revision(ready_) > number(ended) - 1)"),
+    ]),
+    # --- Watches and calls
+    Mutation("gap_after_stream_switch", "a compaction during a change of streams repeats events", SDK, [
+        (SRC + "watch/watch_core.cc", "    if (next_ > revision) return leave_streams(after);\n", ""),
+    ]),
+    Mutation("events_before_reset", "a watch delivers events of a restored history before its gap", SDK, [
+        (SRC + "watch/watch_core.cc", "  on_reset(core_->history().last_reset());\n", ""),
+    ]),
+    Mutation("large_message_ends_stream", "a message above the size limit ends unrelated watches", SDK, [
+        (SRC + "watch/stream_reader.cc",
+         "  if (const auto watch = watch_of((*head)[\"result\"][\"watch_id\"].integer())) watch->on_oversized(id_);",
+         "  refuse_all({.code = Code::kInternal, .outcome = Outcome::kNeverWorks, .message = \"a message is too large\"});"),
+    ]),
+    Mutation("timeout_blames_member", "a caller's deadline marks a healthy member as failed", SDK, [
+        (SRC + "client/rpc.cc", "  core_->connection().unanswered(endpoint_, sent_at_);\n  finish(lock, fail(out_of_time(unsent)));",
+         "  core_->endpoints().bad(endpoint_, \"timed out\", sent_at_);\n  finish(lock, fail(out_of_time(unsent)));"),
+    ]),
+    # --- Discovery
+    Mutation("stray_record_stays", "a late request revives a deregistered instance", SDK, [
+        (SRC + "discovery/stray_record_guard.cc", "  if (!record || record->start != start_) return;",
+         "  if (!record || !start_.empty()) return;"),
+    ]),
+]
