@@ -57,8 +57,9 @@ SUITES = {
     "cuts": ("sim_scenario_tests", "CutPoints.OfASnapshotInstall", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),
     "sdk": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
+    "sdk_scenarios": ("sim_sdk_test", "Scenario.*", None),
 }
-SDK_SEEDS_FACTOR = 15  # a seed runs one or two of that many workloads
+SDK_SEEDS_FACTOR = 30  # a seed runs only one or two of the workloads, under some of the faults
 SDK_SEEDS_PER_PROCESS = 100
 RAFT_SEEDS = 6000  # some take less than the start of a process: all in one, and alone only the one that fails
 

@@ -3,6 +3,7 @@
 from mutations_table import Mutation
 
 SDK = ("sdk",)
+SCENARIOS = ("sdk_scenarios",)
 SRC = "sdk/cpp/src/"
 
 TABLE = [
@@ -36,7 +37,7 @@ TABLE = [
         (SRC + "lock/permit_waiter.cc", "[](const KeyValue& kv) { return !is_marker_key(kv); }",
          "[](const KeyValue&) { return true; }"),
     ]),
-    Mutation("commit_after_key_is_gone", "a commit takes the previous commit's write for its own", SDK, [
+    Mutation("commit_after_key_is_gone", "a commit takes the previous commit's write for its own", SCENARIOS, [
         (SRC + "lock/fenced_writer.cc", "    if (gone_) co_return fail(key_gone_);\n", ""),
     ]),
     Mutation("lost_fires_in_sequence", "a blocked lost() callback of one lock delays those of its session's others", SDK, [
@@ -52,7 +53,7 @@ TABLE = [
     Mutation("first_add_applied_late", "a late first add recreates a deleted counter", SDK, [
         (SRC + "once/certain.cc", "  if (change.modified == Revision{})\n", "  if (change.modified < Revision{})\n"),
     ]),
-    Mutation("search_outlasts_restore", "a write whose history was restored waits forever", SDK, [
+    Mutation("search_outlasts_restore", "a write whose history was restored waits forever", SCENARIOS, [
         (SRC + "once/certain.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),
     ]),
     Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", SDK, [
@@ -70,7 +71,7 @@ TABLE = [
     Mutation("gap_after_stream_switch", "a compaction during a change of streams repeats events", SDK, [
         (SRC + "watch/watch_core.cc", "    if (next_ > revision) return leave_streams(after);\n", ""),
     ]),
-    Mutation("events_before_reset", "a watch delivers events of a restored history before its gap", SDK, [
+    Mutation("events_before_reset", "a watch delivers events of a restored history before its gap", SCENARIOS, [
         (SRC + "watch/watch_core.cc", "  on_reset(core_->history().last_reset());\n", ""),
     ]),
     Mutation("large_message_ends_stream", "a message above the size limit ends unrelated watches", SDK, [

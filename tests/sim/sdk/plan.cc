@@ -18,7 +18,7 @@ constexpr Fault kFirstReliableFault = Fault::kCompact;  // it and the later ones
 MessageFaults choose_message_faults(Dice& dice) {
   const auto rate = [&dice] { return dice.pick<std::uint64_t>({0, 2, 5, 15}); };
   return {.drop_request = rate(),
-          .delay_request = rate(),
+          .delay_request = 2 * rate(),
           .drop_response = rate(),
           .delay_response = rate(),
           .spare_leases = !dice.one_in(3),
@@ -43,7 +43,7 @@ Plan Plan::of(std::uint64_t seed, const std::string& workload) {
   Plan plan;
   plan.cluster = {.seed = seed, .size = dice.pick<std::size_t>({1, 3}), .etcd_features = dice.one_in(3)};
   plan.clients = 2 + dice.below(2);
-  plan.load_time = dice.between(4s, 10s);
+  plan.load_time = dice.between(3s, 7s);
   plan.fault_interval_max = dice.pick<Time>({400ms, 1500ms, 4s});
   plan.restless_watches = dice.one_in(2);
 

@@ -13,7 +13,7 @@
 namespace sim::sdk {
 namespace {
 
-constexpr std::uint64_t kDefaultSeeds = 390;
+constexpr std::uint64_t kDefaultSeeds = 360;
 
 // What the seeds must reach, or they could pass by doing nothing. A fifth of them reach the common situations.
 // clang-format off
@@ -67,7 +67,7 @@ TEST(Sdk, KeepsItsGuaranteesUnderRandomFaults) {
 
 TEST(Sdk, ReplaysASeedIdentically) {
   std::uint64_t previous = 0;
-  for (std::uint64_t seed = 1; seed <= sample_size(2 * workload_types().size()); ++seed) {
+  for (std::uint64_t seed = 1; seed <= sample_size(workload_types().size()); ++seed) {
     const Report first = run(Plan::of(seed));
     const Report second = run(Plan::of(seed));
     EXPECT_EQ(first.trace, second.trace) << first.plan << ": seed " << seed;

@@ -87,7 +87,13 @@ void HoldLedger::check_exclusion(const Hold& hold, const Claim& claim) {
   if (others >= claim.limit) sim_.journal.violation(hold.acquisition->describe() + " is one holder too many");
 }
 
-void HoldLedger::refused(const CallRecord& call, const std::vector<Claim>& claims) {
+void HoldLedger::refused(const App& app, const CallRecord& call, const std::vector<Claim>& claims) {
+  // A destroyed Lock keeps its session's turn until its pending commits have ended.
+  const auto was_pending = [&](const FencedCommit& commit) {
+    return commit.hold->app == &app &&
+           (commit.call->outcome == CallRecord::Outcome::kPending || commit.call->ended.time >= call.began.time);
+  };
+  if (std::ranges::any_of(commits_, was_pending)) return;
   const auto taken = [&](const History& history, std::int64_t revision) {
     return std::ranges::any_of(claims, [&](const Claim& claim) {
       const auto excludes = [&claim](const Change* key) { return !claim.shared || !is_reader(*key); };

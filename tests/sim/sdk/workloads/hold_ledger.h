@@ -38,7 +38,8 @@ class HoldLedger {
   HoldLedger(Simulation& sim, std::string root) : sim_(sim), root_(std::move(root)) {}
 
   Hold& granted(Hold hold);
-  void refused(const CallRecord& call, const std::vector<Claim>& claims);  // a try_lock has found the lock taken
+  // A try_lock has found the lock taken.
+  void refused(const App& app, const CallRecord& call, const std::vector<Claim>& claims);
   void released(const CallRecord& call, const Hold& hold);
 
   // The call puts its ID into data_key().

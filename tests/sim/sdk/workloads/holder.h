@@ -43,6 +43,7 @@ class HoldWorkload : public Workload {
   void start(App& app) override {
     const auto slot = app.keep<SessionSlot>(app);
     for (std::uint64_t i = 0; i < tasks_per_app_; ++i) app.spawn(work(app, *slot));
+    start_more(app, *slot);
   }
   void tick() override { ledger_.tick(); }
   void on_commit(const Commit& commit) override { ledger_.on_commit(commit); }
@@ -51,6 +52,7 @@ class HoldWorkload : public Workload {
 
  protected:
   virtual Task take_turn(App& app, const conclave::Session& session) = 0;
+  virtual void start_more(App& /*app*/, SessionSlot& /*slot*/) {}
 
   // Commits a few times, without looking at held(), as a paused holder would. Some commits overlap each other,
   // or the release.

@@ -52,7 +52,7 @@ class LockWorkload : public HoldWorkload {
 
   template <class Handle>
   Task acquire(App& app, const Acquisition<Handle>& how) {
-    if (!sim_.dice.one_in(4)) {
+    if (!sim_.dice.one_in(3)) {
       Call<Handle> call(app, "lock");
       how.wait(call.options(), call.done());
       auto lock = co_await call;
@@ -64,7 +64,7 @@ class LockWorkload : public HoldWorkload {
     auto lock = co_await call;
     if (lock && *lock) co_await use(app, **lock, call.record(), how.claims);
     // Tasks that share a session queue inside their process, which the history does not show.
-    if (lock && !*lock && tasks_per_app_ == 1) ledger_.refused(call.record(), how.claims);
+    if (lock && !*lock && tasks_per_app_ == 1) ledger_.refused(app, call.record(), how.claims);
   }
 
  private:
@@ -100,7 +100,7 @@ class LockWorkload : public HoldWorkload {
     } else {
       job_deletions_.push_back(&call.record());
     }
-    if (sim_.injects(Fault::kDeleteKey, 4)) ledger_.delete_key(hold);
+    if (sim_.injects(Fault::kDeleteKey, puts ? 6 : 2)) ledger_.delete_key(hold);
     if (!puts && sim_.dice.one_in(2)) sim_.members->write({{job, ""}});
     nonblocking::commit_and_unlock(lock, std::move(txn), call.options(), call.done());
     const auto done = co_await call;
@@ -134,6 +134,29 @@ class MutexWorkload final : public LockWorkload {
     const std::string name = "mutex/" + std::to_string(sim_.dice.below(names_));
     const auto how = exclusive<Lock>(conclave::Mutex(session, name), {{.queue = name + "/"}});
     co_await acquire(app, how);
+  }
+
+  void start_more(App& app, SessionSlot& slot) override {
+    for (const char* suffix : {"a", "b"}) app.spawn(hold_alone(app, slot, "mutex/" + app.name() + suffix));
+  }
+
+  // Holds an uncontended lock most of the time. A late request of an earlier acquisition then meets a holder, and a
+  // session that is lost has several locks, whose callbacks must not delay each other.
+  Task hold_alone(App& app, SessionSlot& slot, std::string name) {
+    while (sim_.loading) {
+      co_await app.sleep_up_to(50ms);
+      if (!slot.session || !slot.session->held()) continue;
+      const Session session = *slot.session;
+      Call<Lock> call(app, "lock");
+      nonblocking::lock(conclave::Mutex(session, name), call.options(), call.done());
+      const auto lock = co_await call;
+      if (!lock) continue;
+      const Claim claim{.queue = name + "/", .token = number(lock->token())};
+      const Holding holding(ledger_, app, *lock, call.record(), std::vector<Claim>(1, claim));
+      const BlockingCallback on_session_lost(sim_, session.lost());  // the newest callback of a token runs first
+      const Time until = sim_.scheduler.now() + sim_.dice.between({}, 2s);
+      while (sim_.scheduler.now() < until) co_await app.sleep_up_to(1s);
+    }
   }
 
   const std::uint64_t names_ = 1 + sim_.dice.below(2);
@@ -195,7 +218,7 @@ class SemaphoreWorkload final : public LockWorkload {
     co_await acquire(app, how);
   }
 
-  const std::size_t limit_ = 1 + sim_.dice.below(3);
+  const std::size_t limit_ = sim_.dice.pick<std::size_t>({1, 1, 2, 3});
 };
 
 }  // namespace

@@ -20,7 +20,7 @@ BlockingCallback::BlockingCallback(Simulation& sim, const std::stop_token& token
 SessionSlot::SessionSlot(App& app) : app_(app), reopen_(app.sim.dice.one_in(2)) { ++app.leases_needed; }
 
 Task SessionSlot::renew() {
-  if (session && app_.sim.injects(Fault::kEndSession, 60)) {
+  if (session && app_.sim.injects(Fault::kEndSession, 25)) {
     conclave::Session closing = *std::exchange(session, std::nullopt);
     Call<void> call(app_, "close_session");
     nonblocking::close(closing, call.options(), call.done());

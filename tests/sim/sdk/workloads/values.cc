@@ -23,8 +23,10 @@ class CounterWorkload final : public Workload {
     for (int i = 0; i < 2; ++i) app.spawn(add(app, *counter));
   }
 
+  // After the load, the counter stays deleted, so that late requests find it as the first add did.
   void tick() override {
-    if (sim_.injects(Fault::kDeleteKey, 10)) sim_.members->write({{kName}});
+    if (sim_.history().find(kName, sim_.history().revision()) == nullptr) return;
+    if (!sim_.loading || sim_.injects(Fault::kDeleteKey, 3)) sim_.members->write({{kName}});
   }
 
   void check() override {
