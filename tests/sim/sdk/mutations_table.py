@@ -56,6 +56,9 @@ TABLE = [
     Mutation("search_outlasts_restore", "a write whose history was restored waits forever", SCENARIOS, [
         (SRC + "once/certain.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),
     ]),
+    Mutation("push_overwrites_item", "a push that overlaps a restore replaces a restored item", SCENARIOS, [
+        (SRC + "recipes/queue.cc", "change.when.push_back(compare::missing(key));", ""),
+    ]),
     Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", SDK, [
         (SRC + "recipes/barrier.cc", "done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened",
          "Outcome::kNothingHappened"),

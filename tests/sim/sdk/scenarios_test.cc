@@ -3,6 +3,7 @@
 
 #include "conclave/barrier.h"
 #include "conclave/mutex.h"
+#include "conclave/queue.h"
 #include "conclave/watch.h"
 #include "sim/sdk/app.h"
 
@@ -84,6 +85,19 @@ TEST(Scenario, AWatchReportsARestoreBeforeAnyEventOfTheNewHistory) {
     EXPECT_TRUE(watch.next().or_throw().gap);
   };
   for (std::uint64_t seed = 1; seed <= 20; ++seed) play(script, seed);  // the transport races with the timer thread
+}
+
+TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const conclave::PriorityQueue queue(client, "queue");
+    ASSERT_TRUE(queue.push("restored", 1));
+    sim.members->back_up();
+    ASSERT_TRUE(queue.pop());
+    sim.network.lose_next_request(1);
+    sim.after(100ms, [&sim] { sim.members->restore(true); });
+    (void)queue.push("new", 1);
+    EXPECT_EQ(queue.try_pop().or_throw(), "restored");
+  });
 }
 
 }  // namespace

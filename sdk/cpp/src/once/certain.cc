@@ -35,6 +35,7 @@ Txn with_receipt(const Change& change, const std::string& number) {
   // A key can be missing again after a deletion, but the receipt still shows that it has existed.
   if (change.modified == Revision{})
     txn.when(compare::mod_revision(change.receipt) < conclave::number(change.seen) + 1);
+  for (const Compare& condition : change.when) txn.when(condition);
   for (const Op& op : change.then) txn.then(op);
   txn.then(op::put(change.receipt, number));
   for (const Op& op : change.otherwise) txn.otherwise(op);

@@ -29,6 +29,7 @@ struct Change {
   Revision modified{};             // of `key` as it was seen; zero: it did not exist
   Revision seen{};                 // the revision of that read
   std::string receipt;             // the key of the receipts; may be `key` itself
+  std::vector<Compare> when = {};  // further conditions
   std::vector<Op> then = {};       // changes `key`
   std::vector<Op> otherwise = {};  // reads what the next attempt needs
 };

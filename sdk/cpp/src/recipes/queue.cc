@@ -144,7 +144,9 @@ Task<Status> push_with_priority(Core& core, std::string name, std::string value,
     }
     internal::Change change{
         .key = last, .modified = guard.item ? guard.item->mod_revision : Revision{}, .seen = guard.at, .receipt = last};
-    change.then.push_back(op::put(lane + "/" + padded(sequence, kSequenceDigits), value));
+    const std::string key = lane + "/" + padded(sequence, kSequenceDigits);
+    change.when.push_back(compare::missing(key));  // a restore can bring back an item without changing the guard
+    change.then.push_back(op::put(key, value));
     auto pushed = co_await change_once(core, change, limit);
     if (!pushed) co_return fail(std::move(pushed.error()));
     if (pushed->done) co_return Status();

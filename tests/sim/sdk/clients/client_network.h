@@ -35,8 +35,11 @@ class ClientNetwork {
 
   void hold_requests(std::size_t member, bool hold) { ports_[member]->group.paused = hold; }  // while it is frozen
   void cut_a_stream();
-  // For scripted scenarios. These silence the connection of the next transaction.
-  void lose_next_request() { scripted_ = Loss::kRequest; }
+  // For scripted scenarios. These silence the connection of the next transaction, after `skipped` others.
+  void lose_next_request(int skipped = 0) {
+    scripted_ = Loss::kRequest;
+    skipped_ = skipped;
+  }
   void lose_next_response() { scripted_ = Loss::kResponse; }
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
 
@@ -62,6 +65,7 @@ class ClientNetwork {
   std::uint64_t sockets_ = 0;
   Time last_arrival_{};
   Loss scripted_ = Loss::kNone;
+  int skipped_ = 0;
 };
 
 }  // namespace sim::sdk
