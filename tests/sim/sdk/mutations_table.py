@@ -59,6 +59,9 @@ TABLE = [
     Mutation("push_overwrites_item", "a push that overlaps a restore replaces a restored item", SCENARIOS, [
         (SRC + "recipes/queue.cc", "change.when.push_back(compare::missing(key));", ""),
     ]),
+    Mutation("wait_never_rereads", "a wait hangs if a restore hides the release from its watch", SCENARIOS, [
+        (SRC + "once/certain.cc", "kRereadInterval{1}", "kRereadInterval{60}"),
+    ]),
     Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", SDK, [
         (SRC + "recipes/barrier.cc", "done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened",
          "Outcome::kNothingHappened"),

@@ -13,7 +13,12 @@ namespace sim::sdk {
 namespace {
 
 constexpr Time kTickInterval = 100ms;
-constexpr Time kSettleTimeMax = 150s;  // the SDK waits two minutes for the response to a login
+
+// The SDK waits two minutes for the response to a login, and one minute before a waiter notices a restore that kept the
+// cluster ID. Other runs must settle sooner, so that reading the keys again cannot hide a missed event.
+Time settle_time_max(const Plan& plan) {
+  return plan.cluster.authentication || (plan.has(Fault::kRestore) && plan.restore_keeps_cluster_id) ? 200s : 50s;
+}
 
 class Run {
  public:
@@ -38,7 +43,8 @@ class Run {
     sim_.loading = false;
     faults_.heal();
     std::string unsettled;
-    if (!wait([&] { return sim_.journal.failed() || (unsettled = why_unsettled()).empty(); }, kSettleTimeMax))
+    if (!wait([&] { return sim_.journal.failed() || (unsettled = why_unsettled()).empty(); },
+              settle_time_max(sim_.plan)))
       sim_.journal.violation("after healing, " + unsettled);
 
     end_apps();

@@ -100,5 +100,28 @@ TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
   });
 }
 
+TEST(Scenario, AWaitEndsAlthoughARestoreHidesTheReleaseFromItsWatch) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto raise_revision = [&sim] {
+      for (int i = 0; i < 5; ++i) sim.members->write({});
+    };
+    const conclave::Barrier barrier(client, "barrier");
+    ASSERT_TRUE(barrier.hold());
+    sim.members->back_up();
+    raise_revision();
+    sim.scheduler.run_for(100ms);
+    sim.after(100ms, [&sim] {
+      sim.network.hold_requests(0, true);
+      sim.members->restore(false);
+    });
+    sim.after(1s, [&] {
+      sim.members->write({{"barrier"}});
+      raise_revision();
+    });
+    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
+    EXPECT_TRUE(barrier.wait({.timeout = 2min}));
+  });
+}
+
 }  // namespace
 }  // namespace sim::sdk

@@ -5,6 +5,7 @@
 #include "client/calls/waits.h"
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
+#include "once/certain.h"
 #include "watch/scoped_watch.h"
 
 namespace conclave::inline v1::internal {
@@ -15,7 +16,7 @@ Task<Result<Waiter::Next>> watch_for_turn(Waiter& waiter, Hold& hold, const Limi
   const AnyStop either{limit.stop, hold.vanished()};
   const ScopedWatch watch(hold.session().core(), waiter.watch());
   while (true) {
-    auto batch = co_await watch->next(limit.with(either));
+    auto batch = co_await next_or_gap(*watch.get(), limit.with(either));
     if (hold.vanished().stop_requested()) co_return fail(hold.removed_by_others().error());
     if (!batch) co_return fail(std::move(batch.error()));
     if (const Waiter::Next next = waiter.on_batch(*batch); next != Waiter::Next::kWatch) co_return next;

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kReceiptDigits = 16;
 constexpr int kSilentSearchesMax = 3;
+constexpr std::chrono::minutes kRereadInterval{1};
 
 const KeyValue* only_key(const OpResult& result) {
   const RangeResult* range = result.range();
@@ -45,9 +46,17 @@ Txn with_receipt(const Change& change, const std::string& number) {
 
 }  // namespace
 
+Task<Result<WatchBatch>> next_or_gap(WatchReader& watch, Limit limit) {
+  auto batch = co_await watch.next(limit.until(after(kRereadInterval)));
+  if (batch || batch.error().code != Code::kDeadlineExceeded || limit.expired()) co_return batch;
+  WatchBatch reread;
+  reread.gap.emplace();
+  co_return reread;
+}
+
 Task<Result<WatchBatch>> next_change(Core& core, WatchOptions options, Limit limit) {
   const ScopedWatch watch(core, std::move(options));
-  co_return co_await watch->next(limit);
+  co_return co_await next_or_gap(*watch.get(), limit);
 }
 
 // The history is sent at once, so a silent stream is replaced. If several that a member has accepted stay silent, a
