@@ -11,7 +11,6 @@ namespace sim::sdk {
 namespace {
 
 using conclave::Code;
-using conclave::Outcome;
 
 // Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
 void play(const std::function<void(Simulation&, const conclave::Client&)>& script, std::uint64_t seed = 1) {
@@ -32,7 +31,7 @@ TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened)
     ASSERT_EQ(sim.history().changes("barrier").size(), 3U);
     ASSERT_FALSE(held);
     EXPECT_EQ(held.error().code, Code::kAlreadyExists);
-    EXPECT_EQ(held.error().outcome, Outcome::kMayHaveHappened);
+    EXPECT_EQ(held.error().outcome, conclave::Outcome::kMayHaveHappened);
   });
 }
 
@@ -65,7 +64,7 @@ TEST(Scenario, ACommitStopsSearchingAHistoryThatWasRestored) {
     const auto done = lock.commit(put("lost"), {.timeout = 1min});
     EXPECT_LT(sim.scheduler.now() - began, 15s);
     ASSERT_FALSE(done);
-    EXPECT_EQ(done.error().outcome, Outcome::kMayHaveHappened);
+    EXPECT_EQ(done.error().outcome, conclave::Outcome::kMayHaveHappened);
   });
 }
 

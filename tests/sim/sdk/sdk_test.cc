@@ -1,10 +1,11 @@
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/test_stride.h"
 #include "sim/sdk/run.h"
@@ -17,7 +18,7 @@ constexpr std::uint64_t kDefaultSeeds = 360;
 
 // What the seeds must reach, or they could pass by doing nothing. A fifth of them reach the common situations.
 // clang-format off
-const std::vector<std::string> kCommonSituations{
+constexpr std::array kCommonSituations{
     "done: add", "done: campaign", "done: commit", "done: commit_and_unlock", "done: enter", "done: get",
     "done: hold", "done: leave", "done: lock", "done: next", "done: pop", "done: proclaim", "done: push", "done: put",
     "done: release", "done: resign", "done: set_weight", "done: try_lock", "done: try_pop", "done: unlock",
@@ -30,14 +31,14 @@ const std::vector<std::string> kCommonSituations{
     "leader view checked", "member reported as failed", "request arrived after the client gave up",
     "run with etcd's features", "run without faults", "session lost", "uncertain write was applied",
     "uncertain write was not applied", "watch batch", "write succeeded despite a lost message"};
-const std::vector<std::string> kRareSituations{
+constexpr std::array kRareSituations{
     "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
     "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted"};
 // clang-format on
 
-void expect_covered(const Coverage& coverage, const std::vector<std::string>& situations) {
-  for (const std::string& situation : situations) EXPECT_TRUE(coverage.contains(situation)) << situation;
+void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {
+  for (const char* situation : situations) EXPECT_TRUE(coverage.contains(situation)) << situation;
 }
 
 std::string setting(const char* name, const std::string& otherwise) {

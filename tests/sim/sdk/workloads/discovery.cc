@@ -54,7 +54,7 @@ class DiscoveryWorkload final : public Workload {
       return "the records are not those of the registrations";
     for (const Service& follower : services_) {
       if (follower.app->ending()) continue;
-      const std::string why = follower.app->name() + "'s view of the service does not converge";
+      std::string why = follower.app->name() + "'s view of the service does not converge";
       if (!follower.list || ids_of(*follower.list) != ids) return why;
       for (const conclave::Instance& instance : follower.list->instances) {
         if (instance.draining || !expected[instance.id]->weights.contains(instance.weight)) return why;
