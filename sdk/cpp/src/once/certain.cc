@@ -10,6 +10,8 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::size_t kReceiptDigits = 16;
+constexpr int kSilentSearchesMax = 3;
+constexpr std::chrono::minutes kRereadInterval{1};
 
 const KeyValue* only_key(const OpResult& result) {
   const RangeResult* range = result.range();
@@ -34,6 +36,7 @@ Txn with_receipt(const Change& change, const std::string& number) {
   // A key can be missing again after a deletion, but the receipt still shows that it has existed.
   if (change.modified == Revision{})
     txn.when(compare::mod_revision(change.receipt) < conclave::number(change.seen) + 1);
+  for (const Compare& condition : change.when) txn.when(condition);
   for (const Op& op : change.then) txn.then(op);
   txn.then(op::put(change.receipt, number));
   for (const Op& op : change.otherwise) txn.otherwise(op);
@@ -43,15 +46,25 @@ Txn with_receipt(const Change& change, const std::string& number) {
 
 }  // namespace
 
-Task<Result<WatchBatch>> next_change(Core& core, WatchOptions options, Limit limit) {
-  const ScopedWatch watch(core, std::move(options));
-  co_return co_await watch->next(limit);
+Task<Result<WatchBatch>> next_or_gap(WatchReader& watch, Limit limit) {
+  auto batch = co_await watch.next(limit.until(after(kRereadInterval)));
+  if (batch || batch.error().code != Code::kDeadlineExceeded || limit.expired()) co_return batch;
+  WatchBatch reread;
+  reread.gap.emplace();
+  co_return reread;
 }
 
-// The history is sent at once, so a silent stream is replaced.
+Task<Result<WatchBatch>> next_change(Core& core, WatchOptions options, Limit limit) {
+  const ScopedWatch watch(core, std::move(options));
+  co_return co_await next_or_gap(*watch.get(), limit);
+}
+
+// The history is sent at once, so a silent stream is replaced. If several that a member has accepted stay silent, a
+// restore has removed the change.
 Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit limit,
                                      std::function<bool(const WatchBatch&)> wanted) {
   std::optional<ScopedWatch> watch;
+  int silent_searches = 0;
   while (true) {
     if (!watch) watch.emplace(core, options);
     auto batch = co_await (*watch)->next(limit.until(after(core.call_timeout() / 2)));
@@ -60,6 +73,8 @@ Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit lim
       continue;
     }
     if (batch || batch.error().code != Code::kDeadlineExceeded || limit.expired()) co_return batch;
+    if ((*watch)->ready() && ++silent_searches == kSilentSearchesMax)
+      co_return fail(Code::kUnavailable, options.key + ": the change is not in the history; was the cluster restored?");
     watch.reset();
   }
 }

@@ -1,0 +1,126 @@
+// Scripted forms of the faults that random runs have found, because a seed's run changes with the code.
+#include <gtest/gtest.h>
+
+#include "conclave/barrier.h"
+#include "conclave/mutex.h"
+#include "conclave/queue.h"
+#include "conclave/watch.h"
+#include "sim/sdk/app.h"
+
+namespace sim::sdk {
+namespace {
+
+using conclave::Code;
+
+// Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
+void play(const std::function<void(Simulation&, const conclave::Client&)>& script, std::uint64_t seed = 1) {
+  Simulation sim(Plan{.cluster = {.seed = seed}, .faults = {Fault::kRestore}});
+  App app(sim, 0);
+  app.post({}, [&] { script(sim, app.client()); });
+  app.end();
+  while (!app.ended()) sim.scheduler.step();
+  sim.scheduler.stop_all();
+}
+
+TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->write({{"barrier"}}); });
+    sim.after(200ms, [&sim] { sim.members->write({{"barrier", "another holder"}}); });
+    const conclave::Status held = conclave::Barrier(client, "barrier").hold();
+    ASSERT_EQ(sim.history().changes("barrier").size(), 3U);
+    ASSERT_FALSE(held);
+    EXPECT_EQ(held.error().code, Code::kAlreadyExists);
+    EXPECT_EQ(held.error().outcome, conclave::Outcome::kMayHaveHappened);
+  });
+}
+
+conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
+
+TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
+    sim.network.lose_next_response();
+    sim.after(100ms, [&] { sim.members->write({{lock.key()}}); });
+    ASSERT_TRUE(lock.commit(put("first")));
+
+    sim.network.lose_next_request();
+    const auto second = lock.commit(put("second"));
+    EXPECT_TRUE(sim.history().puts("data", "second").empty());
+    ASSERT_FALSE(second);
+    EXPECT_EQ(second.error().code, Code::kAborted);
+  });
+}
+
+TEST(Scenario, ACommitStopsSearchingAHistoryThatWasRestored) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    sim.members->back_up();
+    const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->restore(true); });
+    const Time began = sim.scheduler.now();
+    const auto done = lock.commit(put("lost"), {.timeout = 1min});
+    EXPECT_LT(sim.scheduler.now() - began, 15s);
+    ASSERT_FALSE(done);
+    EXPECT_EQ(done.error().outcome, conclave::Outcome::kMayHaveHappened);
+  });
+}
+
+TEST(Scenario, AWatchReportsARestoreBeforeAnyEventOfTheNewHistory) {
+  const auto script = [](Simulation& sim, const conclave::Client& client) {
+    sim.members->back_up();
+    auto watch = conclave::Watch::open(client, {.key = "key", .from = conclave::Revision{2}}).or_throw();
+    sim.members->write({{"key", "old"}});
+    ASSERT_TRUE(watch.next());
+
+    sim.network.hold_requests(0, true);
+    sim.members->restore(true);
+    sim.scheduler.run_for(1s);
+    for (const char* value : {"missed", "new"}) sim.members->write({{"key", value}});
+    sim.scheduler.run_for(100ms);
+    sim.network.hold_requests(0, false);
+    EXPECT_TRUE(watch.next().or_throw().gap);
+  };
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) play(script, seed);  // the transport races with the timer thread
+}
+
+TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const conclave::PriorityQueue queue(client, "queue");
+    ASSERT_TRUE(queue.push("restored", 1));
+    sim.members->back_up();
+    ASSERT_TRUE(queue.pop());
+    sim.network.lose_next_request(1);
+    sim.after(100ms, [&sim] { sim.members->restore(true); });
+    (void)queue.push("new", 1);
+    EXPECT_EQ(queue.try_pop().or_throw(), "restored");
+  });
+}
+
+TEST(Scenario, AWaitEndsAlthoughARestoreHidesTheReleaseFromItsWatch) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto raise_revision = [&sim] {
+      for (int i = 0; i < 5; ++i) sim.members->write({});
+    };
+    const conclave::Barrier barrier(client, "barrier");
+    ASSERT_TRUE(barrier.hold());
+    sim.members->back_up();
+    raise_revision();
+    sim.scheduler.run_for(100ms);
+    sim.after(100ms, [&sim] {
+      sim.network.hold_requests(0, true);
+      sim.members->restore(false);
+    });
+    sim.after(1s, [&] {
+      sim.members->write({{"barrier"}});
+      raise_revision();
+    });
+    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
+    EXPECT_TRUE(barrier.wait({.timeout = 2min}));
+  });
+}
+
+}  // namespace
+}  // namespace sim::sdk
