@@ -13,6 +13,7 @@ namespace {
 using Goal = LeasedKey::Goal;
 
 constexpr std::chrono::milliseconds kFollowDelayMax{500};
+constexpr std::size_t kFormerLeasesMax = 4;  // the cluster has granted that many since, so older ones have expired
 
 }  // namespace
 
@@ -218,13 +219,23 @@ Op KeyKeeper::last_write(const Entry& entry, std::string text) const {
                      .then(op::put(key, std::move(text), {.lease = session_->lease()})));
 }
 
+Op KeyKeeper::removal(const Entry& entry) const {
+  const std::string& key = entry.key->key();
+  const auto under = [&key](LeaseId lease) { return Txn().when(compare::lease(key) == lease).then(op::del(key)); };
+  std::vector<LeaseId> leases = entry.former_leases;
+  if (entry.key->may_exist()) leases.push_back(session_->lease());
+  Txn txn = under(leases.front());
+  for (std::size_t i = 1; i < leases.size(); ++i) txn = under(leases[i]).otherwise(op::txn(txn));
+  return op::txn(std::move(txn));
+}
+
 Task<void> KeyKeeper::remove(Batch batch) {
   Batch marked;
   std::vector<std::uint64_t> versions;
   std::vector<Op> ops;
   for (const EntryPtr& entry : batch) {
     if (!entry->key->may_exist()) {
-      end_entry(*entry, LeasedKey::End::kRemoved);
+      if (entry->former_leases.empty()) end_entry(*entry, LeasedKey::End::kRemoved);
     } else if (auto last = entry->key->last_value()) {
       marked.push_back(entry);
       versions.push_back(last->version);
@@ -239,10 +250,7 @@ Task<void> KeyKeeper::remove(Batch batch) {
 
   std::erase_if(batch, [](const EntryPtr& entry) { return entry->ended; });
   ops.clear();
-  for (const EntryPtr& entry : batch) {
-    const std::string& key = entry->key->key();
-    ops.push_back(op::txn(Txn().when(compare::lease(key) == session_->lease()).then(op::del(key))));
-  }
+  for (const EntryPtr& entry : batch) ops.push_back(removal(*entry));
   results = co_await batcher_.run(ops, stop_.get_token());
   for (std::size_t i = 0; i < batch.size(); ++i)
     results[i] ? end_entry(*batch[i], LeasedKey::End::kRemoved) : failed(*batch[i], results[i].error());
@@ -275,7 +283,7 @@ Task<void> KeyKeeper::finish() {
 
 void KeyKeeper::stored(Entry& entry, std::uint64_t version, std::uint64_t epoch) {
   entry.stored_version = version;
-  entry.moving = false;
+  entry.former_leases.clear();
   entry.follow_epoch = epoch;
   entry.backoff.reset();
   entry.refused_backoff.reset();
@@ -352,7 +360,9 @@ void KeyKeeper::give_up_lease() {
   former_->lose("the lease was not found on the server", false);
   const std::string why = "the lease was lost (" + former_->why() + ")";
   for (const EntryPtr& entry : entries_) {
-    entry->moving = entry->key->may_exist_.exchange(false) || entry->moving;
+    std::vector<LeaseId>& leases = entry->former_leases;
+    if (entry->key->may_exist_.exchange(false)) leases.push_back(former_->lease());
+    if (leases.size() > kFormerLeasesMax) leases.erase(leases.begin());
     entry->uncertain = entry->refused = false;
     entry->look = true;
     entry->retry_at = {};
@@ -365,7 +375,9 @@ void KeyKeeper::give_up_lease() {
 // The cluster may still have a lease that the client has given up. Revoking it before its keys have moved to the next
 // lease would remove healthy instances from every view.
 void KeyKeeper::release_former_lease() {
-  const auto moving = [](const EntryPtr& entry) { return entry->moving && entry->goal == Goal::kStore; };
+  const auto moving = [](const EntryPtr& entry) {
+    return !entry->former_leases.empty() && entry->goal == Goal::kStore;
+  };
   if (former_ && std::ranges::none_of(entries_, moving)) std::exchange(former_, nullptr)->revoke_in_background();
 }
 

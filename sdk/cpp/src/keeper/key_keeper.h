@@ -55,7 +55,7 @@ class KeyKeeper final : public SessionOwner, public std::enable_shared_from_this
     bool look = true;                             // the key may differ from what is known: read it
     std::int64_t mod_revision = 0;                // as last seen; 0: missing
     std::optional<std::uint64_t> stored_version;  // unset: a write is due
-    bool moving = false;                          // it was stored under a lost lease, and not yet under the next
+    std::vector<LeaseId> former_leases;           // given up, but the cluster may still have the key under one of them
     bool uncertain = false;                       // a put got no response, and may still create the key
     bool ended = false;
 
@@ -94,6 +94,7 @@ class KeyKeeper final : public SessionOwner, public std::enable_shared_from_this
   void end_entry(Entry& entry, LeasedKey::End end);
   void start_followers();
   Op last_write(const Entry& entry, std::string text) const;
+  Op removal(const Entry& entry) const;
 
   bool needs_session() override { return find_due().needs_session; }
   void on_session(std::shared_ptr<SessionCore> session) override CONCLAVE_EXCLUDES(mutex_);
