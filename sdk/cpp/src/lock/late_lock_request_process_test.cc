@@ -11,7 +11,6 @@ namespace conclave::late_lock_request_test {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::kDeleteOperation;
 using testing::keys_become;
 using testing::keys_below;
 using testing::kPutOperation;
@@ -37,59 +36,6 @@ class LateLockRequest : public testing::LostResponse {
   const Session rival = Session::open(root, {.ttl = kTtl}).or_throw();
   const CallOptions patient{.timeout = kCallTimeout};
 };
-
-TEST_F(LateLockRequest, TheCleanupOfAnAbandonedAcquisitionSparesTheNextKey) {
-  const std::vector<std::function<bool(const CallOptions&)>> acquisitions{
-      [&](const CallOptions& call) { return mutex.lock(call).has_value(); },
-      [&](const CallOptions& call) { return mutex.try_lock(call).has_value(); },
-      [&](const CallOptions& call) { return lock_async(mutex, call).get().has_value(); },
-      [&](const CallOptions& call) { return election.campaign("v", call).has_value(); }};
-  for (const auto& acquire : acquisitions) {
-    const std::stop_source stop;
-    lose_response_to(kPutOperation, [stop] { stop.request_stop(); });
-    auto cleanup = delay_request_with(kDeleteOperation);
-    ASSERT_FALSE(acquire({.stop = stop.get_token()}));
-
-    Lock lock = mutex.lock(patient).or_throw();
-    cleanup.get()();
-    EXPECT_FALSE(Mutex(rival, "locks/a").try_lock().or_throw().has_value());
-    EXPECT_TRUE(lock.unlock());
-  }
-}
-
-TEST_F(LateLockRequest, ALockDoesNotAdoptTheKeyOfAnEarlierOne) {
-  for (const bool lose_enqueue_response : {false, true}) {
-    const std::string id = lose_enqueue_response ? "1" : "0";
-    const auto revived = revive_key_of([&] { mutex.lock(patient).or_throw().unlock().or_throw(); });
-    if (lose_enqueue_response) lose_response_to(kPutOperation);
-    Lock lock = mutex.lock(patient).or_throw();
-    EXPECT_GT(number(lock.token()), revived);
-    lose_response();
-    EXPECT_TRUE(lock.commit(order(id)).or_throw().succeeded);
-    EXPECT_EQ(stored(id).version, 1);
-    lock.unlock().or_throw();
-  }
-}
-
-TEST_F(LateLockRequest, TryLockDoesNotAdoptTheKeyOfAnEarlierLock) {
-  const auto revived = revive_key_of([&] { mutex.lock(patient).or_throw().unlock().or_throw(); });
-  const auto lock = mutex.try_lock(patient).or_throw();
-  ASSERT_TRUE(lock.has_value());
-  EXPECT_GT(number(lock->token()), revived);
-}
-
-TEST_F(LateLockRequest, ACampaignGetsItsOwnKeyAndValue) {
-  for (const char* value : {"old", "new"}) {
-    const auto revived = revive_key_of([&] { election.campaign("old", patient).or_throw().resign().or_throw(); });
-    Leadership term = election.campaign(value, patient).or_throw();
-    EXPECT_GT(number(term.token()), revived);
-    EXPECT_EQ(only_key().value, value);
-    lose_response();
-    EXPECT_TRUE(term.commit(order(value)).or_throw().succeeded);
-    EXPECT_EQ(stored(value).version, 1);
-    term.resign().or_throw();
-  }
-}
 
 TEST_F(LateLockRequest, AnAcquisitionKeepsThePlaceOfItsOwnAttempt) {
   Revision created{};

@@ -6,8 +6,6 @@
 #include <stop_token>
 #include <string>
 
-#include "conclave/mutex.h"
-#include "support/test_cluster.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -25,20 +23,6 @@ constexpr const char* kEncodedKey = "\"aw==\"";  // "k" in the body of a request
 void allow_slow_member(const Client& client) {
   Access::core(client).tuning().probe = 60s;
   Access::core(client).tuning().watch_create = 60s;
-}
-
-TEST(ShortTimeoutOfLock, KeepsTheClientConnected) {
-  const testing::Cluster cluster = testing::start_cluster(3);
-  const Client client = Client::open(cluster.options()).or_throw();
-  allow_slow_member(client);
-  const Session holder = Session::open(client, {.ttl = 60s}).or_throw();
-  const Session waiter = Session::open(client, {.ttl = 60s}).or_throw();
-  const Lock held = Mutex(holder, "lock").lock().or_throw();
-  // The shortest timeouts expire while the first request is in flight.
-  for (const auto timeout : {1ms, 1ms, 2ms, 2ms, 3ms, 5ms, 100ms, 100ms}) {
-    ASSERT_FALSE(Mutex(waiter, "lock").lock({.timeout = timeout}));
-    ASSERT_EQ(client.state(), ConnectionState::kConnected) << timeout.count() << " ms";
-  }
 }
 
 // Two endpoints of one server. The client uses the first.

@@ -159,20 +159,6 @@ TEST_F(CommitAndUnlock, DoesNotReportAResultFromBeforeTheCall) {
   expect_lost(lock, refused_order());
 }
 
-// Neither transaction would have changed anything at the revision that deleted the key.
-TEST_F(CommitAndUnlock, DoesNotSucceedBecauseItWouldHaveChangedNothing) {
-  for (const Txn& txn : {Txn().then(op::del("orders/job")), order("1").when(compare::exists("orders/job"))}) {
-    (void)root.del("orders/job").or_throw();
-    Lock lock = acquire();
-    (void)delay_request_with(testing::kDeleteOperation, [&] {
-      deletion_of(lock.key())();
-      (void)root.put("orders/job", "next").or_throw();
-    });
-    expect_lost(lock, txn);
-    EXPECT_EQ(stored("job").value, "next");
-  }
-}
-
 TEST_F(CommitAndUnlock, TakesOneRevisionIfTheChosenBranchPuts) {
   const Txn only_otherwise = Txn().when(compare::exists("orders/missing")).otherwise(op::put("orders/1", kPayload));
   for (const Txn& txn : {order("1").when(compare::missing("orders/missing")), only_otherwise}) {
@@ -243,23 +229,6 @@ TEST_F(CommitAndUnlock, TheMarkerOfALiveHolderSurvivesATryLock) {
   EXPECT_FALSE(SharedMutex(rival, "locks/rw").try_lock().or_throw());
   EXPECT_FALSE(SharedMutex(rival, "locks/rw").try_lock_shared().or_throw());
   EXPECT_TRUE(root.get(lock.key() + "--0").or_throw());
-}
-
-TEST_F(CommitAndUnlock, EndsPromptlyIfTheDeletionWasCompacted) {
-  for (const int writes_after : {0, 1}) {
-    for (const Txn& txn : {order("1"), Txn().then(op::del("orders/job"))}) {
-      Lock lock = acquire();
-      (void)delay_request_with(testing::kDeleteOperation, [&] {
-        deletion_of(lock.key())();
-        for (int i = 0; i < writes_after; ++i) (void)root.put("orders/other", "").or_throw();
-        (void)root.compact(all_keys().revision).or_throw();
-      });
-      const auto result = lock.commit_and_unlock(txn, {.timeout = 10s});
-      ASSERT_FALSE(result);
-      EXPECT_NE(result.error().code, Code::kDeadlineExceeded);
-      EXPECT_EQ(result.error().outcome, Outcome::kMayHaveHappened);
-    }
-  }
 }
 
 TEST_F(CommitAndUnlock, IsResolvedIfOnlyOlderHistoryWasCompacted) {

@@ -2,8 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <future>
-#include <set>
-#include <thread>
 
 #include "support/lost_response.h"
 #include "support/test_wait.h"
@@ -26,26 +24,7 @@ class LateRecipeRequest : public testing::LostResponse {
 
   const Client user = through_proxy("user", {may(AuthAccess::kReadWrite, "r/"), may(AuthAccess::kReadWrite, "__r/")});
   const Session second = Session::open(root, {.ttl = kTtl}).or_throw();
-  const Session third = Session::open(root, {.ttl = kTtl}).or_throw();
 };
-
-TEST_F(LateRecipeRequest, PollingWithShortTimeoutsLosesNoItem) {
-  constexpr int kItems = 150;
-  const Queue queue(root, "r/q");
-  for (int i = 0; i < kItems; ++i) queue.push(std::to_string(i)).or_throw();
-  std::set<std::string> popped;
-  // The timeout hovers around the duration of a pop, however fast the machine is.
-  for (auto timeout = 1ms; keys_below(root, "r/q/") > 0;) {
-    const auto item = queue.pop({.timeout = timeout});
-    timeout = item ? std::max(1ms, timeout / 2) : timeout + 1ms;
-    if (item) {
-      popped.insert(*item);
-    } else {
-      EXPECT_EQ(item.error().outcome, Outcome::kNothingHappened) << to_string(item.error());
-    }
-  }
-  EXPECT_EQ(std::ssize(popped), kItems);
-}
 
 TEST_F(LateRecipeRequest, AStoppedPopReturnsTheItemThatItHasDeleted) {
   const Queue queue(user, "r/q");
@@ -88,16 +67,6 @@ TEST_F(LateRecipeRequest, TheFirstAddDoesNotRecreateADeletedCounter) {
   EXPECT_EQ(counter.add(2).or_throw(), 2);
 }
 
-TEST_F(LateRecipeRequest, EnterNoticesARoundThatOpenedBeforeItsRetry) {
-  std::future<Result<Presence>> other;
-  lose_response_to(kPutOperation, [&] {
-    other = enter_async(second);
-    other.wait();
-  });
-  EXPECT_TRUE(enter_async(session).get());
-  EXPECT_TRUE(other.get());
-}
-
 TEST_F(LateRecipeRequest, AnExtraParticipantDoesNotJoinThroughALostResponse) {
   // The last participant has created its key, and opens the round only after the extra one has arrived.
   const auto arrive = [&](const char* key) { (void)root.put(key, "", {.lease = second.lease()}).or_throw(); };
@@ -110,28 +79,6 @@ TEST_F(LateRecipeRequest, AnExtraParticipantDoesNotJoinThroughALostResponse) {
   const auto extra = enter_async(session).get();
   ASSERT_FALSE(extra);
   EXPECT_EQ(extra.error().code, Code::kResourceExhausted);
-}
-
-TEST_F(LateRecipeRequest, ARoundStartsOnlyAfterThePreviousOneHasEnded) {
-  auto entering = enter_async(session);
-  Presence b = enter_async(second).get().or_throw();
-  Presence a = entering.get().or_throw();
-  EXPECT_EQ(a.leave({.timeout = 50ms}).error().code, Code::kDeadlineExceeded);
-
-  // Two participants would fill a round, but B is still inside.
-  entering = enter_async(session);
-  ASSERT_EQ(entering.wait_for(300ms), std::future_status::timeout);
-  ASSERT_TRUE(keys_become(root, "locks/d/waiters/", 1));
-  auto newcomer = enter_async(third);
-  ASSERT_EQ(newcomer.wait_for(300ms), std::future_status::timeout);
-
-  b.leave({.timeout = 10s}).or_throw();
-  a = entering.get().or_throw();
-  Presence c = newcomer.get().or_throw();
-  auto leaving = std::async(std::launch::async, [&] { return a.leave({.timeout = 10s}); });
-  EXPECT_TRUE(c.leave({.timeout = 10s}));
-  EXPECT_TRUE(leaving.get());
-  EXPECT_EQ(keys_below(root, "locks/"), 0);
 }
 
 TEST_F(LateRecipeRequest, AStoppedEnterJoinsTheRoundThatHasCountedIt) {

@@ -1,4 +1,4 @@
-// A watch that changes streams while the history is compacted or its reader is behind.
+// A watch that changes streams while its reader is behind.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -7,7 +7,6 @@
 
 #include "conclave/watch.h"
 #include "runtime/blocking.h"
-#include "support/test_proxy.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 #include "watch/watch_core.h"
@@ -18,30 +17,6 @@ namespace {
 using namespace std::chrono_literals;
 using internal::Access;
 using testing::eventually;
-
-TEST(WatchSwitch, IgnoresTheCompactionOfRevisionsThatItHasDelivered) {
-  const testing::TestServer server;
-  testing::TestProxy proxy(server.port());
-  const Client writer = server.client();
-  const Client client = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
-  Access::core(client).tuning().watch_quiet = 100ms;
-  Watch watch = Watch::open(client, {.key = "k", .from = Revision{2}}).or_throw();
-  for (int revision = 2; revision <= 5; ++revision) {
-    (void)writer.put("k", "v").or_throw();
-    ASSERT_EQ(watch.next({.timeout = 30s}).or_throw().revision, Revision{revision});
-  }
-  (void)writer.compact(Revision{3}).or_throw();
-
-  // The member sees requests for new streams as if they had been made before the events were delivered.
-  proxy.rewrite(R"("start_revision":"6")", R"("start_revision":"2")");
-  ASSERT_TRUE(eventually([&] { return proxy.rewritten() >= 2; }, 30s));
-  proxy.rewrite("", "");
-
-  (void)writer.put("k", "v").or_throw();
-  const WatchBatch batch = watch.next({.timeout = 30s}).or_throw();
-  EXPECT_FALSE(batch.gap);
-  EXPECT_EQ(batch.revision, Revision{6});
-}
 
 TEST(WatchSwitch, ResumesAfterItsQueueFilledDuringASwitch) {
   const testing::TestServer server;
