@@ -11,8 +11,5 @@ file(GLOB workloads CONFIGURE_DEPENDS workloads/*.cc)
 conclave_test(sim_sdk_test DEPS sim_sdk_clients LABELS sim
   SOURCES app.cc call.cc faults.cc plan.cc run.cc scenarios_test.cc sdk_test.cc simulation.cc ${workloads})
 if(CONCLAVE_TESTS)
-  # A process grows and slows down over thousands of seeds, so each runs 250.
-  conclave_long_test(long_sdk_simulation sh -c
-    [[seq 1 250 20000 | xargs -I FROM env CONCLAVE_SIM_FIRST=FROM CONCLAVE_SIM_SEEDS=250 "$0" --gtest_filter='Sdk.Keeps*']]
-    $<TARGET_FILE:sim_sdk_test>)
+  conclave_long_test(long_sdk_simulation env CONCLAVE_SIM_SEEDS=20000 $<TARGET_FILE:sim_sdk_test>)
 endif()

@@ -61,6 +61,7 @@ class Simulation {
   Scheduler scheduler;
   ClientNetwork network;
   std::deque<CallRecord> calls;
+  int blocked_callbacks = 0;
   bool loading = true;  // false once the faults are healed and the workloads wind down
 
  private:

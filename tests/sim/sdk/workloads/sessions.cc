@@ -9,11 +9,17 @@ namespace sim::sdk {
 
 namespace nonblocking = conclave::nonblocking;
 
+// Each keeps the earlier ones, and the run itself, from returning. Without a limit, the load might never end.
+constexpr int kBlockedCallbacksMax = 8;
+
 BlockingCallback::BlockingCallback(Simulation& sim, const std::stop_token& token) {
   if (token.stop_requested()) return;  // it would run on the calling thread
   callback_.emplace(token, [&sim] {
     Simulation& outliving = sim;  // this function may be destroyed while it blocks
-    if (outliving.injects(Fault::kBlockCallback, 2)) outliving.scheduler.run_for(1500ms);
+    if (outliving.blocked_callbacks == kBlockedCallbacksMax || !outliving.injects(Fault::kBlockCallback, 2)) return;
+    ++outliving.blocked_callbacks;
+    outliving.scheduler.run_for(1500ms);
+    --outliving.blocked_callbacks;
   });
 }
 
