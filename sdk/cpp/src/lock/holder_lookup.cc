@@ -118,7 +118,7 @@ std::string HolderLookup::describe(const std::optional<KeyValue>& blocker) const
 }
 
 std::string HolderLookup::describe_local_wait() const {
-  const std::string holder = describe(std::nullopt);
+  std::string holder = describe(std::nullopt);
   if (holder.ends_with(kOwnSession)) return holder;
   return holder + (holder.empty() ? "" : "; ") + "another caller of this session is ahead";
 }
