@@ -103,13 +103,25 @@ class QueueWorkload final : public Workload {
       sim_.journal.violation(call.record().describe() + " found no item, but the queue was never empty");
   }
 
+  // A backup can hold an entry that was committed only afterwards. The restored members then commit it again.
+  bool repeats_earlier(std::size_t index, const Change& deletion) const {
+    if (index == 0) return false;
+    const History& before = sim_.members->histories()[index - 1];
+    if (deletion.revision > before.revision()) return false;
+    const auto same = [](const Change& a, const Change& b) { return a.key == b.key && a.value == b.value; };
+    const auto& changes = sim_.members->histories()[index].commit(deletion.revision).changes;
+    return changes.size() > 1 &&
+           std::ranges::equal(changes, before.commit(deletion.revision).changes, same);  // with its receipt
+  }
+
   // Returns each deletion once, even if two histories share it.
   std::vector<Removal> find_removals() {
     std::vector<Removal> removals;
     for (std::size_t index = 0; index < sim_.members->histories().size(); ++index) {
       const History& history = sim_.members->histories()[index];
       for (const Change* change : history.changes(items_)) {
-        if (change->deleted && change->revision > history.restored_at) removals.push_back({index, change});
+        if (change->deleted && change->revision > history.restored_at && !repeats_earlier(index, *change))
+          removals.push_back({index, change});
       }
     }
     return removals;
