@@ -28,9 +28,9 @@ import sys
 import time
 
 import mutations_table
-import sdk.mutations_table
+import sdk_mutations
 
-TABLE = mutations_table.TABLE + sdk.mutations_table.TABLE
+TABLE = mutations_table.TABLE + sdk_mutations.TABLE
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 SEED_SECONDS_MAX = 60  # a run that hangs has noticed something, too
 BUILD_SECONDS_MAX = 3600

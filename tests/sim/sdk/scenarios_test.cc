@@ -1,6 +1,7 @@
 // Scripted forms of the faults that random runs have found, because a seed's run changes with the code.
 #include <gtest/gtest.h>
 
+#include "client/core.h"
 #include "conclave/barrier.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"
@@ -84,6 +85,17 @@ TEST(Scenario, AWatchReportsARestoreBeforeAnyEventOfTheNewHistory) {
     EXPECT_TRUE(watch.next().or_throw().gap);
   };
   for (std::uint64_t seed = 1; seed <= 20; ++seed) play(script, seed);  // the transport races with the timer thread
+}
+
+TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.get("key"));
+    auto& budget = conclave::internal::Access::core(client).budget();
+    while (budget.take(conclave::internal::BootClock::now())) {
+    }
+    sim.network.lose_next_read();
+    EXPECT_TRUE(client.get("key", {.call = {.timeout = 10min}}));
+  });
 }
 
 TEST(Scenario, APushDoesNotOverwriteARestoredItem) {

@@ -166,7 +166,10 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
   }
   if (exchange_) {
     if (request_.effect == Effect::kOnce || exchange_->responding()) return;
-    if (exchange_->sent() && !take_retry(BootClock::now())) return;
+    if (exchange_->sent() && !take_retry(BootClock::now())) {
+      --hedges_;
+      return wait_on(attempt_);  // the budget refills
+    }
     uncertain_ = uncertain_ || write;
     overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   }

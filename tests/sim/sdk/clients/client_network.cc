@@ -131,7 +131,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     const MessageFaults& faults = network_.faults;
     request_delayed_ = drop_response_ = false;
     response_delay_ = {};
-    if (request.path == "/v3/kv/txn" && network_.scripted_ != Loss::kNone && network_.skipped_-- <= 0) {
+    if (request.path == network_.scripted_path_ && network_.scripted_ != Loss::kNone && network_.skipped_-- <= 0) {
       upstream_cut_ = std::exchange(network_.scripted_, Loss::kNone) == Loss::kRequest;
       downstream_cut_ = true;
       return;

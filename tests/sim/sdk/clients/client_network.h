@@ -40,6 +40,10 @@ class ClientNetwork {
     scripted_ = Loss::kRequest;
     skipped_ = skipped;
   }
+  void lose_next_read() {
+    scripted_path_ = "/v3/kv/range";
+    lose_next_request();
+  }
   void lose_next_response() { scripted_ = Loss::kResponse; }
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
 
@@ -65,6 +69,7 @@ class ClientNetwork {
   std::uint64_t sockets_ = 0;
   Time last_arrival_{};
   Loss scripted_ = Loss::kNone;
+  std::string scripted_path_ = "/v3/kv/txn";
   int skipped_ = 0;
 };
 

@@ -1,4 +1,4 @@
-"""Deliberate faults of the SDK for ../mutations.py, in the form of ../mutations_table.py. Each edits one source file."""
+"""Deliberate faults of the SDK for mutations.py, in the form of mutations_table.py. Each edits one source file."""
 
 from mutations_table import Mutation
 
@@ -11,8 +11,7 @@ TABLE = [
     Mutation("cleanup_deletes_any_key", "the late cleanup of a failed acquisition deletes the session's next key", SDK, [
         (SRC + "lock/removal.cc", "    if (key.created == 0) {", "    if (key.created < 0) {"),
         (SRC + "lock/removal.cc", "  txn.when(compare::create_revision(key.key) == key.created).then(op::del(key.key));",
-         "  if (key.created != 0) txn.when(compare::create_revision(key.key) == key.created);\n"
-         "  txn.then(op::del(key.key));"),
+         "  if (key.created != 0) txn.when(compare::create_revision(key.key) == key.created);\n  txn.then(op::del(key.key));"),
     ]),
     Mutation("hold_adopts_any_key", "an acquisition takes over the key of an earlier one", SDK, [
         (SRC + "lock/hold.cc", "  return unanswered_ && found.value == value_ && found.version == 1 &&\n",
@@ -88,6 +87,9 @@ TABLE = [
     Mutation("timeout_blames_member", "a caller's deadline marks a healthy member as failed", SDK, [
         (SRC + "client/rpc.cc", "  core_->connection().unanswered(endpoint_, sent_at_);\n  finish(lock, fail(out_of_time(unsent)));",
          "  core_->endpoints().bad(endpoint_, \"timed out\", sent_at_);\n  finish(lock, fail(out_of_time(unsent)));"),
+    ]),
+    Mutation("refused_hedge_is_final", "a read on a silent connection is not repeated after the retry budget refills", SCENARIOS, [
+        (SRC + "client/rpc.cc", "      return wait_on(attempt_);  // the budget refills", "      return;"),
     ]),
     # --- Discovery
     Mutation("stray_record_stays", "a late request revives a deregistered instance", SDK, [
