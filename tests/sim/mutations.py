@@ -28,7 +28,7 @@ import sys
 import time
 
 import mutations_table
-import sdk_mutations
+from sdk import sdk_mutations
 
 TABLE = mutations_table.TABLE + sdk_mutations.TABLE
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))

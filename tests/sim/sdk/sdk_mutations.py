@@ -1,4 +1,4 @@
-"""Deliberate faults of the SDK for mutations.py, in the form of mutations_table.py. Each edits one source file."""
+"""Deliberate faults of the SDK for ../mutations.py, in the form of ../mutations_table.py. Each edits one source file."""
 
 from mutations_table import Mutation
 
