@@ -45,7 +45,7 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
 }
 
 void MemberOf::propose_entry(conclavepb::Entry command, Done done, Wanted wanted) {
-  WriteGrowth growth = growth_of(command);
+  WriteGrowth growth = growth_of(command, active_);
   if (!quota_->admits(growth.bytes)) return quota_->refuse(std::move(done));
   const uint64_t id = next_request_.fetch_add(1, std::memory_order_relaxed);
   command.set_version(apply::version_of(command));

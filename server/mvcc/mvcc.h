@@ -83,6 +83,8 @@ class Reader {
   }
   // The key as it was at `revision` (0: latest); null: absent then.
   virtual Result<KeyValuePtr> get(std::string_view key, int64_t revision) = 0;
+  // As get() at the latest revision, but never reads the store: also null if the value is not cached.
+  virtual KeyValuePtr cached(std::string_view key) = 0;
   // History for watchers: rows of revisions from..to (both included) in order, all rows of one revision in one batch;
   // ends early after a batch when `visit` returns false. `wanted` sees each key first; a row it refuses costs no copy.
   // kOutOfRange/kErrorCompacted when `from` is below the compacted revision (as etcd: at it is still fine).

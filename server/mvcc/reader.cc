@@ -29,6 +29,7 @@ class StepReader final : public Reader, private Rows {
   Status read(const etcdserverpb::RangeRequest& request, Count count, ReadBudget& budget,
               etcdserverpb::RangeResponse* response) override;
   Result<KeyValuePtr> get(std::string_view key, int64_t revision) override;
+  KeyValuePtr cached(std::string_view key) override;
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                  const std::function<bool(EventBatch)>& visit) override;
 
@@ -89,6 +90,11 @@ Result<KeyValuePtr> StepReader::get(std::string_view key, int64_t revision) {
     return load_value(source(), at, found, &kv);
   }));
   return kv;
+}
+
+KeyValuePtr StepReader::cached(std::string_view key) {
+  Found found;
+  return parts_.index.find_at(key, at_.revision, &found) && found.id != 0 ? parts_.cache.get(found.id) : nullptr;
 }
 
 Status StepReader::open_view() {

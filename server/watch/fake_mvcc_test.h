@@ -93,6 +93,7 @@ class FakeMvcc final : public mvcc::Mvcc {
                 etcdserverpb::RangeResponse*) override {
       refuse();
     }
+    mvcc::KeyValuePtr cached(std::string_view) override { return nullptr; }
     Result<mvcc::KeyValuePtr> get(std::string_view key, int64_t revision) override {
       MutexLock lock(mvcc_.mutex_);
       if (revision < mvcc_.published_.compacted) return fail(mvcc::compacted_error());

@@ -1,38 +1,62 @@
 #include "member/alarms/write_growth.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace member {
 namespace {
 
 constexpr int64_t kRowOverheadBytes = 64;  // of a key-value or lease row, besides key and value
+constexpr int64_t kPinnedValueBytesMax = 4096;
 
 int64_t add_growth(const etcdserverpb::PutRequest& put, std::vector<Bytes>& copied_keys) {
   if (put.ignore_value()) copied_keys.push_back(put.key());
   return kRowOverheadBytes + std::ssize(put.key()) + std::ssize(put.value());
 }
 
-// Either branch may run, so the larger one counts.
-int64_t add_growth(const etcdserverpb::TxnRequest& txn, std::vector<Bytes>& copied_keys) {
-  int64_t largest = 0;
-  for (const auto* branch : {&txn.success(), &txn.failure()}) {
-    int64_t sum = 0;
-    for (const auto& operation : *branch) {
-      if (operation.has_request_put()) sum += add_growth(operation.request_put(), copied_keys);
-      if (operation.has_request_txn()) sum += add_growth(operation.request_txn(), copied_keys);
-    }
-    largest = std::max(largest, sum);
+using Branch = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
+
+// Either branch of a transaction may run, so the larger one counts.
+int64_t add_growth(const Branch& branch, std::vector<Bytes>& copied_keys) {
+  int64_t sum = 0;
+  for (const auto& operation : branch) {
+    if (operation.has_request_put()) sum += add_growth(operation.request_put(), copied_keys);
+    if (!operation.has_request_txn()) continue;
+    const int64_t success = add_growth(operation.request_txn().success(), copied_keys);
+    sum += std::max(success, add_growth(operation.request_txn().failure(), copied_keys));
   }
-  return largest;
+  return sum;
+}
+
+// The size of a small value that the success branch copies only while the key has its current version, as a lock's
+// commit does. A write in flight that replaces the value also fails that compare.
+std::optional<int64_t> pinned_value_bytes(const etcdserverpb::TxnRequest& txn, const Bytes& key, mvcc::Mvcc& data) {
+  using etcdserverpb::Compare;
+  const auto pin = std::ranges::find_if(txn.compare(), [&key](const Compare& compare) {
+    return compare.target() == Compare::VERSION && compare.result() == Compare::EQUAL && compare.key() == key &&
+           compare.range_end().empty();
+  });
+  const mvcc::KeyValuePtr kv = pin == txn.compare().end() ? nullptr : data.reader()->cached(key);
+  if (!kv || kv->version != pin->version() || std::ssize(kv->value) > kPinnedValueBytesMax) return std::nullopt;
+  return std::ssize(kv->value);
+}
+
+int64_t add_growth(const etcdserverpb::TxnRequest& txn, mvcc::Mvcc& data, std::vector<Bytes>& copied_keys) {
+  int64_t success = add_growth(txn.success(), copied_keys);
+  if (const auto pinned = copied_keys.size() == 1 ? pinned_value_bytes(txn, copied_keys[0], data) : std::nullopt) {
+    success += *pinned;
+    copied_keys.clear();
+  }
+  return std::max(success, add_growth(txn.failure(), copied_keys));
 }
 
 }  // namespace
 
-WriteGrowth growth_of(const conclavepb::Entry& command) {
+WriteGrowth growth_of(const conclavepb::Entry& command, mvcc::Mvcc& data) {
   WriteGrowth growth;
   std::vector<Bytes>& keys = growth.copied_keys;
   if (command.has_put()) growth.bytes = add_growth(command.put(), keys);
-  if (command.has_txn()) growth.bytes = add_growth(command.txn(), keys);
+  if (command.has_txn()) growth.bytes = add_growth(command.txn(), data, keys);
   if (command.has_lease_grant()) growth.bytes = kRowOverheadBytes;
   // A transaction writes a key at most once, also if both branches name it.
   std::sort(keys.begin(), keys.end());

@@ -121,6 +121,7 @@ class NoReader final : public mvcc::Reader {
   const mvcc::Published& at() const override { return at_; }
   Status read(const etcdserverpb::RangeRequest&, mvcc::Count, mvcc::ReadBudget&, RangeResponse*) override { return {}; }
   Result<mvcc::KeyValuePtr> get(std::string_view, int64_t) override { return mvcc::KeyValuePtr(); }
+  mvcc::KeyValuePtr cached(std::string_view) override { return nullptr; }
   Status history(int64_t, int64_t, const std::function<bool(std::string_view)>&,
                  const std::function<bool(mvcc::EventBatch)>&) override {
     return {};

@@ -85,5 +85,32 @@ TEST(CostlyWrites, ASmallWriteOvertakesLargeOnesThatWait) {
   EXPECT_EQ(abandoned->value().error().code, Code::kCancelled);
 }
 
+conclavepb::Entry copy_at_version(const std::string& key, int64_t version) {
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::Compare& compare = *txn.add_compare();
+  compare.set_key(key);
+  compare.set_version(version);
+  etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
+  put.set_key(key);
+  put.set_ignore_value(true);
+  return command::txn(txn);
+}
+
+TEST(CostlyWrites, OnlyACopyAtTheCurrentVersionOfASmallValueOvertakesLargeWrites) {
+  Scenario scenario({.options = [](member::Options& options) { options.quota_bytes = 4 << 20; }});
+  const size_t leader = scenario.await_leader();
+  for (const char* key : {"lock", "later"}) scenario.must(leader, command::put(key, "owner"));
+  scenario.must(leader, command::put("big", std::string(5000, 'x')));
+  for (int i = 0; i < 9; ++i) scenario.ask(leader, command::put("large", std::string(200'000, 'x')));
+  scenario.ask(leader, copy_at_version("later", 2));
+  scenario.ask(leader, copy_at_version("big", 1));
+  scenario.ask(leader, command::put("later", "replaced"));
+  EXPECT_EQ(scenario.must(leader, copy_at_version("lock", 1)), 7);
+  scenario.run_for(milliseconds(2000));
+  const auto reader = scenario.member(leader).reader();
+  EXPECT_EQ(reader->get("later", 0).value()->mod_revision, 16);
+  EXPECT_EQ(reader->get("big", 0).value()->mod_revision, 17);
+}
+
 }  // namespace
 }  // namespace sim
