@@ -36,6 +36,18 @@ TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened)
   });
 }
 
+TEST(Scenario, AnEnterThatCouldNotWithdrawDoesNotClaimThatNothingHappened) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client, {.ttl = 60s}).or_throw();
+    const conclave::DoubleBarrier barrier(session, "rounds", 2);
+    EXPECT_EQ(barrier.enter({.timeout = 1s}).error().outcome, conclave::Outcome::kNothingHappened);
+    sim.after(100ms, [&sim] { sim.network.hold_requests(0, true); });
+    EXPECT_EQ(barrier.enter({.timeout = 1s}).error().outcome, conclave::Outcome::kMayHaveHappened);
+    EXPECT_EQ(sim.history().range("rounds/waiters/", sim.history().revision()).size(), 1U);
+    sim.network.hold_requests(0, false);
+  });
+}
+
 conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
 
 TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {

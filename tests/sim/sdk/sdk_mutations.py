@@ -72,6 +72,10 @@ TABLE = [
         (SRC + "recipes/barrier_entry.cc", "compare::missing(own_.key()), compare::mod_revision(ready_) == ended)",
          "compare::missing(own_.key()), compare::mod_revision(ready_) > number(ended) - 1)"),
     ]),
+    Mutation("enter_applied_late", "a late copy of enter joins the next round", SDK, [
+        (SRC + "recipes/barrier_entry.cc", "marked.when(compare::version(marker->key) == marker->version)",
+         "marked.when(compare::version(marker->key) > marker->version - 1)"),
+    ]),
     # --- Watches and calls
     Mutation("gap_after_stream_switch", "a compaction during a change of streams repeats events", SDK, [
         (SRC + "watch/watch_core.cc", "    if (next_ > revision) return leave_streams(after);\n", ""),

@@ -81,7 +81,7 @@ class DoubleBarrier {
   // Waits until `count` have come, without limit unless `call` sets one; ends early with kAborted when the session is
   // lost. kResourceExhausted: so many have come already, and not all have left. If only some of them are still inside,
   // it first waits for those to leave. After a timeout or stop request, it withdraws within 2 s, or succeeds if its
-  // round has become complete meanwhile.
+  // round has become complete meanwhile. kMayHaveHappened: the others may have counted this participant.
   Result<Presence> enter(CallOptions call = {}) const;
 
  private:

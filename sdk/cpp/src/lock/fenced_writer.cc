@@ -36,6 +36,14 @@ tl::unexpected<Error> abandon(CommitMarker& marker, Error error) {
 
 }  // namespace
 
+void report_denied_markers(Core& core) {
+  if (!core.denials().add(SpareMarkers::kPrefix)) return;
+  core.log(LogLevel::kWarning, std::string("without read and write permission for the prefix ") +
+                                   SpareMarkers::kPrefix +
+                                   ", the commits of one holder run one at a time, and a late request can add a "
+                                   "participant to a double barrier");
+}
+
 FencedWriter::FencedWriter(const Holds& holds)
     : session_(holds.front()->session().shared_from_this()),
       keys_(keys_of(holds)),
@@ -174,9 +182,7 @@ Task<std::optional<Result<TxnResult>>> FencedWriter::with_spare_marker(const Wri
   const bool denied = result.error().detail.cause == ErrorCause::kRoleLacksAccess;
   if (!denied && !marker_may_cause(result.error())) co_return std::optional(std::move(result));
   marker.settled = false;
-  if (denied && !settled && core.denials().add(SpareMarkers::kPrefix))
-    core.log(LogLevel::kWarning, std::string("without read and write permission for the prefix ") +
-                                     SpareMarkers::kPrefix + ", the commits of one holder run one at a time");
+  if (denied && !settled) report_denied_markers(core);
   co_return std::nullopt;
 }
 

@@ -79,4 +79,7 @@ class FencedWriter {
   CommitMarker own_;  // belongs to the caller that is first in `turns_`
 };
 
+// Records that the user may not access the spare markers, and logs the consequences.
+void report_denied_markers(Core& core);
+
 }  // namespace conclave::inline v1::internal

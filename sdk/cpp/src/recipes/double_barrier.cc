@@ -134,6 +134,8 @@ Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::shared_p
   if (hold.vanished().stop_requested()) arrived = hold.removed_by_others();
   if (!arrived || !session.held()) {
     Error error = co_await acquisition_error(session, spec, limit, arrived, std::string());
+    const bool extra = error.code == Code::kResourceExhausted && hold.revision() != 0;  // its round was already full
+    if (hold.may_exist() && !extra) error.outcome = Outcome::kMayHaveHappened;
     co_return fail(std::move(error));
   }
   auto handle = client.lock();

@@ -20,8 +20,8 @@ struct CommitMarker {
   bool settled = false;  // `version` is confirmed, and no abandoned request can still use it
 };
 
-// For commits that find their holder's own marker in use. All holders of a session share them, and they end with its
-// lease.
+// For commits that find their holder's own marker in use, and for entering a double barrier. All holders of a session
+// share them, and they end with its lease.
 class SpareMarkers {
  public:
   static constexpr const char* kPrefix = "__commits/";

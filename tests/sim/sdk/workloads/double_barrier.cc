@@ -29,7 +29,11 @@ class DoubleBarrierWorkload final : public Workload {
   }
 
   void check() override {
-    for (const History& history : sim_.members->histories()) check_rounds(history);
+    for (const History& history : sim_.members->histories()) {
+      check_rounds(history);
+      // A client that was denied its marker continues without one.
+      if (!sim_.plan.has(Fault::kRevokePermission)) check_created_once(history);
+    }
   }
 
  private:
@@ -93,6 +97,14 @@ class DoubleBarrierWorkload final : public Workload {
     for (const Change* key : sim_.history().range(kWaiters, leave.ended.revision)) {
       if (key->created < round)
         sim_.journal.violation(leave.describe() + " returned while " + key->key + " was inside");
+    }
+  }
+
+  void check_created_once(const History& history) {
+    std::set<std::string> created;
+    for (const Change* change : history.changes(kWaiters)) {
+      if (change->creates() && !created.insert(change->key).second)
+        sim_.journal.violation("a late request created " + change->key + " again");
     }
   }
 
