@@ -22,6 +22,7 @@ void Quota::update_alarm(Time now) {
   const int64_t used = used_bytes();
   const bool recovered = recovery_.recovered(used, now);
   if (parts_.alarms.is_changing()) return;
+  if (!has_alarm()) logged_ = false;
   if (used > parts_.quota_bytes && !has_alarm()) {
     parts_.alarms.change(true, parts_.member_id, etcdserverpb::NOSPACE, [this] { log_exhausted(); });
   } else if (recovered && parts_.alarms.is_automatic(parts_.member_id, etcdserverpb::NOSPACE)) {
@@ -36,7 +37,9 @@ bool Quota::compact(Time now, bool is_leader) {
   return compactor_.step(now, is_leader, has_alarm() ? recovery_.needed_bytes(now) : 0);
 }
 
-void Quota::log_exhausted() const {
+// Every write that was refused before the alarm was active has waited for it.
+void Quota::log_exhausted() {
+  if (logged_.exchange(true)) return;
   log_warn(
       "--quota-backend-bytes is exhausted: writes are rejected until space is freed. Delete keys and compact, or "
       "raise the quota",

@@ -2,6 +2,8 @@
 // compacts before the quota is reached.
 #pragma once
 
+#include <atomic>
+
 #include "base/world.h"
 #include "member/alarms/alarm_keeper.h"
 #include "member/alarms/quota_compactor.h"
@@ -34,11 +36,12 @@ class Quota {
   // Free pages do not count: they are reused before the file grows, so a compaction makes room immediately.
   int64_t used_bytes() const { return parts_.data.store()->stats().size_in_use_bytes; }
   bool has_alarm() const { return parts_.alarms.is_active(parts_.member_id, etcdserverpb::NOSPACE); }
-  void log_exhausted() const;
+  void log_exhausted();
 
   const Parts parts_;
   QuotaCompactor compactor_;
   SpaceRecovery recovery_{parts_.quota_bytes};
+  std::atomic<bool> logged_ = false;  // for the current alarm
 };
 
 }  // namespace member

@@ -70,6 +70,17 @@ TEST(CostlyWrites, AllMembersTogetherExceedTheQuotaByAFewWindows) {
   }
 }
 
+TEST(CostlyWrites, WritesThatAreRefusedTogetherLogOneWarning) {
+  Scenario scenario({.options = [](member::Options& options) { options.quota_bytes = 1 << 20; }});
+  const size_t leader = scenario.await_leader();
+  testing::internal::CaptureStderr();
+  for (int i = 0; i < 5; ++i) scenario.ask(leader, command::put("large", std::string(1 << 20, 'x')));
+  scenario.run_for(milliseconds(500));
+  const std::string log = testing::internal::GetCapturedStderr();
+  EXPECT_NE(log.find("is exhausted"), std::string::npos);
+  EXPECT_EQ(log.find("is exhausted"), log.rfind("is exhausted"));
+}
+
 TEST(CostlyWrites, ASmallWriteOvertakesLargeOnesThatWait) {
   Scenario scenario({.options = [](member::Options& options) { options.quota_bytes = 4 << 20; }});
   const size_t leader = scenario.await_leader();
