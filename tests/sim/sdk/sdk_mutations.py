@@ -100,4 +100,7 @@ TABLE = [
         (SRC + "discovery/stray_record_guard.cc", "  if (!record || record->start != start_) return;",
          "  if (!record || !start_.empty()) return;"),
     ]),
+    Mutation("drain_forgets_former_lease", "drain succeeds while the record remains under a lost lease", SDK, [
+        (SRC + "keeper/key_keeper.cc", "      if (entry->former_leases.empty()) end_entry(", "      end_entry("),
+    ]),
 ]
