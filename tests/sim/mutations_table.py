@@ -271,7 +271,7 @@ TABLE = [
         ("server/member/consensus/lease_requests.cc", " && !revocations_.contains(ask.id)", ""),
     ]),
     Mutation("copy_of_any_version_is_small", "a copy that a write in flight may enlarge reserves no margin", ("costly",), [
-        ("server/member/alarms/write_growth.cc", " || kv->version != pin->version()", ""),
+        ("server/member/alarms/write_growth.cc", " || kv->version != version->version()", ""),
     ]),
     Mutation("keepalive_while_revoking", "a lease whose revocation is under way is kept alive", MEMBER, [
         ("server/member/consensus/lease_keeper.cc", "if (deadlines_.revoking(id)) {  // too late, unless the revocation fails",

@@ -12,6 +12,7 @@ bool Quota::admits(int64_t growth_bytes) {
 
 void Quota::refuse(Done done) {
   if (has_alarm()) return done(::fail(Code::kResourceExhausted, apply::kErrorNoSpace));
+  logged_ = false;
   parts_.alarms.set(true, parts_.member_id, etcdserverpb::NOSPACE, [this, done = std::move(done)](const auto& raised) {
     if (raised) log_exhausted();
     done(::fail(Code::kResourceExhausted, apply::kErrorNoSpace));
@@ -22,8 +23,8 @@ void Quota::update_alarm(Time now) {
   const int64_t used = used_bytes();
   const bool recovered = recovery_.recovered(used, now);
   if (parts_.alarms.is_changing()) return;
-  if (!has_alarm()) logged_ = false;
   if (used > parts_.quota_bytes && !has_alarm()) {
+    logged_ = false;
     parts_.alarms.change(true, parts_.member_id, etcdserverpb::NOSPACE, [this] { log_exhausted(); });
   } else if (recovered && parts_.alarms.is_automatic(parts_.member_id, etcdserverpb::NOSPACE)) {
     parts_.alarms.change(false, parts_.member_id, etcdserverpb::NOSPACE, [this, used] {
@@ -37,7 +38,7 @@ bool Quota::compact(Time now, bool is_leader) {
   return compactor_.step(now, is_leader, has_alarm() ? recovery_.needed_bytes(now) : 0);
 }
 
-// Every write that was refused before the alarm was active has waited for it.
+// Logs once per alarm, although every write that waited for the alarm calls this.
 void Quota::log_exhausted() {
   if (logged_.exchange(true)) return;
   log_warn(

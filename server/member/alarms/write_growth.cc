@@ -6,6 +6,9 @@
 namespace member {
 namespace {
 
+using Branch = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
+using etcdserverpb::Compare;
+
 constexpr int64_t kRowOverheadBytes = 64;  // of a key-value or lease row, besides key and value
 constexpr int64_t kPinnedValueBytesMax = 4096;
 
@@ -13,8 +16,6 @@ int64_t add_growth(const etcdserverpb::PutRequest& put, std::vector<Bytes>& copi
   if (put.ignore_value()) copied_keys.push_back(put.key());
   return kRowOverheadBytes + std::ssize(put.key()) + std::ssize(put.value());
 }
-
-using Branch = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
 
 // Either branch of a transaction may run, so the larger one counts.
 int64_t add_growth(const Branch& branch, std::vector<Bytes>& copied_keys) {
@@ -28,17 +29,23 @@ int64_t add_growth(const Branch& branch, std::vector<Bytes>& copied_keys) {
   return sum;
 }
 
-// The size of a small value that the success branch copies only while the key has its current version, as a lock's
-// commit does. A write in flight that replaces the value also fails that compare.
-std::optional<int64_t> pinned_value_bytes(const etcdserverpb::TxnRequest& txn, const Bytes& key, mvcc::Mvcc& data) {
-  using etcdserverpb::Compare;
-  const auto pin = std::ranges::find_if(txn.compare(), [&key](const Compare& compare) {
-    return compare.target() == Compare::VERSION && compare.result() == Compare::EQUAL && compare.key() == key &&
+const Compare* find_equality(const etcdserverpb::TxnRequest& txn, const Bytes& key, Compare::CompareTarget target) {
+  const auto found = std::ranges::find_if(txn.compare(), [&](const Compare& compare) {
+    return compare.target() == target && compare.result() == Compare::EQUAL && compare.key() == key &&
            compare.range_end().empty();
   });
-  const mvcc::KeyValuePtr kv = pin == txn.compare().end() ? nullptr : data.reader()->cached(key);
-  if (!kv || kv->version != pin->version() || std::ssize(kv->value) > kPinnedValueBytesMax) return std::nullopt;
-  return std::ssize(kv->value);
+  return found == txn.compare().end() ? nullptr : &*found;
+}
+
+// The size of a small value that the success branch copies only while the key has its current create revision and
+// version, as a lock's commit does. A write in flight that replaces the value also fails one of these compares.
+std::optional<int64_t> pinned_value_bytes(const etcdserverpb::TxnRequest& txn, const Bytes& key, mvcc::Mvcc& data) {
+  const Compare* created = find_equality(txn, key, Compare::CREATE);
+  const Compare* version = find_equality(txn, key, Compare::VERSION);
+  const mvcc::KeyValuePtr kv = created != nullptr && version != nullptr ? data.reader()->cached(key) : nullptr;
+  if (!kv || kv->create_revision != created->create_revision() || kv->version != version->version())
+    return std::nullopt;
+  return std::ssize(kv->value) <= kPinnedValueBytesMax ? std::optional(std::ssize(kv->value)) : std::nullopt;
 }
 
 int64_t add_growth(const etcdserverpb::TxnRequest& txn, mvcc::Mvcc& data, std::vector<Bytes>& copied_keys) {

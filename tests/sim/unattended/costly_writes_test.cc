@@ -70,15 +70,25 @@ TEST(CostlyWrites, AllMembersTogetherExceedTheQuotaByAFewWindows) {
   }
 }
 
-TEST(CostlyWrites, WritesThatAreRefusedTogetherLogOneWarning) {
+TEST(CostlyWrites, EachAlarmLogsOneWarning) {
   Scenario scenario({.options = [](member::Options& options) { options.quota_bytes = 1 << 20; }});
   const size_t leader = scenario.await_leader();
   testing::internal::CaptureStderr();
-  for (int i = 0; i < 5; ++i) scenario.ask(leader, command::put("large", std::string(1 << 20, 'x')));
-  scenario.run_for(milliseconds(500));
+  for (int alarm = 0; alarm < 3; ++alarm) {
+    Answer<Result<apply::Message>> last;
+    for (int i = 0; i < 5; ++i) last = scenario.ask(leader, command::put("large", std::string(1 << 20, 'x')));
+    EXPECT_TRUE(scenario.until([&] { return last->has_value(); }));
+    conclavepb::Entry disarm;
+    disarm.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+    disarm.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
+    disarm.mutable_alarm()->set_memberid(scenario.member(leader).member_id());
+    last = scenario.ask(leader, disarm);
+    EXPECT_TRUE(scenario.until([&] { return last->has_value(); }));
+  }
   const std::string log = testing::internal::GetCapturedStderr();
-  EXPECT_NE(log.find("is exhausted"), std::string::npos);
-  EXPECT_EQ(log.find("is exhausted"), log.rfind("is exhausted"));
+  int warnings = 0;
+  for (size_t at = 0; (at = log.find("is exhausted", at)) != std::string::npos; ++at) ++warnings;
+  EXPECT_EQ(warnings, 3);
 }
 
 TEST(CostlyWrites, ASmallWriteOvertakesLargeOnesThatWait) {
@@ -96,31 +106,39 @@ TEST(CostlyWrites, ASmallWriteOvertakesLargeOnesThatWait) {
   EXPECT_EQ(abandoned->value().error().code, Code::kCancelled);
 }
 
-conclavepb::Entry copy_at_version(const std::string& key, int64_t version) {
+conclavepb::Entry copy_at(const std::string& key, std::optional<int64_t> created, int64_t version) {
   etcdserverpb::TxnRequest txn;
-  etcdserverpb::Compare& compare = *txn.add_compare();
-  compare.set_key(key);
-  compare.set_version(version);
+  txn.add_compare()->set_version(version);
+  if (created) {
+    txn.add_compare()->set_create_revision(*created);
+    txn.mutable_compare(1)->set_target(etcdserverpb::Compare::CREATE);
+  }
+  for (etcdserverpb::Compare& compare : *txn.mutable_compare()) compare.set_key(key);
   etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
   put.set_key(key);
   put.set_ignore_value(true);
   return command::txn(txn);
 }
 
-TEST(CostlyWrites, OnlyACopyAtTheCurrentVersionOfASmallValueOvertakesLargeWrites) {
+TEST(CostlyWrites, OnlyACopyOfASmallValueThatCannotChangeOvertakesLargeWrites) {
   Scenario scenario({.options = [](member::Options& options) { options.quota_bytes = 4 << 20; }});
   const size_t leader = scenario.await_leader();
-  for (const char* key : {"lock", "later"}) scenario.must(leader, command::put(key, "owner"));
+  for (const char* key : {"lock", "replaced", "unpinned", "recreated"})
+    scenario.must(leader, command::put(key, "owner"));
   scenario.must(leader, command::put("big", std::string(5000, 'x')));
   for (int i = 0; i < 9; ++i) scenario.ask(leader, command::put("large", std::string(200'000, 'x')));
-  scenario.ask(leader, copy_at_version("later", 2));
-  scenario.ask(leader, copy_at_version("big", 1));
-  scenario.ask(leader, command::put("later", "replaced"));
-  EXPECT_EQ(scenario.must(leader, copy_at_version("lock", 1)), 7);
+  scenario.ask(leader, command::put("replaced", "new"));
+  scenario.ask(leader, command::erase("recreated", ""));
+  scenario.ask(leader, command::put("recreated", "new"));
+  scenario.ask(leader, copy_at("replaced", 3, 2));
+  scenario.ask(leader, copy_at("unpinned", std::nullopt, 1));
+  scenario.ask(leader, copy_at("recreated", 10, 1));
+  scenario.ask(leader, copy_at("big", 6, 1));
+  EXPECT_EQ(scenario.must(leader, copy_at("lock", 2, 1)), 11);
   scenario.run_for(milliseconds(2000));
-  const auto reader = scenario.member(leader).reader();
-  EXPECT_EQ(reader->get("later", 0).value()->mod_revision, 16);
-  EXPECT_EQ(reader->get("big", 0).value()->mod_revision, 17);
+  int64_t revision = 19;  // of the last large write
+  for (const char* key : {"replaced", "unpinned", "recreated", "big"})
+    EXPECT_EQ(scenario.member(leader).reader()->get(key, 0).value()->mod_revision, ++revision) << key;
 }
 
 }  // namespace
