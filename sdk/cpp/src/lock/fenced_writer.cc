@@ -208,9 +208,12 @@ Task<Status> FencedWriter::settle(CommitMarker& marker, Limit limit) {
 }
 
 Txn FencedWriter::request(const CommitMarker& marker, const Write& write) const {
-  Op mark = write.value || marker.version == 0
-                ? op::put(marker.key, write.value.value_or(marker.value), {.lease = session_->lease()})
-                : op::put(marker.key, "", {.ignore_value = true, .ignore_lease = true});
+  // Only the holder's own key can have a large value. For other keys, ignore_value would make the commit wait with
+  // large writes, because the fence does not compare their create revision.
+  const bool keeps_value = !write.value && marker.key == first_.key;
+  PutOptions options{.ignore_value = keeps_value, .ignore_lease = !write.value && marker.version != 0};
+  if (!options.ignore_lease) options.lease = session_->lease();
+  Op mark = op::put(marker.key, keeps_value ? "" : write.value.value_or(marker.value), std::move(options));
   Txn txn = fenced(Txn());
   txn.when(compare::version(marker.key) == marker.version).then(op::txn(write.txn), std::move(mark));
   for (const LockKey& key : keys_) txn.otherwise(op::get(key.key));
