@@ -48,6 +48,17 @@ TEST(Scenario, AnEnterThatCouldNotWithdrawDoesNotClaimThatNothingHappened) {
   });
 }
 
+TEST(Scenario, AnEnterThatLosesItsSessionDoesNotClaimThatNothingHappened) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    sim.after(100ms, [&] { sim.members->revoke(number(session.lease())); });
+    const auto entered = conclave::DoubleBarrier(session, "rounds", 2).enter();
+    ASSERT_FALSE(entered);
+    EXPECT_EQ(entered.error().code, Code::kAborted);
+    EXPECT_EQ(entered.error().outcome, conclave::Outcome::kMayHaveHappened);
+  });
+}
+
 conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
 
 TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {

@@ -26,6 +26,7 @@ typedef struct conclave_presence conclave_presence;
 
 // Waits until `count` have come, with timeout -1 without limit; ends early with CONCLAVE_ABORTED when the session is
 // lost. CONCLAVE_RESOURCE_EXHAUSTED: so many have come already, and not all have left. `stop` may be NULL.
+// The outcome CONCLAVE_MAY_HAVE_HAPPENED says that the others may have counted this participant.
 CONCLAVE_API conclave_code conclave_double_barrier_enter(conclave_session* session, conclave_str name, int32_t count,
                                                          int64_t timeout_ms, conclave_stop* stop,
                                                          conclave_presence** presence, conclave_error* error);

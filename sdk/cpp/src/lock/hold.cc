@@ -90,7 +90,7 @@ Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldK
 
 Hold::~Hold() {
   if (began_at_) KeyAudit::of(*session_).release(name_.key, unanswered_);
-  if (!removed_ && (revision_ != 0 || unanswered_)) remove_in_background(session_, lock_key(), std::move(turn_));
+  if (!removed_ && may_be_created()) remove_in_background(session_, lock_key(), std::move(turn_));
 }
 
 Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::string(name_of(kind_)) + what); }

@@ -73,9 +73,8 @@ class Hold {
   void removed_by_commit() { removed_ = true; }
   void expect_witness() { witness_ = true; }  // of a final commit; the removal then deletes it too
 
-  // Whether the key exists or can still be created, as far as this Hold knows.
-  bool may_exist() const { return revision_ == 0 ? unanswered_ : !removed_; }
-  std::stop_token vanished() const { return vanished_.get_token(); }  // fires if KeyAudit finds the key gone
+  bool may_be_created() const { return revision_ != 0 || unanswered_; }  // in the past, or by a late request
+  std::stop_token vanished() const { return vanished_.get_token(); }     // fires if KeyAudit finds the key gone
   SessionCore& session() const { return *session_; }
   const LockName& name() const { return name_; }
   const std::string& key() const { return name_.key; }

@@ -30,6 +30,8 @@ class BarrierEntry {
     co_return co_await withdraw(std::move(opened.error()));
   }
 
+  bool may_count() const { return own_.may_be_created() && !uncounted_; }
+
  private:
   struct State {
     RangeResult keys;
@@ -71,6 +73,7 @@ class BarrierEntry {
   const Grace grace_;
   const AnyStop stop_waiting_;
   const AnyStop stop_requests_;
+  bool uncounted_ = false;  // the key was withdrawn, or its round was already full
 };
 
 Task<Result<Revision>> BarrierEntry::arrive() {
@@ -84,7 +87,10 @@ Task<Result<Revision>> BarrierEntry::arrive() {
     if (keys) state->keys = std::move(*keys);
   }
   const std::ptrdiff_t before = state->created_before(own_.revision());
-  if (auto room = check_room(before); !room) co_return fail(std::move(room.error()));
+  if (auto room = check_room(before); !room) {
+    uncounted_ = true;
+    co_return fail(std::move(room.error()));
+  }
   if (is_inside(*state)) co_return state->opened;
   if (before + 1 < count_) co_return co_await wait_for_round(state->read_at);
   co_return co_await open_round();
@@ -175,8 +181,9 @@ Task<Result<Revision>> BarrierEntry::withdraw(Error why) {
              compare::create_revision(own_.name().range).all_with_prefix() < number(state->read_at) + 1)
         .then(op::del(own_.key()));
     const auto deleted = co_await send(txn);
-    if (deleted && deleted->succeeded) own_.removed_by_commit();
-    if (!deleted || deleted->succeeded) break;
+    uncounted_ = deleted && deleted->succeeded;
+    if (uncounted_) own_.removed_by_commit();
+    if (!deleted || uncounted_) break;
   }
   co_return fail(std::move(why));
 }
@@ -210,7 +217,12 @@ Result<BarrierEntry::State> BarrierEntry::state_in(const TxnResult& result, std:
 
 Task<Result<Revision>> enter_round(Hold& own, int count, Limit limit) {
   BarrierEntry entry(own, count, limit);
-  co_return co_await entry.run();
+  auto opened = co_await entry.run();
+  if (opened) co_return opened;
+  Error& error = opened.error();
+  if (error.outcome == Outcome::kMayHaveHappened) error.outcome = usual_outcome(error.code);  // of its last request
+  if (entry.may_count()) error.outcome = Outcome::kMayHaveHappened;
+  co_return opened;
 }
 
 }  // namespace conclave::inline v1::internal

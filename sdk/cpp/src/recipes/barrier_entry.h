@@ -14,7 +14,8 @@ namespace conclave::inline v1::internal {
 inline std::string ready_key(const LockName& name) { return name.name + "/ready"; }
 
 // Creates the key of `own`, and returns the revision at which its round was opened. If `limit` ends the
-// wait after the others have counted that key, it enters the round all the same.
+// wait after the others have counted that key, it enters the round all the same. An error has the outcome
+// kMayHaveHappened if they may count the key.
 Task<Result<Revision>> enter_round(Hold& own, int count, Limit limit);
 
 }  // namespace conclave::inline v1::internal

@@ -130,17 +130,17 @@ Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::shared_p
   Status arrived = co_await session.core().releases().wait(spec.name, limit.with(either));
   Result<Revision> opened;
   if (arrived) opened = co_await enter_round(hold, count, limit);
+  const bool may_count = arrived && (opened || opened.error().outcome == Outcome::kMayHaveHappened);
   if (!opened) arrived = fail(std::move(opened.error()));
   if (hold.vanished().stop_requested()) arrived = hold.removed_by_others();
+  Error error = Core::closed_error();
   if (!arrived || !session.held()) {
-    Error error = co_await acquisition_error(session, spec, limit, arrived, std::string());
-    const bool extra = error.code == Code::kResourceExhausted && hold.revision() != 0;  // its round was already full
-    if (hold.may_exist() && !extra) error.outcome = Outcome::kMayHaveHappened;
-    co_return fail(std::move(error));
+    error = co_await acquisition_error(session, spec, limit, arrived, std::string());
+  } else if (auto handle = client.lock()) {
+    co_return Access::make<Presence>(std::move(handle), std::move(own), *opened);
   }
-  auto handle = client.lock();
-  if (!handle) co_return fail(Core::closed_error());
-  co_return Access::make<Presence>(std::move(handle), std::move(own), *opened);
+  if (may_count) error.outcome = Outcome::kMayHaveHappened;
+  co_return fail(std::move(error));
 }
 
 }  // namespace
