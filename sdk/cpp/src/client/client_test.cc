@@ -178,16 +178,28 @@ TEST(Client, StopsRepeatingWhenTheBudgetOfRetriesIsSpent) {
 
 TEST(Endpoints, KnowAReplacedClusterFromAStrayMember) {
   internal::Endpoints endpoints({"http://a:1", "http://b:1", "http://c:1"});
-  EXPECT_TRUE(endpoints.belongs(0, 7));
-  EXPECT_TRUE(endpoints.belongs(1, 7));
-  EXPECT_FALSE(endpoints.belongs(2, 9));  // a stray member
+  EXPECT_TRUE(endpoints.belongs(0, 7, internal::kNever));
+  EXPECT_TRUE(endpoints.belongs(1, 7, internal::kNever));
+  EXPECT_FALSE(endpoints.belongs(2, 9, internal::kNever));  // a stray member
   EXPECT_EQ(endpoints.generation(), 0u);
-  EXPECT_TRUE(endpoints.belongs(0, 7));
+  EXPECT_TRUE(endpoints.belongs(0, 7, internal::kNever));
   endpoints.bad(0, "down");  // the others go away ...
   endpoints.bad(1, "down");
-  EXPECT_TRUE(endpoints.belongs(2, 9));  // ... and all that answer share the new id
+  EXPECT_TRUE(endpoints.belongs(2, 9, internal::kNever));  // ... and all that answer share the new id
   EXPECT_EQ(endpoints.generation(), 1u);
-  EXPECT_FALSE(endpoints.belongs(0, 7));
+  EXPECT_FALSE(endpoints.belongs(0, 7, internal::kNever));
+}
+
+TEST(Endpoints, IgnoreADelayedResponseOfTheReplacedCluster) {
+  internal::Endpoints endpoints({"http://a:1"});
+  const internal::TimePoint before = internal::BootClock::now();
+  ASSERT_TRUE(endpoints.belongs(0, 7, before));
+  ASSERT_TRUE(endpoints.belongs(0, 9, before));
+  EXPECT_FALSE(endpoints.belongs(0, 7, before));
+  EXPECT_TRUE(endpoints.belongs(0, 9, before));
+  EXPECT_EQ(endpoints.generation(), 1u);
+  EXPECT_TRUE(endpoints.belongs(0, 7, internal::kNever));  // the operator has gone back to it
+  EXPECT_EQ(endpoints.generation(), 2u);
 }
 
 TEST(Endpoints, LeaveAFailedMemberAloneAndComeBack) {
@@ -228,12 +240,12 @@ TEST(Endpoints, AnEarlierErrorDoesNotReplaceAConnectTimeout) {
 
 TEST(Endpoints, UseOnlyActiveOnesAndKeepAtLeastOne) {
   internal::Endpoints endpoints({"http://a:1"});
-  ASSERT_TRUE(endpoints.belongs(0, 7));
+  ASSERT_TRUE(endpoints.belongs(0, 7, internal::kNever));
   ASSERT_EQ(endpoints.find_or_add("http://b:1", 0), 1u);
   EXPECT_EQ(endpoints.find_or_add("http://a:1", 0), 0u);
   endpoints.bad(0, "down");
   EXPECT_EQ(endpoints.choose(1), 0u);
-  EXPECT_FALSE(endpoints.belongs(1, 9));  // an inactive endpoint cannot replace the cluster
+  EXPECT_FALSE(endpoints.belongs(1, 9, internal::kNever));  // an inactive endpoint cannot replace the cluster
   endpoints.good(1);
   EXPECT_FALSE(endpoints.connected());
   endpoints.set_active(internal::endpoint_bit(1));

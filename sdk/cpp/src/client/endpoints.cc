@@ -227,15 +227,18 @@ bool Endpoints::connected() const {
   return connected_;
 }
 
-bool Endpoints::belongs(std::size_t i, std::uint64_t cluster) {
+bool Endpoints::belongs(std::size_t i, std::uint64_t cluster, TimePoint sent_at) {
   if (cluster == 0) return true;  // an answer that does not say
   std::scoped_lock lock(mutex_);
-  if (!is_active(i)) return cluster == cluster_;
+  if (!is_active(i) || sent_at <= replaced_at_) return cluster == cluster_;
   entries_[i].cluster = cluster;
   if (cluster == cluster_) return true;
   for (const Entry& entry : entries_)
     if (entry.cluster != 0 && entry.cluster != cluster) return false;
-  if (cluster_ != 0) ++generation_;
+  if (cluster_ != 0) {
+    ++generation_;
+    replaced_at_ = BootClock::now();
+  }
   cluster_ = cluster;
   return true;
 }

@@ -75,7 +75,8 @@ class Endpoints {
 
   // Whether member `i`, which reports this cluster id, belongs to the cluster known so far. When all that answer share
   // a new id, the cluster was replaced (restored from a backup): then that one is known, and the generation rises.
-  bool belongs(std::size_t i, std::uint64_t cluster);
+  // A response to a request from before that moment cannot replace it again.
+  bool belongs(std::size_t i, std::uint64_t cluster, TimePoint sent_at);
   std::uint64_t generation() const;
 
  private:
@@ -115,6 +116,7 @@ class Endpoints {
   std::uint64_t failing_ = 0;
   std::uint64_t cluster_ = 0;
   std::uint64_t generation_ = 0;
+  TimePoint replaced_at_ = TimePoint::min();
 };
 
 }  // namespace conclave::inline v1::internal

@@ -17,7 +17,7 @@ bool is_unreachable(const HttpReply& reply) {
 
 }  // namespace
 
-Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
+Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply, TimePoint sent_at) {
   if (reply.status == 0 || !reply.failure.empty()) return Finding::kSilent;
   const auto json = Json::parse(reply.body);
   std::scoped_lock lock(mutex_);
@@ -28,7 +28,7 @@ Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply) {
   if (json && decode_error(*json)) return Finding::kAnswers;
   if (is_unreachable(reply)) return Finding::kSilent;
   if (!json || reply.status != kHttpOk || !has_header(*json)) return Finding::kProxyReply;
-  if (!endpoints_.belongs(member, header_cluster(*json))) return Finding::kSilent;  // as good as
+  if (!endpoints_.belongs(member, header_cluster(*json), sent_at)) return Finding::kSilent;  // as good as
   const ServerStatus status = decode_status(*json);
   if (status.leader_id == 0) return Finding::kNoLeader;
   if (status.leader_id == status.member_id) leaders_ |= endpoint_bit(member);
@@ -70,10 +70,10 @@ void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit
   }
   const auto weak = weak_from_this();
   loop_.at(after(limit), weak_call(this, &Probes::expire, slot, number, after(kBacklogWaitMax)));
-  const auto done = [weak, member, ping, slot, number](const HttpReply& reply) {
+  const auto done = [weak, member, ping, slot, number, sent_at = BootClock::now()](const HttpReply& reply) {
     const auto self = weak.lock();
     if (!self) return;
-    if (!ping) return self->answer(slot, number, self->finding_of(member, reply));
+    if (!ping) return self->answer(slot, number, self->finding_of(member, reply, sent_at));
     self->answer(slot, number, is_unreachable(reply) ? Finding::kSilent : Finding::kAnswers);
   };
   const auto target = endpoints_.member(member);

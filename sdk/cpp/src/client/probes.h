@@ -47,7 +47,7 @@ class Probes : public std::enable_shared_from_this<Probes> {
     std::vector<Then> waiting;  // empty: there is no question
     std::shared_ptr<Exchange> exchange;
   };
-  Finding finding_of(std::size_t member, const HttpReply& reply);
+  Finding finding_of(std::size_t member, const HttpReply& reply, TimePoint sent_at);
   void send(std::size_t member, bool ping, std::chrono::milliseconds limit, Then then);
   void answer(std::size_t slot, std::uint64_t number, Finding finding);
   void expire(std::size_t slot, std::uint64_t number, TimePoint latest);

@@ -185,7 +185,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
     auto json = Json::parse_response(reply.body);
     const std::size_t endpoint = earlier.mapped().endpoint;
     if (reply.status != kHttpOk || !reply.failure.empty() || !json || !is_success(*json, request_) ||
-        !core_->endpoints().belongs(endpoint, header_cluster(*json)))
+        !core_->endpoints().belongs(endpoint, header_cluster(*json), sent_at))
       return;
     endpoint_ = endpoint;
     return succeed(lock, std::move(*json), sent_at);
@@ -195,7 +195,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   exchange_ = nullptr;
   if (reply.status == kHttpOk && reply.failure.empty()) {
     auto json = Json::parse_response(reply.body);
-    if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json))) {
+    if (json && !core_->endpoints().belongs(endpoint_, header_cluster(*json), sent_at)) {
       core_->log(LogLevel::kError,
                  core_->endpoints().url(endpoint_) + " belongs to another cluster; skipping this endpoint");
       return failed(lock, {.error = {.code = Code::kUnavailable,

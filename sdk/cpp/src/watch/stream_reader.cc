@@ -162,7 +162,7 @@ StreamReader::Verdict StreamReader::on_oversized(std::string_view start) {
 }
 
 StreamReader::Verdict StreamReader::on_created(const Json& result) {
-  if (!core_.endpoints().belongs(endpoint_, header_cluster(result)))
+  if (!core_.endpoints().belongs(endpoint_, header_cluster(result), opened_at_))
     return StreamFailure{.cause = "reached a member of another cluster"};
   core_.endpoints().good(endpoint_);
   if (const Error refusal = decode_cancel_reason(result["cancel_reason"].text()); needs_login(refusal))

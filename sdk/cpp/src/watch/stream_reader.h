@@ -43,6 +43,7 @@ class StreamReader {
   const std::uint64_t id_;
   const std::size_t endpoint_;
   const History::Known known_;
+  const TimePoint opened_at_ = BootClock::now();
   LineCutter lines_;
   bool confirmed_ = false;  // a watch
   bool works_ = false;      // it has sent more than confirmations
