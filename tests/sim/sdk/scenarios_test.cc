@@ -3,6 +3,7 @@
 
 #include "client/core.h"
 #include "conclave/barrier.h"
+#include "conclave/counter.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"
 #include "conclave/watch.h"
@@ -131,6 +132,37 @@ TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
     sim.after(100ms, [&sim] { sim.members->restore(true); });
     (void)queue.push("new", 1);
     EXPECT_EQ(queue.try_pop().or_throw(), "restored");
+  });
+}
+
+TEST(Scenario, AReleaseDeletesTheKeyThatARestoreHasBroughtBack) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const conclave::Barrier barrier(client, "barrier");
+    ASSERT_TRUE(barrier.hold());
+    sim.members->back_up();
+    ASSERT_TRUE(barrier.release());
+    ASSERT_TRUE(barrier.hold());
+    sim.network.lose_next_request();
+    sim.after(100ms, [&sim] { sim.members->restore(true); });
+    ASSERT_TRUE(barrier.release());
+    EXPECT_EQ(sim.history().find("barrier", sim.history().revision()), nullptr);
+  });
+}
+
+TEST(Scenario, AnAddDoesNotOverwriteAnotherValueAtTheSameRevision) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const conclave::Counter counter(client, "counter");
+    sim.members->back_up();
+    ASSERT_TRUE(counter.add(1));
+    sim.network.lose_next_request();
+    sim.after(100ms, [&sim] {
+      sim.network.hold_requests(0, true);
+      sim.members->restore(false);
+    });
+    sim.after(1s, [&sim] { sim.members->write({{"counter", "100"}}); });
+    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
+    (void)counter.add(1, {.timeout = 1min});
+    EXPECT_GE(counter.value().or_throw(), 100);
   });
 }
 

@@ -72,6 +72,12 @@ TABLE = [
         (SRC + "recipes/barrier_entry.cc", "compare::missing(own_.key()), compare::mod_revision(ready_) == ended)",
          "compare::missing(own_.key()), compare::mod_revision(ready_) > number(ended) - 1)"),
     ]),
+    Mutation("release_spares_restored_key", "a release that overlaps a restore leaves the barrier held", SCENARIOS, [
+        (SRC + "recipes/barrier.cc", "create_revision > created) break;", "create_revision != created) break;"),
+    ]),
+    Mutation("add_overwrites_restored_value", "an add is based on a value from before a restore", SCENARIOS, [
+        (SRC + "recipes/counter.cc", "    if (exists) change.when.push_back(compare::value(name) == now->kvs.front().value);\n", ""),
+    ]),
     Mutation("enter_applied_late", "a late copy of enter joins the next round", SDK, [
         (SRC + "recipes/barrier_entry.cc", "marked.when(compare::version(marker->key) == marker->version)",
          "marked.when(compare::version(marker->key) > marker->version - 1)"),

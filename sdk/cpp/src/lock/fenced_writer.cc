@@ -11,8 +11,6 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr const char* kUnreadableWrites = "the keys that commit_and_unlock writes";  // an entry of Denials
-
 Result<TxnResult> nested_result(const TxnResult& outer) {
   const TxnResult* inner = outer.results.empty() ? nullptr : outer.results.front().txn();
   if (inner != nullptr) return *inner;

@@ -79,6 +79,8 @@ class FencedWriter {
   CommitMarker own_;  // belongs to the caller that is first in `turns_`
 };
 
+inline constexpr const char* kUnreadableWrites = "the keys that commit_and_unlock writes";  // an entry of Denials
+
 // Records that the user may not access the spare markers, and logs the consequences.
 void report_denied_markers(Core& core);
 

@@ -34,11 +34,17 @@ Task<Status> release_barrier(Core& core, std::string name, Limit limit) {
   const RangeOptions key{.key = name, .keys_only = true};
   auto now = co_await read_range(core, key, limit);
   if (!now) co_return fail(std::move(now.error()));
-  if (now->kvs.empty()) co_return Status();
-  Txn txn;
-  txn.when(compare::create_revision(name) == now->kvs.front().create_revision).then(op::del(name));
-  auto done = co_await commit_repeatable(core, txn, limit);
-  co_return done ? Status() : fail(std::move(done.error()));
+  Revision created = now->kvs.empty() ? Revision{} : now->kvs.front().create_revision;
+  while (created != Revision{}) {
+    Txn txn;
+    txn.when(compare::create_revision(name) == created).then(op::del(name)).otherwise(op::range(key));
+    auto done = co_await commit_repeatable(core, txn, limit);
+    if (!done) co_return fail(std::move(done.error()));
+    const RangeResult* other = done->result.results.empty() ? nullptr : done->result.results.front().range();
+    if (other == nullptr || other->kvs.empty() || other->kvs.front().create_revision > created) break;
+    created = other->kvs.front().create_revision;  // a restore has brought back an older key
+  }
+  co_return Status();
 }
 
 Task<Status> wait_at_barrier(Core& core, std::string name, Limit limit) {

@@ -44,6 +44,8 @@ internal::Task<Result<std::int64_t>> add_to_counter(internal::Core& core, std::s
                             .modified = exists ? now->kvs.front().mod_revision : Revision{},
                             .seen = now->revision,
                             .receipt = "__" + name};
+    // After a restore, the same revision can belong to another value.
+    if (exists) change.when.push_back(compare::value(name) == now->kvs.front().value);
     change.then.push_back(op::put(name, std::to_string(sum), {.ignore_lease = exists}));
     auto changed = co_await change_once(core, change, limit);
     if (!changed) co_return fail(std::move(changed.error()));

@@ -21,6 +21,7 @@ using internal::Task;
 
 namespace {
 
+constexpr std::size_t kComparedItemBytesMax = 1024;  // a pop does not send a larger item back
 constexpr std::size_t kPriorityDigits = 5;
 constexpr std::size_t kSequenceDigits = 16;
 constexpr std::chrono::milliseconds kPushPauseMax{200};  // between two attempts to push with the same priority
@@ -66,6 +67,8 @@ Task<Result<internal::Changed>> delete_item(Core& core, const Order& order, cons
   if (limit.expired()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
   internal::Change change{
       .key = item.key, .modified = item.mod_revision, .seen = seen_at, .receipt = "__" + order.name + "/taken"};
+  // After a restore, the same key and revision can belong to another item.
+  if (item.value.size() <= kComparedItemBytesMax) change.when.push_back(compare::value(item.key) == item.value);
   change.then.push_back(op::del(item.key));
   change.otherwise.push_back(op::range(order.first()));
   const internal::Grace grace(core, limit);

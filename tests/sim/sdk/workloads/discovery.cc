@@ -127,8 +127,19 @@ class DiscoveryWorkload final : public Workload {
     const auto is_gone = [&app](const History& history, std::int64_t revision) {
       return !ids_at(history, revision).contains(app.name());
     };
-    if (drained && !sim_.sometime_during(call.record(), is_gone))
+    if (drained && !sim_.sometime_during(call.record(), is_gone) && !has_restored_record(app, call.record()))
       sim_.journal.violation(call.record().describe() + " left the record");
+  }
+
+  // Whether a restore during the call brought back the record under an earlier lease. It ends with that lease, as it
+  // does if the restore follows the call.
+  bool has_restored_record(const App& app, const CallRecord& call) const {
+    if (call.began.history == call.ended.history) return false;
+    const std::string key = "/services/orders/" + app.name();
+    const Change* before = sim_.members->histories()[call.began.history].find(key, call.began.revision);
+    const Change* after = sim_.history().find(key, call.ended.revision);
+    return before != nullptr && after != nullptr && after->revision <= sim_.history().restored_at &&
+           after->lease != before->lease;
   }
 
   Simulation& sim_;

@@ -2,6 +2,8 @@
 #include <optional>
 #include <utility>
 
+#include "client/core.h"
+#include "lock/fenced_writer.h"
 #include "sim/sdk/workloads/holder.h"
 
 namespace sim::sdk {
@@ -105,7 +107,10 @@ class LockWorkload : public HoldWorkload {
     nonblocking::commit_and_unlock(lock, std::move(txn), call.options(), call.done());
     const auto done = co_await call;
     if (!done) co_return;
-    ledger_.released(call.record(), hold);
+    // In two transactions, an interrupted unlock continues in the background.
+    const bool separate =
+        conclave::internal::Access::core(app.client()).denials().contains(conclave::internal::kUnreadableWrites);
+    if (!separate) ledger_.released(call.record(), hold);
     if (!puts) check_job_deletion(call.record(), hold, job);
   }
 
