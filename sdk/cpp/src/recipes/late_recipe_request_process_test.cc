@@ -68,6 +68,10 @@ TEST_F(LateRecipeRequest, TheFirstAddDoesNotRecreateADeletedCounter) {
 }
 
 TEST_F(LateRecipeRequest, AnExtraParticipantDoesNotJoinThroughALostResponse) {
+  // With access to the markers, the first request is the one that creates the key.
+  const Client client =
+      through_proxy("extra", {may(AuthAccess::kReadWrite, "locks/"), may(AuthAccess::kReadWrite, "__commits/")});
+  const Session own = Session::open(client, {.ttl = kTtl}).or_throw();
   // The last participant has created its key, and opens the round only after the extra one has arrived.
   const auto arrive = [&](const char* key) { (void)root.put(key, "", {.lease = second.lease()}).or_throw(); };
   arrive("locks/d/waiters/1");
@@ -76,7 +80,7 @@ TEST_F(LateRecipeRequest, AnExtraParticipantDoesNotJoinThroughALostResponse) {
     (void)root.put("locks/d/ready", "").or_throw();
     deletion_of("locks/d/waiters/2")();
   });
-  const auto extra = enter_async(session).get();
+  const auto extra = enter_async(own).get();
   ASSERT_FALSE(extra);
   EXPECT_EQ(extra.error().code, Code::kResourceExhausted);
 }
