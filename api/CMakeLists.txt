@@ -8,6 +8,7 @@ set(protos
   health.proto
   kv.proto
   lock.proto
+  once.proto
   peer.proto
   reflection.proto
   reflection_v1alpha.proto

@@ -23,6 +23,7 @@ class Network {
   };
   static constexpr int kLanes = 4;
   static constexpr uint16_t kFormatAuth = 2;  // the first format whose members can apply authentication entries
+  static constexpr uint16_t kFormatOnce = 4;  // the same for the entries of exactly-once writes
   static constexpr size_t kFrameBytesMax = 64 << 20;
 
   // What a joining member requests from an existing one.

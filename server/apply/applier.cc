@@ -23,13 +23,22 @@ T trusted(Result<T> parsed) {
 }  // namespace
 
 struct Applier::State {
-  explicit State(Parts with)
+  State(Parts with, once::Table stored_clients)
       : parts(std::move(with)),
         alarms(trusted(Alarms::parse(parts.store.meta().alarms))),
         members(trusted(Members::parse(parts.store.meta().membership))),
         auth(trusted(auth::State::parse(parts.store.meta().auth.view()))),
         auth_hash(mvcc::auth_hash_of(parts.store.meta().auth.view())) {
     record_hash(parts.store.meta());
+    clients = std::move(stored_clients);
+    publish_clients(0);
+  }
+
+  void publish_clients(int64_t repeats) EXCLUDES(mutex) {
+    clients_hash = clients.hash();
+    clients_stale = false;
+    MutexLock lock(mutex);
+    once_stats = {clients.stats(), once_stats.evictions + clients.take_evictions(), once_stats.repeats + repeats};
   }
 
   void record_hash(const store::Meta& meta) EXCLUDES(mutex) {
@@ -52,6 +61,10 @@ struct Applier::State {
   StateHashes hashes_staged;  // of the batch that is being applied
   auth::Authority auth;
   uint64_t auth_hash;  // of the last commit
+  once::Table clients;
+  bool clients_stale = false;  // `clients` has changes of a batch that was rolled back
+  uint64_t clients_hash = 0;   // of the last commit
+  OnceStats once_stats GUARDED_BY(mutex);
   std::function<void(const store::TokenRow&)> on_token = [](const store::TokenRow&) {};
   int64_t token_ttl_ms = 0;
 
@@ -68,7 +81,8 @@ struct Applier::State {
   bool held GUARDED_BY(slice_mutex) = false;
 };
 
-Applier::Applier(Parts parts) : state_(std::make_unique<State>(std::move(parts))) {}
+Applier::Applier(Parts parts, once::Table clients)
+    : state_(std::make_unique<State>(std::move(parts), std::move(clients))) {}
 Applier::~Applier() = default;
 
 Status Applier::bootstrap(const std::vector<Member>& members, uint64_t index, uint64_t term) {
@@ -79,6 +93,7 @@ Status Applier::bootstrap(const std::vector<Member>& members, uint64_t index, ui
   meta.applied_term = term;
   Members all;
   for (const Member& member : members) TRY(all.add(member));
+  if (index != 0) all.begin_with_once_support();
   return set_members(std::move(all), std::move(meta));
 }
 
@@ -120,10 +135,15 @@ Result<Applied> Applier::apply(std::span<const LogEntry> entries) {
   const store::Meta& before = state.parts.store.meta();
   CHECK(entries.front().index == before.applied_index + 1, entries.front().index, before.applied_index);
   CHECK(entries.front().term >= before.applied_term, entries.front().term, before.applied_term);
+  if (state.clients_stale) {
+    TRY_ASSIGN(state.clients, once::Table::load(state.parts.store));
+    state.clients_stale = false;
+  }
   TRY_ASSIGN(auto txn, state.parts.store.begin());
   Batch batch{.txn = *txn,
               .writer = state.parts.mvcc.begin(*txn),
               .leases = state.parts.leases,
+              .clients = state.clients,
               .meta = before,
               .alarms = {},
               .members = {},
@@ -138,6 +158,7 @@ Result<Applied> Applier::apply(std::span<const LogEntry> entries) {
   }
   batch.auth = state.auth.state();
   auto applied = state.run(batch, entries);
+  state.clients_stale = state.clients.has_unsaved_changes();  // until the batch is published
   Status committed;
   if (applied) committed = state.commit(batch);
   if (!applied || !committed) {
@@ -174,7 +195,7 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
       applied.outcomes.push_back(std::move(outcome));
     }
     ++applied.entries;
-    if (batch.writer.staged_bytes() + batch.read_bytes >= parts.batch_bytes_max) break;
+    if (batch.writer.staged_bytes() + batch.read_bytes + clients.unsaved_bytes() >= parts.batch_bytes_max) break;
   }
   applied.leases = std::move(batch.lease_changes);
   applied.revocations_refused = std::move(batch.revocations_refused);
@@ -188,16 +209,17 @@ Result<Applied> Applier::State::run(Batch& batch, std::span<const LogEntry> entr
 
 // What commit() would store if the batch ended here.
 uint64_t Applier::State::staged_content_hash(const Batch& batch) const {
-  if (batch.auth == auth.state()) return parts.mvcc.content_hash() + auth_hash;
-  return parts.mvcc.content_hash() + mvcc::auth_hash_of(batch.auth->stored().SerializeAsString());
+  const uint64_t keys_and_clients = parts.mvcc.content_hash() + batch.clients.hash();
+  if (batch.auth == auth.state()) return keys_and_clients + auth_hash;
+  return keys_and_clients + mvcc::auth_hash_of(batch.auth->stored().SerializeAsString());
 }
 
 Status Applier::State::commit(Batch& batch) {
   batch.meta.revision = batch.writer.revision();
   const bool auth_changed = batch.auth != auth.state();
   if (auth_changed) batch.meta.auth = store::SharedBytes(batch.auth->stored().SerializeAsString());
-  batch.meta.content_hash =
-      parts.mvcc.content_hash() + (auth_changed ? mvcc::auth_hash_of(batch.meta.auth.view()) : auth_hash);
+  batch.meta.content_hash = parts.mvcc.content_hash() + clients.hash() +
+                            (auth_changed ? mvcc::auth_hash_of(batch.meta.auth.view()) : auth_hash);
   batch.meta.alarms = batch.alarms.serialize();
   if (!batch.tokens.empty()) {
     TRY(batch.txn.append_tokens(batch.tokens));
@@ -205,6 +227,7 @@ Status Applier::State::commit(Batch& batch) {
     TRY(batch.txn.trim_tokens(expired_ms, auth::Sessions::kCapacity));
     TRY(batch.txn.set_token_ttl(token_ttl_ms, expired_ms + token_ttl_ms));
   }
+  TRY(clients.save(batch.txn));
   TRY(batch.txn.set_meta(batch.meta));
   return batch.txn.commit();
 }
@@ -213,6 +236,7 @@ void Applier::State::publish(Batch& batch) {
   const mvcc::Published before = parts.mvcc.published();
   parts.leases.commit();
   record_hash(batch.meta);
+  publish_clients(batch.repeats);
   {
     MutexLock lock(mutex);
     alarms = std::move(batch.alarms);
@@ -232,7 +256,8 @@ void Applier::State::publish(Batch& batch) {
   if (batch.meta.compacted != before.compacted) parts.hub.compacted(batch.meta.compacted);
 }
 
-void Applier::replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc) {
+void Applier::replace_store(store::Store& store, lease::Table& leases, once::Table clients,
+                            const std::function<void()>& switch_mvcc) {
   State& state = *state_;
   Parts& parts = state.parts;
   const store::Meta& meta = store.meta();
@@ -247,6 +272,8 @@ void Applier::replace_store(store::Store& store, lease::Table& leases, const std
   std::destroy_at(&parts);
   std::construct_at(&parts, std::move(rebound));  // a reference cannot be assigned
   parts.leases.take(leases);
+  state.clients = std::move(clients);
+  state.publish_clients(0);
   state.hashes_staged = {};
   state.record_hash(meta);
   {
@@ -312,7 +339,7 @@ Result<bool> Applier::State::compact(const mvcc::TimeIsUp& time_is_up) {
   auto slice = [&]() -> Result<bool> {
     TRY_ASSIGN(const bool done, parts.mvcc.compact_step(*txn, kCompactRowsPerSlice, time_is_up));
     if (done) meta.compaction_finished = meta.compacted;
-    meta.content_hash = parts.mvcc.content_hash() + auth_hash;
+    meta.content_hash = parts.mvcc.content_hash() + clients_hash + auth_hash;
     TRY(txn->set_meta(meta));
     TRY(txn->commit());
     return !done;
@@ -349,6 +376,16 @@ std::vector<etcdserverpb::AlarmMember> Applier::alarms() const {
 std::vector<etcdserverpb::AlarmMember> Applier::automatic_alarms() const {
   MutexLock lock(state_->mutex);
   return state_->alarms.automatic();
+}
+
+Applier::OnceStats Applier::once_stats() const {
+  MutexLock lock(state_->mutex);
+  return state_->once_stats;
+}
+
+bool Applier::began_with_once_support() const {
+  MutexLock lock(state_->mutex);
+  return state_->members.began_with_once_support();
 }
 
 StateHashes Applier::state_hashes() const {

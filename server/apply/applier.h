@@ -22,6 +22,7 @@
 #include "base/result.h"
 #include "lease/table.h"
 #include "mvcc/mvcc.h"
+#include "once/table.h"
 #include "store/store.h"
 #include "watch/hub.h"
 
@@ -66,11 +67,11 @@ class Applier {
     // Called after each entry, before its batch is committed.
     std::function<void(const char* operation, bool succeeded)> executed = [](const char*, bool) {};
   };
-  explicit Applier(Parts parts);
+  explicit Applier(Parts parts, once::Table clients = {});  // `clients`: those of the store
   ~Applier();
 
   // The members of a brand-new cluster, as of this entry; later they come from the store. kFailedPrecondition: it has
-  // members.
+  // members. `index` is 0 for a member that joins an existing cluster.
   Status bootstrap(const std::vector<Member>& members, uint64_t index = 0, uint64_t term = 0);
   // All other members are removed, whatever the cluster decided (--force-new-cluster). Before anything is applied.
   Status leave_alone(uint64_t id);
@@ -81,8 +82,10 @@ class Applier {
   Result<Applied> apply(std::span<const LogEntry> entries);
 
   // Continues from a newer store that was built from a snapshot, and publishes its state in the same order as apply().
-  // `leases` holds its leases and is emptied. `switch_mvcc` must make Parts::mvcc serve that store.
-  void replace_store(store::Store& store, lease::Table& leases, const std::function<void()>& switch_mvcc);
+  // `leases` holds its leases and is emptied, `clients` its clients. `switch_mvcc` must make Parts::mvcc serve that
+  // store.
+  void replace_store(store::Store& store, lease::Table& leases, once::Table clients,
+                     const std::function<void()>& switch_mvcc);
   store::Store& store() const;
 
   // A slice of compaction, vacuum or hash repair; outcomes of finished physical compactions.
@@ -111,6 +114,13 @@ class Applier {
   std::vector<etcdserverpb::AlarmMember> alarms() const;  // sorted by member, then kind
   std::vector<etcdserverpb::AlarmMember> automatic_alarms() const;
   StateHashes state_hashes() const;
+  struct OnceStats {
+    once::Table::Stats table;
+    int64_t evictions = 0;  // both since this member started
+    int64_t repeats = 0;
+  };
+  OnceStats once_stats() const;
+  bool began_with_once_support() const;  // see Members
 
  private:
   struct State;

@@ -4,6 +4,7 @@
 
 #include "apply/authorize.h"
 #include "apply/entry_version.h"
+#include "apply/once.h"
 #include "apply/shape.h"
 #include "apply/txn.h"
 #include "auth/change.h"
@@ -128,6 +129,8 @@ Reply change_auth(Batch& batch, const conclavepb::AuthChange& change) {
   auto next = auth::apply_change(batch.auth, change);
   if (!next) return refuse(next.error());
   batch.auth = std::move(*next);
+  // A later user of that name must not get their results.
+  if (change.kind() == conclavepb::AuthChange::DELETE_USER) batch.clients.remove_clients_of(change.user());
   return Reply{};
 }
 
@@ -182,10 +185,21 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
       return change_auth(batch, entry.auth_change());
     case Entry::kLogin:
       return log_in(batch, entry);
+    case Entry::kClientChange:
+      return change_clients(batch, entry, log.index);
     case Entry::COMMAND_NOT_SET:
       break;
   }
   return refuse(Code::kInvalidArgument, kErrorNoCommand);
+}
+
+// A repeat needs only an authenticated caller: its result was decided under the permissions and alarms of that time.
+Result<Reply> execute_entry(Batch& batch, const LogEntry& log, const Entry& entry, Context& context) {
+  if (!entry.has_identity() || entry.has_client_change()) return execute_command(batch, log, entry, context);
+  const Status known = authorize(*batch.auth, {entry.user(), entry.auth_revision()}, auth::any_user(), batch.leases);
+  if (!known) return refuse(known.error());
+  const auto execute_write = [&] { return execute_command(batch, log, entry, context); };
+  return execute_once(batch, entry, log.index, context, std::ref(execute_write));
 }
 
 // etcd's names, where it has the operation.
@@ -213,6 +227,8 @@ const char* operation_name(const Entry& entry) {
       return "ClusterMemberAttrSet";
     case Entry::kLogin:
       return "Authenticate";
+    case Entry::kClientChange:
+      return "ClientChange";
     case Entry::COMMAND_NOT_SET:
       break;
   }
@@ -260,7 +276,7 @@ Result<Executed> execute(Batch& batch, const LogEntry& log, const Responses& res
                   .leases = batch.leases,
                   .answer_wanted = entry.request_id() != 0 && responses.awaited(entry.proposer(), entry.request_id()),
                   .response = mvcc::ReadBudget::of_request(responses.bytes_max)};
-  TRY_ASSIGN(Reply reply, execute_command(batch, log, entry, context));
+  TRY_ASSIGN(Reply reply, execute_entry(batch, log, entry, context));
   batch.read_bytes += context.response.read_bytes() + context.compares.read_bytes();
   return Executed{.request_id = entry.request_id(),
                   .proposer = entry.proposer(),

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "lease/table.h"
 #include "mvcc/mvcc.h"
+#include "once/table.h"
 #include "store/store.h"
 
 namespace apply {
@@ -32,6 +33,7 @@ struct Batch {
   store::WriteTxn& txn;
   mvcc::Writer& writer;
   lease::Table& leases;
+  once::Table& clients;
   store::Meta meta;  // to be saved with the batch; its applied index and term are of the entries that were executed
   Alarms alarms;
   Members members;
@@ -42,6 +44,7 @@ struct Batch {
   auth::StatePtr auth = {};
   std::vector<store::TokenRow> tokens = {};
   int64_t read_bytes = 0;  // for compares and responses, as mvcc::ReadBudget counts them
+  int64_t repeats = 0;     // writes that got their stored result
 };
 
 // Which responses are built. This is local to a member and has no effect on the replicated state.

@@ -18,6 +18,7 @@ struct Content {
   std::map<store::RowId, store::Row> rows;
   std::map<store::RowId, uint64_t> hashes;
   std::map<int64_t, store::LeaseRow> leases;
+  std::map<int64_t, Bytes> clients;
   store::Meta meta;
 };
 
@@ -45,6 +46,7 @@ class Store final : public store::Store {
     for (const auto& [id, row] : content_->leases) all.push_back(row);
     return all;
   }
+  Result<std::vector<store::ClientRow>> load_clients() override { return View(*content_).clients(); }
   Result<std::unique_ptr<store::ReadTxn>> read() override { return std::make_unique<View>(*content_); }
   Result<std::optional<store::Mark>> begin_checkpoint() override { return std::optional<store::Mark>(); }
   Result<store::Mark> run_checkpoint() override { return store::Mark{}; }
@@ -89,6 +91,11 @@ class Store final : public store::Store {
       for (const auto& [id, row] : content_.leases) all.push_back(row);
       return all;
     }
+    Result<std::vector<store::ClientRow>> clients() override {
+      std::vector<store::ClientRow> all;
+      for (const auto& [id, state] : content_.clients) all.push_back({id, state});
+      return all;
+    }
 
    private:
     const Content& content_;
@@ -130,6 +137,16 @@ class Store final : public store::Store {
     Status delete_lease(int64_t id) override {
       TRY(store_.may_write());
       change(content_.leases, id, std::nullopt);
+      return {};
+    }
+    Status put_client(int64_t id, std::string_view state) override {
+      TRY(store_.may_write());
+      change(content_.clients, id, Bytes(state));
+      return {};
+    }
+    Status delete_client(int64_t id) override {
+      TRY(store_.may_write());
+      change(content_.clients, id, std::nullopt);
       return {};
     }
     Status set_meta(const store::Meta& meta) override {

@@ -45,7 +45,8 @@ class Machine {
                                                        .leases = *leases,
                                                        .hub = hub,
                                                        .responses = responses,
-                                                       .batch_bytes_max = batch_bytes_max});
+                                                       .batch_bytes_max = batch_bytes_max},
+                                        once::Table::load(*any_store).value());
   }
   fake::Store& store() { return static_cast<fake::Store&>(*any_store); }
 

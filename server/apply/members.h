@@ -48,6 +48,10 @@ class Members {
   // The errors of etcd's membership package; what is refused changes nothing.
   Status change(const conclavepb::MembershipChange& change);
 
+  // Marks a new or restored cluster. An announcement of an earlier release removes the mark.
+  void begin_with_once_support() { began_with_once_support_ = true; }
+  bool began_with_once_support() const;  // and every member has announced itself
+
   std::vector<Member> list() const;       // by id
   std::vector<uint64_t> removed() const;  // by id
   bool empty() const { return members_.empty(); }
@@ -58,6 +62,7 @@ class Members {
   Status check_peer_urls(uint64_t id, const std::vector<std::string>& urls) const;
   std::map<uint64_t, Member> members_;
   std::set<uint64_t> removed_;
+  bool began_with_once_support_ = false;
 };
 
 }  // namespace apply

@@ -82,17 +82,50 @@ Status validate_branch(Context& context, const TxnRequest& request, Path::const_
 
 bool builds_response(const Context& context) { return context.answer_wanted && !context.response.exceeded(); }
 
+// Charges all keys of the range, whatever the request's limit and filters, so that this also bounds the work of reading
+// it. Stops at the first key that does not fit.
+Status charge_storable(Context& context, const etcdserverpb::RangeRequest& request) {
+  constexpr int64_t kRangeBytes = 16;
+  constexpr int64_t kKeyBytes = 32;
+  if (!context.stores_values()) return {};
+  int64_t left = request.revision() == 0 ? context.storable_bytes.value_or(0) - kRangeBytes : -1;
+  const bool reads_values =
+      (!request.keys_only() && !request.count_only()) || request.sort_target() == etcdserverpb::RangeRequest::VALUE;
+  WriterView view(context.writer, context.compares);
+  Result<mvcc::KeyValuePtr> kv = mvcc::KeyValuePtr();
+  const auto charge = [&](const View::Head& head) {
+    if (reads_values) kv = view.get(head.key);
+    left -= kKeyBytes + std::ssize(head.key) + (kv && *kv ? std::ssize((*kv)->value) : 0);
+    return kv && left >= 0;
+  };
+  if (left >= 0) TRY(view.heads(request.key(), request.range_end(), std::ref(charge)));
+  context.storable_bytes = left;
+  return kv ? Status() : ::fail(kv.error());
+}
+
 Status read_for_response(Context& context, const etcdserverpb::RangeRequest& request,
                          etcdserverpb::RangeResponse* response) {
+  TRY(charge_storable(context, request));
+  if (context.stores_values()) return context.writer.range(request, context.compares, response);
   if (!builds_response(context)) return {};
   Status read = context.writer.range(request, context.response, response);
   return context.response.exceeded() ? Status() : read;
 }
 
-// The reply to a request that was executed.
+Result<bool> reads_previous(Context& context, const PutRequest& request) {
+  if (!request.prev_kv()) return false;
+  etcdserverpb::RangeRequest previous;
+  previous.set_key(request.key());
+  TRY(charge_storable(context, previous));
+  return context.stores_values() || builds_response(context);
+}
+
+// The reply to a request that was executed. With an identity, its outcome is needed even if the values do not fit.
 template <class Response>
 Reply reply_with(const Context& context, std::unique_ptr<Response> response) {
-  if (!context.response.exceeded()) return Reply{.response = std::move(response), .when_compacted = -1};
+  if (!context.response.exceeded() || context.storable_bytes) {
+    return Reply{.response = std::move(response), .when_compacted = -1};
+  }
   if (context.writer.writes_in_revision() == 0) return refuse(context.response.check().error());
   return refuse(applied_without_response(*response, context.response.cause()));
 }
@@ -111,8 +144,8 @@ Status execute_put(Context& context, const PutRequest& request, PutResponse* res
     lease_before = lease_of(context.writer, request.key()).value_or(0);
   }
   if (request.ignore_lease()) lease = lease_before;
-  TRY_ASSIGN(auto previous,
-             context.writer.put(request.key(), value, lease, request.prev_kv() && builds_response(context)));
+  TRY_ASSIGN(const bool with_previous, reads_previous(context, request));
+  TRY_ASSIGN(auto previous, context.writer.put(request.key(), value, lease, with_previous));
   if (lease != lease_before) {
     if (lease_before != 0) context.leases.detach(lease_before, request.key());
     if (lease != 0) context.leases.attach(lease, request.key());

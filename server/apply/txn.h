@@ -2,6 +2,8 @@
 // validated completely before its first write, so that it happens as a whole or is refused as a whole. Apply thread.
 #pragma once
 
+#include <optional>
+
 #include "api/rpc.pb.h"
 #include "apply/compare.h"
 #include "apply/reply.h"
@@ -23,6 +25,11 @@ struct Context {
   // Limits what is read for the response. Exceeding it drops the response and never changes what is written.
   mvcc::ReadBudget response = {};
   mvcc::ReadBudget compares = {};  // only counts
+  // Set for a write with an identity: the room that its stored response has left for ranges and previous values. Every
+  // member reads those while they fit, so this must depend on the replicated state alone.
+  std::optional<int64_t> storable_bytes = {};
+
+  bool stores_values() const { return storable_bytes.value_or(-1) >= 0; }
 };
 
 // The requests may be malformed (apply/shape.h): they are refused then. The error of the Result: a fault of the store;

@@ -83,6 +83,11 @@ Demand demand_of(const conclavepb::Entry& entry) {
     case Entry::kLeaseGrant:
     case Entry::kLogin:
       return any_user();
+    case Entry::kClientChange: {
+      using conclavepb::ClientChange;
+      const ClientChange::Kind kind = entry.client_change().kind();
+      return kind == ClientChange::ENABLE || kind == ClientChange::END_ALL ? Demand{} : any_user();
+    }
     default:
       return {};
   }

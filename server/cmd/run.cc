@@ -330,6 +330,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   });
   access.add_auth_service(client_routes, context);
   rpc::add_kv(client_routes, context);
+  rpc::add_once(client_routes, context);
   rpc::add_batch(client_routes);
   rpc::add_range_stream(client_routes, context);
   rpc::add_watch(client_routes, (*member)->watches(), header, watch_worker);

@@ -133,6 +133,7 @@ Status MemberOf::open_parts() {
   const auto awaited = [this](uint64_t proposer, uint64_t request_id) {
     return proposer == member_id() && waiters_.contains(request_id);
   };
+  TRY_ASSIGN(once::Table clients, once::Table::load(*folder_.store));
   applier_ = std::make_unique<apply::Applier>(
       apply::Applier::Parts{.store = *folder_.store,
                             .mvcc = active_,
@@ -140,7 +141,8 @@ Status MemberOf::open_parts() {
                             .hub = *hub_,
                             .responses = {awaited, options_.response_bytes_max},
                             .batch_bytes_max = kBytesPerBatchMax,
-                            .executed = std::bind_front(&ApplyMeter::entry_executed, &apply_meter_)});
+                            .executed = std::bind_front(&ApplyMeter::entry_executed, &apply_meter_)},
+      std::move(clients));
   return {};
 }
 
@@ -191,6 +193,10 @@ Status MemberOf::go_on_alone() {
     }
     batch.entries.push_back(entry);
   }
+  if (auto ending = entry_ending_identities(folder_.contents, applier_->once_stats().table.enabled)) {
+    folder_.contents.entries.push_back(*ending);
+    batch.entries.push_back(std::move(*ending));
+  }
   return checkpoint_now(std::move(batch));
 }
 
@@ -213,6 +219,9 @@ void MemberOf::build_stages() {
   connect_auth();
   const Propose propose = std::bind_front(&MemberOf::propose_entry, this);
   alarms_.emplace(*applier_, propose);
+  once_.emplace(OnceGate::Parts{*applier_, world_.random, network_.get(), member_id(),
+                                std::bind_front(&MemberOf::linearize, this), propose},
+                meters_.registry);
   quota_.emplace(Quota::Parts{world_.clock, active_, *alarms_, member_id(), options_.quota_bytes}, propose);
   write_queue_.emplace(WriteQueue::Parts{
       .clock = world_.clock,

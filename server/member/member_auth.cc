@@ -3,18 +3,13 @@
 
 #include "auth/change.h"
 #include "base/log.h"
-#include "base/text.h"
 #include "member/member_of.h"
+#include "member/runtime/peer_formats.h"
 
 namespace member {
 namespace {
 
 constexpr size_t kRenewalsPerEntry = 512;
-
-std::string describe_member(const apply::Member& member) {
-  const std::string id = hex_text(member.id);
-  return member.name.empty() ? id : id + " (" + member.name + ")";
-}
 
 // Deletes the stored tokens that have expired under the previous start's TTL, which a longer one would revive.
 Status switch_token_ttl(store::Store& store, std::chrono::milliseconds ttl, Time wall) {
@@ -83,20 +78,6 @@ void MemberOf::connect_auth() {
   auth_subscription_.emplace(auth(), exclude_old_peers);
 }
 
-Status MemberOf::check_peers_support_auth() const {
-  for (const apply::Member& member : applier_->members()) {
-    if (member.id == member_id()) continue;
-    const uint16_t format = network_ ? network_->peer_format(member.id) : 0;
-    if (format >= Network::kFormatAuth) continue;
-    return ::fail(Code::kFailedPrecondition,
-                  "etcdserver: cannot change users, roles or authentication until every member is upgraded: member " +
-                      describe_member(member) +
-                      (format == 0 ? " has not connected, so its release is unknown; start or remove it"
-                                   : " runs a release without authentication; upgrade it"));
-  }
-  return {};
-}
-
 // The first effective change commits the cluster to format 2. A change that fails or has no effect stays out of the
 // log, so it works in a mixed cluster and leaves the data readable by older releases.
 void MemberOf::propose_first_auth_change(conclavepb::Entry command, Done done, Wanted wanted) {
@@ -106,7 +87,9 @@ void MemberOf::propose_first_auth_change(conclavepb::Entry command, Done done, W
       const auto next = auth::apply_change(state, command.auth_change());
       if (!next) return done(::fail(next.error()));
       if (*next == state) return done(apply::Message{});
-      if (Status supported = check_peers_support_auth(); !supported) return done(::fail(supported.error()));
+      const Feature feature{Network::kFormatAuth, "authentication", "change users, roles or authentication"};
+      const Status supported = check_peers_support(feature, members(), member_id(), network_.get());
+      if (!supported) return done(::fail(supported.error()));
     }
     propose_entry(command, done, wanted);
   });

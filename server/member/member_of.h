@@ -20,6 +20,7 @@
 #include "member/data/founding.h"
 #include "member/integrity/hash_check.h"
 #include "member/member.h"
+#include "member/once_gate.h"
 #include "member/runtime/active_store.h"
 #include "member/runtime/request_meters.h"
 #include "member/runtime/stage_thread.h"
@@ -67,6 +68,7 @@ class MemberOf final : public Member, private Network::Receiver {
   watch::Hub& watches() override { return *hub_; }
   auth::Authority& auth() override { return applier_->auth(); }
   const auth::Sessions& sessions() const override { return sessions_; }
+  conclavepb::OnceStatusResponse once_status() const override;
   State state() const override;
   Status serving() const override { return hash_check_->serving(); }
   uint64_t term() const override { return loop_->term(); }
@@ -98,7 +100,6 @@ class MemberOf final : public Member, private Network::Receiver {
   void replicate_tokens(Time lead);
   void renew_tokens(Time now);
   void connect_auth();
-  Status check_peers_support_auth() const;
   void propose_first_auth_change(conclavepb::Entry command, Done done, Wanted wanted);
 
   // member_network.cc
@@ -149,6 +150,7 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<HashCheck> hash_check_;
   Compactor compactor_;
   std::optional<AlarmKeeper> alarms_;
+  std::optional<OnceGate> once_;
   std::optional<Quota> quota_;
   std::optional<WriteQueue> write_queue_;
   std::deque<StageThread> threads_;

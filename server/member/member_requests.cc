@@ -38,6 +38,9 @@ void MemberOf::submit(Command command, Done done, Wanted wanted, WriteGrowth gro
 
 void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
   if (command.has_alarm()) return alarms_->propose_for_client(std::move(command), std::move(done), std::move(wanted));
+  if (apply::version_of(command) == apply::kOnceEntryVersion) {
+    return once_->propose(std::move(command), std::move(done), std::move(wanted));
+  }
   if (command.has_auth_change() && !auth().state()->in_use()) {
     return propose_first_auth_change(std::move(command), std::move(done), std::move(wanted));
   }
@@ -46,7 +49,9 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
 
 void MemberOf::propose_entry(conclavepb::Entry command, Done done, Wanted wanted) {
   WriteGrowth growth = growth_of(command, active_);
-  if (!quota_->admits(growth.bytes)) return quota_->refuse(std::move(done));
+  if (!quota_->admits(growth.bytes)) {
+    return quota_->refuse(command.has_identity() ? once_->unless_repeat(command, std::move(done)) : std::move(done));
+  }
   const uint64_t id = next_request_.fetch_add(1, std::memory_order_relaxed);
   command.set_version(apply::version_of(command));
   command.set_request_id(id);
@@ -126,6 +131,15 @@ void MemberOf::read_saved(const SavedStream& stream, uint64_t offset, std::funct
     }
     done(std::move(piece));
   });
+}
+
+conclavepb::OnceStatusResponse MemberOf::once_status() const {
+  const once::Table::Stats table = applier_->once_stats().table;
+  conclavepb::OnceStatusResponse status;
+  status.set_enabled(table.enabled);
+  status.set_clients(table.clients);
+  if (const Status may = once_->may_enable(); !table.enabled && !may) status.set_obstacle(may.error().message);
+  return status;
 }
 
 Member::State MemberOf::state() const {

@@ -52,6 +52,7 @@ Time SnapshotSwitch::step() {
 Status SnapshotSwitch::open() {
   TRY_ASSIGN(auto store, store::Store::open(parts_.world.disk, store_options(parts_.options, built_.at), std::nullopt));
   TRY_ASSIGN(members_, apply::Members::parse(built_.membership));
+  TRY_ASSIGN(clients_, once::Table::load(*store));
   TRY_ASSIGN(inactive_, IndexedStore::load(std::move(store), parts_.options, leases_));
   parts_.loop.install({.record = {.index = built_.at.index, .term = built_.at.term, .data = built_.membership},
                        .prepare = [this] { return write_current(); },
@@ -69,7 +70,8 @@ Status SnapshotSwitch::write_current() {
 }
 
 void SnapshotSwitch::publish() {
-  parts_.applier.replace_store(*inactive_->store, leases_, [this] { inactive_ = parts_.active.replace(inactive_); });
+  parts_.applier.replace_store(*inactive_->store, leases_, std::move(clients_),
+                               [this] { inactive_ = parts_.active.replace(inactive_); });
   log_info("snapshot installed", {{"snapshot", built_.at.name()}, {"revision", parts_.active.published().revision}});
   published_ = true;
   parts_.installed();
@@ -84,6 +86,7 @@ Time SnapshotSwitch::close() {
   }
   inactive_.reset();
   leases_.load({});
+  clients_ = {};
   if (std::exchange(published_, false)) {
     if (const Status removed = remove_leftovers(parts_.world.disk, parts_.options, built_.at); !removed) {
       log_warn("cannot remove the previous store; the next start removes it", {{"error", removed.error().message}});

@@ -58,6 +58,7 @@ class SnapshotSwitch final : public Stage {
   SnapshotReceiver::Built built_;
   std::shared_ptr<IndexedStore> inactive_;  // the new generation before publish(), the previous one after it
   lease::Table leases_;                     // of the new generation
+  once::Table clients_;                     // likewise
   apply::Members members_;
   bool published_ = false;
   Time resume_at_{};

@@ -19,4 +19,9 @@ uint64_t content_hash_of(std::string_view key, std::string_view value, int64_t c
 // The share of the stored users and roles in store::Meta::content_hash. 0 without any, as in format 1.
 inline uint64_t auth_hash_of(std::string_view stored) { return stored.empty() ? 0 : hash_bytes(stored, 0); }
 
+// The share of one row of the client table.
+inline uint64_t client_hash_of(int64_t id, std::string_view state) {
+  return hash_bytes(state, static_cast<uint64_t>(id));
+}
+
 }  // namespace mvcc

@@ -44,6 +44,7 @@ class FakeStore final : public store::Store {
   }
   Result<std::vector<store::TokenRow>> load_tokens() override { return std::vector<store::TokenRow>{}; }
   Result<std::vector<store::LeaseRow>> load_leases() override { return std::vector<store::LeaseRow>{}; }
+  Result<std::vector<store::ClientRow>> load_clients() override { return std::vector<store::ClientRow>{}; }
   Result<std::unique_ptr<store::ReadTxn>> read() override {
     return std::unique_ptr<store::ReadTxn>(std::make_unique<Read>(*this));
   }
@@ -84,6 +85,7 @@ class FakeStore final : public store::Store {
     }
     Result<store::Meta> whole_meta() override { return state_->meta; }
     Result<std::vector<store::LeaseRow>> leases() override { return store_.load_leases(); }
+    Result<std::vector<store::ClientRow>> clients() override { return store_.load_clients(); }
 
    private:
     void count(bool heads_only) {
@@ -127,6 +129,8 @@ class FakeStore final : public store::Store {
     Status trim_tokens(int64_t, int64_t) override { return {}; }
     Result<bool> set_token_ttl(int64_t, int64_t) override { return false; }
     Status delete_lease(int64_t) override { return {}; }
+    Status put_client(int64_t, std::string_view) override { return {}; }
+    Status delete_client(int64_t) override { return {}; }
     Status set_meta(const store::Meta& meta) override {
       state_.meta = meta;
       return {};

@@ -12,7 +12,7 @@
 
 namespace peer {
 
-inline constexpr uint16_t kFormat = 2;        // what this build writes
+inline constexpr uint16_t kFormat = 4;        // what this build writes
 inline constexpr uint16_t kFormatOldest = 1;  // the oldest reader that can cope with it
 inline constexpr size_t kPreambleBytes = 16;  // before either body; this much never changes its layout
 inline constexpr uint8_t kMagicFirst = 0xc7;  // no letter: HTTP begins with one, TLS with 0x16

@@ -62,11 +62,11 @@ TEST(Refusal, PeerFormatIsKnownWithoutTraffic) {
   EXPECT_EQ(a.network().peer_format(2), 0);
   a.know({b.as_peer()});
   b.know({a.as_peer()});
-  EXPECT_TRUE(eventually([&] { return a.network().peer_format(2) == 2 && b.network().peer_format(1) == 2; }));
+  EXPECT_TRUE(eventually([&] { return a.network().peer_format(2) == 4 && b.network().peer_format(1) == 4; }));
   b.restart();
   EXPECT_EQ(b.network().peer_format(1), 0);
   b.know({a.as_peer()});
-  EXPECT_TRUE(eventually([&] { return b.network().peer_format(1) == 2; }));
+  EXPECT_TRUE(eventually([&] { return b.network().peer_format(1) == 4; }));
 }
 
 TEST(Refusal, RequiredFormatClosesAndRefusesOlderPeers) {

@@ -48,6 +48,19 @@ class Cursor {
   BytesView rest_;
 };
 
+// False if the rows are cut off or out of order, or if there are none, which is never written.
+bool decode_clients(Cursor& cursor, std::vector<ClientRow>& out) {
+  if (!cursor.has(sizeof(uint32_t))) return false;
+  for (auto left = cursor.integer<uint32_t>(); left > 0; --left) {
+    if (!cursor.has(sizeof(int64_t) + sizeof(uint32_t))) return false;
+    const auto id = cursor.integer<int64_t>();
+    const auto state = cursor.bytes(cursor.integer<uint32_t>());
+    if (!state || (!out.empty() && id <= out.back().id)) return false;
+    out.push_back({id, Bytes(*state)});
+  }
+  return !out.empty();
+}
+
 }  // namespace
 
 void encode(const Header& header, Bytes& out) {
@@ -83,9 +96,16 @@ void encode(const Manifest& manifest, Bytes& out) {
   append_integer(out, static_cast<uint32_t>(manifest.alarms.size()));
   out += manifest.membership;
   out += manifest.alarms;
-  if (manifest.auth.empty()) return;
+  if (manifest.format() < kAuthFormat) return;
   append_integer(out, static_cast<uint32_t>(manifest.auth.size()));
   out += manifest.auth;
+  if (manifest.format() < kOnceFormat) return;
+  append_integer(out, static_cast<uint32_t>(manifest.clients.size()));
+  for (const ClientRow& client : manifest.clients) {
+    append_integer(out, client.id);
+    append_integer(out, static_cast<uint32_t>(client.state.size()));
+    out += client.state;
+  }
 }
 
 void encode(const Row& row, Bytes& out) {
@@ -176,7 +196,9 @@ Result<Manifest> decode_manifest(BytesView payload, uint32_t format) {
   std::optional<std::string_view> auth = "";
   if (format >= kAuthFormat && !cursor.empty()) {
     auth = cursor.has(sizeof(uint32_t)) ? cursor.bytes(cursor.integer<uint32_t>()) : std::nullopt;
-    if (auth && auth->empty()) auth.reset();  // never written
+    const bool has_clients = auth && format >= kOnceFormat && !cursor.empty();
+    if (has_clients && !decode_clients(cursor, manifest.clients)) auth.reset();
+    if (!has_clients && auth && auth->empty()) auth.reset();  // never written
   }
   if (!fits || !auth || (format <= kFormat && !cursor.empty())) {
     return fail(Code::kDataLoss, "its manifest has a wrong length");

@@ -15,8 +15,9 @@
 
 namespace snapshot {
 
-inline constexpr uint32_t kFormat = 2;      // the newest that this build reads
+inline constexpr uint32_t kFormat = 4;      // the newest that this build reads
 inline constexpr uint32_t kAuthFormat = 2;  // the manifest ends with users and roles; written only if there are any
+inline constexpr uint32_t kOnceFormat = 4;  // the client table follows them; written only if it has rows
 
 inline constexpr size_t kHeaderBytes = 32;
 inline constexpr size_t kChunkHeaderBytes = 16;
@@ -27,6 +28,12 @@ inline constexpr size_t kLeaseBytes = 24;
 inline constexpr size_t kChunkBytes = 256 << 10;    // a chunk is written when it holds so much
 inline constexpr size_t kChunkBytesMax = 64 << 20;  // one more row than that; an entry of the log has 16 MiB at most
 inline constexpr size_t kBlobBytesMax = 1 << 20;    // of membership and alarms, each
+
+struct ClientRow {
+  int64_t id = 0;  // ascending
+  Bytes state = {};
+  friend bool operator==(const ClientRow&, const ClientRow&) = default;
+};
 
 // Everything that is one value for the whole state. The state is the one after entry `index` of term `term`.
 struct Manifest {
@@ -40,6 +47,10 @@ struct Manifest {
   Bytes membership = {};  // serialized by `apply`
   Bytes alarms = {};      // serialized by `apply`
   Bytes auth = {};        // serialized by `apply`
+  std::vector<ClientRow> clients = {};
+
+  // The oldest format that can hold it.
+  uint32_t format() const { return !clients.empty() ? kOnceFormat : !auth.empty() ? kAuthFormat : 1; }
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
 

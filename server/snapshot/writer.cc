@@ -29,7 +29,7 @@ Status Writer::begin(const Manifest& manifest) {
         "the member list exceeds a snapshot's limit of 1 MiB; shorten the peer URLs with `conclavectl member update`");
   }
   Bytes header;
-  encode(manifest.auth.empty() ? Header{} : Header{.format = kAuthFormat, .oldest_reader = kAuthFormat}, header);
+  encode(Header{.format = manifest.format(), .oldest_reader = manifest.format()}, header);
   TRY(write(as_bytes(header)));
   encode(manifest, chunk_);
   return flush();

@@ -222,6 +222,18 @@ Result<std::vector<LeaseRow>> Connection::leases() {
   }
 }
 
+Result<std::vector<ClientRow>> Connection::clients() {
+  std::vector<ClientRow> clients;
+  TRY_ASSIGN(const bool exists, has_table("client"));
+  if (!exists) return clients;
+  TRY_ASSIGN(auto select, prepare("SELECT id, state FROM client ORDER BY id"));
+  while (true) {
+    TRY_ASSIGN(const bool found, select.step());
+    if (!found) return clients;
+    clients.push_back({.id = select.integer(0), .state = Bytes(select.bytes(1))});
+  }
+}
+
 Result<bool> Connection::has_table(const std::string& name) {
   TRY_ASSIGN(auto select, prepare(("SELECT 1 FROM sqlite_schema WHERE name='" + name + "'").c_str()));
   return select.step();

@@ -77,6 +77,7 @@ class Connection {
   Status load_blobs(Meta* meta);  // membership, alarms and auth; within a view, of that view
   Status scan_sizes(RowId from, RowId to, const std::function<bool(RowId, uint64_t)>& visit);
   Result<std::vector<LeaseRow>> leases();
+  Result<std::vector<ClientRow>> clients();
   Result<bool> has_table(const std::string& name);
   Result<std::vector<RowHash>> row_hashes(RowId from, RowId to);
 

@@ -2,6 +2,7 @@
 // words.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -21,18 +22,19 @@ inline constexpr size_t kChecksumOffset = kPageBytes - kReservedBytes;
 inline constexpr uint32_t kApplicationId = 0x436f6e63;  // "Conc"
 // In the database header's user_version: the oldest format whose programs can read the files in the upper half, the
 // format in the lower.
-inline constexpr uint32_t kFormat = 3;  // the newest that this build reads
+inline constexpr uint32_t kFormat = 4;  // the newest that this build reads
 
 // The tables that a store gets with their first row.
 struct OptionalTables {
   bool auth = false;       // format 2. A release that ignored it would serve the data without authentication
   bool row_hash = false;   // format 3. Derived data, which any release may ignore
+  bool client = false;     // format 4. A release that ignored it would apply repeated writes again
   bool token = false;      // in any format. A release that ignores it makes clients log in again
   bool token_ttl = false;  // in any format. A release that ignores it applies its own TTL to all tokens
 
   constexpr uint32_t user_version() const {
-    const uint32_t oldest_reader = auth ? 2 : 1;
-    return oldest_reader << 16 | (row_hash ? 3 : oldest_reader);
+    const uint32_t oldest_reader = client ? 4 : auth ? 2 : 1;
+    return oldest_reader << 16 | std::max(row_hash ? 3U : 1U, oldest_reader);
   }
 };
 

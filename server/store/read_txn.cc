@@ -30,6 +30,7 @@ class SqliteStore::SqliteReadTxn final : public ReadTxn {
     return meta;
   }
   Result<std::vector<LeaseRow>> leases() override { return connection_->leases(); }
+  Result<std::vector<ClientRow>> clients() override { return connection_->clients(); }
 
  private:
   SqliteStore& store_;

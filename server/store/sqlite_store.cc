@@ -50,6 +50,8 @@ Status SqliteStore::load_meta() {
   TRY_ASSIGN(tables_.token_ttl, writer_->has_table("token_ttl"));
   TRY_ASSIGN(tables_.row_hash, writer_->has_table("row_hash"));
   if (tables_.row_hash) TRY(statements_.prepare_for_row_hashes(*writer_));
+  TRY_ASSIGN(tables_.client, writer_->has_table("client"));
+  if (tables_.client) TRY(statements_.prepare_for_clients(*writer_));
   const auto counted = statements_.free_pages.step();
   if (!counted) return fail(counted.error());
   free_pages_.store(static_cast<uint32_t>(statements_.free_pages.integer(0)));

@@ -19,6 +19,7 @@ namespace store {
 struct WriterStatements {
   static Result<WriterStatements> prepare(Connection& connection);
   Status prepare_for_row_hashes(Connection& connection);  // once their table exists
+  Status prepare_for_clients(Connection& connection);     // likewise
   Statement begin;
   Statement commit;
   Statement rollback;
@@ -28,6 +29,8 @@ struct WriterStatements {
   Statement delete_row_hash;
   Statement put_lease;
   Statement delete_lease;
+  Statement put_client;
+  Statement delete_client;
   Statement set_meta;  // without the two blobs, which seldom change
   Statement set_meta_blobs;
   Statement free_pages;
@@ -42,6 +45,7 @@ class SqliteStore final : public Store {
   Result<std::unique_ptr<WriteTxn>> begin() override;
   const Meta& meta() const override { return meta_; }
   Result<std::vector<LeaseRow>> load_leases() override;
+  Result<std::vector<ClientRow>> load_clients() override { return writer_->clients(); }
   Result<std::vector<TokenRow>> load_tokens() override;
   Result<std::unique_ptr<ReadTxn>> read() override EXCLUDES(pool_mutex_);
   Result<std::optional<Mark>> begin_checkpoint() override;

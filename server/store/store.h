@@ -56,6 +56,12 @@ struct LeaseRow {
   friend bool operator==(const LeaseRow&, const LeaseRow&) = default;
 };
 
+// The state of a client identity, serialized by `once`.
+struct ClientRow {
+  int64_t id = 0;
+  Bytes state;
+};
+
 // A login or a later use of a simple token. These rows are in neither the content hash nor snapshots.
 struct TokenRow {
   Bytes digest;
@@ -137,9 +143,10 @@ class ReadTxn {
     return scan(from, to, false, [&](const RowView& row) { return visit(row.id, row.key.size() + row.value.size()); });
   }
   virtual Result<std::vector<RowHash>> row_hashes(RowId from, RowId to) = 0;  // from <= id < to, in order
-  // What else makes up the state of this commit, for snapshots: all of meta, and the lease table.
+  // What else makes up the state of this commit, for snapshots: all of meta, the leases and the clients.
   virtual Result<Meta> whole_meta() = 0;
   virtual Result<std::vector<LeaseRow>> leases() = 0;
+  virtual Result<std::vector<ClientRow>> clients() = 0;  // by ID
 };
 
 // All calls from the apply thread. Errors: kResourceExhausted (no space: rolled back, may be tried again later),
@@ -154,6 +161,8 @@ class WriteTxn {
   virtual Result<std::optional<Row>> row(RowId id) = 0;
   virtual Status put_lease(const LeaseRow& lease) = 0;
   virtual Status delete_lease(int64_t id) = 0;
+  virtual Status put_client(int64_t id, std::string_view state) = 0;  // the first one raises the store to format 4
+  virtual Status delete_client(int64_t id) = 0;                       // it may be absent
   virtual Status append_tokens(const std::vector<TokenRow>& tokens) = 0;
   // Deletes rows from the front until at most `rows_max` remain and the first was used after `expired_ms`.
   virtual Status trim_tokens(int64_t expired_ms, int64_t rows_max) = 0;
@@ -175,6 +184,7 @@ class Store {
   virtual Result<std::unique_ptr<WriteTxn>> begin() = 0;
   virtual const Meta& meta() const = 0;  // of the last commit; apply thread
   virtual Result<std::vector<LeaseRow>> load_leases() = 0;
+  virtual Result<std::vector<ClientRow>> load_clients() = 0;
   virtual Result<std::vector<TokenRow>> load_tokens() = 0;
 
   virtual Result<std::unique_ptr<ReadTxn>> read() = 0;  // any thread

@@ -27,6 +27,14 @@ Status WriterStatements::prepare_for_row_hashes(Connection& connection) {
   return {};
 }
 
+// An update in place rewrites only the pages that change, which INSERT OR REPLACE does not.
+Status WriterStatements::prepare_for_clients(Connection& connection) {
+  TRY_ASSIGN(put_client,
+             connection.prepare("INSERT INTO client VALUES(?1, ?2) ON CONFLICT(id) DO UPDATE SET state=?2"));
+  TRY_ASSIGN(delete_client, connection.prepare("DELETE FROM client WHERE id=?1"));
+  return {};
+}
+
 SqliteStore::SqliteWriteTxn::SqliteWriteTxn(SqliteStore& store)
     : store_(store), meta_(store.meta_), tables_(store.tables_) {
   store_.write_txn_alive_ = true;
@@ -86,6 +94,20 @@ Status SqliteStore::SqliteWriteTxn::put_lease(const LeaseRow& lease) {
 
 Status SqliteStore::SqliteWriteTxn::delete_lease(int64_t id) {
   return run(store_.statements_.delete_lease.bind(1, id));
+}
+
+Status SqliteStore::SqliteWriteTxn::put_client(int64_t id, std::string_view state) {
+  TRY(state_);
+  if (!tables_.client) {
+    state_ = create_table("CREATE TABLE client(id INTEGER PRIMARY KEY, state BLOB NOT NULL) STRICT", &tables_.client);
+    if (state_) state_ = store_.statements_.prepare_for_clients(*store_.writer_);
+    TRY(state_);
+  }
+  return run(store_.statements_.put_client.bind(1, id).bind(2, state));
+}
+
+Status SqliteStore::SqliteWriteTxn::delete_client(int64_t id) {
+  return tables_.client ? run(store_.statements_.delete_client.bind(1, id)) : state_;
 }
 
 Status SqliteStore::SqliteWriteTxn::append_tokens(const std::vector<TokenRow>& tokens) {

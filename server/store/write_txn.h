@@ -14,6 +14,8 @@ class SqliteStore::SqliteWriteTxn final : public WriteTxn {
   Result<std::optional<Row>> row(RowId id) override;
   Status put_lease(const LeaseRow& lease) override;
   Status delete_lease(int64_t id) override;
+  Status put_client(int64_t id, std::string_view state) override;
+  Status delete_client(int64_t id) override;
   Status append_tokens(const std::vector<TokenRow>& tokens) override;
   Status trim_tokens(int64_t expired_ms, int64_t rows_max) override;
   Result<bool> set_token_ttl(int64_t ttl_ms, int64_t now_ms) override;

@@ -152,7 +152,7 @@ class SimulatedNetwork {
   EndpointOf* listening_at(const std::vector<std::string>& urls);
   EndpointOf* reachable_at(Node from, const std::vector<std::string>& urls);
   EndpointOf* find(uint64_t endpoint);
-  uint16_t format_of(Node node) const { return formats_.contains(node) ? formats_.at(node) : Network::kFormatAuth; }
+  uint16_t format_of(Node node) const { return formats_.contains(node) ? formats_.at(node) : Network::kFormatOnce; }
   const Quality& quality_of(Lane lane) const;
   bool happens(uint32_t per_million) { return random_.below(1'000'000) < per_million; }
   void note(const Event& event, uint64_t outcome);

@@ -65,8 +65,7 @@ Result<bool> BackupFile::verify_rows() {
   TRY_ASSIGN(const bool more, reader_->next(chunk));
   for (const snapshot::Row& row : chunk.rows) content_.add(row);
   if (more) return false;
-  const snapshot::Manifest& manifest = reader_->manifest();
-  if (content_.sum() + mvcc::auth_hash_of(manifest.auth) == manifest.content_hash) return true;
+  if (content_.matches(reader_->manifest())) return true;
   return ::fail(Code::kDataLoss, "the rows do not match the content hash: this member's store is corrupt");
 }
 

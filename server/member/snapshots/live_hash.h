@@ -19,7 +19,8 @@ namespace member {
 class LiveHash {
  public:
   void add(const snapshot::Row& row);
-  uint64_t sum() const { return sum_; }
+  // Whether the rows so far and the rest of `manifest` yield its content hash.
+  bool matches(const snapshot::Manifest& manifest) const;
 
  private:
   struct Hash {  // absl's own takes no std::string_view in Debian's build
@@ -29,6 +30,12 @@ class LiveHash {
   absl::flat_hash_map<std::string, uint64_t, Hash, std::equal_to<>> live_;
   uint64_t sum_ = 0;
 };
+
+inline bool LiveHash::matches(const snapshot::Manifest& manifest) const {
+  uint64_t sum = sum_ + mvcc::auth_hash_of(manifest.auth);
+  for (const snapshot::ClientRow& client : manifest.clients) sum += mvcc::client_hash_of(client.id, client.state);
+  return sum == manifest.content_hash;
+}
 
 inline void LiveHash::add(const snapshot::Row& row) {
   if (row.version == 0) {  // a tombstone

@@ -11,6 +11,7 @@
 #include "member/snapshots/saved_snapshot.h"
 #include "member/snapshots/snapshot_install.h"
 #include "mvcc/revision.h"
+#include "once/table.h"
 #include "snapshot/reader.h"
 #include "store/store.h"
 
@@ -83,6 +84,7 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   }
   apply::Members all;
   for (const apply::Member& member : members) TRY(all.add(member));
+  all.begin_with_once_support();
   meta.applied_index = kFoundingIndex;
   meta.applied_term = kFoundingTerm;
   meta.membership = all.serialize();
@@ -95,7 +97,13 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   if (bump_revision > 0) meta.compacted = meta.revision;
   *revision = meta.revision;
   {
+    // The writes after the snapshot are lost, and with them the record that they were applied.
+    TRY_ASSIGN(once::Table clients, once::Table::load(store));
+    meta.content_hash -= clients.hash();
+    clients.remove_all_clients();
+    meta.content_hash += clients.hash();
     TRY_ASSIGN(auto txn, store.begin());
+    TRY(clients.save(*txn));
     TRY(txn->set_meta(meta));
     TRY(txn->commit());
   }

@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "member/data/data_folder.h"
 #include "member/snapshots/live_hash.h"
-#include "mvcc/content_hash.h"
 #include "mvcc/revision.h"
 #include "mvcc/row_hashes.h"
 #include "store/format.h"
@@ -131,7 +130,7 @@ Result<bool> SnapshotInstall::load_chunk() {
 // The rows are all there and the file was whole. Meta goes last: without it the store is an empty one.
 Status SnapshotInstall::finish() {
   const snapshot::Manifest& from = manifest();
-  if (hash_ && hash_->sum() + mvcc::auth_hash_of(from.auth) != from.content_hash) {
+  if (hash_ && !hash_->matches(from)) {
     return ::fail(
         Code::kDataLoss,
         file_ + ": rows do not match the content hash in the manifest. The source member has a corrupt store or a bug");
@@ -139,6 +138,7 @@ Status SnapshotInstall::finish() {
   hash_.reset();
   {
     TRY_ASSIGN(auto txn, store_->begin());
+    for (const snapshot::ClientRow& client : from.clients) TRY(txn->put_client(client.id, client.state));
     TRY(txn->set_meta({.applied_index = from.index,
                        .applied_term = from.term,
                        .revision = from.revision,

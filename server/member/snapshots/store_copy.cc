@@ -39,6 +39,8 @@ Result<std::unique_ptr<StoreCopy>> StoreCopy::begin(Clock& clock, std::shared_pt
                                           ", but the snapshot was requested at index " + std::to_string(index_min));
   }
   copy->manifest_ = manifest_of(meta, cluster_id);
+  TRY_ASSIGN(auto clients, txn->clients());
+  for (store::ClientRow& client : clients) copy->manifest_.clients.push_back({client.id, std::move(client.state)});
   copy->end_row_ = mvcc::row_id_after(meta.revision);
   copy->applied_seen_ = meta.applied_index;
   return copy;

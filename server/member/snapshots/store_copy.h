@@ -1,6 +1,6 @@
 // Reads the state of one commit in short transactions, beside the writes
-// (docs/internals/adr/0004-snapshots-as-rows.md). Rows never change, so only meta and the leases come from that commit.
-// The caller suspends compaction from before begin() until is_copied().
+// (docs/internals/adr/0004-snapshots-as-rows.md). Rows never change, so only meta, the leases and the clients come from
+// that commit. The caller suspends compaction from before begin() until is_copied().
 #pragma once
 
 #include <cstdint>

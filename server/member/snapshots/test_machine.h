@@ -98,8 +98,10 @@ class Machine {
     const auto attach = [this](std::string_view key, int64_t lease) { leases->attach(lease, key); };
     TRY_ASSIGN(mvcc, mvcc::Mvcc::open(*folder.store, {}, attach));
     leases->commit();
+    TRY_ASSIGN(once::Table clients, once::Table::load(*folder.store));
     applier = std::make_unique<apply::Applier>(
-        apply::Applier::Parts{.store = *folder.store, .mvcc = *mvcc, .leases = *leases, .hub = hub_});
+        apply::Applier::Parts{.store = *folder.store, .mvcc = *mvcc, .leases = *leases, .hub = hub_},
+        std::move(clients));
     if (folder.is_new) TRY(bootstrap());
     const uint64_t applied = folder.store->meta().applied_index;
     std::vector<LogEntry> rest;

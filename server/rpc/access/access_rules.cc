@@ -5,6 +5,7 @@
 #include "api/auth.pb.h"
 #include "api/election.pb.h"
 #include "api/lock.pb.h"
+#include "api/once.pb.h"
 #include "api/services.pb.h"
 #include "apply/shape.h"
 
@@ -115,6 +116,24 @@ void add_data_rules(Rules& rules) {
       [](const auto&) { return reads({.level = Demand::Level::kUser, .read_all_leases = true}); });
 }
 
+AccessPlan writes_once(const conclavepb::WriteRequest& r) {
+  if (r.has_request_put()) return writes(auth::demand_of(r.request_put()));
+  if (r.has_request_delete_range()) return writes(auth::demand_of(r.request_delete_range()));
+  if (r.has_request_txn()) return writes(auth::demand_of(r.request_txn()));
+  if (!r.has_request_lease_revoke()) return writes(auth::any_user(), lease_target(r.request_lease_grant().id()));
+  const int64_t lease = r.request_lease_revoke().id();
+  return writes(auth::on_lease(Access::kWrite, lease), lease_target(lease));
+}
+
+void add_once_rules(Rules& rules) {
+  const std::string once = "/conclavepb.Once/";
+  rules[once + "Write"] = rule_for<conclavepb::WriteRequest>([](const auto& r) { return writes_once(r); });
+  rules[once + "Register"] =
+      rules[once + "Abandon"] = {[](const http::Message&) { return AccessPlan{.demand = auth::any_user()}; }};
+  rules[once + "Status"] = kStatusRule;
+  rules[once + "Enable"] = kRootRule;
+}
+
 void add_coordination_rules(Rules& rules) {
   rules["/v3lockpb.Lock/Lock"] = rule_for<v3lockpb::LockRequest>([](const auto& r) { return joins_queue(r); });
   rules["/v3lockpb.Lock/Unlock"] = rule_for<v3lockpb::UnlockRequest>(
@@ -210,6 +229,7 @@ const AccessRule* find_access_rule(const std::string& method) {
   static const Rules rules = [] {
     Rules all;
     add_data_rules(all);
+    add_once_rules(all);
     add_coordination_rules(all);
     add_operation_rules(all);
     add_auth_rules(all);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "api/once.pb.h"
 #include "api/rpc.pb.h"
 
 namespace rpc {
@@ -15,6 +16,7 @@ class RowsWithValues {
     if (auto* put = dynamic_cast<etcdserverpb::PutResponse*>(&response)) add(*put);
     if (auto* erased = dynamic_cast<etcdserverpb::DeleteRangeResponse*>(&response)) add(*erased);
     if (auto* txn = dynamic_cast<etcdserverpb::TxnResponse*>(&response)) add(*txn);
+    if (auto* once = dynamic_cast<conclavepb::WriteResponse*>(&response)) add_write(*once);
   }
   auto begin() const { return rows_.begin(); }
   auto end() const { return rows_.end(); }
@@ -29,11 +31,15 @@ class RowsWithValues {
   void add(etcdserverpb::DeleteRangeResponse& response) {
     for (mvccpb::KeyValue& kv : *response.mutable_prev_kvs()) add(kv);
   }
+  template <class OneOf>
+  void add_write(OneOf& part) {
+    if (part.has_response_put()) add(*part.mutable_response_put());
+    if (part.has_response_delete_range()) add(*part.mutable_response_delete_range());
+    if (part.has_response_txn()) add(*part.mutable_response_txn());
+  }
   void add(etcdserverpb::TxnResponse& response) {
     for (etcdserverpb::ResponseOp& part : *response.mutable_responses()) {
-      if (part.has_response_put()) add(*part.mutable_response_put());
-      if (part.has_response_delete_range()) add(*part.mutable_response_delete_range());
-      if (part.has_response_txn()) add(*part.mutable_response_txn());
+      add_write(part);
       if (!part.has_response_range()) continue;
       for (mvccpb::KeyValue& kv : *part.mutable_response_range()->mutable_kvs()) add(kv);
     }

@@ -18,10 +18,11 @@ constexpr int kCallsPerBatchMax = 128;
 class KvBatch {
  public:
   explicit KvBatch(const http::Router& router)
-      : range_(find(router, "Range")),
-        put_(find(router, "Put")),
-        delete_(find(router, "DeleteRange")),
-        txn_(find(router, "Txn")) {}
+      : range_(find(router, "/etcdserverpb.KV/Range")),
+        put_(find(router, "/etcdserverpb.KV/Put")),
+        delete_(find(router, "/etcdserverpb.KV/DeleteRange")),
+        txn_(find(router, "/etcdserverpb.KV/Txn")),
+        once_(find(router, "/conclavepb.Once/Write")) {}
 
   void operator()(http::UnaryCall&& call) const {
     const auto request = call.take<conclavepb::BatchRequest>();
@@ -31,7 +32,7 @@ class KvBatch {
     }
     std::vector<http::BatchedCall> calls;
     calls.reserve(static_cast<size_t>(request->calls_size()));
-    for (etcdserverpb::RequestOp& operation : *request->mutable_calls()) {
+    for (conclavepb::BatchRequest::Call& operation : *request->mutable_calls()) {
       if (calls.emplace_back(take(operation)).method != nullptr) continue;
       return call.reply.fail(Code::kInvalidArgument,
                              "call " + std::to_string(calls.size()) + " of the batch has no request");
@@ -41,13 +42,14 @@ class KvBatch {
 
  private:
   static const http::UnaryMethod* find(const http::Router& router, const std::string& name) {
-    const http::Router::Endpoint* endpoint = router.find_name("/etcdserverpb.KV/" + name);
-    CHECK(endpoint != nullptr, "add_kv() comes first", name);
+    const http::Router::Endpoint* endpoint = router.find_name(name);
+    CHECK(endpoint != nullptr, "add_kv() and add_once() come first", name);
     return endpoint->unary;
   }
 
-  http::BatchedCall take(etcdserverpb::RequestOp& operation) const {
+  http::BatchedCall take(conclavepb::BatchRequest::Call& operation) const {
     if (operation.has_request_range()) return {range_, http::MessagePtr(operation.release_request_range()), true};
+    if (operation.has_request_once()) return {once_, http::MessagePtr(operation.release_request_once())};
     if (operation.has_request_put()) return {put_, http::MessagePtr(operation.release_request_put())};
     if (operation.has_request_delete_range())
       return {delete_, http::MessagePtr(operation.release_request_delete_range())};
@@ -60,6 +62,7 @@ class KvBatch {
   const http::UnaryMethod* put_;
   const http::UnaryMethod* delete_;
   const http::UnaryMethod* txn_;
+  const http::UnaryMethod* once_;
 };
 
 }  // namespace

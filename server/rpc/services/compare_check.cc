@@ -8,17 +8,12 @@
 namespace rpc {
 namespace {
 
-const etcdserverpb::TxnRequest& txn_of(const http::UnaryCall& call) {
-  return static_cast<const etcdserverpb::TxnRequest&>(*call.request);
-}
-
 // Receives the result of the check from the threads for large reads, in place of a client.
 class CheckedCall final : public http::ReplyTarget {
  public:
   CheckedCall(http::UnaryCall call, std::function<void(http::UnaryCall&)> proceed)
       : call_(std::move(call)), proceed_(std::move(proceed)) {}
 
-  const http::UnaryCall& call() const { return call_; }
   void answer(uint64_t, http::Answer error) override { call_.reply.send(std::move(error)); }
   void answer_now(uint64_t, const http::Message&) override { proceed_(call_); }
   void answer_part(uint64_t, std::shared_ptr<const http::Encoded>, bool) override { proceed_(call_); }
@@ -31,28 +26,29 @@ class CheckedCall final : public http::ReplyTarget {
 
 class CompareRehearsal final : public LargeRead {
  public:
-  CompareRehearsal(std::shared_ptr<const CheckedCall> checked, int64_t response_bytes_max)
-      : checked_(std::move(checked)), budget_(mvcc::ReadBudget::of_request(response_bytes_max)) {}
+  CompareRehearsal(std::shared_ptr<const etcdserverpb::TxnRequest> txn, int64_t response_bytes_max)
+      : txn_(std::move(txn)), budget_(mvcc::ReadBudget::of_request(response_bytes_max)) {}
   Result<bool> next(mvcc::Reader& reader, http::PartsEncoder&) override {
-    TRY(apply::rehearse_compares(reader, txn_of(checked_->call()), budget_));
+    TRY(apply::rehearse_compares(reader, *txn_, budget_));
     return true;
   }
   void restart() override {}
 
  private:
-  const std::shared_ptr<const CheckedCall> checked_;
+  const std::shared_ptr<const etcdserverpb::TxnRequest> txn_;
   mvcc::ReadBudget budget_;
 };
 
 }  // namespace
 
-void check_compares(Context& context, http::UnaryCall call, std::function<void(http::UnaryCall&)> proceed) {
+void check_compares(Context& context, std::shared_ptr<const etcdserverpb::TxnRequest> txn, http::UnaryCall call,
+                    std::function<void(http::UnaryCall&)> proceed) {
   const auto status = SmallReadBudget(context, call.info).attempt([&](mvcc::ReadBudget& budget) {
-    return apply::rehearse_compares(*context.member.reader(), txn_of(call), budget);
+    return apply::rehearse_compares(*context.member.reader(), *txn, budget);
   });
   if (status) return *status ? proceed(call) : refuse_read(context, std::move(call.reply), status->error());
   const auto checked = std::make_shared<CheckedCall>(std::move(call), std::move(proceed));
-  context.large->submit(std::make_unique<CompareRehearsal>(checked, context.member.options().response_bytes_max),
+  context.large->submit(std::make_unique<CompareRehearsal>(std::move(txn), context.member.options().response_bytes_max),
                         http::Reply(checked, 0));
 }
 

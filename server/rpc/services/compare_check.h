@@ -9,8 +9,9 @@
 
 namespace rpc {
 
-// Either fails the call, or passes it to `proceed`, possibly later and on another thread. The call's request is a
-// well-formed TxnRequest.
-void check_compares(Context& context, http::UnaryCall call, std::function<void(http::UnaryCall&)> proceed);
+// Either fails the call, or passes it to `proceed`, possibly later and on another thread. `txn` is well-formed, and is
+// not read after that.
+void check_compares(Context& context, std::shared_ptr<const etcdserverpb::TxnRequest> txn, http::UnaryCall call,
+                    std::function<void(http::UnaryCall&)> proceed);
 
 }  // namespace rpc

@@ -110,7 +110,8 @@ struct Routes {
 
 // One function a service, each in the file of its name.
 void add_kv(http::Router& router, Context& context);
-void add_batch(http::Router& router);                           // after add_kv()
+void add_once(http::Router& router, Context& context);
+void add_batch(http::Router& router);                           // after add_kv() and add_once()
 void add_range_stream(http::Router& router, Context& context);  // of KV
 void add_lease(http::Router& router, Context& context);
 void add_cluster(http::Router& router, Context& context);

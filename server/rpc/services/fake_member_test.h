@@ -45,6 +45,7 @@ class FakeMember final : public member::Member {
     }
   }
 
+  conclavepb::OnceStatusResponse once_status() const override { return {}; }
   Status connect() override { return {}; }
   void start() override {}
   void refuse() override {}

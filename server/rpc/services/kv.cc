@@ -2,9 +2,9 @@
 #include "apply/read_txn.h"
 #include "apply/shape.h"
 #include "rpc/reads/range_pages.h"
-#include "rpc/services/compare_check.h"
 #include "rpc/services/context.h"
 #include "rpc/services/serve_read.h"
+#include "rpc/services/write_commands.h"
 
 namespace rpc {
 namespace {
@@ -19,11 +19,6 @@ using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
 using etcdserverpb::TxnRequest;
 using etcdserverpb::TxnResponse;
-
-Status check_size(const Context& context, const google::protobuf::Message& request) {
-  if (request.ByteSizeLong() <= context.limits.request_bytes_max) return {};
-  return ::fail(Code::kInvalidArgument, member::kErrorTooLarge);
-}
 
 class LargeRange final : public LargeRead {
  public:
@@ -70,26 +65,6 @@ void range(Context& context, http::UnaryCall call) {
                             [](const Fill& fill) { return std::make_unique<LargeRange>(fill.context, fill.request); });
 }
 
-void put(Context& context, http::UnaryCall call) {
-  auto request = call.take<PutRequest>();
-  if (auto sound = apply::check_put(*request); !sound) return call.reply.send(::fail(sound.error()));
-  if (auto fits = check_size(context, *request); !fits) return call.reply.send(::fail(fits.error()));
-  context.counters.puts.add();
-  conclavepb::Entry command;
-  command.set_allocated_put(request.release());
-  propose<PutResponse>(context, std::move(command), call);
-}
-
-void delete_range(Context& context, http::UnaryCall call) {
-  auto request = call.take<DeleteRangeRequest>();
-  if (auto sound = apply::check_delete_range(*request); !sound) return call.reply.send(::fail(sound.error()));
-  if (auto fits = check_size(context, *request); !fits) return call.reply.send(::fail(fits.error()));
-  context.counters.deletes.add();
-  conclavepb::Entry command;
-  command.set_allocated_delete_range(request.release());
-  propose<DeleteRangeResponse>(context, std::move(command), call);
-}
-
 void read_txn(Context& context, http::UnaryCall& call) {
   const std::shared_ptr<const TxnRequest> request = call.take<TxnRequest>();
   const auto fill = [&context, request](mvcc::Reader& reader, mvcc::ReadBudget& budget,
@@ -101,22 +76,14 @@ void read_txn(Context& context, http::UnaryCall& call) {
   serve_whole_read<TxnResponse>(context, call.info, apply::is_serializable(*request), std::move(call.reply), fill);
 }
 
-void propose_txn(Context& context, http::UnaryCall& call) {
-  conclavepb::Entry command;
-  command.set_allocated_txn(call.take<TxnRequest>().release());
-  propose<TxnResponse>(context, std::move(command), call);
-}
-
 void txn(Context& context, http::UnaryCall call) {
   const auto& request = static_cast<const TxnRequest&>(*call.request);
+  if (!apply::is_read_only(request)) return handle_write<TxnRequest, TxnResponse>(context, std::move(call));
   if (auto sound = apply::check_txn(request, context.limits.txn_ops_max); !sound) {
     return call.reply.send(::fail(sound.error()));
   }
   context.counters.txns.add();
-  if (apply::is_read_only(request)) return read_txn(context, call);
-  if (auto fits = check_size(context, request); !fits) return call.reply.send(::fail(fits.error()));
-  if (!apply::compares_may_be_costly(request)) return propose_txn(context, call);
-  check_compares(context, std::move(call), [&context](http::UnaryCall& checked) { propose_txn(context, checked); });
+  read_txn(context, call);
 }
 
 void compact(Context& context, http::UnaryCall call) {
@@ -130,8 +97,9 @@ void compact(Context& context, http::UnaryCall call) {
 void add_kv(http::Router& router, Context& context) {
   const Routes routes{router, context, "/etcdserverpb.KV/"};
   routes.add<RangeRequest>("Range", {"/v3/kv/range"}, range);
-  routes.add<PutRequest>("Put", {"/v3/kv/put"}, put);
-  routes.add<DeleteRangeRequest>("DeleteRange", {"/v3/kv/deleterange"}, delete_range);
+  routes.add<PutRequest>("Put", {"/v3/kv/put"}, handle_write<PutRequest, PutResponse>);
+  routes.add<DeleteRangeRequest>("DeleteRange", {"/v3/kv/deleterange"},
+                                 handle_write<DeleteRangeRequest, DeleteRangeResponse>);
   routes.add<TxnRequest>("Txn", {"/v3/kv/txn"}, txn);
   routes.add<CompactionRequest>("Compact", {"/v3/kv/compaction"}, compact);
 }

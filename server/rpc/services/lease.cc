@@ -4,6 +4,7 @@
 #include "base/thread.h"
 #include "rpc/services/context.h"
 #include "rpc/services/serve_read.h"
+#include "rpc/services/write_commands.h"
 
 namespace rpc {
 namespace {
@@ -22,27 +23,6 @@ using etcdserverpb::LeaseTimeToLiveResponse;
 constexpr size_t kKeepAlivesInFlightMax = 1'000;  // of one stream; more stay in its socket
 constexpr size_t kInlineLeasesMax = 1'000;
 constexpr size_t kInlineKeyBytesMax = 16 << 10;
-
-void grant(Context& context, http::UnaryCall call) {
-  const auto request = call.take<LeaseGrantRequest>();
-  if (request->ttl() > lease::kTtlMaxSeconds) {
-    return call.reply.fail(Code::kOutOfRange, lease::kErrorTtlTooLarge);
-  }
-  context.counters.leases_granted.add();
-  conclavepb::Entry command;
-  auto& lease = *command.mutable_lease_grant();
-  lease.set_id(request->id() != 0 ? request->id() : context.member.new_lease_id());
-  lease.set_ttl(std::max(request->ttl(), context.member.options().lease_ttl_min_seconds()));
-  context.counters.lease_ttls.observe(static_cast<double>(lease.ttl()));
-  propose<LeaseGrantResponse>(context, std::move(command), call);
-}
-
-void revoke(Context& context, http::UnaryCall call) {
-  context.counters.leases_revoked.add();
-  conclavepb::Entry command;
-  command.mutable_lease_revoke()->set_id(call.take<LeaseRevokeRequest>()->id());
-  propose<LeaseRevokeResponse>(context, std::move(command), call);
-}
 
 // Sends a response that lists part of the lease table. A long list would stall the Raft loop or an I/O thread, and
 // needs the response budget.
@@ -195,8 +175,9 @@ class KeepAlive final : public http::StreamHandler {
 
 void add_lease(http::Router& router, Context& context) {
   const Routes routes{router, context, "/etcdserverpb.Lease/"};
-  routes.add<LeaseGrantRequest>("LeaseGrant", {"/v3/lease/grant"}, grant);
-  routes.add<LeaseRevokeRequest>("LeaseRevoke", {"/v3/lease/revoke", "/v3/kv/lease/revoke"}, revoke);
+  routes.add<LeaseGrantRequest>("LeaseGrant", {"/v3/lease/grant"}, handle_write<LeaseGrantRequest, LeaseGrantResponse>);
+  routes.add<LeaseRevokeRequest>("LeaseRevoke", {"/v3/lease/revoke", "/v3/kv/lease/revoke"},
+                                 handle_write<LeaseRevokeRequest, LeaseRevokeResponse>);
   routes.add<LeaseTimeToLiveRequest>("LeaseTimeToLive", {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"},
                                      time_to_live);
   routes.add<LeaseLeasesRequest>("LeaseLeases", {"/v3/lease/leases", "/v3/kv/lease/leases"}, leases);

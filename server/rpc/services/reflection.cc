@@ -12,6 +12,7 @@
 #include "api/election.pb.h"
 #include "api/health.pb.h"
 #include "api/lock.pb.h"
+#include "api/once.pb.h"
 #include "api/reflection.pb.h"
 #include "api/reflection_v1alpha.pb.h"
 #include "api/services.pb.h"
@@ -32,6 +33,7 @@ const DescriptorPool& pool() { return *DescriptorPool::generated_pool(); }
 std::vector<const FileDescriptor*> service_files() {
   return {etcdserverpb::RangeStreamResponse::descriptor()->file(),
           etcdserverpb::AuthEnableRequest::descriptor()->file(),
+          conclavepb::WriteRequest::descriptor()->file(),
           v3lockpb::LockRequest::descriptor()->file(),
           v3electionpb::LeaderRequest::descriptor()->file(),
           grpc::health::v1::HealthCheckRequest::descriptor()->file(),

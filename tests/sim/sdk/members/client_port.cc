@@ -17,7 +17,10 @@ ClientPort::ClientPort(member::Member& member, Clock& clock, Disk& disk, const O
   router_.intercept({&gate_});
   rpc::add_auth(router_, {context_, authenticator_, workers_, passwords_, random_});
   rpc::add_kv(router_, context_);
-  if (!etcd_features_) rpc::add_batch(router_);
+  if (!etcd_features_) {
+    rpc::add_once(router_, context_);
+    rpc::add_batch(router_);
+  }
   rpc::add_watch(router_, member.watches(), header_, workers_);
   rpc::add_lease(router_, context_);
   rpc::add_cluster(router_, context_);
