@@ -37,8 +37,8 @@ endif()
 
 add_library(conclave_sdk STATIC $<TARGET_OBJECTS:conclave_transport>)
 add_library(conclave::sdk ALIAS conclave_sdk)
-conclave_sdk_sources(conclave_sdk core runtime codec client client/batch client/calls)
-conclave_sdk_sources(conclave_sdk coordination session once lock election recipes admin)
+conclave_sdk_sources(conclave_sdk core runtime codec client client/batch client/calls client/identity)
+conclave_sdk_sources(conclave_sdk coordination session once lock fallback election recipes admin)
 conclave_sdk_sources(conclave_sdk views watch keeper discovery informer)
 conclave_sdk_sources(conclave_sdk config config)
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads

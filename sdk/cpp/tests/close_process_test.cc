@@ -65,7 +65,7 @@ class ClosingClient : public ::testing::Test {
         internal::Access::handle(client_)->core(),
         internal::Request{.method = internal::method::kRange, .body = R"({"key":"YQ=="})"},
         internal::CallPolicy(internal::Purpose::kApplication, deadline),
-        [&errors](const internal::Call&, const Result<internal::Reply>& reply) {
+        [&errors](const internal::PendingCall&, const Result<internal::Reply>& reply) {
           errors.push_back(reply ? "" : reply.error().message);
         });
     call->cancel({.code = Code::kCancelled, .message = "canceled"});

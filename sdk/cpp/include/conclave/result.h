@@ -61,8 +61,10 @@ enum class ErrorCause : std::uint8_t {
   kRoleLacksAccess,  // kPermissionDenied from a member, not from a proxy
   kRootRoleMissing,
   kRoleExists,
-  kNoSuchRoute,  // the port does not serve this call
-  kNotTls,       // an https endpoint responded without TLS
+  kNoSuchRoute,    // the port does not serve this call
+  kNotTls,         // an https endpoint responded without TLS
+  kUnknownClient,  // the cluster has forgotten the client's identity
+  kWriteBarred,    // its sequence number was used up without effect
 };
 
 // What a program would otherwise have to parse out of the message.

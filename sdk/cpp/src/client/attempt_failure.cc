@@ -31,6 +31,12 @@ AttemptFailure proxy_failure(Error error, const CallPolicy& policy) {
           .may_have_happened = forwarded};
 }
 
+// From etcd 3.4, or from a proxy that forwards only the routes that it knows.
+bool refuses_route(int status) {
+  const bool redirect = status >= 300 && status < 400;
+  return redirect || status == 400 || status == 403 || status == 404 || status == 405 || status == 501;
+}
+
 // A response that was not `sent` is the error of a failed login.
 AttemptFailure member_failure(Error error, bool sent, bool has_login) {
   const Code code = error.code;
@@ -47,16 +53,21 @@ AttemptFailure member_failure(Error error, bool sent, bool has_login) {
 
 }  // namespace
 
-AttemptFailure classify_failure(Core& core, std::size_t member, Effect effect, const CallPolicy& policy,
+AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, const CallPolicy& policy,
                                 const HttpReply& reply) {
   const std::string endpoint = core.endpoints().url(member);
   if (reply.status == 0 || !reply.failure.empty())
     return transport_failure(transport_error(core.endpoints().with_dns_problem(member, reply.failure), endpoint),
-                             effect, reply);
+                             request.effect, reply);
   const auto parsed = Json::parse(reply.body);
   const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
   Error error = from_member ? *from_member : proxy_error(reply.status, reply.body);
   error.endpoint = endpoint;
+  if (!from_member && request.method.optional && refuses_route(reply.status)) {
+    error.detail.cause = ErrorCause::kNoSuchRoute;
+    const bool forwarded = error.outcome != Outcome::kNeverWorks;
+    return {.error = std::move(error), .may_have_happened = forwarded};
+  }
   return from_member ? member_failure(std::move(error), reply.sent, core.login() != nullptr)
                      : proxy_failure(std::move(error), policy);
 }
@@ -84,6 +95,13 @@ Error login_timeout(Core& core, std::size_t member) {
   error.message = core.endpoints().with_dns_problem(member, std::move(error.message));
   error.endpoint = core.endpoints().url(member);
   return error;
+}
+
+Error identity_timeout(Core& core) {
+  const Endpoints& endpoints = core.endpoints();
+  for (const std::size_t member : endpoint_indexes(endpoints.failing()))
+    if (endpoints.last_error(member)) return connect_timeout(core, member);
+  return {.code = Code::kDeadlineExceeded, .message = "timed out waiting for earlier requests; the write was not sent"};
 }
 
 }  // namespace conclave::inline v1::internal

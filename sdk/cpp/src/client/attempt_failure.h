@@ -37,11 +37,12 @@ struct AttemptFailure {
   bool may_have_happened = false;
 };
 
-AttemptFailure classify_failure(Core& core, std::size_t member, Effect effect, const CallPolicy& policy,
+AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, const CallPolicy& policy,
                                 const HttpReply& reply);
 
 Error expired_before_sending();
 Error connect_timeout(Core& core, std::size_t member);
 Error login_timeout(Core& core, std::size_t member);
+Error identity_timeout(Core& core);  // of a write that waited for another call's registration, or for earlier writes
 
 }  // namespace conclave::inline v1::internal

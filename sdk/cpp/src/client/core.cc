@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/calls/waits.h"
+#include "client/identity/once_call.h"
 #include "client/stderr_log.h"
 #include "codec/codec.h"
 #include "runtime/blocking.h"
@@ -100,7 +101,8 @@ void Core::flush_log() {
     (void)run_blocking(wait_for(*this, flushed.get_token(), Limit(after(kLogFlush))));
 }
 
-std::shared_ptr<Call> Core::start(Result<Request> request, const CallPolicy& policy, Done done, Reporter reporter) {
+std::shared_ptr<PendingCall> Core::start(Result<Request> request, const CallPolicy& policy, Done done,
+                                         Reporter reporter) {
   if (!request) {
     done(fail(std::move(request.error())));
     return nullptr;
@@ -110,7 +112,7 @@ std::shared_ptr<Call> Core::start(Result<Request> request, const CallPolicy& pol
   lock.unlock();
   // The call keeps this object alive.
   auto finished = [this, number, reporter, known = history_.known(), linearizable = request->linearizable,
-                   done = std::move(done)](const Call& call, Result<Reply> reply) {
+                   done = std::move(done)](const PendingCall& call, Result<Reply> reply) {
     {
       const std::scoped_lock forgetting(mutex_);
       calls_.erase(number);
@@ -121,7 +123,12 @@ std::shared_ptr<Call> Core::start(Result<Request> request, const CallPolicy& pol
     if (reply) history_.heard(header_revision(reply->json), known, linearizable);
     done(std::move(reply));
   };
-  auto call = std::make_shared<Call>(shared_from_this(), std::move(*request), policy, std::move(finished));
+  std::shared_ptr<PendingCall> call;
+  if (OnceCall::serves(*request)) {
+    call = std::make_shared<OnceCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
+  } else {
+    call = std::make_shared<Call>(shared_from_this(), std::move(*request), policy, std::move(finished));
+  }
   lock.lock();
   calls_.emplace(number, call);
   lock.unlock();
@@ -220,7 +227,7 @@ bool Core::wait_idle(const Limit& limit) {
 }
 
 void Core::cancel_calls(bool background_too) {
-  std::vector<std::shared_ptr<Call>> calls;
+  std::vector<std::shared_ptr<PendingCall>> calls;
   {
     std::scoped_lock lock(mutex_);
     for (const auto& [number, weak] : calls_) {

@@ -20,6 +20,7 @@
 #include "client/denials.h"
 #include "client/endpoints.h"
 #include "client/history.h"
+#include "client/identity/identity.h"
 #include "client/leader_search.h"
 #include "client/login.h"
 #include "client/member_follower.h"
@@ -90,6 +91,7 @@ class Core : public std::enable_shared_from_this<Core> {
   Batching& batching() { return batching_; }
   LeaderSearch& leader_search() { return leader_search_; }
   History& history() { return history_; }
+  Identity& identity() { return identity_; }
   Denials& denials() { return denials_; }
   PendingReleases& releases() { return releases_; }
   Throttle& lists() { return lists_; }
@@ -109,8 +111,8 @@ class Core : public std::enable_shared_from_this<Core> {
 
   // Starts a call, which can be canceled as long as it is kept. If `request` is an error, `done` gets it at once, and
   // the result is null. Tasks use send_request() instead.
-  std::shared_ptr<Call> start(Result<Request> request, const CallPolicy& policy, Done done,
-                              Reporter reporter = Reporter::kCallbackThread);
+  std::shared_ptr<PendingCall> start(Result<Request> request, const CallPolicy& policy, Done done,
+                                     Reporter reporter = Reporter::kCallbackThread);
   void report_to_caller(const CallReport& report, const Result<Reply>& reply);  // for Reporter::kCaller
   // Makes a call of the application and blocks. Its deadline is that of `call`, or call_timeout.
   Result<Reply> call(Result<Request> request, const CallOptions& call);
@@ -175,6 +177,7 @@ class Core : public std::enable_shared_from_this<Core> {
   Batching batching_{*this};
   LeaderSearch leader_search_{*this};
   History history_{*this};
+  Identity identity_;
   WatchHubSlot watches_;
   Throttle lists_{*this};
   PendingReleases releases_{*this};
@@ -202,7 +205,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::mutex mutex_;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, std::pair<Closer, std::function<void()>>> closers_;
-  std::map<std::uint64_t, std::weak_ptr<Call>> calls_;
+  std::map<std::uint64_t, std::weak_ptr<PendingCall>> calls_;
 
   const std::unique_ptr<Firing> firing_ = platform().start_firing();
   const std::unique_ptr<Loop> loop_ = platform().start_loop("conclave-timer");  // its thread may use all of the above

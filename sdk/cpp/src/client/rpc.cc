@@ -17,7 +17,6 @@ using Retry = AttemptFailure::Retry;
 constexpr std::chrono::milliseconds kAttemptMin{300};
 constexpr std::chrono::milliseconds kTooLate{5};         // less than this left: another attempt is no use
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
-constexpr std::string_view kVersionPath = "/v3/";        // all paths begin with it
 constexpr std::chrono::seconds kHedgeAfter{1};
 constexpr int kHedgesMax = 3;
 
@@ -207,7 +206,7 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
     }
     if (json && is_success(*json, request_)) return succeed(lock, std::move(*json), sent_at);
   }
-  AttemptFailure failure = classify_failure(*core_, endpoint_, request_.effect, policy_, reply);
+  AttemptFailure failure = classify_failure(*core_, endpoint_, request_, policy_, reply);
   if (failure.evidence == Evidence::kFailed && failure.retry != Retry::kNever && !reply.local)
     core_->endpoints().set_last_error(endpoint_, failure.error);
   failed(lock, std::move(failure));
@@ -399,7 +398,7 @@ void Call::finish(std::unique_lock<std::mutex>& lock, Result<Reply> result) {
   core_->loop().cancel(timer_);
   if (exchange_) std::exchange(exchange_, nullptr)->cancel();
   for (const auto& [number, earlier] : std::exchange(overtaken_, {})) earlier.exchange->cancel();
-  report_.method = std::string_view(request_.method.path).substr(kVersionPath.size());
+  report_.method = request_.method.name();
   if (report_.attempts > 0) report_.endpoint = core_->endpoints().url(endpoint_);
   if (!result) report_.error = result.error();
   report_.duration = BootClock::now() - started_at_;

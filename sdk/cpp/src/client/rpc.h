@@ -10,6 +10,7 @@
 #include <string>
 
 #include "client/attempt_failure.h"
+#include "client/calls/pending_call.h"
 #include "client/calls/request.h"
 #include "client/probes.h"
 #include "codec/json.h"
@@ -27,18 +28,14 @@ class Core;
 // Which thread passes a call's report to ClientOptions::on_call.
 enum class Reporter : std::uint8_t { kCallbackThread, kCaller };
 
-class Call : public std::enable_shared_from_this<Call> {
+class Call final : public PendingCall, public std::enable_shared_from_this<Call> {
  public:
-  using Finished = std::function<void(const Call&, Result<Reply>)>;
-
-  // `done` runs once: on a transport thread, the timer thread, or inside start() or cancel().
   Call(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done);
 
-  void start();
-  // Ends it with `why`, whose outcome it determines. Does nothing once it is over.
-  void cancel(Error why);
-  bool survives_close() const { return policy_.survives_close(); }
-  const CallReport& report() const { return report_; }  // once it is over
+  void start() override;
+  void cancel(Error why) override;
+  bool survives_close() const override { return policy_.survives_close(); }
+  const CallReport& report() const override { return report_; }
 
  private:
   struct Overtaken {

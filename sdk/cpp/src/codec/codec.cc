@@ -1,5 +1,7 @@
 #include "codec/codec.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 namespace conclave::inline v1::internal {
@@ -38,6 +40,13 @@ KeyValue decode_kv(const Json& kv, const KeySpace& keys) {
           .lease = LeaseId{kv["lease"].integer()}};
 }
 
+// A missing name is the first one.
+template <class Enum>
+Enum decode_name(const Json& json, std::span<const char* const> names) {
+  const auto found = std::ranges::find(names, json.text());
+  return static_cast<Enum>(found == names.end() ? 0 : found - names.begin());
+}
+
 // The keys are either in `decoded`, or still in the tree.
 RangeResult range_of(const Json& answer, Json::KeyValues decoded, const KeySpace& keys) {
   for (KeyValue& kv : decoded) kv.key = keys.strip(std::move(kv.key));
@@ -69,6 +78,32 @@ Result<Json> encode_range(const RangeOptions& options, const KeySpace& keys) {
   set_nonzero(body, "min_create_revision", number(options.min_create_revision));
   set_nonzero(body, "max_create_revision", number(options.max_create_revision));
   return body;
+}
+
+RangeOptions decode_range_request(const Json& request) {
+  RangeOptions options{.key = unbytes(request["key"]), .range_end = unbytes(request["range_end"])};
+  options.limit = request["limit"].integer();
+  options.revision = Revision{request["revision"].integer()};
+  options.order = decode_name<SortOrder>(request["sort_order"], kOrders);
+  options.sort_by = decode_name<SortTarget>(request["sort_target"], kSortTargets);
+  options.serializable = request["serializable"].boolean();
+  options.keys_only = request["keys_only"].boolean();
+  options.count_only = request["count_only"].boolean();
+  options.min_mod_revision = Revision{request["min_mod_revision"].integer()};
+  options.max_mod_revision = Revision{request["max_mod_revision"].integer()};
+  options.min_create_revision = Revision{request["min_create_revision"].integer()};
+  options.max_create_revision = Revision{request["max_create_revision"].integer()};
+  return options;
+}
+
+Json encode_kv(const KeyValue& kv) {
+  return Json::object()
+      .set("key", bytes(kv.key))
+      .set("value", bytes(kv.value))
+      .set("create_revision", int64(number(kv.create_revision)))
+      .set("mod_revision", int64(number(kv.mod_revision)))
+      .set("version", int64(kv.version))
+      .set("lease", int64(number(kv.lease)));
 }
 
 Result<Json> encode_put(std::string_view key, std::string_view value, const PutOptions& options, const KeySpace& keys) {

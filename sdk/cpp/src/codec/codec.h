@@ -25,6 +25,10 @@ Result<Json> encode_delete(std::string_view key, const DeleteOptions& options, c
 Result<Json> encode_txn(const Txn& txn, const KeySpace& keys);
 Json encode_compact(Revision revision, bool physical);
 Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys, bool fragments = false);
+Json encode_kv(const KeyValue& kv);
+
+// The inverse of encode_range() without a prefix. Of a put or a delete, it returns the keys.
+RangeOptions decode_range_request(const Json& request);
 
 RangeResult decode_range(const Json& answer, const KeySpace& keys);
 RangeResult take_range(Json& answer, const KeySpace& keys);  // the same, without copying the keys

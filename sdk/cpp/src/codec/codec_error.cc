@@ -33,6 +33,9 @@ ErrorCause cause_of(std::string_view text) {
     if (text == known) return cause;
   if (text.starts_with("etcdserver: authentication failed")) return ErrorCause::kLoginFailed;
   if (text.starts_with("etcdserver: one request can change ")) return ErrorCause::kTooManyChanges;
+  if (text.starts_with("etcdserver: exactly-once writes are not enabled")) return ErrorCause::kNoSuchRoute;
+  if (text.starts_with("etcdserver: unknown client ID")) return ErrorCause::kUnknownClient;
+  if (text.starts_with("etcdserver: the write was refused or abandoned earlier")) return ErrorCause::kWriteBarred;
   return ErrorCause::kOther;
 }
 

@@ -57,6 +57,7 @@ class Json {
   const Object& members() const;
   const KeyValues* key_values() const { return std::get_if<KeyValues>(&value_); }
   KeyValues take_key_values(std::string_view key);  // of that member, which is left empty
+  Json take(std::string_view key);                  // that member, which is left null
   const std::string& text() const;
   std::int64_t integer() const;            // a number, or a decimal string as the gateway writes 64-bit ones
   std::uint64_t unsigned_integer() const;  // the same, for ids

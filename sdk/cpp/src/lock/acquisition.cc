@@ -2,10 +2,11 @@
 
 #include <utility>
 
+#include "client/calls/kv_tasks.h"
 #include "client/calls/waits.h"
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
-#include "once/certain.h"
+#include "once/changes.h"
 #include "watch/scoped_watch.h"
 
 namespace conclave::inline v1::internal {

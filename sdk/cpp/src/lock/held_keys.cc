@@ -1,6 +1,6 @@
 #include "lock/held_keys.h"
 
-#include "once/applied_txn.h"
+#include "lock/write_protocol.h"
 
 namespace conclave::inline v1::internal {
 
@@ -11,7 +11,7 @@ HeldKeys::HeldKeys(Holds holds)
           .code = Code::kAborted,
           .message = kind_ == HoldKind::kLeadership ? "the leadership was released" : "the lock was released"},
       ownership_(std::make_shared<Ownership>(holds)),
-      writer_(holds),
+      writer_(known_protocol(core()).writer(holds)),
       holds_(std::move(holds)) {
   ownership_->start();
 }
@@ -20,12 +20,12 @@ HeldKeys::~HeldKeys() { finish_release(); }
 
 Task<Result<TxnResult>> HeldKeys::commit_while_held(Txn txn, Limit limit) {
   if (released_) co_return fail(released_error_);
-  co_return co_await writer_.commit(txn, limit);
+  co_return co_await writer_->commit(txn, limit);
 }
 
 Task<Status> HeldKeys::proclaim_while_held(std::string value, Limit limit) {
   if (released_) co_return fail(released_error_);
-  co_return co_await writer_.proclaim(value, limit);
+  co_return co_await writer_->proclaim(value, limit);
 }
 
 HeldKeys::Releasing HeldKeys::begin_release() {
@@ -50,8 +50,8 @@ Task<Result<TxnResult>> HeldKeys::commit_and_release(Txn txn, const CallOptions&
 
 Task<Result<TxnResult>> HeldKeys::commit_final(Releasing releasing, Txn txn, Limit limit) {
   if (!releasing) co_return fail(std::move(releasing.error()));
-  if (!always_puts(txn)) holds_.front()->expect_witness();
-  auto done = co_await writer_.commit_final(txn, limit);
+  if (writer_->may_leave_witness(txn)) holds_.front()->expect_witness();
+  auto done = co_await writer_->commit_final(txn, limit);
   if (!done && done.error().outcome != Outcome::kMayHaveHappened) {
     if (done.error().code == Code::kAborted) drop_holds();  // the session's next caller gets its turn
     co_return fail(std::move(done.error()));

@@ -61,7 +61,7 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
   const TimePoint acquired_at_ = BootClock::now();
   const Error released_error_;
   const std::shared_ptr<Ownership> ownership_;
-  FencedWriter writer_;
+  const std::unique_ptr<FencedWriter> writer_;
   std::atomic<bool> releasing_{false};
   std::atomic<bool> released_{false};
   Holds holds_;  // belongs to the call that set `releasing_`

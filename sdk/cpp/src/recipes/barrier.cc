@@ -3,9 +3,10 @@
 #include <utility>
 
 #include "client/calls/drivers.h"
+#include "client/calls/kv_tasks.h"
 #include "conclave/nonblocking.h"
-#include "once/certain.h"
-#include "runtime/random.h"
+#include "lock/write_protocol.h"
+#include "once/changes.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -13,20 +14,10 @@ inline namespace v1 {
 namespace internal {
 namespace {
 
-// The random value tells our own key from another client's when the first response is lost.
 Task<Status> hold_barrier(Core& core, std::string name, LeaseId lease, Limit limit) {
-  constexpr std::size_t kMarkDigits = 16;
-  const std::string mark = random_hex(kMarkDigits);
-  Txn txn;
-  txn.when(compare::missing(name)).then(op::put(name, mark, {.lease = lease})).otherwise(op::get(name));
-  auto done = co_await commit_repeatable(core, txn, limit);
-  if (!done) co_return fail(std::move(done.error()));
-  if (done->result.succeeded) co_return Status();
-  const RangeResult* now = done->result.results.empty() ? nullptr : done->result.results.front().range();
-  if (now != nullptr && !now->kvs.empty() && now->kvs.front().value == mark) co_return Status();
-  // An earlier attempt may have held the barrier until another client released it, or may still arrive.
-  const Outcome outcome = done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened;
-  co_return fail(Code::kAlreadyExists, name + " is held already", outcome);
+  const auto protocol = co_await choose_protocol(core, limit);
+  if (!protocol) co_return fail(protocol.error());
+  co_return co_await (*protocol)->create(core, name, lease, limit);
 }
 
 // Deletes only the key that exists now, so that a repeated request spares the next holder.

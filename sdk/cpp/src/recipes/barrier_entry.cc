@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/fenced_writer.h"
+#include "client/calls/kv_tasks.h"
 #include "lock/waiter.h"
-#include "once/certain.h"
+#include "lock/write_protocol.h"
+#include "once/changes.h"
 #include "once/grace.h"
 
 namespace conclave::inline v1::internal {
@@ -47,7 +48,6 @@ class BarrierEntry {
   };
 
   Task<Result<Revision>> arrive();
-  Task<Result<TxnResult>> send_marked(const Txn& txn, std::optional<CommitMarker>& marker);
   Task<Result<State>> create_key();
   Task<Result<Revision>> wait_for_round(Revision read_at);
   Task<Result<Revision>> open_round();
@@ -96,39 +96,16 @@ Task<Result<Revision>> BarrierEntry::arrive() {
   co_return co_await open_round();
 }
 
-// The end of a round deletes every key that a creation could compare, so a late copy would join the next round. A spare
-// marker's version prevents that. If another request has used it up, `txn` takes its second branch.
-Task<Result<TxnResult>> BarrierEntry::send_marked(const Txn& txn, std::optional<CommitMarker>& marker) {
-  Core& core = own_.session().core();
-  if (!marker || core.denials().contains(SpareMarkers::kPrefix)) co_return co_await send(txn);
-  Txn marked = txn;
-  marked.when(compare::version(marker->key) == marker->version)
-      .then(op::put(marker->key, "", {.lease = own_.session().lease()}))
-      .otherwise(op::get(marker->key));
-  auto result = co_await send(marked);
-  marker->settled = result && result->succeeded;
-  if (result) {
-    marker->version = result->succeeded ? marker->version + 1 : key_in(*result, txn.otherwise_ops().size()).version;
-  } else if (result.error().detail.cause == ErrorCause::kRoleLacksAccess) {
-    result = co_await send(txn);
-    if (result) report_denied_markers(core);
-  }
-  co_return result;
-}
-
+// The end of a round deletes every key that a creation could compare, so a late copy would join the next round.
 Task<Result<BarrierEntry::State>> BarrierEntry::create_key() {
-  SpareMarkers& markers = own_.session().spare_markers();
-  std::optional<CommitMarker> marker = markers.take();
-  const std::shared_ptr<void> release(nullptr, [&](std::nullptr_t) {
-    if (marker) markers.release(*marker);
-  });
+  const WriteProtocol& protocol = known_protocol(own_.session().core());
   Revision ended{};  // when a round was opened that has ended without deleting the ready key
   while (true) {
     Txn txn;
     txn.when(compare::missing(own_.key()), compare::mod_revision(ready_) == ended)
         .then(own_.put(), op::range(all_keys()), op::get(ready_))
         .otherwise(op::get(own_.key()), op::range(all_keys()), op::get(ready_));
-    auto result = co_await send_marked(txn, marker);
+    auto result = co_await protocol.create_once(own_, txn, request_limit());
     if (!result) co_return fail(std::move(result.error()));
     auto state = state_in(*result, 1);
     if (!state) co_return state;

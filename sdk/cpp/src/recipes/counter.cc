@@ -5,10 +5,11 @@
 #include <utility>
 
 #include "client/calls/drivers.h"
+#include "client/calls/kv_tasks.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "conclave/nonblocking.h"
-#include "once/certain.h"
+#include "lock/write_protocol.h"
 
 namespace conclave {
 inline namespace v1 {

@@ -2,12 +2,13 @@
 #include <utility>
 
 #include "client/calls/drivers.h"
+#include "client/calls/kv_tasks.h"
 #include "conclave/barrier.h"
 #include "conclave/nonblocking.h"
 #include "lock/acquisition.h"
 #include "lock/claim.h"
 #include "lock/ownership.h"
-#include "once/certain.h"
+#include "once/changes.h"
 #include "recipes/barrier_entry.h"
 
 namespace conclave {

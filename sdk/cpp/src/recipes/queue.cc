@@ -5,11 +5,15 @@
 #include <utility>
 
 #include "client/calls/drivers.h"
+#include "client/calls/kv_tasks.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "conclave/nonblocking.h"
-#include "once/certain.h"
+#include "fallback/queue_push.h"
+#include "lock/write_protocol.h"
+#include "once/changes.h"
 #include "once/grace.h"
+#include "runtime/random.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -22,6 +26,7 @@ using internal::Task;
 namespace {
 
 constexpr std::size_t kComparedItemBytesMax = 1024;  // a pop does not send a larger item back
+constexpr std::size_t kItemIdDigits = 16;
 constexpr std::size_t kPriorityDigits = 5;
 constexpr std::size_t kSequenceDigits = 16;
 constexpr std::chrono::milliseconds kPushPauseMax{200};  // between two attempts to push with the same priority
@@ -117,6 +122,13 @@ Task<Result<std::optional<std::string>>> try_pop_first(Core& core, Order order, 
   return take(core, std::move(order), false, Limit(call, core.call_timeout()));
 }
 
+Task<Status> push_item(Core& core, internal::QueueItem item, Limit limit) {
+  if (core.closed()) co_return fail(core.why_closed());
+  const auto protocol = co_await choose_protocol(core, limit);
+  if (!protocol) co_return fail(protocol.error());
+  co_return co_await (*protocol)->push(core, item, limit);
+}
+
 // As etcd's Go client does, this takes the number after the last item's, provided that no other producer has pushed
 // with this priority meanwhile. A key next to the queue shows that.
 Task<Status> push_with_priority(Core& core, std::string name, std::string value, std::uint16_t priority, Limit limit) {
@@ -163,7 +175,24 @@ Order order_of(const PriorityQueue& queue) {
   return {.name = Access::name_of(queue), .by = SortTarget::kKey, .slashes = 1};
 }
 
+Task<Status> push_to(const Queue& queue, std::string value, const CallOptions& call) {
+  internal::QueueItem item{Access::name_of(queue), internal::random_hex(kItemIdDigits), std::move(value),
+                           Access::receipts_of(queue)};
+  return push_item(core_of(queue), std::move(item), Limit(call, core_of(queue).call_timeout()));
+}
+
 }  // namespace
+
+Queue::Queue(const Client& client, std::string name)
+    : client_(client), name_(std::move(name)), receipt_key_(std::make_shared<internal::ReceiptKeyCache>()) {}
+
+Status Queue::push(std::string_view value, CallOptions call) const {
+  return block(core_of(*this), push_to(*this, std::string(value), call));
+}
+
+void nonblocking::push(const Queue& queue, std::string value, const CallOptions& call, Completion<void> done) {
+  start(core_of(queue), push_to(queue, std::move(value), call), std::move(done));
+}
 
 Result<std::string> Queue::pop(CallOptions call) const {
   return block(core_of(*this), pop_first(core_of(*this), order_of(*this), Limit::of(call)));

@@ -1,4 +1,4 @@
-// The keys in which a session counts its fenced commits; see FencedWriter.
+// The keys in which a session counts its fenced commits; see MarkedWriter.
 #pragma once
 
 #include <cstdint>

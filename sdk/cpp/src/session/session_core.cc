@@ -169,7 +169,7 @@ void SessionCore::tell(SessionState state, const std::string& why) {
 }
 
 void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
-  std::shared_ptr<Call> call;
+  std::shared_ptr<PendingCall> call;
   std::string reason;
   {
     std::scoped_lock lock(mutex_);
@@ -196,7 +196,7 @@ void SessionCore::keep_lease_when_lost() {
 }
 
 void SessionCore::orphan() {
-  std::shared_ptr<Call> call;
+  std::shared_ptr<PendingCall> call;
   {
     std::scoped_lock lock(mutex_);
     if (state_ == SessionState::kLost) return;

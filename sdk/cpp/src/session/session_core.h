@@ -92,8 +92,8 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   TimePoint deadline_;      // held() ends and lost() fires here, a little before the lease can expire
   bool orphaned_ = false;
   bool keep_lease_ = false;
-  bool asking_ = false;         // a keepalive is in flight
-  std::shared_ptr<Call> call_;  // that one
+  bool asking_ = false;                // a keepalive is in flight
+  std::shared_ptr<PendingCall> call_;  // that one
   Loop::TimerId check_timer_ = 0;
   Loop::TimerId keep_timer_ = 0;
 };

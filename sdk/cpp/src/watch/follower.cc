@@ -44,7 +44,7 @@ void Follower::start() {
 
 void Follower::end() {
   Deferred deferred;
-  std::shared_ptr<Call> call;
+  std::shared_ptr<PendingCall> call;
   {
     const MutexGuard lock(mutex_);
     phase_ = Phase::kEnded;

@@ -109,7 +109,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   std::uint64_t epoch_ CONCLAVE_GUARDED_BY(mutex_);             // of those revisions
   bool in_past_ CONCLAVE_GUARDED_BY(mutex_) = false;            // the listing is that of Past::kListKeys
   Listing listing_ CONCLAVE_GUARDED_BY(mutex_);                 // incomplete
-  std::weak_ptr<Call> call_ CONCLAVE_GUARDED_BY(mutex_);
+  std::weak_ptr<PendingCall> call_ CONCLAVE_GUARDED_BY(mutex_);
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
   Backoff backoff_ CONCLAVE_GUARDED_BY(mutex_);
   Backoff denied_backoff_ CONCLAVE_GUARDED_BY(mutex_){std::chrono::seconds(10)};  // the server audits each refusal

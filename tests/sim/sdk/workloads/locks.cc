@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/core.h"
-#include "lock/fenced_writer.h"
+#include "fallback/marked_writer.h"
 #include "sim/sdk/workloads/holder.h"
 
 namespace sim::sdk {

@@ -49,7 +49,7 @@ class CallLimiter::Queued : public std::enable_shared_from_this<Queued> {
 
   void give_up(Code code) CONCLAVE_EXCLUDES(mutex_) {
     Done unsent;
-    std::shared_ptr<Call> call;
+    std::shared_ptr<PendingCall> call;
     {
       const MutexGuard lock(mutex_);
       unsent.swap(done_);
@@ -74,7 +74,7 @@ class CallLimiter::Queued : public std::enable_shared_from_this<Queued> {
   AnnotatedMutex mutex_;
   Done done_ CONCLAVE_GUARDED_BY(mutex_);  // null once the call has started or was given up
   bool stopped_ CONCLAVE_GUARDED_BY(mutex_) = false;
-  std::weak_ptr<Call> call_ CONCLAVE_GUARDED_BY(mutex_);
+  std::weak_ptr<PendingCall> call_ CONCLAVE_GUARDED_BY(mutex_);
 
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
 };

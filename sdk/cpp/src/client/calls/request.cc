@@ -13,6 +13,7 @@ constexpr std::size_t kBatchedBodyBytesMax = 4096;  // so that a batch is far be
 // What occurs in a request, in any branch and at any depth.
 struct Contents {
   bool put = false;
+  bool del = false;
   bool read = false;
   bool serializable_read = false;
   bool many_keys = false;
@@ -23,7 +24,7 @@ struct Contents {
     many_keys = many_keys || range.prefix || !range.range_end.empty();
   }
   void operator()(const Op::Put& /*unused*/) { put = true; }
-  void operator()(const Op::Delete& /*unused*/) {}
+  void operator()(const Op::Delete& /*unused*/) { del = true; }
   void operator()(const std::shared_ptr<const Txn>& nested) { (*this)(*nested); }
   void operator()(const Txn& txn) {
     for (const Compare& compare : txn.compares()) many_keys = many_keys || compare.prefix;
@@ -69,7 +70,8 @@ Result<Request> delete_request(const KeySpace& keys, std::string_view key, const
 Result<Request> txn_request(const KeySpace& keys, const Txn& txn, Effect effect) {
   Contents contents;
   contents(txn);
-  return kv_request(method::kTxn, encode_txn(txn, keys), effect, contents);
+  return kv_request(method::kTxn, encode_txn(txn, keys), contents.put || contents.del ? effect : Effect::kNone,
+                    contents);
 }
 
 }  // namespace conclave::inline v1::internal

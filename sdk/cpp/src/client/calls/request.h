@@ -18,6 +18,8 @@
 
 namespace conclave::inline v1::internal {
 
+// What repeating a request does. Where the cluster supports exactly-once writes, OnceCall repeats both kinds of writes
+// safely, and they differ only once the cluster has forgotten the client.
 enum class Effect : std::uint8_t {
   kNone,        // a read, which is repeated freely
   kOnce,        // a write that is repeated only while nothing can have happened
@@ -37,7 +39,7 @@ Result<Request> range_request(const KeySpace& keys, const RangeOptions& options)
 Result<Request> put_request(const KeySpace& keys, std::string_view key, std::string_view value,
                             const PutOptions& options, Effect effect = Effect::kOnce);
 Result<Request> delete_request(const KeySpace& keys, std::string_view key, const DeleteOptions& options);
-Result<Request> txn_request(const KeySpace& keys, const Txn& txn, Effect effect);
+Result<Request> txn_request(const KeySpace& keys, const Txn& txn, Effect effect);  // kNone if it only reads
 Result<Request> json_request(const Method& method, const Result<Json>& body, Effect effect);
 
 // Only kApplication counts against the retry budget.

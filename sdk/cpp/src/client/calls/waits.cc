@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/identity/settle.h"
 
 namespace conclave::inline v1::internal {
 
@@ -21,7 +22,7 @@ struct Wake {
 };
 
 struct CancelCall {
-  std::shared_ptr<Call> call;
+  std::shared_ptr<PendingCall> call;
   void operator()() const { call->cancel(stopped_error()); }
 };
 
@@ -30,6 +31,11 @@ struct CancelCall {
 Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy policy, std::stop_token stop) {
   if (!request) co_return fail(std::move(request.error()));
   if (stop.stop_requested()) co_return fail(stopped_error());
+  const bool of_recipe = policy.purpose == Purpose::kRecipe || policy.purpose == Purpose::kCleanup;
+  if (of_recipe && request->effect == Effect::kNone && request->linearizable) {
+    Status settled = co_await settle_abandoned(core, policy, stop);
+    if (!settled) co_return fail(std::move(settled.error()));
+  }
   const auto awaited = std::make_shared<AwaitedReply>();
   Done done = [awaited](Result<Reply> reply) {
     awaited->reply = std::move(reply);

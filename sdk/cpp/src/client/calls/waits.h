@@ -14,7 +14,8 @@ namespace conclave::inline v1::internal {
 
 class Core;
 
-// Makes one call, with all its attempts.
+// Makes one call, with all its attempts. A recipe's read first bars the client's abandoned writes, which could
+// otherwise invalidate its result.
 Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy policy, std::stop_token stop);
 Task<Result<Reply>> send_request(Core& core, Result<Request> request, Purpose purpose, const Limit& limit);
 

@@ -12,8 +12,6 @@
 
 namespace conclave::inline v1::internal {
 
-// Whether any branch, at any depth, has a put or a delete.
-bool has_writes(const Txn& txn);
 // Whether `ops` put a key whatever their compares find. Unlike a delete, that always shows in the history.
 bool always_puts(const std::vector<Op>& ops);
 bool always_puts(const Txn& txn);

@@ -1,4 +1,4 @@
-#include "once/certain.h"
+#include "fallback/receipts.h"
 
 #include <utility>
 
@@ -11,7 +11,6 @@ namespace {
 
 constexpr std::size_t kReceiptDigits = 16;
 constexpr int kSilentSearchesMax = 3;
-constexpr std::chrono::minutes kRereadInterval{1};
 
 const KeyValue* only_key(const OpResult& result) {
   const RangeResult* range = result.range();
@@ -31,33 +30,15 @@ Task<Result<bool>> was_ours(Core& core, const Change& change, const std::string&
 }
 
 Txn with_receipt(const Change& change, const std::string& number) {
-  Txn txn;
-  txn.when(compare::mod_revision(change.key) == change.modified);
+  Txn txn = txn_of(change);
   // A key can be missing again after a deletion, but the receipt still shows that it has existed.
   if (change.modified == Revision{})
     txn.when(compare::mod_revision(change.receipt) < conclave::number(change.seen) + 1);
-  for (const Compare& condition : change.when) txn.when(condition);
-  for (const Op& op : change.then) txn.then(op);
-  txn.then(op::put(change.receipt, number));
-  for (const Op& op : change.otherwise) txn.otherwise(op);
-  txn.otherwise(op::get(change.receipt));
+  txn.then(op::put(change.receipt, number)).otherwise(op::get(change.receipt));
   return txn;
 }
 
 }  // namespace
-
-Task<Result<WatchBatch>> next_or_gap(WatchReader& watch, Limit limit) {
-  auto batch = co_await watch.next(limit.until(after(kRereadInterval)));
-  if (batch || batch.error().code != Code::kDeadlineExceeded || limit.expired()) co_return batch;
-  WatchBatch reread;
-  reread.gap.emplace();
-  co_return reread;
-}
-
-Task<Result<WatchBatch>> next_change(Core& core, WatchOptions options, Limit limit) {
-  const ScopedWatch watch(core, std::move(options));
-  co_return co_await next_or_gap(*watch.get(), limit);
-}
 
 // The history is sent at once, so a silent stream is replaced. If several that a member has accepted stay silent, a
 // restore has removed the change.
@@ -85,7 +66,7 @@ Error unresolved(Error cause) {
   return cause;
 }
 
-Task<Result<Changed>> change_once(Core& core, const Change& change, Limit limit) {
+Task<Result<Changed>> change_with_receipt(Core& core, const Change& change, Limit limit) {
   const std::string number = random_hex(kReceiptDigits);
   auto committed = co_await commit_repeatable(core, with_receipt(change, number), limit);
   if (!committed) co_return fail(std::move(committed.error()));

@@ -1,22 +1,15 @@
-#include "once/applied_txn.h"
+#include "fallback/applied_txn.h"
 
 #include <algorithm>
-#include <array>
 #include <compare>
 #include <utility>
 
 #include "client/calls/kv_tasks.h"
+#include "client/identity/txn_history.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
-
-template <class Target>
-std::int64_t numeric_field(const KeyValue& kv, Target target) {
-  if (target == Target::kVersion) return kv.version;
-  if (target == Target::kCreate) return number(kv.create_revision);
-  return target == Target::kMod ? number(kv.mod_revision) : number(kv.lease);
-}
 
 bool satisfies(const KeyValue& kv, const Compare& compare) {
   const std::strong_ordering order =
@@ -28,34 +21,7 @@ bool satisfies(const KeyValue& kv, const Compare& compare) {
   return std::is_eq(order) == (compare.result == CompareResult::kEqual);
 }
 
-// Applies the filters, order and limit of `options` to all keys of its range.
-RangeResult select_keys(std::vector<KeyValue> kvs, const RangeOptions& options) {
-  RangeResult result{.count = std::ssize(kvs)};
-  if (options.count_only) return result;
-  const auto outside = [](Revision at, Revision min, Revision max) {
-    return at < min || (max != Revision{} && at > max);
-  };
-  std::erase_if(kvs, [&](const KeyValue& kv) {
-    return outside(kv.mod_revision, options.min_mod_revision, options.max_mod_revision) ||
-           outside(kv.create_revision, options.min_create_revision, options.max_create_revision);
-  });
-  const auto less = [by = options.sort_by](const KeyValue& a, const KeyValue& b) {
-    if (by == SortTarget::kKey) return a.key < b.key;
-    return by == SortTarget::kValue ? a.value < b.value : numeric_field(a, by) < numeric_field(b, by);
-  };
-  std::ranges::sort(kvs, {}, &KeyValue::key);
-  std::ranges::stable_sort(kvs, [&](const KeyValue& a, const KeyValue& b) {
-    return options.order == SortOrder::kDescend ? less(b, a) : less(a, b);
-  });
-  result.more = options.limit > 0 && std::ssize(kvs) > options.limit;
-  if (result.more) kvs.resize(static_cast<std::size_t>(options.limit));
-  if (options.keys_only) std::ranges::for_each(kvs, [](KeyValue& kv) { kv.value.clear(); });
-  result.kvs = std::move(kvs);
-  return result;
-}
-
-// A transaction changes each key at most once. An operation therefore sees the keys that earlier operations wrote as of
-// the transaction's revision, and all others as of the revision before. A failed read throws Exception.
+// A failed read throws Exception.
 class ResponseBuilder {
  public:
   // `confirmed`: a marker shows that the transaction was applied, so the written keys need not be readable.
@@ -64,7 +30,8 @@ class ResponseBuilder {
         confirmed_(confirmed),
         before_(Revision{number(revision) - 1}),
         after_(revision),
-        limit_(std::move(limit)) {}
+        limit_(std::move(limit)),
+        history_(core.keys(), before_, after_) {}
 
   Task<TxnResult> build(const Txn& txn) {
     TxnResult result{.succeeded = true, .revision = after_, .results = {}};
@@ -103,7 +70,7 @@ class ResponseBuilder {
       auto previous = co_await read(key_before, false);
       for (KeyValue& kv : previous.kvs) result.previous = std::move(kv);
     }
-    written_.push_back(interval_of(key_after));
+    history_.wrote(key_after);
     co_return result;
   }
 
@@ -118,29 +85,13 @@ class ResponseBuilder {
     keys_after.count_only = true;
     const RangeResult left = co_await read(keys_after, true);
     if (left.count > 0) not_written(del.key);
-    written_.push_back(interval_of(keys));
+    history_.wrote(keys);
     co_return DeleteResult{.revision = after_, .deleted = deleted.count, .previous = std::move(deleted.kvs)};
   }
 
   Task<RangeResult> build_range(RangeOptions options, bool optional) const {
-    const bool current = number(options.revision) <= 0;
-    if (current) options.revision = before_;
-    options.serializable = false;  // a lagging member does not have the revision
-    RangeResult result = co_await read(options, optional);
-    if (current && result.count >= 0 && written(options)) {
-      std::vector<KeyValue> kvs;
-      for (const Revision at : std::array<Revision, 2>{before_, after_}) {
-        const RangeOptions whole{
-            .key = options.key, .prefix = options.prefix, .range_end = options.range_end, .revision = at};
-        auto all = co_await read(whole, false);
-        for (KeyValue& kv : all.kvs) {
-          if (written({.key = kv.key}) == (at == after_)) kvs.push_back(std::move(kv));
-        }
-      }
-      result = select_keys(std::move(kvs), options);
-    }
-    result.revision = written_.empty() ? before_ : after_;
-    co_return result;
+    const TxnHistory::Read reader = [this, optional](const RangeOptions& keys) { return read(keys, optional); };
+    co_return co_await history_.range(std::move(options), reader);
   }
 
   bool stores(const KeyValue& kv, const Op::Put& put) const {
@@ -168,28 +119,12 @@ class ResponseBuilder {
     co_return std::move(found).or_throw();
   }
 
-  KeySpace::Range interval_of(const RangeOptions& options) const {
-    auto range = core_.keys().range(options.key, options.prefix, options.range_end).or_throw();
-    if (range.end.empty()) range.end = range.key + '\0';
-    return range;
-  }
-
-  bool written(const RangeOptions& options) const {
-    const auto starts_before_end = [](const KeySpace::Range& a, const KeySpace::Range& b) {
-      return b.end == std::string(1, '\0') || a.key < b.end;
-    };
-    const auto range = interval_of(options);
-    return std::ranges::any_of(written_, [&](const auto& other) {
-      return starts_before_end(range, other) && starts_before_end(other, range);
-    });
-  }
-
   Core& core_;
   const bool confirmed_;
   const Revision before_;
   const Revision after_;
   const Limit limit_;
-  std::vector<KeySpace::Range> written_;
+  TxnHistory history_;
   bool write_missing_ = false;
 };
 
@@ -209,14 +144,6 @@ void add_reads_of_writes(const Txn& txn, Txn& reads) {
 }
 
 }  // namespace
-
-bool has_writes(const Txn& txn) {
-  const auto writes = [](const Op& op) {
-    const auto* nested = std::get_if<std::shared_ptr<const Txn>>(&op.what);
-    return nested != nullptr ? has_writes(**nested) : !std::holds_alternative<RangeOptions>(op.what);
-  };
-  return std::ranges::any_of(txn.then_ops(), writes) || std::ranges::any_of(txn.otherwise_ops(), writes);
-}
 
 bool always_puts(const std::vector<Op>& ops) {
   return std::ranges::any_of(ops, [](const Op& op) {

@@ -1,65 +1,28 @@
-// Queue::push. An item cannot prove that it was pushed, because a consumer may delete it at once. Each push therefore
-// also writes its receipt to `__<name>/taken`, on condition that this key has not been deleted since it was read.
-// After a lost response the producer deletes the key, which invalidates the request in case it is only delayed, and
-// looks for the receipt in the key's history.
+#include "fallback/queue_push.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "client/calls/drivers.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
-#include "conclave/nonblocking.h"
-#include "conclave/queue.h"
-#include "once/certain.h"
-#include "runtime/guarded.h"
-#include "runtime/random.h"
+#include "fallback/receipts.h"
 
-namespace conclave::inline v1 {
-
-namespace internal {
-
-// Saves a busy producer the read. An entry expires soon, because resolving a push needs the history since `seen`.
-class ReceiptKeyCache {
- public:
-  struct Entry {
-    Revision created{};  // zero: the key must be read
-    Revision seen{};
-  };
-
-  Entry get() CONCLAVE_EXCLUDES(mutex_) {
-    const MutexGuard lock(mutex_);
-    return BootClock::now() < expiry_ ? entry_ : Entry{};
-  }
-  void set(Entry entry) CONCLAVE_EXCLUDES(mutex_) {
-    const MutexGuard lock(mutex_);
-    entry_ = entry;
-    expiry_ = after(kKeptFor);
-  }
-
- private:
-  static constexpr std::chrono::milliseconds kKeptFor{250};
-
-  AnnotatedMutex mutex_;
-  Entry entry_ CONCLAVE_GUARDED_BY(mutex_);
-  TimePoint expiry_ CONCLAVE_GUARDED_BY(mutex_){};
-};
+namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr std::size_t kItemIdDigits = 16;
-
 class QueuePush {
  public:
-  QueuePush(const Queue& queue, std::string value, const CallOptions& call)
-      : core_(Access::core(Access::client_of(queue))),
-        cache_(Access::receipts_of(queue)),
-        key_(Access::name_of(queue) + "/" + id_),
-        receipts_("__" + Access::name_of(queue) + "/taken"),
-        value_(std::move(value)),
-        limit_(call, core_.call_timeout()) {}
+  QueuePush(Core& core, const QueueItem& item, Limit limit)
+      : core_(core),
+        cache_(item.receipts),
+        id_(item.id),
+        key_(item.key()),
+        receipts_("__" + item.queue + "/taken"),
+        value_(item.value),
+        limit_(std::move(limit)) {}
 
   Task<Status> run() const {
-    if (core_.closed()) co_return fail(core_.why_closed());
     if (core_.denials().contains(receipts_)) co_return co_await without_receipt();
     const ReceiptKeyCache::Entry cached = cache_->get();
     Result<bool> pushed = false;
@@ -138,31 +101,18 @@ class QueuePush {
 
   Core& core_;
   const std::shared_ptr<ReceiptKeyCache> cache_;
-  const std::string id_ = random_hex(kItemIdDigits);
+  const std::string& id_;
   const std::string key_;
   const std::string receipts_;
-  const std::string value_;
+  const std::string& value_;
   const Limit limit_;
 };
 
-Task<Status> push_item(const Queue& queue, std::string value, const CallOptions& call) {
-  const auto push = std::make_shared<QueuePush>(queue, std::move(value), call);
-  return owning(push, push->run());
-}
-
 }  // namespace
-}  // namespace internal
 
-Queue::Queue(const Client& client, std::string name)
-    : client_(client), name_(std::move(name)), receipt_key_(std::make_shared<internal::ReceiptKeyCache>()) {}
-
-Status Queue::push(std::string_view value, CallOptions call) const {
-  return block(internal::Access::core(client_), internal::push_item(*this, std::string(value), call));
+Task<Status> push_with_receipt(Core& core, const QueueItem& item, Limit limit) {
+  const QueuePush push(core, item, limit);
+  co_return co_await push.run();
 }
 
-void nonblocking::push(const Queue& queue, std::string value, const CallOptions& call, Completion<void> done) {
-  using internal::Access;
-  start(Access::core(Access::client_of(queue)), internal::push_item(queue, std::move(value), call), std::move(done));
-}
-
-}  // namespace conclave::inline v1
+}  // namespace conclave::inline v1::internal

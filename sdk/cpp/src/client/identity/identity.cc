@@ -1,0 +1,149 @@
+#include "client/identity/identity.h"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+namespace conclave::inline v1::internal {
+
+namespace {
+constexpr std::chrono::seconds kRecheckPauseMin{1};  // a new cluster enables the feature once its last member is up
+constexpr std::chrono::seconds kRecheckPauseMax{60};
+std::atomic<bool> fallback_forced{false};
+}  // namespace
+
+void Identity::force_fallback(bool forced) { fallback_forced = forced; }
+
+Identity::Identity() : support_(fallback_forced ? Support::kNo : Support::kUnknown), recheck_at_(kNever) {}
+
+Identity::Step Identity::next(Ticket* ticket) {
+  const MutexGuard lock(mutex_);
+  if (is_registration_due() && !std::exchange(registering_, true)) return Step::kRegister;
+  if (support_ == Support::kNo) return Step::kPlain;
+  if (id_.empty() || (ticket != nullptr && numbers_.open.size() == kWindow)) return Step::kWait;
+  if (ticket == nullptr) return Step::kIdentified;
+  *ticket = ticket_for(numbers_.floor + numbers_.open.size());
+  numbers_.open.push_back(true);
+  return Step::kIdentified;
+}
+
+Ticket Identity::ticket_for(std::uint64_t sequence) const {
+  constexpr std::size_t kUsualBytes = 96;
+  Ticket ticket{.registration = registration_, .sequence = sequence, .abandonments = numbers_.abandonments};
+  std::string& json = ticket.json;
+  json.reserve(kUsualBytes);
+  json.append(R"({"client":")").append(id_).append(R"(","sequence":)").append(std::to_string(sequence));
+  json.append(R"(,"floor":)").append(std::to_string(std::min(numbers_.floor, sequence)));
+  const char* separator = R"(,"abandoned":[)";
+  for (const auto& [number, count] : numbers_.abandoned)
+    json.append(std::exchange(separator, ",")).append(std::to_string(number));
+  json.append(numbers_.abandoned.empty() ? "}" : "]}");
+  return ticket;
+}
+
+bool Identity::supported() const {
+  const MutexGuard lock(mutex_);
+  return support_ == Support::kYes;
+}
+
+bool Identity::is_registration_due() const {
+  return support_ == Support::kNo ? BootClock::now() >= recheck_at_ : id_.empty();
+}
+
+bool Identity::registration_due() const {
+  const MutexGuard lock(mutex_);
+  return is_registration_due();
+}
+
+void Identity::registered(std::string id) {
+  {
+    const MutexGuard lock(mutex_);
+    registering_ = false;
+    support_ = Support::kYes;
+    recheck_pause_ = {};
+    if (id_.empty()) id_ = std::move(id);
+  }
+  changed_.notify();
+}
+
+void Identity::registration_failed() {
+  {
+    const MutexGuard lock(mutex_);
+    registering_ = false;
+    recheck_at_ = after(recheck_pause_);
+  }
+  changed_.notify();
+}
+
+void Identity::unsupported() {
+  {
+    const MutexGuard lock(mutex_);
+    if (!std::exchange(registering_, false) && support_ == Support::kNo) return;
+    support_ = Support::kNo;
+    recheck_pause_ = std::clamp(2 * recheck_pause_, kRecheckPauseMin, kRecheckPauseMax);
+    recheck_at_ = after(recheck_pause_);
+  }
+  changed_.notify();
+}
+
+void Identity::forgotten(const Ticket& ticket) {
+  {
+    const MutexGuard lock(mutex_);
+    if (ticket.registration != registration_) return;
+    ++registration_;
+    id_.clear();
+    numbers_ = {};
+  }
+  changed_.notify();
+}
+
+void Identity::finish(const Ticket& ticket, End end) {
+  {
+    const MutexGuard lock(mutex_);
+    if (ticket.registration != registration_) return;
+    Numbers& numbers = numbers_;
+    if (end == End::kDecided) confirm(ticket);
+    if (end == End::kAbandoned) {
+      numbers.abandoned[ticket.sequence] = ++numbers.abandonments;
+      numbers.highest_abandoned = std::max(numbers.highest_abandoned, ticket.sequence);
+    }
+    const bool was_full = numbers.open.size() == kWindow;
+    numbers.open[ticket.sequence - numbers.floor] = false;
+    for (; !numbers.open.empty() && !numbers.open.front(); numbers.open.pop_front()) ++numbers.floor;
+    numbers.abandoned.erase(numbers.abandoned.begin(), numbers.abandoned.lower_bound(numbers.floor));
+    if (!was_full || numbers.open.size() == kWindow) return;
+  }
+  changed_.notify();
+}
+
+void Identity::confirm(const Ticket& ticket) {
+  if (ticket.abandonments <= numbers_.confirmed) return;
+  numbers_.confirmed = ticket.abandonments;
+  std::erase_if(numbers_.abandoned, [&](const auto& entry) { return entry.second <= ticket.abandonments; });
+}
+
+bool Identity::is_unsettled() const { return support_ == Support::kYes && numbers_.confirmed < numbers_.abandonments; }
+
+// Every other abandoned number is in its list or below its floor.
+std::optional<Ticket> Identity::unsettled() const {
+  const MutexGuard lock(mutex_);
+  return is_unsettled() ? std::optional(ticket_for(numbers_.highest_abandoned)) : std::nullopt;
+}
+
+void Identity::settled(const Ticket& ticket) {
+  const MutexGuard lock(mutex_);
+  if (ticket.registration == registration_) confirm(ticket);
+}
+
+bool Identity::begin_settling() {
+  const MutexGuard lock(mutex_);
+  return is_unsettled() && !std::exchange(settling_, true);
+}
+
+bool Identity::continue_settling() {
+  const MutexGuard lock(mutex_);
+  settling_ = is_unsettled();
+  return settling_;
+}
+
+}  // namespace conclave::inline v1::internal

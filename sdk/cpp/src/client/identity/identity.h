@@ -1,0 +1,100 @@
+// The client's identity for exactly-once writes (docs/reference/exactly-once.md): whether the cluster supports them,
+// the registered ID, and which sequence numbers are open or abandoned. It sends nothing itself.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "runtime/clock.h"
+#include "runtime/condition.h"
+#include "runtime/guarded.h"
+
+namespace conclave::inline v1::internal {
+
+// A sequence number of one ID.
+struct Ticket {
+  std::uint64_t registration = 0;  // counts the IDs of this client
+  std::uint64_t sequence = 0;
+  std::uint64_t abandonments = 0;  // a request with this ticket bars the writes that were abandoned up to this count
+  std::string json = {};           // the "identity" of such a request
+};
+
+// Thread-safe.
+class Identity {
+ public:
+  static constexpr std::uint64_t kWindow = 4096;  // the server's limit for the distance from the floor
+
+  // For tests: clients that are opened from now on use only etcd's routes, or decide by their cluster again.
+  static void force_fallback(bool forced);
+  Identity();
+
+  enum class Step : std::uint8_t {
+    kIdentified,  // use the identity
+    kPlain,       // use etcd's routes
+    kRegister,    // then call registered(), unsupported() or registration_failed()
+    kWait,        // for changed()
+  };
+
+  // What a write does next. With kIdentified, it fills `ticket` unless that is null; pass that to finish() later.
+  Step next(Ticket* ticket) CONCLAVE_EXCLUDES(mutex_);
+  Condition& changed() { return changed_; }
+
+  // As the cluster last said. False before it was asked.
+  bool supported() const CONCLAVE_EXCLUDES(mutex_);
+  bool registration_due() const CONCLAVE_EXCLUDES(mutex_);
+
+  void registered(std::string id) CONCLAVE_EXCLUDES(mutex_);
+  void registration_failed() CONCLAVE_EXCLUDES(mutex_);
+  // The cluster or a proxy lacks the routes. The ID is kept, because a proxy may say so only for a moment.
+  void unsupported() CONCLAVE_EXCLUDES(mutex_);
+  void forgotten(const Ticket& ticket) CONCLAVE_EXCLUDES(mutex_);  // the cluster does not know its ID
+
+  enum class End : std::uint8_t {
+    kDecided,    // a response shows that the cluster has applied a request with the ticket
+    kRefused,    // no request with it is unanswered
+    kAbandoned,  // one may still arrive
+  };
+  void finish(const Ticket& ticket, End end) CONCLAVE_EXCLUDES(mutex_);
+
+  // The ticket to abandon so that all abandoned writes are barred, or nothing if they are. Confirm it with settled().
+  std::optional<Ticket> unsettled() const CONCLAVE_EXCLUDES(mutex_);
+  void settled(const Ticket& ticket) CONCLAVE_EXCLUDES(mutex_);
+  // At most one background task settles. These return true if the caller is that task now, or still.
+  bool begin_settling() CONCLAVE_EXCLUDES(mutex_);
+  bool continue_settling() CONCLAVE_EXCLUDES(mutex_);
+
+ private:
+  enum class Support : std::uint8_t { kUnknown, kYes, kNo };
+
+  // The numbers of one ID.
+  struct Numbers {
+    std::uint64_t floor = 1;
+    std::deque<bool> open;                             // from the floor on
+    std::map<std::uint64_t, std::uint64_t> abandoned;  // unconfirmed and not below the floor -> its count
+    std::uint64_t abandonments = 0;
+    std::uint64_t confirmed = 0;  // of these
+    std::uint64_t highest_abandoned = 0;
+  };
+
+  bool is_registration_due() const CONCLAVE_REQUIRES(mutex_);
+  bool is_unsettled() const CONCLAVE_REQUIRES(mutex_);
+  Ticket ticket_for(std::uint64_t sequence) const CONCLAVE_REQUIRES(mutex_);
+  void confirm(const Ticket& ticket) CONCLAVE_REQUIRES(mutex_);
+
+  Condition changed_;  // notified without the mutex, because the waiting calls continue inside notify()
+  mutable AnnotatedMutex mutex_;
+  Support support_ CONCLAVE_GUARDED_BY(mutex_);
+  TimePoint recheck_at_ CONCLAVE_GUARDED_BY(mutex_);  // while the support is kNo
+  std::chrono::seconds recheck_pause_ CONCLAVE_GUARDED_BY(mutex_){0};
+  bool registering_ CONCLAVE_GUARDED_BY(mutex_) = false;
+  bool settling_ CONCLAVE_GUARDED_BY(mutex_) = false;
+  std::string id_ CONCLAVE_GUARDED_BY(mutex_);  // base64; empty if there is none
+  std::uint64_t registration_ CONCLAVE_GUARDED_BY(mutex_) = 0;
+  Numbers numbers_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,216 @@
+#include "client/identity/once_call.h"
+
+#include <string>
+#include <utility>
+
+#include "client/calls/waits.h"
+#include "client/core.h"
+#include "client/identity/rebuild.h"
+#include "client/identity/settle.h"
+#include "codec/codec.h"
+#include "runtime/inline_strand.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr int kResendsMax = 8;
+
+using Step = Identity::Step;
+using Resolution = std::optional<Result<Reply>>;
+
+bool is_registration(const Request& request) { return request.method.name() == method::kRegister.name(); }
+bool is_uncertain(const Error& error) { return error.outcome == Outcome::kMayHaveHappened; }
+
+// The cluster has said that no request with the ticket was applied.
+void mark_not_applied(Error& error) {
+  if (is_uncertain(error))
+    error.outcome = error.code == Code::kNotFound ? Outcome::kNeverWorks : usual_outcome(error.code);
+}
+
+struct EndedCall {
+  Wakeup wakeup;
+  Result<Reply> reply;
+};
+
+}  // namespace
+
+bool OnceCall::serves(const Request& request) {
+  return (request.method.operation != nullptr && request.effect != Effect::kNone) || is_registration(request);
+}
+
+OnceCall::OnceCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done)
+    : core_(std::move(core)), request_(std::move(request)), policy_(policy), done_(std::move(done)) {
+  report_.method = request_.method.name();
+}
+
+void OnceCall::start() {
+  run_inline(run(), [self = shared_from_this()](Result<Reply> result) { self->finish(std::move(result)); });
+}
+
+void OnceCall::cancel(Error why) {
+  {
+    const MutexGuard lock(mutex_);
+    if (!why_) why_ = std::move(why);
+  }
+  cancelled_.request_stop();
+}
+
+Error OnceCall::why_cancelled() const {
+  const MutexGuard lock(mutex_);
+  return why_.value_or(Core::closed_error());
+}
+
+void OnceCall::finish(Result<Reply> result) {
+  if (result) result->uncertain = result->uncertain || uncertain_;
+  if (!result && uncertain_) result.error().outcome = Outcome::kMayHaveHappened;
+  if (!result) report_.error = result.error();
+  report_.duration = BootClock::now() - started_at_;
+  const Finished done = std::move(done_);
+  done(*this, std::move(result));
+}
+
+Task<Result<Reply>> OnceCall::run() {
+  Identity& identity = core_->identity();
+  Ticket ticket;
+  Ticket* const wanted = is_registration(request_) ? nullptr : &ticket;
+  while (true) {
+    const Result<Step> step = co_await await_identity(wanted);
+    if (!step) co_return fail(step.error());
+    if (wanted == nullptr) co_return Reply();
+    if (*step == Step::kPlain) co_return co_await send(std::move(request_), policy_);
+    const TimePoint first_sent = BootClock::now();
+    Result<Reply> reply = co_await send(enclose(request_, ticket), policy_);
+    Result<Verdict> verdict = reply ? open_envelope(std::move(reply->json), ticket) : fail(std::move(reply.error()));
+    Resolution resolved;
+    if (verdict && verdict->response) {
+      identity.finish(ticket, Identity::End::kDecided);
+      resolved = co_await complete(std::move(*reply), std::move(*verdict));
+    } else {
+      const Error empty{Code::kInternal, Outcome::kMayHaveHappened, "the server's response to the write is empty"};
+      Error error = verdict ? empty : std::move(verdict.error());
+      resolved = co_await resolve_failure(ticket, std::move(error));
+    }
+    if (!resolved) continue;
+    if (*resolved) (*resolved)->sent_at = first_sent;  // any attempt may be the one that started a lease's TTL
+    co_return std::move(*resolved);
+  }
+}
+
+Task<Result<Step>> OnceCall::await_identity(Ticket* ticket) {
+  Identity& identity = core_->identity();
+  std::stop_token changed;
+  while (true) {
+    const Step step = identity.next(ticket);
+    if (step == Step::kIdentified || step == Step::kPlain) co_return step;
+    if (step == Step::kRegister) {
+      Status registered = co_await register_client();
+      if (!registered) co_return fail(std::move(registered.error()));
+    } else if (changed.stop_possible()) {
+      const Status waited = co_await wait_for(*core_, changed, Limit(policy_.deadline, cancelled_.get_token()));
+      if (!waited && waited.error().code != Code::kDeadlineExceeded) co_return fail(why_cancelled());
+      if (!waited) co_return fail(identity_timeout(*core_));
+    }
+    changed = identity.changed().next();  // before the next look at the state
+  }
+}
+
+// A registration that succeeds counts as no attempt of the write.
+Task<Status> OnceCall::register_client() {
+  Identity& identity = core_->identity();
+  const auto reply = co_await send(registration_request(), policy_);
+  auto id = reply ? registered_id(reply->json) : fail(reply.error());
+  if (!id && id.error().detail.cause != ErrorCause::kNoSuchRoute) {
+    identity.registration_failed();
+    co_return fail(std::move(id.error()));
+  }
+  --report_.attempts;
+  if (!id) {
+    identity.unsupported();
+    co_return Status();
+  }
+  identity.registered(std::move(*id));
+  settle_in_background(*core_);  // of an ID that was kept
+  co_return Status();
+}
+
+// An error describes one attempt. If an earlier one is unanswered, only abandoning the write tells its outcome.
+Task<Resolution> OnceCall::resolve_failure(const Ticket& ticket, Error error) {
+  Identity& identity = core_->identity();
+  const auto is_final = [](ErrorCause cause) {
+    return cause == ErrorCause::kWriteBarred || cause == ErrorCause::kUnknownClient ||
+           cause == ErrorCause::kNoSuchRoute;
+  };
+  if (is_uncertain(error) && !is_final(error.detail.cause)) {
+    auto reply = co_await send(abandon_request(ticket), unbudgeted());
+    auto verdict = reply ? open_envelope(std::move(reply->json), ticket) : fail(std::move(reply.error()));
+    if (verdict && verdict->response) {
+      identity.finish(ticket, Identity::End::kDecided);
+      co_return co_await complete(std::move(*reply), std::move(*verdict));
+    }
+    if (verdict) mark_not_applied(error);
+  }
+  const ErrorCause cause = error.detail.cause;
+  if (cause == ErrorCause::kWriteBarred) mark_not_applied(error);  // the next ticket gets the reason, if it still holds
+  identity.finish(ticket, is_uncertain(error) ? Identity::End::kAbandoned : Identity::End::kRefused);
+  if (cause == ErrorCause::kNoSuchRoute) identity.unsupported();
+  if (cause == ErrorCause::kUnknownClient) {
+    identity.forgotten(ticket);
+    error.message = "the cluster has forgotten this client, because it was restored or has too many clients";
+  }
+  settle_in_background(*core_);
+  if (is_final(cause) && may_resend(error)) co_return Resolution();
+  co_return Resolution(fail(std::move(error)));
+}
+
+Task<Resolution> OnceCall::complete(Reply reply, Verdict verdict) {
+  reply.json = std::move(verdict.response).value_or(Json());
+  reply.uncertain = false;
+  if (!verdict.incomplete) co_return Resolution(std::move(reply));
+  const int attempts = report_.attempts;
+  const SendRead read = [this](Request request) { return send(std::move(request), unbudgeted()); };
+  auto rebuilt = co_await rebuild_values(request_, reply.json, read);
+  report_.attempts = attempts;
+  if (rebuilt) {
+    reply.json = std::move(*rebuilt);
+    co_return Resolution(std::move(reply));
+  }
+  Error& error = rebuilt.error();
+  error.outcome = Outcome::kMayHaveHappened;
+  error.message = "the write was applied at revision " + std::to_string(number(header_revision(reply.json))) +
+                  ", but its response cannot be read from the history: " + error.message;
+  if (error.detail.cause == ErrorCause::kCompacted && may_resend(error)) co_return Resolution();
+  co_return Resolution(fail(std::move(error)));
+}
+
+bool OnceCall::may_resend(const Error& error) {
+  if ((is_uncertain(error) && request_.effect == Effect::kOnce) || ++resends_ > kResendsMax) return false;
+  uncertain_ = uncertain_ || is_uncertain(error);
+  return true;
+}
+
+// The retry budget must not keep a caller from learning the outcome of its write.
+CallPolicy OnceCall::unbudgeted() const {
+  CallPolicy policy = policy_;
+  if (policy.purpose == Purpose::kApplication) policy.purpose = Purpose::kRecipe;
+  return policy;
+}
+
+Task<Result<Reply>> OnceCall::send(Request request, CallPolicy policy) {
+  if (cancelled_.stop_requested()) co_return fail(why_cancelled());
+  const auto ended = std::make_shared<EndedCall>();
+  PendingCall::Finished done = [ended](const PendingCall& /*unused*/, Result<Reply> reply) {
+    ended->reply = std::move(reply);
+    ended->wakeup.wake();
+  };
+  const auto call = std::make_shared<Call>(core_, std::move(request), policy, std::move(done));
+  call->start();
+  const auto cancel_call = [this, &call] { std::shared_ptr(call)->cancel(why_cancelled()); };  // that may end this task
+  const std::stop_callback on_cancel(cancelled_.get_token(), cancel_call);
+  co_await ended->wakeup.wait();
+  report_.attempts += call->report().attempts;
+  if (call->report().attempts > 0) report_.endpoint = call->report().endpoint;
+  co_return std::move(ended->reply);
+}
+
+}  // namespace conclave::inline v1::internal
