@@ -144,6 +144,19 @@ bool Call::may_hedge() const {
   return policy_.purpose != Purpose::kRefresh && !request_.method.expensive && !(is_login() && overtaken_sent());
 }
 
+// The member responds to probes, so this request's connection may be dead. Keepalives and logins have their own pace.
+bool Call::may_hedge_after_probe() const {
+  const bool paced = policy_.purpose == Purpose::kRefresh || policy_.purpose == Purpose::kKeepalive || is_login();
+  return !paced && request_.effect != Effect::kOnce && !request_.method.expensive && hedges_ == 0 &&
+         BootClock::now() - sent_at_ >= kHedgeAfter;
+}
+
+// What has silenced one connection, such as a NAT that lost its state, may have silenced them all.
+void Call::forget_idle_connections() const {
+  for (const std::size_t member : endpoint_indexes(core_->endpoints().active() | endpoint_bit(endpoint_)))
+    core_->endpoints().member(member)->forget_idle();
+}
+
 bool Call::take_retry(TimePoint now) const {
   return policy_.purpose != Purpose::kApplication || core_->budget().take(now);
 }
@@ -157,7 +170,7 @@ bool Call::overtaken_sent() const {
 void Call::hedge(std::unique_lock<std::mutex>& lock) {
   ++hedges_;
   const bool write = request_.effect != Effect::kNone;
-  core_->endpoints().member(endpoint_)->forget_idle();
+  forget_idle_connections();
   // These must not be sent twice without need. Their handshake is abandoned only once, because it may only be slow.
   if (((write && !uncertain_) || is_login()) && exchange_ && !exchange_->sent()) {
     if (hedges_ > 1) return wait_on(attempt_);
@@ -358,6 +371,7 @@ void Call::on_finding(int attempt, Probes::Finding finding) {
   if (finding == Probes::Finding::kSilent) return give_up(lock, "the member stopped responding", true);
   const bool elsewhere = request_.effect != Effect::kOnce && core_->endpoints().any_untried(tried_);
   if (finding == Probes::Finding::kNoLeader && elsewhere) return give_up(lock, "the member has no leader", true);
+  if (finding == Probes::Finding::kAnswers && may_hedge_after_probe()) return hedge(lock);
   wait_on(attempt);
 }
 
@@ -371,6 +385,7 @@ void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, b
   // The attempt's share of a short timeout is no evidence against the member.
   const bool member_failed = dead || BootClock::now() - sent_at_ >= core_->tuning().unresponsive();
   if (!member_failed) core_->connection().unanswered(endpoint_, sent_at_);
+  if (member_failed) forget_idle_connections();
   AttemptFailure failure{
       .error = {.code = Code::kUnavailable, .message = why, .endpoint = core_->endpoints().url(endpoint_)},
       .evidence = member_failed ? Evidence::kSilent : Evidence::kNone,

@@ -53,6 +53,8 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   void wait_on(int attempt);  // mutex_ held
   void wait_for_connection(std::unique_lock<std::mutex>& lock);
   bool may_hedge() const;
+  bool may_hedge_after_probe() const;
+  void forget_idle_connections() const;
   bool overtaken_sent() const;
   void hedge(std::unique_lock<std::mutex>& lock);
   // `dead`: not only slow.

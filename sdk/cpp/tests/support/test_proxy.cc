@@ -110,7 +110,7 @@ bool TestProxy::forward(int from, int to, bool request) {
     ++rewritten_;
   }
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
-  if (data.starts_with("POST /v3/kv/put")) ++puts_;
+  if (data.starts_with("POST /v3/kv/put") || (request && data.find(R"(},"request_put":)") != data.npos)) ++puts_;
   if (request && data.find(R"({"calls":[{)") != data.npos) ++batches_;
   if (request && !swallowed_text_.empty() && data.find(swallowed_text_) != data.npos) {
     ++swallowed_;

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/identity/identity.h"
 #include "support/test_paths.h"
 
 namespace conclave::testing {
@@ -26,6 +27,8 @@ namespace {
 
 constexpr std::chrono::seconds kStartMax{20};
 constexpr int kPollMs = 10;
+
+[[maybe_unused]] const bool kProtocolChosen = (internal::Identity::force_fallback(fallback_forced()), true);
 
 [[noreturn]] void give_up(const std::string& why) {
   std::fprintf(stderr, "test server: %s\n", why.c_str());
@@ -49,6 +52,13 @@ bool healthy(std::uint16_t port) {
 }
 
 }  // namespace
+
+bool fallback_forced() { return std::getenv("CONCLAVE_TEST_FALLBACK") != nullptr; }
+
+bool exactly_once() { return !fallback_forced() && server_program() == built_server(); }
+
+ForcedFallback::ForcedFallback() { internal::Identity::force_fallback(true); }
+ForcedFallback::~ForcedFallback() { internal::Identity::force_fallback(fallback_forced()); }
 
 std::string built_server() { return build_path("bin/conclave"); }
 

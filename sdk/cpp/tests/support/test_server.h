@@ -18,6 +18,18 @@ std::string built_server();
 // The program named by CONCLAVE_TEST_SERVER, or built_server().
 std::string server_program();
 
+// With CONCLAVE_TEST_FALLBACK set, all clients of the test program use only etcd's routes.
+bool fallback_forced();
+bool exactly_once();  // whether the clients of the usual server use their identity
+
+// The same for the clients that are opened while this exists.
+struct ForcedFallback {
+  ForcedFallback();
+  ~ForcedFallback();
+  ForcedFallback(const ForcedFallback&) = delete;
+  ForcedFallback& operator=(const ForcedFallback&) = delete;
+};
+
 struct TestServerOptions {
   std::string program = {};                 // empty: the usual one
   std::string scheme = "http";              // of the clients' endpoint
