@@ -5,7 +5,6 @@ The exit status is 1 if a round fails or a target is missed. See ../README.md.
 """
 import argparse
 import json
-import os
 import subprocess
 import sys
 from collections.abc import Callable
@@ -22,6 +21,7 @@ from workloads.rounds import Results, Table, alternate, cpu_ticks, noise_warning
 from workloads.servers import FAILURES
 
 import clusters
+from programs import build_go_client, build_released_client
 
 # A workload's name ends in its number of threads. A target is the least ratio of the SDK on Conclave to Go on etcd.
 TARGETS = {"order-1": 2, "order-64": 4, "fused-1": None, "fused-64": None, "hot-16": 3, "hot-128": 3, "put-64": 4,
@@ -67,19 +67,14 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def build_stacks(args: argparse.Namespace) -> dict[str, Stack]:
-    """Compiles the clients that are not part of the CMake build."""
     def stack(client: list[str | Path], server: Path) -> Stack:
         return Stack(client, partial(clusters.etcd_compatible, server), args.warm_up)
 
     programs, conclave = args.build.resolve() / "bench", args.build / "bin/conclave"
-    go = programs / "orders_go"
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", go], cwd=HERE / "go", check=True)
+    go = build_go_client(programs)
     stacks = {SDK: stack([programs / "orders_client"], conclave), ETCD: stack([go, "etcd"], args.peers / "etcd")}
     if args.release:
-        client = programs / "orders_released_client"
-        subprocess.run([os.environ.get("CXX", "c++"), "-std=c++20", "-O2", "-DNDEBUG", HERE / "client.cc",
-                        f"-I{args.release}/../sdk/cpp/include", args.release / "sdk/cpp/libconclave_sdk.a",
-                        "-lssl", "-lcrypto", "-pthread", "-o", client], check=True)
+        client = build_released_client(HERE / "client.cc", args.release, programs / "orders_released_client")
         stacks["Release"] = stack([client], args.release / "bin/conclave")
     if args.all_systems:
         stacks["ZooKeeper"] = Stack([go, "zookeeper"], clusters.zookeeper, args.jvm_warm_up)

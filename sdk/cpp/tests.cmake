@@ -94,6 +94,22 @@ foreach(test sdk_fork_process_test sdk_transport_tests)
   target_compile_definitions(${test} PRIVATE CONCLAVE_TRANSPORT="${CONCLAVE_TRANSPORT}")
 endforeach()
 
+# conclave_sdk_fallback_tests(PROGRAM NAME...): runs NAME_test.cc once more, with clients that use only etcd's routes.
+function(conclave_sdk_fallback_tests program)
+  foreach(name ${ARGN})
+    add_test(NAME sdk_fallback_${name}_test COMMAND ${program} --file=${name}_test.cc
+      "--gtest_filter=-*InFallback.*:*.PassesOnWithinTheTtl*")  # the latter need the machine to themselves
+    set_tests_properties(sdk_fallback_${name}_test PROPERTIES TIMEOUT 600 LABELS process
+      ENVIRONMENT CONCLAVE_TEST_FALLBACK=1 FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")
+  endforeach()
+endfunction()
+conclave_sdk_fallback_tests(sdk_client_tests commit_and_unlock_process lost_response_process)
+conclave_sdk_fallback_tests(sdk_coordination_tests late_lock_request_process multi_mutex_process mutex_process
+  shared_mutex_process)
+conclave_sdk_fallback_tests(sdk_recipe_tests barrier_process election_process late_recipe_request_process
+  late_registry_request_process queue_process stm_process)
+conclave_sdk_fallback_tests(sdk_cluster_tests leader_kill)
+
 # These depend on how the transport connects, streams, times out, cancels and closes, so they run with both transports.
 foreach(name async_process auth_process batching_process black_hole_process cancel_process client_process close_process
              descriptor_limit_process dns_process failover follower_fault fork_process leader_kill lease_process

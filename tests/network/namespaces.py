@@ -46,6 +46,7 @@ class Network:
         assert os.getpid() == 1, "call isolate() first"
         self.addresses: dict[str, str] = {}
         self.loss: dict[tuple[str, str], int] = {}  # percent by sender and receiver
+        self.forgotten: set[tuple[str, int]] = set()  # connections, by their client's address and port
         self.hanging: set[str] = set()
         self.unanswered = 0
         run("ip", "-batch", "-", script="link set lo up\nlink add switch address 02:00:00:00:00:01 up type bridge\n"
@@ -74,9 +75,16 @@ class Network:
         self.drop(hosts, peers)
         self.drop(peers, hosts)
 
+    def forget_connections(self, client: str, servers: list[str]) -> None:
+        """The open connections of `client` carry nothing any more, as after a restart of a NAT. New ones work."""
+        listed = subprocess.check_output([*self.on(client), "cat", "/proc/self/net/tcp"], text=True).splitlines()[1:]
+        self.forgotten |= {(self.addresses[client], int(line.split()[1].split(":")[1], 16)) for line in listed}
+        self.install(servers)
+
     def heal(self, *hosts: str) -> None:
         """Removes the faults of these hosts' links, or all faults."""
         self.loss = {link: percent for link, percent in self.loss.items() if hosts and not set(link) & set(hosts)}
+        self.forgotten = set()
         self.install(self.addresses)
 
     def install(self, receivers: Iterable[str]) -> None:
@@ -84,6 +92,7 @@ class Network:
         for host in receivers:
             rules = "".join(f"ip saddr {self.addresses[sender]} numgen random mod 100 <= {percent - 1} drop; "
                             for (sender, receiver), percent in self.loss.items() if receiver == host)
+            rules += "".join(f"ip saddr {address} tcp sport {port} drop; " for address, port in self.forgotten)
             run(*self.on(host), "nft",
                 f"flush ruleset; table ip faults {{ chain arrivals {{ type filter hook input priority 0; {rules} }}; }}")
 

@@ -114,10 +114,12 @@ void writer(const std::string& call) {
     while (!stop.stop_requested()) {
       const std::string id = call + '-' + std::to_string(next++);
       const std::string key = "app/direct/" + id;
+      const double began = monotonic();
       const bool stored = call == "push"     ? succeeded("push " + id, queue.push(id))
                           : call == "commit" ? succeeded("commit " + id, lock.commit(Txn().then(op::put(key, id))))
                                              : succeeded("put " + id, client.put(key, id));
       if (stored) emit("pushed", id);
+      if (const double seconds = monotonic() - began; seconds > 0.5) emit("stalled", std::to_string(seconds));
     }
   };
   const std::jthread first(work);

@@ -73,8 +73,8 @@ def graceful_stop(site, stops):
 
 
 def leader_kill(site, kills):
-    """Lock::commit and Queue::push know their outcome through this many leader crashes."""
-    writers = [site.run(call, "writer", call) for call in ("commit", "push")]
+    """Lock::commit, Queue::push and put know their outcome through this many leader crashes."""
+    writers = [site.run(call, "writer", call) for call in ("commit", "push", "put")]
     for _ in range(kills):
         leader = site.leader()
         leader.kill()
@@ -83,6 +83,33 @@ def leader_kill(site, kills):
         for writer in writers:
             writer.wait("pushed", monotonic())
     site.expect_none("lost", "unknown")
+
+
+def write_stall(site, rounds):
+    """Each silent fault, this many times, stalls a put for no longer than the election and 1.5 s."""
+    writer = site.run("put", "writer", "put")
+    network, hosts, late = site.network, list(site.network.addresses), []
+    faults = {"the leader cannot send": lambda leader: network.drop([leader], hosts),
+              "the leader cannot receive": lambda leader: network.drop(hosts, [leader]),
+              "the leader is cut off": lambda leader: network.cut([leader], hosts),
+              "the leader is cut off from its peers": lambda leader: network.cut([leader], MEMBERS),
+              "the client's connections are forgotten": lambda _: network.forget_connections("put", MEMBERS)}
+    for name, inject in [*faults.items()] * rounds:
+        leader, since = site.leader(), monotonic()
+        inject(leader.name)
+        if "leader" in name:
+            eventually(lambda leader=leader: any(m.leads() for m in site.members if m is not leader), 30, "a new leader")
+        election = monotonic() - since if "leader" in name else 0
+        sleep(6)  # longer than the call timeout
+        stall = max((float(text) for _, text in writer.events("stalled", since)), default=0)
+        print(f"{name}: election {election:.2f} s, longest write {stall:.2f} s", flush=True)
+        if stall > election + 1.5:
+            late.append(name)
+        network.heal()
+        site.wait_for_orders()
+        sleep(3)  # the client returns to the leader
+    assert not writer.events("unknown") and not writer.events("failed"), writer.events("unknown") + writer.events("failed")
+    assert not late, late
 
 
 def hanging_dns(site, seconds):

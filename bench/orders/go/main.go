@@ -1,6 +1,7 @@
 // Runs one workload of run.py with the Go client of etcd, ZooKeeper or Consul. It mirrors ../client.cc.
 //
 //	orders_go SYSTEM ENDPOINTS WORKLOAD THREADS WARM_UP_SECONDS SECONDS
+//	orders_go outcomes ENDPOINTS
 package main
 
 import (
@@ -157,6 +158,10 @@ func (r run) discovery(client, watcher system) {
 }
 
 func main() {
+	if len(os.Args) == 3 && os.Args[1] == "outcomes" {
+		outcomes(os.Args[2])
+		return
+	}
 	check(len(os.Args) == 7, "usage: orders_go SYSTEM ENDPOINTS WORKLOAD THREADS WARM_UP_SECONDS SECONDS")
 	open := map[string]func(string) system{"etcd": openEtcd, "zookeeper": openZooKeeper, "consul": openConsul}[os.Args[1]]
 	check(open != nil, "unknown system")

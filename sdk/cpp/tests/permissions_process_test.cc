@@ -292,6 +292,20 @@ std::map<std::string, std::vector<Grant>> documented_grants() {
   return rows;
 }
 
+// What the fallback needs in addition. Each row names one range.
+std::map<std::string, std::string> documented_fallback_ranges() {
+  std::ifstream page(testing::source_path("docs/reference/sdk-writes.md"));
+  std::string line;
+  while (std::getline(page, line) && line != "| Recipe | Read and write | Without it |") continue;
+  std::getline(page, line);
+  std::map<std::string, std::string> rows;
+  while (std::getline(page, line) && line.starts_with('|')) {
+    const std::vector<std::string> cells = split(line, '|');
+    rows[cells.at(1).substr(1, cells.at(1).size() - 2)] = split(cells.at(2), '`').at(1);
+  }
+  return rows;
+}
+
 std::vector<AuthPermission> permissions_for(const std::vector<Grant>& grants, const std::string& name) {
   std::map<std::string, AuthAccess> merged;
   for (const Grant& grant : grants) {
@@ -352,6 +366,20 @@ TEST_F(RecipePermissions, AreSufficientAndNecessary) {
       fewer.erase(fewer.begin() + static_cast<std::ptrdiff_t>(i));
       check(scenario, fewer, true);
     }
+  }
+}
+
+using RecipePermissionsInFallback = testing::InFallback<RecipePermissions>;
+
+TEST_F(RecipePermissionsInFallback, NeedOnlyTheDocumentedAdditions) {
+  const auto additions = documented_fallback_ranges();
+  for (auto [recipe, grants] : documented_grants()) {
+    SCOPED_TRACE(recipe);
+    if (const auto added = additions.find(recipe); added != additions.end()) {
+      check(scenarios().at(recipe), grants, true);
+      grants.insert(grants.end(), {{AuthAccess::kRead, added->second}, {AuthAccess::kWrite, added->second}});
+    }
+    check(scenarios().at(recipe), grants, false);
   }
 }
 

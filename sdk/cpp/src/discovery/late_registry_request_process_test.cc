@@ -25,7 +25,9 @@ class LateRegistryRequest : public testing::LostResponse {
   Registry registry{through_proxy("service", {may(AuthAccess::kReadWrite, "/service")}), {.ttl = kTtl}};
 };
 
-TEST_F(LateRegistryRequest, ADeregisteredInstanceIsRemovedAgain) {
+using LateRegistryRequestInFallback = testing::InFallback<LateRegistryRequest>;
+
+TEST_F(LateRegistryRequestInFallback, ADeregisteredInstanceIsRemovedAgain) {
   const Registration kept = add("kept");
   const KeyValue before = record("kept");
   auto late = delay_request_with(kPutOperation);

@@ -49,8 +49,10 @@ TEST_F(LateLockRequest, AnAcquisitionKeepsThePlaceOfItsOwnAttempt) {
   EXPECT_EQ(number(term.token()), number(created));
 }
 
+using LateLockRequestInFallback = testing::InFallback<LateLockRequest>;
+
 // Without a reason to expect such a key, a session with this TTL looks for it only every 5 s.
-TEST_F(LateLockRequest, ARevivedKeyIsRemovedPromptly) {
+TEST_F(LateLockRequestInFallback, ARevivedKeyIsRemovedPromptly) {
   Semaphore(session, "locks/s", 1).acquire().or_throw().unlock().or_throw();  // stores the limit
   const std::vector<std::function<Result<Lock>(const Session&)>> acquisitions{
       [&](const Session& of) { return Mutex(of, "locks/a").lock(patient); },

@@ -52,6 +52,8 @@ class CommitAndUnlock : public testing::LostResponse {
           .or_throw();
 };
 
+using CommitAndUnlockInFallback = testing::InFallback<CommitAndUnlock>;
+
 TEST_F(CommitAndUnlock, TakesOneRevisionForEveryKindOfLock) {
   for (const auto& take : every_kind(reader)) {
     Lock lock = take();
@@ -190,7 +192,7 @@ TEST_F(CommitAndUnlock, DeletesTheLockInTheRevisionOfATransactionWithoutPuts) {
   }
 }
 
-TEST_F(CommitAndUnlock, DeletesItsWitnessIfTheOutcomeIsUnknown) {
+TEST_F(CommitAndUnlockInFallback, DeletesItsWitnessIfTheOutcomeIsUnknown) {
   Lock lock = acquire();
   const std::stop_source stop;
   lose_response([stop] { stop.request_stop(); });
@@ -200,7 +202,7 @@ TEST_F(CommitAndUnlock, DeletesItsWitnessIfTheOutcomeIsUnknown) {
 }
 
 // The holder's process may end before it deletes the witness.
-TEST_F(CommitAndUnlock, AWitnessThatIsLeftBehindHoldsNothing) {
+TEST_F(CommitAndUnlockInFallback, AWitnessThatIsLeftBehindHoldsNothing) {
   const Session rival = Session::open(root, {.ttl = kTtl}).or_throw();
   const std::vector<std::function<Result<std::optional<Lock>>()>> tries = {
       [&] { return Mutex(rival, "locks/m").try_lock(); },  //
@@ -222,7 +224,7 @@ TEST_F(CommitAndUnlock, AWitnessThatIsLeftBehindHoldsNothing) {
   }
 }
 
-TEST_F(CommitAndUnlock, TheMarkerOfALiveHolderSurvivesATryLock) {
+TEST_F(CommitAndUnlockInFallback, TheMarkerOfALiveHolderSurvivesATryLock) {
   Lock lock = SharedMutex(reader, "locks/rw").lock().or_throw();
   (void)lock.commit(order("1")).or_throw();
   const Session rival = Session::open(root, {.ttl = kTtl}).or_throw();

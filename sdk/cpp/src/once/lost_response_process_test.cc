@@ -2,13 +2,13 @@
 #include <gtest/gtest.h>
 
 #include <random>
-#include <sstream>
 
 #include "conclave/conclave.h"
 #include "conclave/text.h"
-#include "once/applied_txn.h"
+#include "fallback/applied_txn.h"
 #include "runtime/blocking.h"
 #include "support/lost_response.h"
+#include "support/random_txn.h"
 #include "support/test_wait.h"
 
 namespace conclave::lost_response_test {
@@ -17,6 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using testing::kPayload;
 using testing::LostResponse;
+using LostResponseInFallback = testing::InFallback<LostResponse>;
 
 TEST_F(LostResponse, EveryKindOfHolderCommitsExactlyOnce) {
   expect_exactly_once(Mutex(session, "locks/m").lock().or_throw(), "mutex");
@@ -45,7 +46,7 @@ TEST_F(LostResponse, AnAbandonedCommitIsNotMistakenForTheNext) {
   expect_commit_after_abandoned_one(lock);
 }
 
-TEST_F(LostResponse, AnotherClientsWriteToTheLockKeyIsNotMistakenForTheCommit) {
+TEST_F(LostResponseInFallback, AnotherClientsWriteToTheLockKeyIsNotMistakenForTheCommit) {
   const Lock lock = Mutex(session, "locks/m").lock().or_throw();
   (void)root.put(lock.key(), "edited", {.ignore_lease = true}).or_throw();
   (void)delay_request();
@@ -68,7 +69,7 @@ TEST_F(LostResponse, ConcurrentCommitsAreEachAppliedOnce) {
   EXPECT_EQ(stored("1").version, 8);
 }
 
-class ConcurrentCommit : public LostResponse {
+class ConcurrentCommitInFallback : public LostResponseInFallback {
  protected:
   // Keeps the holder's own marker in use until the thread is destroyed.
   std::jthread stalled_commit(const Lock& lock) {
@@ -90,7 +91,7 @@ class ConcurrentCommit : public LostResponse {
                           .or_throw();
 };
 
-TEST_F(ConcurrentCommit, OvertakesAStalledOneAndIsAppliedOnce) {
+TEST_F(ConcurrentCommitInFallback, OvertakesAStalledOneAndIsAppliedOnce) {
   for (const std::string name : {"first", "second"}) {
     const Lock lock = Mutex(permitted, "locks/" + name).lock().or_throw();
     const std::jthread stalled = stalled_commit(lock);
@@ -105,7 +106,7 @@ TEST_F(ConcurrentCommit, OvertakesAStalledOneAndIsAppliedOnce) {
   EXPECT_EQ(spare_markers(), 0);
 }
 
-TEST_F(ConcurrentCommit, IsResolvedAfterAnAbandonedOneAndAfterTheLeaseHasEnded) {
+TEST_F(ConcurrentCommitInFallback, IsResolvedAfterAnAbandonedOneAndAfterTheLeaseHasEnded) {
   const Lock lock = Mutex(permitted, "locks/m").lock().or_throw();
   const std::jthread stalled = stalled_commit(lock);
   expect_commit_after_abandoned_one(lock);
@@ -115,7 +116,7 @@ TEST_F(ConcurrentCommit, IsResolvedAfterAnAbandonedOneAndAfterTheLeaseHasEnded) 
   EXPECT_EQ(stored("3").version, 1);
 }
 
-TEST_F(ConcurrentCommit, WaitsItsTurnWithoutPermissionForSpareMarkers) {
+TEST_F(ConcurrentCommitInFallback, WaitsItsTurnWithoutPermissionForSpareMarkers) {
   const Lock lock = Mutex(session, "locks/m").lock().or_throw();
   const std::jthread stalled = stalled_commit(lock);
   const auto result = lock.commit(order("1"), {.timeout = 1s});
@@ -134,7 +135,7 @@ TEST_F(LostResponse, TheMarkerRefusesNoValidTransaction) {
   EXPECT_FALSE(root.get(lock.key()).or_throw());
 }
 
-TEST_F(LostResponse, ASharedMutexKeepsItsPlaceAndLeavesNoMarker) {
+TEST_F(LostResponseInFallback, ASharedMutexKeepsItsPlaceAndLeavesNoMarker) {
   const SharedMutex mutex(session, "locks/rw");
   const auto keys = [&] { return root.range({.key = "locks/", .prefix = true}).or_throw().count; };
   Lock lock = mutex.lock().or_throw();
@@ -176,7 +177,7 @@ TEST_F(LostResponse, APushIsAppliedOnceAlthoughTheItemIsPoppedAtOnce) {
   EXPECT_FALSE(consumer.try_pop().or_throw());
 }
 
-TEST_F(LostResponse, APushIsAppliedOnceAfterAnotherProducerDeletedTheReceipts) {
+TEST_F(LostResponseInFallback, APushIsAppliedOnceAfterAnotherProducerDeletedTheReceipts) {
   const Queue producer(through_proxy("producer", {may(AuthAccess::kReadWrite, "")}), "q");
   producer.push("first").or_throw();
   lose_response();
@@ -188,7 +189,7 @@ TEST_F(LostResponse, APushIsAppliedOnceAfterAnotherProducerDeletedTheReceipts) {
   EXPECT_FALSE(producer.try_pop().or_throw());
 }
 
-TEST_F(LostResponse, APushWithoutReceiptsIsConfirmedButNeverRepeated) {
+TEST_F(LostResponseInFallback, APushWithoutReceiptsIsConfirmedButNeverRepeated) {
   const Queue writer(through_proxy("writer", {may(AuthAccess::kWrite, "q/")}), "q");
   const Queue reader(through_proxy("reader", {may(AuthAccess::kReadWrite, "q/")}), "q");
   const Queue consumer(root, "q");
@@ -207,67 +208,20 @@ TEST_F(LostResponse, APushWithoutReceiptsIsConfirmedButNeverRepeated) {
   EXPECT_FALSE(consumer.try_pop().or_throw());
 }
 
-std::string describe(const TxnResult& result) {
-  std::ostringstream out;
-  const auto add = [&](const KeyValue& kv) {
-    out << kv.key << '=' << kv.value << '@' << number(kv.create_revision) << '-' << number(kv.mod_revision) << ' ';
-  };
-  out << result.succeeded << '(';
-  for (const OpResult& one : result.results) {
-    if (const auto* range = one.range()) {
-      out << "range " << range->count << ' ' << range->more << ' ';
-      std::ranges::for_each(range->kvs, add);
-    } else if (const auto* del = one.del()) {
-      out << "del " << del->deleted << ' ';
-      std::ranges::for_each(del->previous, add);
-    } else if (const auto* put = one.put()) {
-      add(put->previous.value_or(KeyValue{}));
-    } else {
-      out << describe(*one.txn());
-    }
-  }
-  return out.str() + ')';
-}
-
-Txn random_txn(std::mt19937& random, bool nested) {
-  const auto below = [&](unsigned limit) { return static_cast<int>(random() % limit); };
-  const auto key = [&] { return std::to_string(below(3)) + std::string(below(3), 'k'); };
-  const auto operation = [&]() -> Op {
-    const int kind = below(5);
-    if (kind < 2) return op::put(key(), std::to_string(random()), {.prev_kv = below(2) == 0});
-    if (kind == 2) return op::del(key(), {.prefix = below(3) == 0, .prev_kv = below(2) == 0});
-    return op::range({.key = key().substr(0, below(2)),
-                      .prefix = true,
-                      .limit = below(4),
-                      .order = static_cast<SortOrder>(1 + below(2)),
-                      .sort_by = below(2) == 0 ? SortTarget::kKey : SortTarget::kValue,
-                      .count_only = below(6) == 0});
-  };
-  Compare compare{.target = static_cast<CompareTarget>(below(5)),
-                  .result = static_cast<CompareResult>(below(4)),
-                  .key = key(),
-                  .operand = below(3),
-                  .prefix = below(2) == 0};
-  if (compare.target == CompareTarget::kValue) compare.operand = std::to_string(random());
-  Txn txn;
-  txn.when(compare).then(operation()).otherwise(operation(), operation());
-  if (!nested) txn.then(op::txn(random_txn(random, true)), operation()).otherwise(operation());
-  return txn;
-}
-
 TEST(RebuiltResponse, EqualsTheResponseOfTheServer) {
   const testing::TestServer server;
   const Client client = Client::open({.endpoints = {server.endpoint()}, .key_prefix = "p/"}).or_throw();
   int compared = 0;
   for (unsigned seed = 0; seed < 400; ++seed) {
     std::mt19937 random(seed);
-    const Txn txn = Txn().then(op::txn(random_txn(random, false)), op::put("marker", ""));
+    const Txn txn =
+        Txn().then(op::txn(testing::random_txn(random, testing::RevisionCompares::kSome)), op::put("marker", ""));
     const auto actual = client.commit(txn);
     if (!actual && actual.error().code == Code::kInvalidArgument) continue;  // writes one key twice
     const auto rebuilt =
         run_blocking(rebuild_response(internal::Access::core(client), txn, actual->revision, internal::Limit()))
             .or_throw();
-    ASSERT_EQ(describe(rebuilt), describe(*actual)) << "seed " << seed;
+    ASSERT_EQ(testing::describe(rebuilt, true), testing::describe(*actual, true)) << "seed " << seed;
     ++compared;
   }
   EXPECT_GT(compared, 200);

@@ -28,6 +28,9 @@ class LostResponse : public ::testing::Test {
   static constexpr std::chrono::seconds kCallTimeout{30};
   static constexpr std::chrono::seconds kTtl{60};
 
+  explicit LostResponse(std::string program = {}, std::vector<std::string> arguments = {})
+      : secured(std::move(program), std::move(arguments)) {}
+
   Client through_proxy(const std::string& user, const std::vector<AuthPermission>& permissions) {
     add_user(root, user, permissions);
     return Client::open(as_user({.endpoints = {proxy.endpoint()}, .call_timeout = kCallTimeout}, user)).or_throw();

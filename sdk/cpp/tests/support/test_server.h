@@ -30,6 +30,10 @@ struct ForcedFallback {
   ForcedFallback& operator=(const ForcedFallback&) = delete;
 };
 
+// The same for all clients of a fixture. Its name must end in InFallback, which the second run of its file leaves out.
+template <class Fixture>
+class InFallback : private ForcedFallback, public Fixture {};
+
 struct TestServerOptions {
   std::string program = {};                 // empty: the usual one
   std::string scheme = "http";              // of the clients' endpoint
