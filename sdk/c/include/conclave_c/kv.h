@@ -89,7 +89,7 @@ typedef struct conclave_put_options {
 #define CONCLAVE_PUT_OPTIONS_INIT \
   { sizeof(conclave_put_options), -1, NULL, 0, 0, 0, 0, 0 }
 
-// `result` may be NULL. A write that was sent and never answered is not repeated: CONCLAVE_MAY_HAVE_HAPPENED.
+// `result` may be NULL. CONCLAVE_MAY_HAVE_HAPPENED: the write was sent, but its result did not arrive in time.
 CONCLAVE_API conclave_code conclave_put(conclave_client* client, conclave_str key, conclave_str value,
                                         const conclave_put_options* options, conclave_kv_result** result,
                                         conclave_error* error);

@@ -1,10 +1,9 @@
 // The connection to a cluster: a cheap copy, safe to use from all threads.
 //
-// A member that goes away, or is found hanging (1.3 s after it fell silent, 2.8 s for a write), is left for the next
-// one. Reads are repeated until their deadline, also when a member has no leader or makes no progress; a write only
-// while nothing can have happened. What went out and will not be answered comes back as kMayHaveHappened, as soon as
-// that is known. Repeats of what a living member has got are at most a tenth of the calls of a minute plus ten; beyond,
-// an error is told at once.
+// The client leaves a member that crashes or is silent for 1.3 s. It repeats reads and writes until their deadline, and
+// the cluster applies each write once. A cluster without exactly-once writes, such as etcd, gets a write only once, and
+// a lost response gives kMayHaveHappened. Repeats of requests that reached a live member are at most a tenth of the
+// calls of a minute plus ten; beyond that, a call fails early.
 //
 // Descriptors close on exec. A forked child can open a Client of its own; with the cpprestsdk transport, only if its
 // parent has made no call yet.
@@ -125,8 +124,8 @@ class [[nodiscard]] Client {
   Result<TxnResult> commit(const Txn& txn, CallOptions call = {}) const;
   // Reads, lets `change` say the new value, and stores it if the key is still as it was read; if it is not, all of it
   // again, until the deadline (kDeadlineExceeded). `change` runs in the caller's thread, perhaps
-  // several times, and what it throws passes through. `previous` is what the last call of it was given. A store that
-  // was never answered is not repeated: kMayHaveHappened.
+  // several times, and what it throws passes through. `previous` is what the last call of it was given. After
+  // kMayHaveHappened, the last value may have been stored.
   Result<PutResult> update(std::string_view key, const UpdateFunction& change, UpdateOptions options = {}) const;
   Result<Revision> compact(Revision revision, CompactOptions options = {}) const;  // gives the store's revision
 

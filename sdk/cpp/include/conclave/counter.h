@@ -4,7 +4,7 @@
 //   auto mine = tickets.add(1);  // 1, 2, 3 ... each to one caller
 //
 // The key `<name>` holds it as decimal text, so that everybody can read it, set it (client.put) or begin anew
-// (client.del). `__<name>` is ours and tells whose change it was when an answer was lost: each add counts exactly once.
+// (client.del). Each add counts exactly once. On a cluster without exactly-once writes, `__<name>` holds receipts.
 #pragma once
 
 #include <cstdint>

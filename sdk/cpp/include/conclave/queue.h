@@ -8,8 +8,8 @@
 // gets it. Put the next step of the work into the cluster, or push the item again, before you forget it.
 //
 // Items have no lease and stay until they are popped. Same keys as etcd's Go client (`recipes.Queue`,
-// `recipes.PriorityQueue`), so both work together; `__<name>/taken` is ours and tells whose item it was when an answer
-// was lost.
+// `recipes.PriorityQueue`), so both work together; on a cluster without exactly-once writes, `__<name>/taken` holds
+// receipts for lost responses.
 #pragma once
 
 #include <cstdint>
@@ -34,8 +34,8 @@ class Queue {
  public:
   Queue(const Client& client, std::string name);
 
-  // Adds the item exactly once, even if a response is lost. kMayHaveHappened: the deadline passed first, or the user
-  // has no access to `__<name>/taken` and the item was not found.
+  // Adds the item exactly once, even if a response is lost. kMayHaveHappened: the deadline passed first, or see
+  // docs/reference/sdk-writes.md.
   Status push(std::string_view value, CallOptions call = {}) const;
 
   // Waits for an item, without limit unless `call` sets one. Once it is deleting an item, the timeout or a stop request
