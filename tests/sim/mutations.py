@@ -57,6 +57,7 @@ SUITES = {
     "cuts": ("sim_scenario_tests", "CutPoints.OfASnapshotInstall", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),
     "sdk": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
+    "sdk_fallback": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
     "sdk_scenarios": ("sim_sdk_test", "Scenario.*", None),
 }
 SDK_SEEDS_FACTOR = 30  # a seed runs only one or two of the workloads, under some of the faults
@@ -172,8 +173,8 @@ class Copy:
 
     def notice(self, suite, seeds):
         """The first seed that notices something and what that is, or None."""
-        if suite == "sdk":
-            return self.notice_in_sdk(seeds * SDK_SEEDS_FACTOR)
+        if suite in ("sdk", "sdk_fallback"):
+            return self.notice_in_sdk(suite, seeds * SDK_SEEDS_FACTOR)
         first = 1
         if SUITES[suite][2] is None:
             seeds = 1
@@ -190,10 +191,12 @@ class Copy:
                 return seed, said[0]
         return None
 
-    def notice_in_sdk(self, seeds):
+    def notice_in_sdk(self, suite, seeds):
         """As notice(), with many seeds in each process. After a crash, the seed is the first of its process."""
+        settings = {"CONCLAVE_SIM_SEEDS": str(SDK_SEEDS_PER_PROCESS),
+                    "CONCLAVE_SIM_PROTOCOL": "fallback" if suite == "sdk_fallback" else ""}
         for first in range(1, seeds + 1, SDK_SEEDS_PER_PROCESS):
-            said = self.run("sdk", {"CONCLAVE_SIM_FIRST": str(first), "CONCLAVE_SIM_SEEDS": str(SDK_SEEDS_PER_PROCESS)})
+            said = self.run(suite, {**settings, "CONCLAVE_SIM_FIRST": str(first)})
             if said:
                 return int(said[1] or first), said[0]
         return None

@@ -11,6 +11,8 @@ App::App(Simulation& simulation, std::size_t number)
     : sim(simulation),
       process(sim.scheduler, "c" + std::to_string(number), sim.dice.next()),
       main_(sim.scheduler.start_thread(process)) {
+  if (sim.plan.upgrade_after)
+    process.once_routes_from = sim.dice.one_in(4) ? Time::max() : sim.started_at + *sim.plan.upgrade_after;
   process.run_inside([this] { open_client(); });
 }
 
@@ -32,6 +34,10 @@ void App::open_client() {
   tuning.watch_quiet = sim.dice.pick({300ms, 1000ms});
   tuning.watch_gather = sim.dice.pick({100ms, 1000ms});
   if (sim.dice.one_in(3)) tuning.watch_queue_bytes = 1024;
+}
+
+bool App::identified() const {
+  return sim.plan.all_identified() || conclave::internal::Access::core(*client_).identity().supported();
 }
 
 void App::on_log(const conclave::LogLine& line) {

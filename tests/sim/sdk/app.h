@@ -20,6 +20,7 @@ class App {
 
   const std::string& name() const { return process.name(); }
   const conclave::Client& client() const { return *client_; }
+  bool identified() const;  // all writes that it begins from now on carry its client's identity
 
   void post(Time delay, Work work) { main_->after(delay, std::move(work)); }  // runs on the main thread until the end
   void spawn(Task task);

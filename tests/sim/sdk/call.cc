@@ -1,5 +1,9 @@
 #include "sim/sdk/call.h"
 
+#include <algorithm>
+#include <array>
+#include <string_view>
+
 namespace sim::sdk {
 
 namespace {
@@ -10,10 +14,24 @@ using Outcome = CallRecord::Outcome;
 // A pop or a barrier entry may take 2 s longer than its timeout. The rest covers stalled threads.
 constexpr Time kOverrunMax = 2500ms;
 
+constexpr Time kLastAttemptMin = 5ms;  // with less time left, the SDK makes no further attempt
+
+// These succeed only after a write or a recipe's read.
+constexpr auto kSettlingOperations = std::to_array<std::string_view>(
+    {"add", "campaign", "commit", "commit_and_unlock", "del", "enter", "hold", "lock", "open_session", "pop",
+     "proclaim", "push", "put", "release", "resign", "try_pop", "txn", "unlock", "wait"});
+// These have no timeout by default.
+constexpr auto kWaitingOperations =
+    std::to_array<std::string_view>({"campaign", "enter", "leave", "lock", "pop", "wait"});
+
 CallRecord& add_record(App& app, const char* operation) {
   const std::string id = std::to_string(app.sim.calls.size() + 1);
-  return app.sim.calls.emplace_back(
-      CallRecord{.id = id, .name = app.name() + "'s " + operation + " " + id, .began = app.sim.moment()});
+  return app.sim.calls.emplace_back(CallRecord{.id = id,
+                                               .name = app.name() + "'s " + operation + " " + id,
+                                               .process = &app.process,
+                                               .identified = app.identified(),
+                                               .settles = std::ranges::count(kSettlingOperations, operation) > 0,
+                                               .began = app.sim.moment()});
 }
 
 }  // namespace
@@ -23,6 +41,7 @@ CallState::CallState(App& owner, const char* operation)
       record(add_record(owner, operation)),
       operation_(operation),
       unanswered_before_(owner.process.unanswered),
+      forgotten_before_(owner.process.forgotten),
       paused_before_(owner.time_paused()) {
   Dice& dice = app.sim.dice;
   const std::uint64_t kind = app.sim.loading ? dice.below(10) : 0;
@@ -38,6 +57,7 @@ void CallState::complete(const conclave::Error* error) {
   Journal& journal = app.sim.journal;
   if (record.outcome != Outcome::kPending) return journal.violation(record.describe() + " completed twice");
   record.ended = app.sim.moment();
+  record.next_call = app.sim.calls.size();
   record.unanswered = app.process.unanswered != unanswered_before_;
   record.outcome = Outcome::kSucceeded;
   if (error != nullptr) {
@@ -47,6 +67,7 @@ void CallState::complete(const conclave::Error* error) {
   }
   journal.count(error == nullptr ? std::string("done: ") + operation_
                                  : "error: " + std::string(to_string(error->code)));
+  if (app.sim.plan.upgrade_after) journal.count(record.identified ? "call after an upgrade" : "call before an upgrade");
   if (app.ending()) journal.count("call pending when its client ended");
   if (journal.tracing()) journal.note(record.describe());
 
@@ -63,6 +84,23 @@ void CallState::check_error(const conclave::Error& error) {
   const bool timed_out = timeout_ && std::chrono::ceil<std::chrono::milliseconds>(took()) >= *timeout_;
   if (app.sim.plan.faultless() && !expected && !timed_out && !app.ending())
     app.sim.journal.violation(record.describe() + " failed in a run without faults");
+  if (record.identified && record.outcome == Outcome::kUnknown && !may_be_uncertain(error))
+    app.sim.journal.violation(record.describe() + " has no reason for an unknown outcome");
+}
+
+// The only reasons that remain with exactly-once writes.
+bool CallState::may_be_uncertain(const conclave::Error& error) const {
+  const Plan& plan = app.sim.plan;
+  std::optional<std::chrono::milliseconds> timeout = timeout_;
+  if (!timeout && std::ranges::count(kWaitingOperations, operation_) == 0)
+    timeout = conclave::ClientOptions().call_timeout;
+  const auto lasted =
+      std::chrono::ceil<std::chrono::milliseconds>(record.ended.time - record.began.time + kLastAttemptMin);
+  if ((timeout && lasted >= *timeout) || stop_.stop_requested() || app.ending()) return true;
+  if (app.process.forgotten != forgotten_before_) return plan.has(Fault::kEvictClients) || record.ended.history > 0;
+  if (error.detail.cause == conclave::ErrorCause::kCompacted) return plan.has(Fault::kCompact);
+  // Here the outcome is no write's: the participant has waited, and a round may have counted it.
+  return std::string_view(operation_) == "enter" && error.code == Code::kAborted;
 }
 
 }  // namespace sim::sdk

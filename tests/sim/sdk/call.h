@@ -31,9 +31,11 @@ class CallState {
  private:
   Time took() const;  // without the pauses of its process
   void check_error(const conclave::Error& error);
+  bool may_be_uncertain(const conclave::Error& error) const;
 
   const char* const operation_;
   const std::uint64_t unanswered_before_;
+  const std::uint64_t forgotten_before_;
   const Time paused_before_;
   const std::stop_source stop_;
   std::optional<std::chrono::milliseconds> timeout_;

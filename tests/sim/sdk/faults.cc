@@ -25,6 +25,7 @@ void Faults::start() {
   repeat(Fault::kRevokePermission, rarely, [this] { revoke_permission(); });
   repeat(Fault::kEndClient, rarely, replace_app_);
   repeat(Fault::kCompact, often / 2, [this] { compact(); });
+  repeat(Fault::kEvictClients, 2 * often, [this] { sim_.members->evict_clients(); });
   repeat(Fault::kCutStream, often, [this] { sim_.network.cut_a_stream(); });
   if (sim_.plan.has(Fault::kRestore))
     sim_.after(sim_.dice.between({}, sim_.plan.load_time / 2), [this] { back_up_and_restore(); });

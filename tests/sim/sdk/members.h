@@ -56,7 +56,7 @@ class Members {
   struct Options {
     std::uint64_t seed = 1;
     std::size_t size = 1;
-    bool etcd_features = false;   // no batch route, duplex streams or heartbeats
+    bool etcd_features = false;   // no exactly-once writes, batch route, duplex streams or heartbeats
     bool authentication = false;  // kUser may read and write all keys
   };
   enum class Reach : std::uint8_t { kListening, kRefusing, kSilent };
@@ -88,9 +88,11 @@ class Members {
   virtual void revoke(std::int64_t lease) = 0;
   virtual void compact(std::int64_t revision) = 0;
   virtual void permit(Permission permission) = 0;
+  virtual void evict_clients() = 0;  // ends all client identities
 
   virtual void back_up() = 0;
-  // Restarts all members from the backup, with a new cluster ID or the old one. No member may have a fault.
+  // Restarts all members from the backup, with a new cluster ID or the old one, and ends all client identities. No
+  // member may have a fault.
   virtual void restore(bool new_cluster_id) = 0;
 
   virtual const std::deque<History>& histories() const = 0;  // the current one last

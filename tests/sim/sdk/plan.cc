@@ -9,10 +9,10 @@ namespace sim::sdk {
 
 namespace {
 
-constexpr std::array kFaultNames{"member frozen",    "member killed", "member powered off", "member isolated",
-                                 "stream cut",       "client paused", "permission revoked", "restore",
-                                 "compaction",       "client ended",  "key deleted",        "session ended",
-                                 "callback blocked", "large message"};
+constexpr std::array kFaultNames{"member frozen", "member killed",    "member powered off", "member isolated",
+                                 "stream cut",    "client paused",    "permission revoked", "restore",
+                                 "compaction",    "clients evicted",  "client ended",       "key deleted",
+                                 "session ended", "callback blocked", "large message"};
 constexpr Fault kFirstReliableFault = Fault::kCompact;  // it and the later ones leave the cluster reachable
 
 MessageFaults choose_message_faults(Dice& dice) {
@@ -52,6 +52,7 @@ Plan Plan::of(std::uint64_t seed, const std::string& workload) {
   if (severity >= 3) plan.messages = choose_message_faults(dice);
   plan.cluster.authentication = dice.one_in(10) || plan.has(Fault::kRevokePermission);
   plan.restore_keeps_cluster_id = dice.one_in(2);
+  if (!plan.cluster.etcd_features && dice.one_in(4)) plan.upgrade_after = dice.between({}, plan.load_time / 2);
 
   const std::vector<WorkloadType>& types = workload_types();
   plan.workloads = {types[seed % types.size()].name};
@@ -77,6 +78,7 @@ std::string Plan::describe() const {
   std::string text = std::to_string(cluster.size) + " members, " + std::to_string(clients) + " clients";
   for (const std::string& workload : workloads) text += ", " + workload;
   if (cluster.etcd_features) text += ", etcd's features";
+  if (upgrade_after) text += ", upgraded";
   if (cluster.authentication) text += ", authentication";
   text += "; faults:";
   if (has_message_faults()) text += " [messages]";

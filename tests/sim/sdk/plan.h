@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@ enum class Fault : std::uint8_t {
   kRevokePermission,
   kRestore,
   kCompact,
+  kEvictClients,
   kEndClient,  // Client::close or destruction, with calls pending
   // The workloads inject these.
   kDeleteKey,
@@ -36,9 +38,12 @@ struct Plan {
   bool has_message_faults() const;
   bool faultless() const { return faults.empty() && !has_message_faults(); }  // calls still time out and are canceled
   bool reliable() const;                                                      // every client can always reach a leader
+  bool all_identified() const { return !cluster.etcd_features && !upgrade_after; }  // no client uses the fallback
   std::string describe() const;
 
   Members::Options cluster = {};
+  // Exactly-once writes become available after this time, and some clients never use them, as earlier SDKs do not.
+  std::optional<Time> upgrade_after = std::nullopt;
   std::size_t clients = 2;
   std::vector<std::string> workloads = {};
   Time load_time = 8s;

@@ -20,6 +20,11 @@ Time settle_time_max(const Plan& plan) {
   return plan.cluster.authentication || (plan.has(Fault::kRestore) && plan.restore_keeps_cluster_id) ? 200s : 50s;
 }
 
+// A marker, witness or receipt. Both protocols write the guards of a priority queue, one for each priority.
+bool is_fallback_key(const std::string& key) {
+  return key.ends_with("--0") || (key.starts_with("__") && !key.starts_with("__priorities/0"));
+}
+
 class Run {
  public:
   explicit Run(const Plan& plan)
@@ -49,6 +54,7 @@ class Run {
 
     end_apps();
     for (const auto& workload : workloads_) workload->check();
+    sim_.check_late_writes();
     if (const std::string failure = sim_.members->failure(); !failure.empty()) sim_.journal.violation(failure);
     sim_.members->on_commit = [](const Commit&) {};
     sim_.scheduler.stop_all();
@@ -82,6 +88,10 @@ class Run {
       if (!sim_.journal.tracing()) break;
       sim_.journal.note("revision " + std::to_string(commit.revision) + (change.deleted ? " deletes " : " puts ") +
                         change.key + " = " + change.value.substr(0, 200));
+    }
+    for (const Change& change : commit.changes) {
+      if (sim_.plan.all_identified() && is_fallback_key(change.key))
+        sim_.journal.violation("a client with an identity wrote " + change.key);
     }
     for (const auto& workload : workloads_) workload->on_commit(commit);
   }

@@ -5,6 +5,7 @@
 #include "conclave/barrier.h"
 #include "conclave/counter.h"
 #include "conclave/mutex.h"
+#include "conclave/nonblocking.h"
 #include "conclave/queue.h"
 #include "conclave/watch.h"
 #include "sim/sdk/app.h"
@@ -14,9 +15,13 @@ namespace {
 
 using conclave::Code;
 
+using Script = std::function<void(Simulation&, const conclave::Client&)>;
+enum class Protocol : std::uint8_t { kFallback, kIdentity };
+
 // Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
-void play(const std::function<void(Simulation&, const conclave::Client&)>& script, std::uint64_t seed = 1) {
-  Simulation sim(Plan{.cluster = {.seed = seed}, .faults = {Fault::kRestore}});
+void play_on(const Members::Options& cluster, const Script& script) {
+  SCOPED_TRACE(cluster.etcd_features ? "with etcd's features" : "with exactly-once writes");
+  Simulation sim(Plan{.cluster = cluster, .faults = {Fault::kRestore}});
   App app(sim, 0);
   app.post({}, [&] { script(sim, app.client()); });
   app.end();
@@ -24,8 +29,17 @@ void play(const std::function<void(Simulation&, const conclave::Client&)>& scrip
   sim.scheduler.stop_all();
 }
 
+void play(Protocol protocol, const Script& script) {
+  play_on({.etcd_features = protocol == Protocol::kFallback}, script);
+}
+
+// With both protocols.
+void play(const Script& script, std::uint64_t seed = 1) {
+  for (const bool etcd_features : {true, false}) play_on({.seed = seed, .etcd_features = etcd_features}, script);
+}
+
 TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened) {
-  play([](Simulation& sim, const conclave::Client& client) {
+  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
     sim.network.lose_next_response();
     sim.after(100ms, [&sim] { sim.members->write({{"barrier"}}); });
     sim.after(200ms, [&sim] { sim.members->write({{"barrier", "another holder"}}); });
@@ -187,6 +201,147 @@ TEST(Scenario, AWaitEndsAlthoughARestoreHidesTheReleaseFromItsWatch) {
     sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
     EXPECT_TRUE(barrier.wait({.timeout = 2min}));
   });
+}
+
+TEST(Scenario, AHoldWhoseResponseWasLostIsNotAppliedAgain) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->write({{"barrier"}}); });
+    EXPECT_TRUE(conclave::Barrier(client, "barrier").hold());
+    EXPECT_EQ(sim.history().changes("barrier").size(), 2U);
+  });
+}
+
+TEST(Scenario, ALateHoldIsNotAppliedAfterTheRelease) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const conclave::Barrier barrier(client, "barrier");
+    sim.network.deliver_next_request_late();
+    sim.network.lose_next_abandonment();
+    EXPECT_EQ(barrier.hold({.call = {.timeout = 100ms}}).error().outcome, conclave::Outcome::kMayHaveHappened);
+    ASSERT_TRUE(barrier.release());
+    sim.scheduler.run_for(3s);
+    EXPECT_TRUE(sim.history().changes("barrier").empty());
+  });
+}
+
+TEST(Scenario, AnAbandonedWriteIsBarredInTheBackground) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    sim.network.deliver_next_request_late();
+    ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
+    sim.scheduler.run_for(3s);
+    EXPECT_TRUE(sim.history().changes("data").empty());
+  });
+}
+
+// The open write keeps the floor below the abandoned one. The padding keeps the writes out of batches.
+TEST(Scenario, ALaterWriteBarsAnAbandonedOneAndSparesAnOpenOne) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const auto padded = [](const char* value) {
+      return put(value).then(conclave::op::put("padding", std::string(5000, '.')));
+    };
+    const auto open_succeeded = std::make_shared<bool>(false);
+    sim.network.lose_next_request();
+    conclave::nonblocking::commit(client, padded("open"), {},
+                                  [open_succeeded](const auto& done) { *open_succeeded = done.has_value(); });
+    sim.scheduler.run_for(100ms);
+    sim.network.deliver_next_request_late();
+    sim.network.lose_next_abandonment();
+    ASSERT_FALSE(client.commit(padded("late"), {.timeout = 100ms}));
+    ASSERT_TRUE(client.commit(padded("later")));
+    sim.scheduler.run_for(3s);
+    EXPECT_TRUE(sim.history().puts("data", "late").empty());
+    EXPECT_TRUE(*open_succeeded);
+  });
+}
+
+TEST(Scenario, AnEvictedClientSendsOnlyThoseWritesAgainThatWereNotApplied) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->evict_clients(); });
+    const auto unanswered = client.commit(put("unanswered"));
+    ASSERT_FALSE(unanswered);
+    EXPECT_EQ(unanswered.error().outcome, conclave::Outcome::kMayHaveHappened);
+    EXPECT_EQ(unanswered.error().detail.cause, conclave::ErrorCause::kUnknownClient);
+    ASSERT_TRUE(client.commit(put("registered")));
+    sim.members->evict_clients();
+    sim.scheduler.run_for(100ms);
+    EXPECT_TRUE(client.commit(put("refused")));
+    EXPECT_EQ(sim.history().changes("data").size(), 3U);
+  });
+}
+
+TEST(Scenario, AnIncompleteResponseIsRebuiltUnlessItsHistoryIsCompacted) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const std::string large(3000, '.');
+    const auto replace = [&](const char* value) {
+      EXPECT_TRUE(client.put("data", large));
+      sim.network.lose_next_response();
+      return client.commit(
+          conclave::Txn().then(conclave::op::put("data", value, {.prev_kv = true}), conclave::op::get("data")));
+    };
+    const auto rebuilt = replace("first").or_throw();
+    EXPECT_EQ(rebuilt.results.at(0).put()->previous.value_or(conclave::KeyValue()).value, large);
+    EXPECT_EQ(rebuilt.results.at(1).range()->kvs.at(0).value, "first");
+
+    sim.after(100ms, [&sim] { sim.members->compact(sim.history().revision()); });
+    EXPECT_EQ(replace("second").error().outcome, conclave::Outcome::kMayHaveHappened);
+    EXPECT_EQ(sim.history().puts("data", "second").size(), 1U);
+  });
+}
+
+// With a sort target and no order, the limit applies before the sorting.
+TEST(Scenario, ARebuiltRangeEqualsTheOneThatTheMemberReturned) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
+    for (const char* key : {"data/c", "data/b"}) ASSERT_TRUE(client.put(key, std::string(3000, '.')));
+    const conclave::RangeOptions first{
+        .key = "data/", .prefix = true, .limit = 1, .sort_by = conclave::SortTarget::kMod};
+    sim.network.lose_next_response();
+    const auto done = lock.commit(conclave::Txn().then(conclave::op::put("data/a", ""), conclave::op::range(first)));
+    ASSERT_TRUE(done);
+    EXPECT_EQ(done->results.at(1).range()->kvs.at(0).key, client.range(first).or_throw().kvs.at(0).key);
+  });
+}
+
+TEST(Scenario, AResponseIsNotRebuiltFromARestoredHistory) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    sim.members->back_up();
+    ASSERT_TRUE(client.put("data", std::string(3000, '.')));
+    sim.network.lose_next_response();
+    sim.network.lose_next_read();
+    sim.after(1500ms, [&sim] {
+      sim.network.hold_requests(0, true);
+      sim.members->restore(false);
+    });
+    sim.after(2500ms, [&sim] {
+      for (const char* value : {"other", "history"}) sim.members->write({{"data", value}});
+    });
+    sim.after(3s, [&sim] { sim.network.hold_requests(0, false); });
+    const conclave::Txn txn = conclave::Txn().then(conclave::op::put("data", "new", {.prev_kv = true}));
+    const auto done = client.commit(txn, {.timeout = 1min});
+    ASSERT_FALSE(done);
+    EXPECT_EQ(done.error().outcome, conclave::Outcome::kMayHaveHappened);
+    EXPECT_EQ(done.error().detail.cause, conclave::ErrorCause::kUnknownClient);
+  });
+}
+
+TEST(Scenario, AWriteWhoseRepeatIsDeniedHasAKnownOutcomeUnlessItsClientWasEvicted) {
+  for (const bool evicted : {false, true}) {
+    play_on({.authentication = true}, [evicted](Simulation& sim, const conclave::Client& client) {
+      ASSERT_TRUE(client.commit(put("first")));
+      sim.network.lose_next_response();
+      sim.after(100ms, [&sim, evicted] {
+        sim.members->permit(Members::Permission::kRead);
+        if (evicted) sim.members->evict_clients();
+      });
+      const auto done = client.commit(put("second"));
+      ASSERT_EQ(done.has_value(), !evicted);
+      if (done) return;
+      EXPECT_EQ(done.error().outcome, conclave::Outcome::kMayHaveHappened);
+      EXPECT_EQ(done.error().detail.cause, conclave::ErrorCause::kUnknownClient);
+    });
+  }
 }
 
 }  // namespace

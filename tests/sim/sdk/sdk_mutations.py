@@ -3,41 +3,42 @@
 from mutations_table import Mutation
 
 SDK = ("sdk",)
+FALLBACK = ("sdk_fallback",)
 SCENARIOS = ("sdk_scenarios",)
 SRC = "sdk/cpp/src/"
 
 TABLE = [
     # --- Locks
-    Mutation("cleanup_deletes_any_key", "the late cleanup of a failed acquisition deletes the session's next key", SDK, [
+    Mutation("cleanup_deletes_any_key", "the late cleanup of a failed acquisition deletes the session's next key", FALLBACK, [
         (SRC + "lock/removal.cc", "    if (key.created == 0) {", "    if (key.created < 0) {"),
         (SRC + "lock/removal.cc", "  txn.when(compare::create_revision(key.key) == key.created).then(op::del(key.key));",
          "  if (key.created != 0) txn.when(compare::create_revision(key.key) == key.created);\n  txn.then(op::del(key.key));"),
     ]),
-    Mutation("hold_adopts_any_key", "an acquisition takes over the key of an earlier one", SDK, [
+    Mutation("hold_adopts_any_key", "an acquisition takes over the key of an earlier one", FALLBACK, [
         (SRC + "lock/hold.cc", "  return unanswered_ && found.value == value_ && found.version == 1 &&\n",
          "  return found.version > 0 ||\n"),
     ]),
-    Mutation("late_key_stays", "a key that a late request has created again is never deleted", SDK, [
+    Mutation("late_key_stays", "a key that a late request has created again is never deleted", FALLBACK, [
         (SRC + "lock/key_audit.cc", "bool KeyAudit::was_released(const KeyValue& kv) {\n",
          "bool KeyAudit::was_released(const KeyValue& kv) {\n  if (kv.version > 0) return false;\n"),
     ]),
-    Mutation("final_commit_without_witness", "commit_and_unlock takes another client's deletion for its own", SDK, [
-        (SRC + "lock/fenced_writer.cc",
+    Mutation("final_commit_without_witness", "commit_and_unlock takes another client's deletion for its own", FALLBACK, [
+        (SRC + "fallback/marked_writer.cc",
          "    if (!always_puts(branch)) return op::put(marker_key(first_.key), \"\", {.lease = session_->lease()});\n",
          "    (void)branch;\n"),
     ]),
-    Mutation("deletion_search_ignores_gap", "a commit waits out its timeout if a compaction hides its outcome", SDK, [
-        (SRC + "once/certain.cc", "    if (batch && wanted && !wanted(*batch)) {",
+    Mutation("deletion_search_ignores_gap", "a commit waits out its timeout if a compaction hides its outcome", FALLBACK, [
+        (SRC + "fallback/receipts.cc", "    if (batch && wanted && !wanted(*batch)) {",
          "    if (batch && (wanted ? !wanted(*batch) : batch->gap && !options.puts)) {"),
-        (SRC + "once/certain.cc", "++silent_searches == kSilentSearchesMax",
+        (SRC + "fallback/receipts.cc", "++silent_searches == kSilentSearchesMax",
          "options.puts && ++silent_searches == kSilentSearchesMax"),
     ]),
-    Mutation("witness_takes_a_permit", "try_acquire counts a commit's witness as a holder", SDK, [
+    Mutation("witness_takes_a_permit", "try_acquire counts a commit's witness as a holder", FALLBACK, [
         (SRC + "lock/permit_waiter.cc", "[](const KeyValue& kv) { return !is_marker_key(kv); }",
          "[](const KeyValue&) { return true; }"),
     ]),
     Mutation("commit_after_key_is_gone", "a commit takes the previous commit's write for its own", SCENARIOS, [
-        (SRC + "lock/fenced_writer.cc", "    if (gone_) co_return fail(key_gone_);\n", ""),
+        (SRC + "fallback/marked_writer.cc", "    if (gone_) co_return fail(key_gone_);\n", ""),
     ]),
     Mutation("lost_fires_in_sequence", "a blocked lost() callback of one lock delays those of its session's others", SDK, [
         (SRC + "lock/ownership.cc", "  session_->core().firing().fire(lost_);\n  end();", "  lost_.request_stop();\n  end();"),
@@ -49,23 +50,23 @@ TABLE = [
     Mutation("pop_without_grace", "a timeout abandons the deletion of an item", SDK, [
         (SRC + "recipes/queue.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),
     ]),
-    Mutation("first_add_applied_late", "a late first add recreates a deleted counter", SDK, [
-        (SRC + "once/certain.cc", "  if (change.modified == Revision{})\n", "  if (change.modified < Revision{})\n"),
+    Mutation("first_add_applied_late", "a late first add recreates a deleted counter", FALLBACK, [
+        (SRC + "fallback/receipts.cc", "  if (change.modified == Revision{})\n", "  if (change.modified < Revision{})\n"),
     ]),
     Mutation("search_outlasts_restore", "a write whose history was restored waits forever", SCENARIOS, [
-        (SRC + "once/certain.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),
+        (SRC + "fallback/receipts.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),
     ]),
     Mutation("push_overwrites_item", "a push that overlaps a restore replaces a restored item", SCENARIOS, [
         (SRC + "recipes/queue.cc", "change.when.push_back(compare::missing(key));", ""),
     ]),
     Mutation("wait_never_rereads", "a wait hangs if a restore hides the release from its watch", SCENARIOS, [
-        (SRC + "once/certain.cc", "kRereadInterval{1}", "kRereadInterval{60}"),
+        (SRC + "once/changes.cc", "kRereadInterval{1}", "kRereadInterval{60}"),
     ]),
-    Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", SDK, [
-        (SRC + "recipes/barrier.cc", "done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened",
+    Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", FALLBACK, [
+        (SRC + "fallback/fallback_protocol.cc", "done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened",
          "Outcome::kNothingHappened"),
     ]),
-    Mutation("enter_misses_its_round", "enter waits forever if its round opens before its retry", SDK, [
+    Mutation("enter_misses_its_round", "enter waits forever if its round opens before its retry", FALLBACK, [
         (SRC + "recipes/barrier_entry.cc", "  if (is_inside(*state)) co_return state->opened;\n  if (before + 1", "  if (before + 1"),
     ]),
     Mutation("rounds_mix", "a participant of the next round counts those of the last", SDK, [
@@ -78,8 +79,8 @@ TABLE = [
     Mutation("add_overwrites_restored_value", "an add is based on a value from before a restore", SCENARIOS, [
         (SRC + "recipes/counter.cc", "    if (exists) change.when.push_back(compare::value(name) == now->kvs.front().value);\n", ""),
     ]),
-    Mutation("enter_applied_late", "a late copy of enter joins the next round", SDK, [
-        (SRC + "recipes/barrier_entry.cc", "marked.when(compare::version(marker->key) == marker->version)",
+    Mutation("enter_applied_late", "a late copy of enter joins the next round", FALLBACK, [
+        (SRC + "fallback/fallback_protocol.cc", "marked.when(compare::version(marker->key) == marker->version)",
          "marked.when(compare::version(marker->key) > marker->version - 1)"),
     ]),
     # --- Watches and calls
@@ -101,12 +102,39 @@ TABLE = [
     Mutation("refused_hedge_is_final", "a read on a silent connection is not repeated after the retry budget refills", SCENARIOS, [
         (SRC + "client/rpc.cc", "      return wait_on(attempt_);  // the budget refills", "      return;"),
     ]),
+    # --- Exactly-once writes
+    Mutation("abandoned_list_not_sent", "an abandoned write is applied after a later one", SCENARIOS + SDK, [
+        (SRC + "client/identity/identity.cc", "      numbers.abandoned[ticket.sequence] = ++numbers.abandonments;",
+         "      ++numbers.abandonments;"),
+    ]),
+    Mutation("floor_passes_open_number", "a write bars an earlier one that is still in flight", SDK + SCENARIOS, [
+        (SRC + "client/identity/identity.cc", "std::min(numbers_.floor, sequence)", "sequence"),
+    ]),
+    Mutation("forgotten_write_resent", "a write of an evicted client is applied twice", SDK + SCENARIOS, [
+        (SRC + "client/identity/once_call.cc", "(is_uncertain(error) && request_.effect == Effect::kOnce) || ", ""),
+    ]),
+    Mutation("reads_do_not_settle", "a late hold is applied after the release", SCENARIOS + SDK, [
+        (SRC + "client/identity/settle.cc", "  if (!ticket) co_return Status();",
+         "  if (!ticket || policy.purpose == Purpose::kRecipe) co_return Status();"),
+    ]),
+    Mutation("refusal_hides_lost_response", "an applied write whose repeat is refused reports that nothing happened",
+             SCENARIOS + SDK, [
+        (SRC + "client/identity/once_call.cc", "  if (is_uncertain(error) && !is_final()) {",
+         "  if (error.code == Code::kPermissionDenied) mark_not_applied(error);\n"
+         "  if (is_uncertain(error) && !is_final()) {"),
+    ]),
+    Mutation("rebuild_reads_wrong_revision", "a rebuilt response has the new values as the previous ones", SDK + SCENARIOS, [
+        (SRC + "client/identity/rebuild.cc", "outcome) ? 1 : 0)};", "outcome) ? 0 : 0)};"),
+    ]),
+    Mutation("direct_change_is_repeatable", "an add or pop of an evicted client takes its own write for another's", SDK, [
+        (SRC + "lock/direct_protocol.cc", "txn, Effect::kOnce, limit", "txn, Effect::kIdempotent, limit"),
+    ]),
     # --- Discovery
-    Mutation("stray_record_stays", "a late request revives a deregistered instance", SDK, [
+    Mutation("stray_record_stays", "a late request revives a deregistered instance", FALLBACK, [
         (SRC + "discovery/stray_record_guard.cc", "  if (!record || record->start != start_) return;",
          "  if (!record || !start_.empty()) return;"),
     ]),
-    Mutation("drain_forgets_former_lease", "drain succeeds while the record remains under a lost lease", SDK, [
+    Mutation("drain_forgets_former_lease", "drain succeeds while the record remains under a lost lease", FALLBACK, [
         (SRC + "keeper/key_keeper.cc", "      if (entry->former_leases.empty()) end_entry(", "      end_entry("),
     ]),
 ]

@@ -30,11 +30,14 @@ constexpr std::array kCommonSituations{
     "configuration checked", "duplex stream", "hold granted after waiting", "instance list checked",
     "leader view checked", "member reported as failed", "request arrived after the client gave up",
     "run with etcd's features", "run without faults", "session lost", "uncertain write was applied",
-    "uncertain write was not applied", "watch batch", "write succeeded despite a lost message"};
+    "uncertain write was not applied", "watch batch", "write succeeded despite a lost message",
+    "call after an upgrade", "call before an upgrade", "client forgotten", "done: del", "done: txn",
+    "fault: clients evicted", "response checked", "stored response repeated", "write abandoned"};
 constexpr std::array kRareSituations{
     "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
-    "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted"};
+    "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted",
+    "abandoned write was applied before the client's next", "incomplete response"};
 // clang-format on
 
 void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {
@@ -50,10 +53,17 @@ TEST(Sdk, KeepsItsGuaranteesUnderRandomFaults) {
   const std::uint64_t first = std::stoull(setting("CONCLAVE_SIM_FIRST", "1"));
   const std::uint64_t seeds = std::stoull(setting("CONCLAVE_SIM_SEEDS", std::to_string(sample_size(kDefaultSeeds))));
   const std::string workload = setting("CONCLAVE_SIM_WORKLOAD", "");
+  const std::string protocol = setting("CONCLAVE_SIM_PROTOCOL", "");
+  ASSERT_TRUE(protocol.empty() || protocol == "fallback" || protocol == "identity") << protocol;
   std::uint64_t failures_left = std::stoull(setting("CONCLAVE_SIM_FAILURES", "1"));
   Coverage coverage;
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
-    const Report report = run(Plan::of(seed, workload));
+    Plan plan = Plan::of(seed, workload);
+    if (!protocol.empty()) {
+      plan.cluster.etcd_features = protocol == "fallback";
+      plan.upgrade_after.reset();
+    }
+    const Report report = run(plan);
     if (!report.violation.empty()) {
       ADD_FAILURE() << report.violation << "\n" << report.plan << ": seed " << seed;
       if (--failures_left == 0) return;
@@ -62,8 +72,9 @@ TEST(Sdk, KeepsItsGuaranteesUnderRandomFaults) {
   }
   for (const auto& [situation, count] : coverage)
     std::printf("%9s %s\n", std::to_string(count).c_str(), situation.c_str());
-  if (workload.empty() && seeds >= kDefaultSeeds / 5) expect_covered(coverage, kCommonSituations);
-  if (workload.empty() && seeds >= kDefaultSeeds) expect_covered(coverage, kRareSituations);
+  if (!workload.empty() || !protocol.empty()) return;
+  if (seeds >= kDefaultSeeds / 5) expect_covered(coverage, kCommonSituations);
+  if (seeds >= kDefaultSeeds) expect_covered(coverage, kRareSituations);
 }
 
 TEST(Sdk, ReplaysASeedIdentically) {

@@ -14,6 +14,7 @@ namespace {
 
 constexpr int kFirstPort = 2379;
 constexpr Time kConnectRetry = 1s;
+constexpr Time kScriptedDelay = 500ms;
 
 RequestHead head_of(const internal::HttpExchange& exchange) {
   const std::string& target = exchange.request().path;
@@ -72,7 +73,8 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     if (!dropped || !dropped->sent()) return;
     trace("closed", {});
     if (!dropped->lasting()) ++process_.unanswered;
-    if (request_delayed_ && !dice_.one_in(4)) upstream_at_ += 1s;  // or the member would discard the request
+    // Without this delay, the member discards the request.
+    if (request_delayed_ && (scripted_ || !dice_.one_in(4))) upstream_at_ += 1s;
     to_member([this] { hang_up(); });
   }
 
@@ -122,7 +124,9 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     if (std::string_view(request.path).ends_with("/batch") && request.head != "{}") network_.journal_.count("batch");
     choose_faults(request);
     tail_sent_ = false;
-    to_member([this, head = head_of(*exchange_)] { accept(head); });
+    RequestHead head = head_of(*exchange_);
+    if (head.path.starts_with("/v3/once/") && members_.now() < process_.once_routes_from) head.path = "/v3/hidden";
+    to_member([this, head = std::move(head)] { accept(head); });
     send(request.head, request.tail.empty() && !request.open_ended);
     if (exchange_->tail_ready()) finish();
   }
@@ -131,12 +135,16 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     const MessageFaults& faults = network_.faults;
     request_delayed_ = drop_response_ = false;
     response_delay_ = {};
-    if (request.path == network_.scripted_path_ && network_.scripted_ != Loss::kNone && network_.skipped_-- <= 0) {
-      upstream_cut_ = std::exchange(network_.scripted_, Loss::kNone) == Loss::kRequest;
-      downstream_cut_ = true;
+    const Kind kind = kind_of(request.path, request.head);
+    if (const Loss loss = network_.scripted_loss(kind); loss != Loss::kNone) {
+      scripted_ = downstream_cut_ = true;
+      upstream_cut_ = loss == Loss::kRequest;
+      request_delayed_ = loss == Loss::kLateRequest;
+      if (request_delayed_) upstream_at_ = members_.now() + kScriptedDelay;
       return;
     }
-    if (faults.spare_leases && std::string_view(request.path).starts_with("/v3/lease/")) return;
+    if (kind == Kind::kAbandon) network_.journal_.count("write abandoned");
+    if (faults.spare_leases && kind == Kind::kLease) return;
     if (strikes(faults.drop_request, "request dropped")) {
       upstream_cut_ = true;
       return cut();
@@ -184,6 +192,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     const auto exchange = exchange_;
     if (!exchange) return;
     trace("< ", part.bytes);
+    if (!exchange->lasting()) count_situations(part.bytes);
     if (part.status != 0) {
       status_ = part.status;
       if (part.duplex && exchange->request().open_ended) network_.journal_.count("duplex stream");
@@ -198,6 +207,15 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     closed_ = exchange->lasting();
     if (status_ != internal::kHttpOk) ++process_.unanswered;
     exchange->on_end(status_, {}, !closed_);
+  }
+
+  void count_situations(std::string_view response) {
+    const auto has = [response](std::string_view text) { return response.find(text) != std::string_view::npos; };
+    if (has(R"("repeated":true)")) network_.journal_.count("stored response repeated");
+    if (has(R"("incomplete":true)")) network_.journal_.count("incomplete response");
+    if (!has("unknown client ID")) return;
+    network_.journal_.count("client forgotten");
+    ++process_.forgotten;
   }
 
   void broke(const std::string& why) {
@@ -223,6 +241,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
   Time downstream_at_{};
   bool upstream_cut_ = false;
   bool downstream_cut_ = false;
+  bool scripted_ = false;
   bool request_delayed_ = false;
   bool drop_response_ = false;
   Time response_delay_{};
@@ -290,6 +309,25 @@ std::string ClientNetwork::url(std::size_t member) {
 
 std::shared_ptr<internal::Transport> ClientNetwork::transport(Process& process) {
   return std::make_shared<Transport>(*this, process);
+}
+
+ClientNetwork::Kind ClientNetwork::kind_of(std::string_view path, std::string_view body) {
+  if (path == "/v3/once/write") {
+    if (body.find(R"(,"request_lease_)") != std::string_view::npos) return Kind::kLease;
+    return body.find(R"(,"request_txn")") != std::string_view::npos ? Kind::kTxn : Kind::kOther;
+  }
+  if (path == "/v3/kv/txn") return Kind::kTxn;
+  if (path == "/v3/kv/range") return Kind::kRange;
+  if (path == "/v3/once/abandon") return Kind::kAbandon;
+  return path.starts_with("/v3/lease/") ? Kind::kLease : Kind::kOther;
+}
+
+ClientNetwork::Loss ClientNetwork::scripted_loss(Kind kind) {
+  const auto script = std::ranges::find(scripts_, kind, &Script::kind);
+  if (script == scripts_.end() || script->skipped-- > 0) return Loss::kNone;
+  const Loss loss = script->loss;
+  scripts_.erase(script);
+  return loss;
 }
 
 void ClientNetwork::cut_a_stream() {

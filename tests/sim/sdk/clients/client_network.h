@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "sim/sdk/clients/journal.h"
@@ -35,16 +36,12 @@ class ClientNetwork {
 
   void hold_requests(std::size_t member, bool hold) { ports_[member]->group.paused = hold; }  // while it is frozen
   void cut_a_stream();
-  // For scripted scenarios. These silence the connection of the next transaction, after `skipped` others.
-  void lose_next_request(int skipped = 0) {
-    scripted_ = Loss::kRequest;
-    skipped_ = skipped;
-  }
-  void lose_next_read() {
-    scripted_path_ = "/v3/kv/range";
-    lose_next_request();
-  }
-  void lose_next_response() { scripted_ = Loss::kResponse; }
+  // For scripted scenarios. These silence the connection of the next request of a kind, after `skipped` others.
+  void lose_next_request(int skipped = 0) { scripts_.push_back({Kind::kTxn, Loss::kRequest, skipped}); }
+  void lose_next_response() { scripts_.push_back({Kind::kTxn, Loss::kResponse}); }
+  void deliver_next_request_late() { scripts_.push_back({Kind::kTxn, Loss::kLateRequest}); }  // by half a second
+  void lose_next_read() { scripts_.push_back({Kind::kRange, Loss::kRequest}); }
+  void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
 
   MessageFaults faults;
@@ -54,11 +51,20 @@ class ClientNetwork {
   class Connection;
   class Dialer;
   class Transport;
-  enum class Loss : std::uint8_t { kNone, kRequest, kResponse };
+  enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon };
+  enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kLateRequest };
+  struct Script {
+    Kind kind;
+    Loss loss;
+    int skipped = 0;
+  };
   struct Port {
     ThreadGroup group;
     std::shared_ptr<Thread> thread;
   };
+
+  static Kind kind_of(std::string_view path, std::string_view body);
+  Loss scripted_loss(Kind kind);
 
   Scheduler& scheduler_;
   Members& members_;
@@ -68,9 +74,7 @@ class ClientNetwork {
   std::vector<std::weak_ptr<Socket>> streams_;
   std::uint64_t sockets_ = 0;
   Time last_arrival_{};
-  Loss scripted_ = Loss::kNone;
-  std::string scripted_path_ = "/v3/kv/txn";
-  int skipped_ = 0;
+  std::vector<Script> scripts_;
 };
 
 }  // namespace sim::sdk

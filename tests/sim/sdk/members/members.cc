@@ -60,6 +60,12 @@ conclavepb::Entry permission_change(Members::Permission permission) {
   return entry;
 }
 
+conclavepb::Entry end_of_identities() {
+  conclavepb::Entry entry;
+  entry.mutable_client_change()->set_kind(conclavepb::ClientChange::END_ALL);
+  return entry;
+}
+
 class SimulatedMembers final : public Members {
  public:
   explicit SimulatedMembers(const Options& options)
@@ -72,6 +78,8 @@ class SimulatedMembers final : public Members {
       nodes_[index].process = 0;
     };
     CHECK(cluster_.run_until([this] { return all_ready(); }, kSetupTimeout), options.seed);
+    CHECK(cluster_.run_until([this] { return cluster_.member(0).once_status().enabled(); }, kSetupTimeout),
+          options.seed);
     if (options.authentication) enable_authentication();
   }
 
@@ -88,6 +96,7 @@ class SimulatedMembers final : public Members {
   void step(Time wake_at) override {
     const bool sweeps = now() >= next_sweep_;
     if (sweeps) next_sweep_ = now() + kSweepInterval;
+    if (identities_ == Identities::kRestored && cluster_.leader()) end_restored_identities();
     bool received = false;
     for (size_t i = 0; i < nodes_.size(); ++i) {
       if (nodes_[i].process == 0 || !cluster_.is_up(i)) continue;
@@ -154,6 +163,9 @@ class SimulatedMembers final : public Members {
     propose(command::compaction(revision));
   }
   void permit(Permission permission) override { propose(permission_change(permission)); }
+  void evict_clients() override {
+    if (!options_.etcd_features) propose(end_of_identities());
+  }
 
   void back_up() override {
     for (size_t i = 0; i < nodes_.size(); ++i) nodes_[i].backup = cluster_.node(i).machine->disk().clone();
@@ -166,6 +178,7 @@ class SimulatedMembers final : public Members {
       cluster_.replace_machine(i, std::move(nodes_[i].backup));
     }
     cluster_id_offset_ += new_cluster_id;
+    if (!options_.etcd_features) identities_ = Identities::kRestored;
     histories_.push_back(histories_.back().until(backup_revision_));
   }
 
@@ -199,6 +212,8 @@ class SimulatedMembers final : public Members {
   std::string failure() const override { return cluster_.stopped() ? cluster_.faults().front() : ""; }
 
  private:
+  enum class Identities : uint8_t { kCurrent, kRestored, kEnding };
+
   struct Node {
     std::unique_ptr<ClientPort> port;  // closed while `process` is zero
     uint64_t process = 0;
@@ -219,7 +234,7 @@ class SimulatedMembers final : public Members {
   void serve(size_t index) {
     Node& node = nodes_[index];
     member::Member& member = cluster_.member(index);
-    if (node.process == 0) {
+    if (node.process == 0 && identities_ == Identities::kCurrent) {
       node.process = cluster_.node(index).starts;
       node.port = std::make_unique<ClientPort>(
           member, cluster_.clock, cluster_.node(index).machine->disk(),
@@ -255,6 +270,15 @@ class SimulatedMembers final : public Members {
     if (const auto leader = cluster_.leader()) cluster_.member(*leader).propose(std::move(entry), std::move(done));
   }
 
+  // The backup is a copy of the disks, and so has the identities that a real restore omits. The client ports stay
+  // closed until they have ended.
+  void end_restored_identities() {
+    identities_ = Identities::kEnding;
+    propose(end_of_identities(), [this](const Result<apply::Message>& ended) {
+      identities_ = ended ? Identities::kCurrent : Identities::kRestored;
+    });
+  }
+
   void enable_authentication() {
     for (const conclavepb::Entry& entry :
          {auth_change(AuthChange::ADD_USER, "root"), auth_change(AuthChange::GRANT_ROLE, "root", "root"),
@@ -275,6 +299,7 @@ class SimulatedMembers final : public Members {
   std::deque<History> histories_{1};
   int64_t backup_revision_ = 0;
   uint64_t cluster_id_offset_ = 0;
+  Identities identities_ = Identities::kCurrent;
   Time next_sweep_{};
   Cluster cluster_;
 };

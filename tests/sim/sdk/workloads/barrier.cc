@@ -40,10 +40,20 @@ class BarrierWorkload final : public Workload {
   }
 
   void check() override {
-    for (const Moment& creation : creations_) explain_creation(creation);
+    for (std::size_t history = 0; history < sim_.members->histories().size(); ++history) {
+      std::vector<const CallRecord*> unused = holds_;
+      std::erase_if(unused, [](const CallRecord* hold) {
+        return !hold->identified || hold->outcome == CallRecord::Outcome::kNoEffect;
+      });
+      for (const Moment& creation : creations_) {
+        if (creation.history == history && sim_.take_author(unused, {history, creation.revision}) == nullptr)
+          explain_by_fallback(creation);
+      }
+    }
     for (const Moment& deletion : deletions_) {
-      const auto explains = [&deletion](const CallRecord* release) {
-        return began_before(*release, deletion) && release->outcome != CallRecord::Outcome::kNoEffect;
+      const auto explains = [&](const CallRecord* release) {
+        return sim_.may_have_written(*release, {deletion.history, deletion.revision}) &&
+               release->outcome != CallRecord::Outcome::kNoEffect;
       };
       if (std::ranges::none_of(releases_, explains))
         sim_.journal.violation("no release explains revision " + std::to_string(deletion.revision));
@@ -84,15 +94,15 @@ class BarrierWorkload final : public Workload {
     if (!sim_.sometime_during(call, state)) sim_.journal.violation(call.describe() + ": the barrier was " + otherwise);
   }
 
-  // Known limit: an unanswered request of hold() can hold the barrier after the call has ended.
-  void explain_creation(const Moment& creation) {
+  // Without an identity, an unanswered request of hold() can hold the barrier again, also after the call has ended.
+  void explain_by_fallback(const Moment& creation) {
     bool late = false;
     for (const CallRecord* hold : holds_) {
-      if (!began_before(*hold, creation)) continue;
+      if (hold->identified || !began_before(*hold, creation)) continue;
       if (hold->outcome != CallRecord::Outcome::kNoEffect && creation.time <= hold->ended.time) return;
       late = late || (hold->unanswered && hold->outcome != CallRecord::Outcome::kNoEffect);
     }
-    if (late) return sim_.journal.count("excused: barrier held by a late request");
+    if (late) return sim_.journal.count("excused: barrier held by a late request of the fallback");
     sim_.journal.violation("no hold explains revision " + std::to_string(creation.revision));
   }
 

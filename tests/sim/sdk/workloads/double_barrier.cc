@@ -31,8 +31,8 @@ class DoubleBarrierWorkload final : public Workload {
   void check() override {
     for (const History& history : sim_.members->histories()) {
       check_rounds(history);
-      // A client that was denied its marker continues without one.
-      if (!sim_.plan.has(Fault::kRevokePermission)) check_created_once(history);
+      // The fallback continues without its marker if that is denied.
+      if (sim_.plan.all_identified() || !sim_.plan.has(Fault::kRevokePermission)) check_created_once(history);
     }
   }
 

@@ -17,7 +17,8 @@ class ElectionWorkload : public HoldWorkload {
   void check() override {
     HoldWorkload::check();
     for (const CallRecord* call : proclamations_)
-      sim_.check_outcome(*call, [&](const History& history) { return times_proclaimed(history, call->id); });
+      sim_.check_outcome(*call, [&](const History& history) { return proclamations_of(history, *call); });
+    for (const CallRecord* call : campaigns_) check_no_late_key(*call);
   }
 
  protected:
@@ -27,6 +28,7 @@ class ElectionWorkload : public HoldWorkload {
   Task take_turn(App& app, const conclave::Session& session) override {
     const conclave::Election election(session, name_);
     Call<Leadership> campaign(app, "campaign");
+    campaigns_.push_back(&campaign.record());
     nonblocking::campaign(election, campaign.id(), campaign.options(), campaign.done());
     auto leadership = co_await campaign;
     if (!leadership) co_return;
@@ -58,19 +60,34 @@ class ElectionWorkload : public HoldWorkload {
       sim_.journal.violation(campaign.describe() + " leads with the value of another campaign");
   }
 
-  // A commit rewrites the leader's key with the same value, so only changes of the value count.
-  std::size_t times_proclaimed(const History& history, const std::string& id) {
-    std::size_t times = 0;
+  // A campaign that fails may have created its key, which it then deletes in the background.
+  void check_no_late_key(CallRecord campaign) {
+    if (!campaign.succeeded()) campaign.outcome = CallRecord::Outcome::kUnknown;
+    for (std::size_t index = 0; index < sim_.members->histories().size(); ++index) {
+      const History& history = sim_.members->histories()[index];
+      for (const Change* put : history.puts(name_ + "/", campaign.id)) {
+        if (put->creates() && put->revision > history.restored_at &&
+            !sim_.may_have_written(campaign, {index, put->revision}))
+          sim_.journal.violation(campaign.describe() + " created " + put->key + " late");
+      }
+    }
+  }
+
+  // A commit of the fallback rewrites the leader's key with the same value, so only changes of the value count there.
+  std::vector<const Change*> proclamations_of(const History& history, const CallRecord& call) {
+    const std::string& id = call.id;
+    std::vector<const Change*> puts;
     for (const Change* put : history.puts(name_ + "/", id)) {
       const Change* before = history.find(put->key, put->revision - 1);
-      if (before == nullptr || before->value == id) continue;
-      ++times;
+      if (before == nullptr || (before->value == id && !sim_.plan.all_identified())) continue;
+      puts.push_back(put);
       if (std::stoull(before->value) > std::stoull(id))
         sim_.journal.violation("proclaim " + id + " has undone the later " + before->value);
     }
-    return times;
+    return puts;
   }
 
+  std::vector<const CallRecord*> campaigns_;
   std::vector<const CallRecord*> proclamations_;
 };
 

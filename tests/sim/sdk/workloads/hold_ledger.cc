@@ -176,8 +176,7 @@ std::string HoldLedger::why_unsettled() const {
 
 void HoldLedger::check() {
   for (const FencedCommit& commit : commits_) {
-    sim_.check_outcome(*commit.call,
-                       [&](const History& history) { return history.puts(data_key(), commit.call->id).size(); });
+    sim_.check_outcome(*commit.call, [&](const History& history) { return history.puts(data_key(), commit.call->id); });
   }
   for (const History& history : sim_.members->histories()) check_commits(history);
 }
@@ -188,6 +187,9 @@ void HoldLedger::check_commits(const History& history) {
   std::map<std::string, std::int64_t> fences;  // by queue: the token of the last exclusive holder that committed
   for (const Change* put : history.changes(data_key())) {
     const FencedCommit& commit = *by_id.at(put->value);
+    const auto rewrites = [this](const Change& change) { return !change.deleted && change.key != data_key(); };
+    if (commit.hold->acquisition->identified && std::ranges::any_of(history.commit(put->revision).changes, rewrites))
+      sim_.journal.violation(commit.call->describe() + " wrote a key of its lock");
     for (const Claim& claim : commit.hold->claims) {
       if (!holds_at(history, claim, put->revision - 1))
         sim_.journal.violation(commit.call->describe() + " was applied without holding " + claim.queue);

@@ -29,9 +29,10 @@ class LockWorkload : public HoldWorkload {
       const std::string key = "jobs/" + call->id;
       // The operator may create the job at any time, so the history shows only whether the call has deleted it.
       if (call->succeeded()) continue;
-      sim_.check_outcome(*call, [&key](const History& history) -> std::size_t {
+      sim_.check_outcome(*call, [&key](const History& history) {
         const auto puts = history.puts(key, "");
-        return !puts.empty() && history.deletion(key, puts.front()->created) != nullptr;
+        const Change* deletion = puts.empty() ? nullptr : history.deletion(key, puts.front()->created);
+        return std::vector<const Change*>(deletion != nullptr ? 1 : 0, deletion);
       });
     }
   }
@@ -109,6 +110,7 @@ class LockWorkload : public HoldWorkload {
     if (!done) co_return;
     // In two transactions, an interrupted unlock continues in the background.
     const bool separate =
+        !hold.acquisition->identified &&
         conclave::internal::Access::core(app.client()).denials().contains(conclave::internal::kUnreadableWrites);
     if (!separate) ledger_.released(call.record(), hold);
     if (!puts) check_job_deletion(call.record(), hold, job);

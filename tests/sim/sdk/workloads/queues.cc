@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <type_traits>
 
 #include "conclave/nonblocking.h"
@@ -29,7 +28,9 @@ class QueueWorkload final : public Workload {
   void check() override {
     for (const CallRecord* push : pushes_) {
       sim_.check_outcome(*push, [&](const History& history) {
-        return static_cast<std::size_t>(std::ranges::count_if(history.puts(items_, push->id), &Change::creates));
+        auto puts = history.puts(items_, push->id);
+        if (!push->identified) std::erase_if(puts, [](const Change* put) { return !put->creates(); });
+        return puts;
       });
     }
     std::vector<Removal> removals = find_removals();
@@ -39,10 +40,14 @@ class QueueWorkload final : public Workload {
           match_delivery(pop, removals);
       }
     }
-    std::set<const CallRecord*> used;
+    std::vector<const CallRecord*> uncertain;
+    for (const Pop& pop : pops_) {
+      if (pop.call->outcome == CallRecord::Outcome::kUnknown) uncertain.push_back(pop.call);
+    }
     for (const Removal& removal : removals) {
+      if (repeats_earlier(removal.history, *removal.change)) continue;
       if (removal.history == sim_.moment().history || removal.change->revision <= sim_.history().restored_at)
-        explain_loss(removal, used);
+        check_undelivered(removal, uncertain);
     }
   }
 
@@ -63,8 +68,9 @@ class QueueWorkload final : public Workload {
       co_await app.sleep_up_to(3s);
       Call<void> call(app, "push");
       pushes_.push_back(&call.record());
-      // Without permission for its receipt, a push is sent once, and only its timeout ends the wait for a response.
-      call.record().has_reason_to_wait = [this] { return sim_.plan.has(Fault::kRevokePermission); };
+      // Without permission for its receipt, the fallback sends a push once, and only its timeout ends the wait.
+      if (!call.record().identified)
+        call.record().has_reason_to_wait = [this] { return sim_.plan.has(Fault::kRevokePermission); };
       if constexpr (std::is_same_v<Queue, conclave::PriorityQueue>) {
         const auto priority = static_cast<std::uint16_t>(sim_.dice.below(3));
         nonblocking::push(queue, call.id(), priority, call.options(), call.done());
@@ -110,18 +116,19 @@ class QueueWorkload final : public Workload {
     if (deletion.revision > before.revision()) return false;
     const auto same = [](const Change& a, const Change& b) { return a.key == b.key && a.value == b.value; };
     const auto& changes = sim_.members->histories()[index].commit(deletion.revision).changes;
-    return changes.size() > 1 &&
-           std::ranges::equal(changes, before.commit(deletion.revision).changes, same);  // with its receipt
+    return std::ranges::equal(changes, before.commit(deletion.revision).changes, same);
   }
 
-  // Returns each deletion once, even if two histories share it.
+  // Returns each deletion once, even if two histories share it. Only a receipt proves that one is such a repeat:
+  // without it, another pop may have taken the restored item at the same revision.
   std::vector<Removal> find_removals() {
     std::vector<Removal> removals;
     for (std::size_t index = 0; index < sim_.members->histories().size(); ++index) {
       const History& history = sim_.members->histories()[index];
       for (const Change* change : history.changes(items_)) {
-        if (change->deleted && change->revision > history.restored_at && !repeats_earlier(index, *change))
-          removals.push_back({index, change});
+        if (!change->deleted || change->revision <= history.restored_at) continue;
+        const bool has_receipt = history.commit(change->revision).changes.size() > 1;
+        if (!has_receipt || !repeats_earlier(index, *change)) removals.push_back({index, change});
       }
     }
     return removals;
@@ -137,15 +144,10 @@ class QueueWorkload final : public Workload {
     }
   }
 
-  static bool began_before(const CallRecord& call, const Removal& removal) {
-    return call.began.history < removal.history ||
-           (call.began.history == removal.history && call.began.revision < removal.change->revision);
-  }
-
   void match_delivery(const Pop& pop, std::vector<Removal>& removals) {
-    const auto found = std::ranges::find_if(removals.rbegin(), removals.rend(), [&pop](const Removal& removal) {
-      return removal.change->value == *pop.item && began_before(*pop.call, removal) &&
-             removal.history <= pop.call->ended.history;
+    const auto found = std::ranges::find_if(removals.rbegin(), removals.rend(), [&](const Removal& removal) {
+      return removal.change->value == *pop.item && removal.history <= pop.call->ended.history &&
+             sim_.may_have_written(*pop.call, {removal.history, removal.change->revision});
     });
     if (found == removals.rend())
       return sim_.journal.violation(pop.call->describe() + " got item " + *pop.item + ", which it did not remove");
@@ -154,15 +156,14 @@ class QueueWorkload final : public Workload {
     removals.erase(std::prev(found.base()));
   }
 
-  // Known limit: a pop that reports kMayHaveHappened may delete one item, which then goes to no consumer. On a
-  // reachable cluster, only the end of its client can cause that.
-  void explain_loss(const Removal& removal, std::set<const CallRecord*>& used) {
+  // A pop that reports kMayHaveHappened may delete one item, which then goes to no consumer. On a reachable cluster,
+  // only the end of its client can cause that. With an identity, CallState checks that the pop was interrupted.
+  void check_undelivered(const Removal& removal, std::vector<const CallRecord*>& uncertain) {
     const bool possible = !sim_.plan.reliable() || sim_.plan.has(Fault::kEndClient);
-    for (const Pop& pop : pops_) {
-      if (!possible || pop.call->outcome != CallRecord::Outcome::kUnknown || !began_before(*pop.call, removal))
-        continue;
-      if (used.insert(pop.call).second) return sim_.journal.count("excused: item taken by an uncertain pop");
-    }
+    const CallRecord* pop = sim_.take_author(uncertain, {removal.history, removal.change->revision});
+    if (possible && pop != nullptr)
+      return sim_.journal.count(pop->identified ? "item taken by an interrupted pop"
+                                                : "excused: item taken by an uncertain pop of the fallback");
     sim_.journal.violation("item " + removal.change->value + " was removed and went to no consumer");
   }
 

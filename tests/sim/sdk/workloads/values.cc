@@ -30,21 +30,21 @@ class CounterWorkload final : public Workload {
   }
 
   void check() override {
-    std::map<const History*, std::multimap<std::int64_t, std::int64_t>> sums;  // by difference
+    std::map<const History*, std::map<std::int64_t, std::vector<const Change*>>> sums;  // by difference
     for (const History& history : sim_.members->histories()) {
       std::int64_t before = 0;
       for (const Change* change : history.changes(kName)) {
         const std::int64_t now = change->deleted ? 0 : std::stoll(change->value);
-        if (!change->deleted) sums[&history].emplace(now - before, now);
+        if (!change->deleted) sums[&history][now - before].push_back(change);
         before = now;
       }
     }
     for (const Addition& addition : additions_) {
       const std::int64_t delta = std::stoll(addition.call->id);
-      sim_.check_outcome(*addition.call, [&](const History& history) { return sums[&history].count(delta); });
+      sim_.check_outcome(*addition.call, [&](const History& history) { return sums[&history][delta]; });
       const auto has_sum = [&](const History& history) {
-        const auto found = sums[&history].find(delta);
-        return found != sums[&history].end() && found->second == addition.sum;
+        const std::vector<const Change*>& puts = sums[&history][delta];
+        return !puts.empty() && std::stoll(puts.front()->value) == addition.sum;
       };
       if (addition.call->succeeded() && !sim_.in_any_history(has_sum))
         sim_.journal.violation(addition.call->describe() + " returned a wrong sum");
@@ -81,7 +81,7 @@ class KeysWorkload final : public Workload {
 
   void check() override {
     for (const CallRecord* put : puts_)
-      sim_.check_outcome(*put, [put](const History& history) { return history.puts("keys/", put->id).size(); });
+      sim_.check_outcome(*put, [put](const History& history) { return history.puts("keys/", put->id); });
   }
 
  private:
@@ -104,8 +104,8 @@ class KeysWorkload final : public Workload {
     const Call<conclave::PutResult> call(app, "put");
     const CallRecord& record = call.record();
     puts_.push_back(&record);
-    // A put is sent once, so only its timeout ends the wait for a response that was lost.
-    call.record().has_reason_to_wait = [this] { return !sim_.plan.reliable(); };
+    // Without an identity, a put is sent once, so only its timeout ends the wait for a response that was lost.
+    if (!record.identified) call.record().has_reason_to_wait = [this] { return !sim_.plan.reliable(); };
     nonblocking::put(
         app.client(), key, call.id(), {.call = call.options()}, call.done([=, this, &record](const auto& put) {
           const auto is_there = [&](const History& history) {

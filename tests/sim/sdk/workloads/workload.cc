@@ -14,6 +14,7 @@ const std::vector<WorkloadType>& workload_types() {
       {"priority_queue", make_priority_queue, false},
       {"counter", make_counter, false},
       {"keys", make_keys, false},
+      {"responses", make_responses, false},
       {"barrier", make_barrier, false},
       {"double_barrier", make_double_barrier, false},
       {"watch", make_watch, true},

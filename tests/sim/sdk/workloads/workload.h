@@ -45,6 +45,7 @@ std::unique_ptr<Workload> make_queue(Simulation& sim);
 std::unique_ptr<Workload> make_priority_queue(Simulation& sim);
 std::unique_ptr<Workload> make_counter(Simulation& sim);
 std::unique_ptr<Workload> make_keys(Simulation& sim);
+std::unique_ptr<Workload> make_responses(Simulation& sim);
 std::unique_ptr<Workload> make_barrier(Simulation& sim);
 std::unique_ptr<Workload> make_double_barrier(Simulation& sim);
 std::unique_ptr<Workload> make_watch(Simulation& sim);
