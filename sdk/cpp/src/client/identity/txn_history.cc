@@ -25,6 +25,11 @@ RangeResult select_keys(std::vector<KeyValue> kvs, const RangeOptions& options) 
     return by == SortTarget::kValue ? a.value < b.value : numeric_field(a, by) < numeric_field(b, by);
   };
   std::ranges::sort(kvs, {}, &KeyValue::key);
+  // Without an order or a filter, a member sorts only the keys that it has read for the limit: one more than that.
+  const bool filtered = options.min_mod_revision != Revision{} || options.max_mod_revision != Revision{} ||
+                        options.min_create_revision != Revision{} || options.max_create_revision != Revision{};
+  if (options.order == SortOrder::kNone && !filtered && options.limit > 0 && std::ssize(kvs) > options.limit)
+    kvs.resize(static_cast<std::size_t>(options.limit) + 1);
   std::ranges::stable_sort(kvs, [&](const KeyValue& a, const KeyValue& b) {
     return options.order == SortOrder::kDescend ? less(b, a) : less(a, b);
   });
