@@ -22,6 +22,11 @@ using Resolution = std::optional<Result<Reply>>;
 bool is_registration(const Request& request) { return request.method.name() == method::kRegister.name(); }
 bool is_uncertain(const Error& error) { return error.outcome == Outcome::kMayHaveHappened; }
 
+// The cluster no longer knows the ID, or does not serve its routes.
+bool is_lost_identity(const Error& error) {
+  return error.detail.cause == ErrorCause::kUnknownClient || error.detail.cause == ErrorCause::kNoSuchRoute;
+}
+
 // The cluster has said that no request with the ticket was applied.
 void mark_not_applied(Error& error) {
   if (is_uncertain(error))
@@ -85,7 +90,7 @@ Task<Result<Reply>> OnceCall::run() {
     Resolution resolved;
     if (verdict && verdict->response) {
       identity.finish(ticket, Identity::End::kDecided);
-      resolved = co_await complete(std::move(*reply), std::move(*verdict));
+      resolved = co_await complete(ticket, std::move(*reply), std::move(*verdict));
     } else {
       const Error empty{Code::kInternal, Outcome::kMayHaveHappened, "the server's response to the write is empty"};
       Error error = verdict ? empty : std::move(verdict.error());
@@ -137,39 +142,48 @@ Task<Status> OnceCall::register_client() {
 // An error describes one attempt. If an earlier one is unanswered, only abandoning the write tells its outcome.
 Task<Resolution> OnceCall::resolve_failure(const Ticket& ticket, Error error) {
   Identity& identity = core_->identity();
-  const auto is_final = [](ErrorCause cause) {
-    return cause == ErrorCause::kWriteBarred || cause == ErrorCause::kUnknownClient ||
-           cause == ErrorCause::kNoSuchRoute;
-  };
-  if (is_uncertain(error) && !is_final(error.detail.cause)) {
+  const auto is_final = [&error] { return error.detail.cause == ErrorCause::kWriteBarred || is_lost_identity(error); };
+  if (is_uncertain(error) && !is_final()) {
     auto reply = co_await send(abandon_request(ticket), unbudgeted());
     auto verdict = reply ? open_envelope(std::move(reply->json), ticket) : fail(std::move(reply.error()));
     if (verdict && verdict->response) {
       identity.finish(ticket, Identity::End::kDecided);
-      co_return co_await complete(std::move(*reply), std::move(*verdict));
+      co_return co_await complete(ticket, std::move(*reply), std::move(*verdict));
     }
-    if (verdict) mark_not_applied(error);
+    if (verdict) {
+      mark_not_applied(error);
+    } else if (verdict.error().detail.cause == ErrorCause::kUnknownClient) {
+      error = std::move(verdict.error());  // that, not the refusal, is why the outcome is unknown
+      error.outcome = Outcome::kMayHaveHappened;
+    }
   }
-  const ErrorCause cause = error.detail.cause;
-  if (cause == ErrorCause::kWriteBarred) mark_not_applied(error);  // the next ticket gets the reason, if it still holds
+  // The next ticket gets the reason, if it still holds.
+  if (error.detail.cause == ErrorCause::kWriteBarred) mark_not_applied(error);
   identity.finish(ticket, is_uncertain(error) ? Identity::End::kAbandoned : Identity::End::kRefused);
-  if (cause == ErrorCause::kNoSuchRoute) identity.unsupported();
-  if (cause == ErrorCause::kUnknownClient) {
-    identity.forgotten(ticket);
-    error.message = "the cluster has forgotten this client, because it was restored or has too many clients";
-  }
+  note_lost_identity(ticket, error);
   settle_in_background(*core_);
-  if (is_final(cause) && may_resend(error)) co_return Resolution();
+  if (is_final() && may_resend(error)) co_return Resolution();
   co_return Resolution(fail(std::move(error)));
 }
 
-Task<Resolution> OnceCall::complete(Reply reply, Verdict verdict) {
+void OnceCall::note_lost_identity(const Ticket& ticket, Error& error) {
+  if (error.detail.cause == ErrorCause::kNoSuchRoute) core_->identity().unsupported();
+  if (error.detail.cause != ErrorCause::kUnknownClient) return;
+  core_->identity().forgotten(ticket);
+  error.message = "the cluster has forgotten this client, because it was restored or has too many clients";
+}
+
+Task<Resolution> OnceCall::complete(const Ticket& ticket, Reply reply, Verdict verdict) {
   reply.json = std::move(verdict.response).value_or(Json());
   reply.uncertain = false;
   if (!verdict.incomplete) co_return Resolution(std::move(reply));
   const int attempts = report_.attempts;
   const SendRead read = [this](Request request) { return send(std::move(request), unbudgeted()); };
   auto rebuilt = co_await rebuild_values(request_, reply.json, read);
+  if (rebuilt || rebuilt.error().code == Code::kOutOfRange) {
+    Status same = co_await check_same_history(ticket);
+    if (!same) rebuilt = fail(std::move(same.error()));
+  }
   report_.attempts = attempts;
   if (rebuilt) {
     reply.json = std::move(*rebuilt);
@@ -179,8 +193,18 @@ Task<Resolution> OnceCall::complete(Reply reply, Verdict verdict) {
   error.outcome = Outcome::kMayHaveHappened;
   error.message = "the write was applied at revision " + std::to_string(number(header_revision(reply.json))) +
                   ", but its response cannot be read from the history: " + error.message;
-  if (error.detail.cause == ErrorCause::kCompacted && may_resend(error)) co_return Resolution();
+  const bool history_gone = error.detail.cause == ErrorCause::kCompacted || is_lost_identity(error);
+  if (history_gone && may_resend(error)) co_return Resolution();
   co_return Resolution(fail(std::move(error)));
+}
+
+// A restored cluster reuses revisions for other values, but knows no earlier ID. Abandoning a write that was applied
+// changes nothing, and shows whether the ID is still known.
+Task<Status> OnceCall::check_same_history(const Ticket& ticket) {
+  auto reply = co_await send(abandon_request(ticket), unbudgeted());
+  if (reply || reply.error().code == Code::kOutOfRange) co_return Status();  // or a later write has raised the floor
+  note_lost_identity(ticket, reply.error());
+  co_return fail(std::move(reply.error()));
 }
 
 bool OnceCall::may_resend(const Error& error) {

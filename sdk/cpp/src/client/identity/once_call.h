@@ -35,7 +35,9 @@ class OnceCall final : public PendingCall, public std::enable_shared_from_this<O
   Task<Status> register_client();
   // These two return nothing if the write is to be sent again, with a new ticket or without one.
   Task<std::optional<Result<Reply>>> resolve_failure(const Ticket& ticket, Error error);
-  Task<std::optional<Result<Reply>>> complete(Reply reply, Verdict verdict);
+  Task<std::optional<Result<Reply>>> complete(const Ticket& ticket, Reply reply, Verdict verdict);
+  Task<Status> check_same_history(const Ticket& ticket);
+  void note_lost_identity(const Ticket& ticket, Error& error);
   bool may_resend(const Error& error);
 
   Task<Result<Reply>> send(Request request, CallPolicy policy);  // one Call
