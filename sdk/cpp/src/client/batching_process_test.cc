@@ -74,7 +74,7 @@ TEST(BatchRoute, GivesEachCallItsOwnOutcomeAndCountsIt) {
                                            HasSubstr(R"("value":"Mg==")"), HasSubstr(R"({"header":)"),
                                            HasSubstr(R"("succeeded":true)")));
   const std::string put = R"(grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} )";
-  EXPECT_THAT(metrics_of(server), HasSubstr("grpc_server_started_total{" + put + "3\n"));
+  EXPECT_THAT(metrics_of(server), HasSubstr("grpc_server_started_total{" + put + "2\n"));
   EXPECT_THAT(metrics_of(server), HasSubstr(R"(grpc_code="NotFound",)" + put + "1\n"));
 }
 
@@ -224,7 +224,23 @@ TEST_F(Batching, ReadsLargeValuesAlone) {
   });
 }
 
-TEST_F(Batching, ALostResponseRepeatsNoWrite) {
+TEST_F(Batching, ALostResponseLeavesNoOutcomeUnknown) {
+  open();
+  occupy_write_lane();
+  std::atomic<bool> intercepted = false;
+  proxy_->intercept("\"calls\"", [&](const TestProxy::Deliver& deliver) {
+    deliver();
+    intercepted = true;
+  });
+  put_until(intercepted, [](const Result<PutResult>& result, const std::optional<KeyValue>& stored) {
+    ASSERT_TRUE(result && stored);
+    EXPECT_EQ(stored.value_or(KeyValue()).version, 1);
+    EXPECT_EQ(stored.value_or(KeyValue()).mod_revision, result->revision);
+  });
+}
+
+TEST_F(Batching, ALostResponseRepeatsNoWriteOfTheFallback) {
+  const testing::ForcedFallback fallback;
   open();
   occupy_write_lane();
   std::atomic<bool> intercepted = false;

@@ -343,6 +343,7 @@ TEST(ClientUpdate, KeepsTheLeaseUnlessTold) {
 TEST(ClientUpdate, TellsThatAnUnansweredStoreMayHaveHappened) {
   TestServer server;
   const Client client = server.client();
+  (void)client.put("other", "").or_throw();  // registers
   int calls = 0;
   const auto updated = client.update("k",
                                      [&](const auto&) -> Result<std::string> {

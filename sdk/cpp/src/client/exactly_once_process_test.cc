@@ -246,6 +246,20 @@ TEST_F(ExactlyOnce, SharesQueuesAndCountersWithAClientOfTheFallback) {
   EXPECT_EQ(theirs.pop().or_throw(), kPayload);
 }
 
+// Without the repeat after 1 s, the write would wait for half of its timeout.
+TEST_F(ExactlyOnce, RepeatsAWriteOnANewConnectionIfItsMemberRespondsToProbes) {
+  testing::TestProxy second(secured.server.port());
+  const ClientOptions options{.endpoints = {proxy.endpoint(), second.endpoint()}, .call_timeout = 1h};
+  const Client both = Client::open(testing::as_user(options, "user")).or_throw();
+  (void)both.put("orders/1", "").or_throw();
+  testing::TestProxy& used = both.status().or_throw().endpoint == proxy.endpoint() ? proxy : second;
+  used.swallow(base64_encode(kPayload));
+  auto put = put_async(both, "orders/1", kPayload);
+  ASSERT_EQ(put.wait_for(kCallTimeout), std::future_status::ready);
+  EXPECT_TRUE(put.get());
+  EXPECT_EQ(stored("1").version, 2);
+}
+
 TEST_F(ExactlyOnce, UsesTheFallbackBehindAProxyWithoutTheRoutes) {
   proxy.rewrite("/v3/once/", "/v3/none/");
   EXPECT_TRUE(user.put("orders/1", ""));

@@ -139,7 +139,7 @@ TEST_F(RegisteredIdentity, AcceptsOnlyAResponseThatEchoesTheTicket) {
 }
 
 TEST(Identity, RefusesAnIdThatIsNotBase64) {
-  EXPECT_EQ(registered_id(Json::object().set("client", "SUQ=")).or_throw(), "SUQ=");
+  EXPECT_EQ(registered_id(Json::object().set("client", "SUQ=")), "SUQ=");
   for (const char* id : {"", "a\"b", "SU\nQ="}) EXPECT_FALSE(registered_id(Json::object().set("client", id))) << id;
 }
 

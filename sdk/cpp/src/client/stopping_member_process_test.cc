@@ -35,7 +35,18 @@ class StoppingMember : public ::testing::Test {
   Client client_ = Client::open({.endpoints = {first_.endpoint(), server_.endpoint()}}).or_throw();
 };
 
-TEST_F(StoppingMember, CompletesAWriteAlthoughItRefusesProbes) {
+using StoppingMemberInFallback = testing::InFallback<StoppingMember>;
+
+TEST_F(StoppingMember, IsLeftAtOnceByAWriteThatCanBeRepeated) {
+  (void)client_.del("k").or_throw();  // registers
+  auto put = put_during_stop(20s);
+  EXPECT_TRUE(eventually([&] { return Access::core(client_).endpoints().failing() != 0; }));
+  server_.resume();
+  EXPECT_TRUE(put.get());
+  EXPECT_EQ(client_.get("k").or_throw().value_or(KeyValue()).version, 1);
+}
+
+TEST_F(StoppingMemberInFallback, CompletesAWriteAlthoughItRefusesProbes) {
   auto put = put_during_stop(20s);
   EXPECT_EQ(put.wait_for(3 * Access::core(client_).tuning().call_quiet), std::future_status::timeout);
   server_.resume();
@@ -44,7 +55,7 @@ TEST_F(StoppingMember, CompletesAWriteAlthoughItRefusesProbes) {
   EXPECT_EQ(client_.get("k").or_throw().value().version, 1);
 }
 
-TEST_F(StoppingMember, IsLeftBeforeTheDeadlineIfItNeverResponds) {
+TEST_F(StoppingMemberInFallback, IsLeftBeforeTheDeadlineIfItNeverResponds) {
   const auto result = put_during_stop(100ms).get();
   server_.resume();
   ASSERT_FALSE(result);

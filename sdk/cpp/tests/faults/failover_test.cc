@@ -23,6 +23,7 @@
 #include "conclave/client.h"
 #include "sdk/cpp/testing/reserved_port.h"
 #include "support/test_log.h"
+#include "support/test_server.h"
 #include "support/test_wait.h"
 
 namespace conclave {
@@ -180,7 +181,9 @@ TEST_P(FailoverOfReads, GoToTheOtherMemberInTime) {
 }
 INSTANTIATE_TEST_SUITE_P(Moods, FailoverOfReads, ::testing::Values(Mood::kHangs, Mood::kLeaderless, Mood::kStuck));
 
-TEST_F(Failover, TellsAtOnceThatAWriteMayHaveHappenedOnAMemberThatHangs) {
+using FailoverInFallback = testing::InFallback<Failover>;
+
+TEST_F(FailoverInFallback, TellsAtOnceThatAWriteMayHaveHappenedOnAMemberThatHangs) {
   used().become(Mood::kHangs);
   const auto start = std::chrono::steady_clock::now();
   const auto put = client_.put("k", "v", {.call = {.timeout = 60s}});
@@ -191,7 +194,7 @@ TEST_F(Failover, TellsAtOnceThatAWriteMayHaveHappenedOnAMemberThatHangs) {
   EXPECT_TRUE(client_.put("k", "v"));
 }
 
-TEST_F(Failover, LetsAWriteWaitForAnElection) {
+TEST_F(FailoverInFallback, LetsAWriteWaitForAnElection) {
   FakeMember& member = used();
   member.become(Mood::kLeaderless);
   auto put = std::async(std::launch::async, [this] { return client_.put("k", "v", {.call = {.timeout = 60s}}); });

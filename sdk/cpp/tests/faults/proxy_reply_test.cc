@@ -18,6 +18,7 @@
 #include "session/session_core.h"
 #include "session/session_source.h"
 #include "support/test_log.h"
+#include "support/test_server.h"
 #include "support/test_wait.h"
 
 namespace conclave {
@@ -108,6 +109,9 @@ class ScriptedProxy {
 TEST(ProxyReply, WithoutHeaderIsAnError) {
   for (const char* body : {kMaintenance, "{}", "[]", R"({"header":"x"})", R"({"result":{}})", "<html>"}) {
     const ScriptedProxy proxy(200, body);
+    const Error unregistered = proxy.client().put("k", "v", {.call = {.timeout = 100ms}}).error();
+    EXPECT_EQ(unregistered.outcome, Outcome::kNothingHappened) << body;
+    const testing::ForcedFallback fallback;
     const Client client = proxy.client();
     EXPECT_FALSE(client.get("k", {.call = {.timeout = 100ms}})) << body;
     const auto put = client.put("k", "v", {.call = {.timeout = 30s}});
@@ -133,7 +137,7 @@ TEST(ProxyReply, RejectionIsFinalAndQuotesTheBody) {
       EXPECT_EQ(error.outcome, Outcome::kNeverWorks);
       EXPECT_THAT(error.message, HasSubstr("blocked by rule 7"));
     }
-    ASSERT_EQ(proxy.requests(), 3);
+    ASSERT_EQ(proxy.requests(), status == 403 ? 4 : 3);  // a 403 may concern only the registration's route
     EXPECT_EQ(client.state(), ConnectionState::kConnecting);
   }
 }

@@ -44,6 +44,12 @@ TEST_F(SingleEndpoint, AReadMovesToANewConnection) {
   EXPECT_TRUE(client_.get("k", {.call = {.timeout = 5s}}));
 }
 
+TEST_F(SingleEndpoint, AWriteMovesToANewConnection) {
+  proxy_.kill_connections_silently();
+  EXPECT_TRUE(client_.put("k", "again"));
+  EXPECT_EQ(client_.get("k").or_throw().value_or(KeyValue()).version, 2);
+}
+
 TEST_F(SingleEndpoint, OneDeadConnectionIsNoOutage) {
   proxy_.swallow(base64_encode("lost"));
   auto put = std::async(std::launch::async, [&] { return client_.put("k", "lost", {.call = {.timeout = 3s}}); });
@@ -73,7 +79,9 @@ TEST_F(SingleEndpoint, ASlowReadKeepsItsFirstAttempt) {
   EXPECT_TRUE(get.get());
 }
 
-TEST_F(SingleEndpoint, AWriteThatWasSentIsNotRepeated) {
+using SingleEndpointInFallback = testing::InFallback<SingleEndpoint>;
+
+TEST_F(SingleEndpointInFallback, AWriteThatWasSentIsNotRepeated) {
   server_.pause();
   const auto put = client_.put("k", "again", {.call = {.timeout = 1500ms}});
   ASSERT_FALSE(put);

@@ -12,11 +12,10 @@ constexpr std::size_t kBatchedIdentityBytesMax = 1024;
 
 Request registration_request() { return {.method = method::kRegister, .body = "{}"}; }
 
-Result<std::string> registered_id(const Json& response) {
+std::optional<std::string> registered_id(const Json& response) {
   const std::string& id = response["client"].text();
   const auto bytes = base64_decode(id);
-  if (bytes && !id.empty() && base64_encode(*bytes) == id) return id;
-  return fail(Code::kInternal, "the server's response to the registration has no valid client ID");
+  return bytes && !id.empty() && base64_encode(*bytes) == id ? std::optional(id) : std::nullopt;
 }
 
 Request enclose(const Request& write, const Ticket& ticket) {

@@ -10,8 +10,8 @@
 namespace conclave::inline v1::internal {
 
 Request registration_request();
-// The ID in its response. kInternal unless that is base64, because it is put into requests unescaped.
-Result<std::string> registered_id(const Json& response);
+// The ID in its response. Nothing unless that is base64, because it is put into requests unescaped.
+std::optional<std::string> registered_id(const Json& response);
 
 Request enclose(const Request& write, const Ticket& ticket);
 Request abandon_request(const Ticket& ticket);

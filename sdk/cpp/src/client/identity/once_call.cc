@@ -124,11 +124,11 @@ Task<Result<Step>> OnceCall::await_identity(Ticket* ticket) {
 Task<Status> OnceCall::register_client() {
   Identity& identity = core_->identity();
   const auto reply = co_await send(registration_request(), policy_);
-  auto id = reply ? registered_id(reply->json) : fail(reply.error());
-  if (!id && id.error().detail.cause != ErrorCause::kNoSuchRoute) {
+  if (!reply && reply.error().detail.cause != ErrorCause::kNoSuchRoute) {
     identity.registration_failed();
-    co_return fail(std::move(id.error()));
+    co_return fail(reply.error());
   }
+  std::optional<std::string> id = reply ? registered_id(reply->json) : std::nullopt;
   --report_.attempts;
   if (!id) {
     identity.unsupported();

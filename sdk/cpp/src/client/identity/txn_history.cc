@@ -47,7 +47,7 @@ Task<RangeResult> TxnHistory::range(RangeOptions options, const Read& read) cons
   if (current) options.revision = before_;
   options.serializable = false;  // a lagging member does not have the revision
   RangeResult result = co_await read(options);
-  if (current && result.count >= 0 && written(options)) {
+  if (current && before_ != after_ && result.count >= 0 && written(options)) {
     std::vector<KeyValue> kvs;
     for (const Revision at : std::array<Revision, 2>{before_, after_}) {
       const RangeOptions whole{
