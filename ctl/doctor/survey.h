@@ -23,6 +23,7 @@ struct MemberSurvey {
   std::string read_error = {};                                  // empty if it served a linearizable read
   std::optional<MetricsPage> metrics = std::nullopt;
   bool awaits_auth = false;  // --require-auth makes it refuse data requests
+  bool can_enable_exactly_once = false;
 
   std::string name() const;
 };

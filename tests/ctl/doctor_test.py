@@ -30,7 +30,7 @@ class RealMembers(unittest.TestCase):
             report = doctor([first])  # finds the others by their advertised URLs
             self.assertEqual(list(report), CHECKS)
             self.assertRegex(report["quorum"], r"^ok: 3 of 3 voting members serve reads; the leader is m\d")
-            self.assertRegex(report["versions"], r"^ok: Conclave \d")
+            self.assertRegex(report["versions"], r"^ok: Conclave \d\S+ -> \n$")
             for check in ("alarms", "lag", "certificates", "access"):
                 self.assertRegex(report[check], "^ok: ")
             self.assertRegex(report["backups"], "^warning: no checked member makes scheduled backups -> Set --backup-dir")
