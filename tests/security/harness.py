@@ -22,6 +22,7 @@ OK = (0, "")
 NO_USER = (3, "etcdserver: user name is empty")
 BAD_LOGIN = (3, "etcdserver: authentication failed, invalid user ID or password")
 DENIED = (7, "etcdserver: permission denied")
+UNKNOWN_CLIENT = (9, "etcdserver: unknown client ID; the outcome of its unfinished writes is unknown. Register again")
 BAD_TOKEN = (16, "etcdserver: invalid auth token")
 CODE_NAMES = {NO_USER: "InvalidArgument", DENIED: "PermissionDenied", BAD_TOKEN: "Unauthenticated"}
 

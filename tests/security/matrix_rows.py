@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from accounts import Json, add_user, call, password, prefix, span
-from harness import OK, Outcome
+from harness import OK, UNKNOWN_CLIENT, Outcome
 from ports import reserve_port
 from server import Server, b64
 
@@ -13,6 +13,7 @@ ALL = prefix("app/")  # what the permitted user may read and write
 PART = span("app/", "app/m")  # what the partially permitted user may read and write
 INSIDE, OUTSIDE = {"key": b64("app/a")}, {"key": b64("app/z")}  # of PART
 NAME = b64("app")
+NO_CLIENT = {"identity": {"client": b64(bytes(16)), "sequence": 1, "floor": 1}}
 NUMBERS = itertools.count()
 
 
@@ -97,6 +98,12 @@ def lease(name: str, rule: Rule, request: Callable[[World], Json], variant: str 
             for service in ("lease", "kv/lease")]
 
 
+def once(variant: str, rule: Rule, request: Callable[[World], Json]) -> Row:
+    """The client ID is unknown, which only callers that the rule admits find out."""
+    return Row("conclavepb.Once/Write", "once/write", rule, lambda w: {**NO_CLIENT, f"request_{variant}": request(w)},
+               variant, allowed=UNKNOWN_CLIENT)
+
+
 def admin(name: str, path: str, request: Callable[[World], Json] = lambda _: {}) -> Row:
     return Row(f"etcdserverpb.Auth/{name}", f"auth/{path}", Rule.ROOT, request)
 
@@ -128,6 +135,17 @@ ROWS = [
     *lease("TimeToLive", Rule.USER, lambda w: {"ID": w.lease(INSIDE, OUTSIDE)}),
     *lease("TimeToLive", Rule.KEYS, lambda w: {"ID": w.lease(INSIDE, OUTSIDE), "keys": True}, "keys"),
     *lease("Leases", Rule.KEYS, lambda w: w.leased({})),
+
+    Row("conclavepb.Once/Register", "once/register", Rule.USER),
+    once("put", Rule.KEYS, lambda _: OUTSIDE),
+    once("put", Rule.KEYS, lambda w: {**INSIDE, "lease": w.lease(OUTSIDE)}),
+    once("delete_range", Rule.KEYS, lambda w: w.existing(ALL)),
+    once("txn", Rule.KEYS, lambda _: {"success": [{"request_put": INSIDE}], "failure": [{"request_range": ALL}]}),
+    once("lease_grant", Rule.USER, lambda _: {"TTL": 3600}),
+    once("lease_revoke", Rule.KEYS, lambda w: {"ID": w.lease(INSIDE, OUTSIDE)}),
+    Row("conclavepb.Once/Abandon", "once/abandon", Rule.USER, lambda _: NO_CLIENT, allowed=UNKNOWN_CLIENT),
+    Row("conclavepb.Once/Status", "once/status", Rule.USER),
+    Row("conclavepb.Once/Enable", "once/enable", Rule.ROOT),
 
     Row("v3lockpb.Lock/Lock", "lock/lock", Rule.KEYS, lambda w: {"name": NAME, "lease": w.lease()}),
     Row("v3lockpb.Lock/Lock", "lock/lock", Rule.KEYS, lambda _: {"name": NAME}, "no lease"),

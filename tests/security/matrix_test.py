@@ -26,7 +26,8 @@ CALLERS = {
 def state(server):
     """Everything that a request can change."""
     found = {path: call(server, path) for path in
-             ("auth/status", "cluster/member/list", "lease/leases", "maintenance/alarm", "maintenance/hashkv")}
+             ("auth/status", "cluster/member/list", "lease/leases", "maintenance/alarm", "maintenance/hashkv",
+              "once/status")}
     return {**found, "keys": call(server, "kv/range", **EVERYTHING)}
 
 
