@@ -11,9 +11,9 @@ namespace {
 
 class StoredMvcc final : public Mvcc {
  public:
-  StoredMvcc(store::Store& store, const Options& options)
+  StoredMvcc(store::Store& store, const Options& options, uint64_t content_hash)
       : parts_(store, options.cache_bytes),
-        writer_(parts_, options, store.meta().content_hash - auth_hash_of(store.meta().auth.view())),
+        writer_(parts_, options, content_hash),
         compactor_(parts_, options, store.meta().compaction_finished) {}
 
   Status load(const Options& options, const std::function<void(std::string_view key, int64_t lease)>& on_key) {
@@ -64,11 +64,20 @@ class StoredMvcc final : public Mvcc {
   HashRepairs repairs_;
 };
 
+// The stored content hash also covers users, roles and clients, whose shares `apply` adds at every commit.
+Result<uint64_t> stored_hash_of_keys(store::Store& store) {
+  uint64_t hash = store.meta().content_hash - auth_hash_of(store.meta().auth.view());
+  TRY_ASSIGN(const auto clients, store.load_clients());
+  for (const store::ClientRow& client : clients) hash -= client_hash_of(client.id, client.state);
+  return hash;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Mvcc>> Mvcc::open(store::Store& store, const Options& options,
                                          const std::function<void(std::string_view key, int64_t lease)>& on_key) {
-  auto mvcc = std::make_unique<StoredMvcc>(store, options);
+  TRY_ASSIGN(const uint64_t content_hash, stored_hash_of_keys(store));
+  auto mvcc = std::make_unique<StoredMvcc>(store, options, content_hash);
   TRY(mvcc->load(options, on_key));
   return mvcc;
 }
