@@ -64,6 +64,7 @@ def ordinary(message):
     request = {field.name: b64("k") if field.type == Field.TYPE_BYTES else "k" for field in message.fields
                if field.name in ("key", "name", "user", "role")}
     return request | {"LeaseGrantRequest": {"TTL": 3600}, "RangeRequest": {"range_end": b64("l")},
+                      "WriteRequest": {"request_put": {"key": b64("k")}},
                       "AlarmRequest": {"action": "ACTIVATE", "alarm": "NOSPACE"}}.get(message.name, {})
 
 
@@ -135,8 +136,11 @@ class Extremes(SecuredTest):
         self.restore()
         self.assertEqual(self.state(), expected, "after a restore")
 
-    def prepare(self, name, request, rng):
-        """Returns the messages to send, after making sure that the call neither blocks nor costs the quorum."""
+    def prepare(self, name, request, rng, client):
+        """Returns the messages to send, after making sure that the call neither blocks nor costs the quorum.
+
+        A request that needs a client ID gets a new one of `client`'s user.
+        """
         if name in ("Lock", "Campaign"):
             while holder := self.server.post("/v3/election/leader", request, timeout=30)[1].get("kv"):
                 self.call("kv/deleterange", key=holder["key"])
@@ -148,6 +152,10 @@ class Extremes(SecuredTest):
             request["isLearner"] = True
         elif name == "MemberUpdate":
             request.setdefault("ID", self.call("maintenance/status")["header"]["member_id"])
+        elif name in ("Write", "Abandon"):
+            with closing(client.open("once/register", {})) as registration:
+                identity = {"client": registration.next()["client"], "sequence": 1, "floor": 1}
+            request["identity"] = identity | request.get("identity", {})
         elif name == "Txn":
             if "failure" in request:
                 request.setdefault("compare", [{"key": b64("absent"), "version": 1}])
@@ -166,7 +174,7 @@ class Extremes(SecuredTest):
         for request in requests_for(method.request.DESCRIPTOR, rng):
             protocol = rng.choice(PROTOCOLS) if PATHS[method.name] else "grpc"
             path = method.name if protocol == "grpc" else PATHS[method.name]
-            with closing(clients[protocol].open(path, *self.prepare(name, request, rng))) as pending:
+            with closing(clients[protocol].open(path, *self.prepare(name, request, rng, clients["json"]))) as pending:
                 outcome = outcome_of(pending.next())
             # Internal, Unavailable, DataLoss, Unauthenticated
             self.assertNotIn(outcome[0], (13, 14, 15, 16), f"{path} {request!s:.500}: {outcome!s:.500}")
@@ -180,7 +188,7 @@ class Extremes(SecuredTest):
         methods = sorted({m for m in METHODS.by_name.values() if m.request.DESCRIPTOR.fields}, key=lambda m: m.name)
         rng.shuffle(methods)
         # The other methods should find extreme leases and keys.
-        order = {"LeaseGrant": -2, "Put": -1, "Txn": 1, "DeleteRange": 2, "LeaseRevoke": 2}
+        order = {"LeaseGrant": -2, "Put": -1, "Txn": 1, "Write": 2, "DeleteRange": 2, "LeaseRevoke": 2}
         for method in sorted(methods, key=lambda m: order.get(m.name.rsplit("/", 1)[1], 0)):
             print(f"seed {SEED}: {method.name}", flush=True)
             revision = self.call("kv/put", key=b64("k"))["header"]["revision"]
