@@ -343,7 +343,7 @@ TEST(Entries, NewerVersionsAndGarbageStopTheMember) {
   conclavepb::Entry entry = machine.command(put("a"));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(machine.run(entry),
-            "stops: entry 1 of the log has version 3, but this release supports 2 at most: run a newer release on this "
+            "stops: entry 1 of the log has version 4, but this release supports 3 at most: run a newer release on this "
             "data directory");
   LogEntry garbage{
       .index = 1, .term = 3, .type = EntryType::kCommand, .data = std::make_shared<const Bytes>("\xff\xff")};
@@ -364,7 +364,7 @@ TEST(Entries, WhatWouldStopTheMemberIsSeenBefore) {
   EXPECT_TRUE(check_command(entry.SerializeAsString()));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(check_command(entry.SerializeAsString()).error(),
-            (Error{Code::kFailedPrecondition, "etcdserver: entry of version 3, the leader knows 2 at most"}));
+            (Error{Code::kFailedPrecondition, "etcdserver: entry of version 4, the leader knows 3 at most"}));
   EXPECT_EQ(check_command("\xff\xff").error(),
             (Error{Code::kInvalidArgument, "etcdserver: entry that cannot be read"}));
   entry.set_version(kEntryVersion);

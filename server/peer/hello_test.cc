@@ -76,6 +76,8 @@ TEST(Hello, GoldenBytesOfEachFormat) {
            Golden{1, 1, "c743567001000100360000001885459d", "c74356610100010018000000795bd4d2"},
            Golden{2, 1, "c74356700200010036000000f2995588", "c74356610200010018000000242a3f94"},
            Golden{2, 2, "c743567002000200360000001f759916", "c743566102000200180000003fe9f2aa"},
+           Golden{4, 1, "c7435670040001003600000026a075a2", "c743566104000100180000009ec8e919"},
+           Golden{4, 4, "c74356700400040036000000e0e3cc04", "c74356610400040018000000b38dbf5a"},
        }) {
     const Hello hello{.lane = Network::Lane::kSnapshot,
                       .cluster = 1,
@@ -93,7 +95,7 @@ TEST(Hello, GoldenBytesOfEachFormat) {
     EXPECT_EQ(encode(answer), answer_bytes);
     EXPECT_EQ(parse_answer(preamble(answer_bytes), body(answer_bytes)), answer);
   }
-  EXPECT_EQ(Hello{}.format, 2);
+  EXPECT_EQ(Hello{}.format, 4);
   EXPECT_EQ(Hello{}.format_oldest, 1);
 }
 
@@ -110,7 +112,7 @@ TEST(Hello, GoldenBytesOfAReverseConnection) {
   hello.kind = Hello::Kind::kReverse;
   hello.offers_reverse = true;
   const Bytes bytes = encode(hello);
-  EXPECT_EQ(as_text(preamble(bytes)), from_hex("c7435670020001002a000000e4056718"));
+  EXPECT_EQ(as_text(preamble(bytes)), from_hex("c7435670040001002a000000b0ddb557"));
   EXPECT_EQ(as_text(body(bytes)), from_hex("0303010000000000010000000000000002000000000000000300000000000000"
                                            "00000000000000000000"));
   EXPECT_EQ(parse_hello(preamble(bytes), body(bytes)), hello);

@@ -53,7 +53,7 @@ TEST(Refusal, NewerFormatIsToldSo) {
   const auto answer = stranger.answer();
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->verdict, Verdict::kTooNew);
-  EXPECT_THAT(answer->text, HasSubstr("needs a reader of format 3"));
+  EXPECT_THAT(answer->text, HasSubstr("needs a reader of format 5"));
 }
 
 TEST(Refusal, PeerFormatIsKnownWithoutTraffic) {

@@ -83,7 +83,7 @@ class SimNetwork : public testing::Test {
 };
 
 TEST_F(SimNetwork, ReportsFormatsAndRefusesOlderOnes) {
-  EXPECT_EQ(endpoints[0]->peer_format(id(1)), 2);
+  EXPECT_EQ(endpoints[0]->peer_format(id(1)), 4);
   network.set_format(1, 1);
   open(1);
   EXPECT_EQ(endpoints[0]->peer_format(id(1)), 1);
@@ -99,7 +99,7 @@ TEST_F(SimNetwork, ReportsFormatsAndRefusesOlderOnes) {
   open(2);
   EXPECT_EQ(endpoints[2]->peer_format(id(0)), 0);
   network.heal_all();
-  EXPECT_EQ(endpoints[2]->peer_format(id(0)), 2);
+  EXPECT_EQ(endpoints[2]->peer_format(id(0)), 4);
 }
 
 TEST_F(SimNetwork, AnEndingProcessClosesItsConnectionsUnlessTheLinkIsCutOrThePowerIsOff) {

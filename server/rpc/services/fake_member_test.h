@@ -134,6 +134,7 @@ class Services : public testing::Test {
     add_cluster(router, context);
     add_maintenance(router, context);
     add_kv(router, context);
+    add_once(router, context);
     add_lease(router, context);
     add_health(router, context);
     add_election(router, context);
