@@ -136,7 +136,7 @@ Result<Applied> Applier::apply(std::span<const LogEntry> entries) {
   CHECK(entries.front().index == before.applied_index + 1, entries.front().index, before.applied_index);
   CHECK(entries.front().term >= before.applied_term, entries.front().term, before.applied_term);
   if (state.clients_stale) {
-    TRY_ASSIGN(state.clients, once::Table::load(state.parts.store));
+    TRY_ASSIGN(state.clients, once::Table::load(state.parts.store, state.clients.bytes_max()));
     state.clients_stale = false;
   }
   TRY_ASSIGN(auto txn, state.parts.store.begin());

@@ -133,7 +133,8 @@ Status MemberOf::open_parts() {
   const auto awaited = [this](uint64_t proposer, uint64_t request_id) {
     return proposer == member_id() && waiters_.contains(request_id);
   };
-  TRY_ASSIGN(once::Table clients, once::Table::load(*folder_.store));
+  TRY_ASSIGN(once::Table clients,
+             once::Table::load(*folder_.store, options_.client_table_bytes.value_or(once::kTableBytesMax)));
   applier_ = std::make_unique<apply::Applier>(
       apply::Applier::Parts{.store = *folder_.store,
                             .mvcc = active_,

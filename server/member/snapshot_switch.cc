@@ -52,7 +52,7 @@ Time SnapshotSwitch::step() {
 Status SnapshotSwitch::open() {
   TRY_ASSIGN(auto store, store::Store::open(parts_.world.disk, store_options(parts_.options, built_.at), std::nullopt));
   TRY_ASSIGN(members_, apply::Members::parse(built_.membership));
-  TRY_ASSIGN(clients_, once::Table::load(*store));
+  TRY_ASSIGN(clients_, once::Table::load(*store, parts_.options.client_table_bytes.value_or(once::kTableBytesMax)));
   TRY_ASSIGN(inactive_, IndexedStore::load(std::move(store), parts_.options, leases_));
   parts_.loop.install({.record = {.index = built_.at.index, .term = built_.at.term, .data = built_.membership},
                        .prepare = [this] { return write_current(); },

@@ -13,9 +13,10 @@ constexpr int64_t kEnabledRow = 0;
 
 }  // namespace
 
-Result<Table> Table::load(store::Store& store) {
+Result<Table> Table::load(store::Store& store, int64_t bytes_max) {
   TRY_ASSIGN(const auto stored_rows, store.load_clients());
   Table table;
+  table.bytes_max_ = bytes_max;
   for (const store::ClientRow& stored_row : stored_rows) {
     const uint64_t hash = mvcc::client_hash_of(stored_row.id, stored_row.state);
     table.hash_ += hash;
@@ -69,7 +70,7 @@ void Table::changed(const ClientId& id) {
   const auto [unsaved, is_first_change] = unsaved_.try_emplace(id.index);
   unsaved->second.encoded = false;
   if (is_first_change) unsaved_bytes_ += row.counted_bytes;
-  while (bytes_ > kTableBytesMax) evict();
+  while (bytes_ > bytes_max_) evict();
 }
 
 void Table::count_bytes(Row& row) {

@@ -31,7 +31,9 @@ class Table {
   Table() = default;
   Table(Table&&) = default;
   Table& operator=(Table&&) = default;
-  static Result<Table> load(store::Store& store);
+  // Only tests pass another `bytes_max`. It must be the same for every member, and at every start.
+  static Result<Table> load(store::Store& store, int64_t bytes_max = kTableBytesMax);
+  int64_t bytes_max() const { return bytes_max_; }
 
   bool enabled() const { return enabled_; }
   void enable();
@@ -40,7 +42,7 @@ class Table {
   void add(const ClientId& id, const std::string& user);
   // Null if the ID is unknown. Call changed() after modifying the client.
   Client* find(const ClientId& id);
-  // Makes it the most recently used client and enforces kTableBytesMax, which may evict this client too.
+  // Makes it the most recently used client and enforces bytes_max(), which may evict this client too.
   void changed(const ClientId& id);
   void remove_clients_of(const std::string& user);
   void remove_all_clients();
@@ -75,6 +77,7 @@ class Table {
   void evict();
   void remove(int64_t id);
 
+  int64_t bytes_max_ = kTableBytesMax;
   bool enabled_ = false;
   std::unordered_map<int64_t, Row> rows_;
   std::map<std::string, Owner> owners_;
