@@ -46,7 +46,7 @@ class Machine {
                                                        .hub = hub,
                                                        .responses = responses,
                                                        .batch_bytes_max = batch_bytes_max},
-                                        once::Table::load(*any_store).value());
+                                        once::Table::load(*any_store, client_table_bytes).value());
   }
   fake::Store& store() { return static_cast<fake::Store&>(*any_store); }
 
@@ -152,6 +152,7 @@ class Machine {
   uint64_t term = 3;
   Responses responses;
   int64_t batch_bytes_max = INT64_MAX;
+  int64_t client_table_bytes = once::kTableBytesMax;
 
  private:
   template <class Fill>

@@ -1,12 +1,17 @@
 // Random entries over few keys and leases, so that they meet; well formed ones mostly.
 #pragma once
 
+#include <algorithm>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "api/entry.pb.h"
 #include "apply/build_test.h"
 #include "apply/entry_version.h"
+#include "once/client.h"
+#include "once/entries_test.h"
+#include "once/identity.h"
 
 namespace apply {
 
@@ -141,6 +146,98 @@ class RandomEntries {
  private:
   std::mt19937 random_;
   int about_ = 0;
+};
+
+// Gives some writes an identity, and replaces other entries with registrations, repeats and abandonments.
+class RandomIdentities {
+ public:
+  explicit RandomIdentities(unsigned seed) : random_(seed) {}
+
+  // `index` is where the entry will be in the log.
+  conclavepb::Entry vary(conclavepb::Entry entry, uint64_t index) {
+    conclavepb::Entry varied = choose(entry, index);
+    varied.set_version(entry.version());
+    varied.set_request_id(entry.request_id());
+    varied.set_proposer(entry.proposer());
+    return varied;
+  }
+
+ private:
+  using Change = conclavepb::ClientChange;
+  struct Client {
+    Bytes id;
+    uint64_t floor = 1;
+    uint64_t next = 1;
+  };
+
+  conclavepb::Entry choose(conclavepb::Entry entry, uint64_t index) {
+    if (!enabled_) {
+      enabled_ = random_.one_in(10);
+      return enabled_ ? once::test::change_of_clients(Change::ENABLE) : entry;
+    }
+    if (clients_.size() < 2 || random_.one_in(40)) return registration(index);
+    if (random_.one_in(600)) {
+      clients_.clear();
+      return once::test::change_of_clients(Change::END_ALL);
+    }
+    if (!entry.has_put() && !entry.has_delete_range() && !entry.has_txn() && !entry.has_lease_grant() &&
+        (!entry.has_lease_revoke() || entry.lease_revoke().term() != 0)) {
+      return entry;
+    }
+    if (entry.has_put() && !entry.put().ignore_value() && random_.one_in(3)) {
+      entry.mutable_put()->mutable_value()->resize(random_.pick(once::kStoredValueBytesMax * 5 / 4), '.');
+    }
+    if (!writes_.empty() && random_.one_in(5)) return repeat();
+    if (random_.one_in(2)) return entry;
+    if (random_.one_in(3)) *entry.mutable_txn() = write_and_read();
+    entry.set_request_checksum(static_cast<uint32_t>(index));
+    return writes_.emplace_back(once::test::identified(next_identity(), std::move(entry)));
+  }
+
+  // Valid, unlike many random transactions, and its response is often near the size that is stored.
+  etcdserverpb::TxnRequest write_and_read() {
+    const std::string key(1, static_cast<char>('a' + random_.pick(5)));
+    const auto put = build::with_previous(build::put(key, std::string(random_.pick(700), '.')));
+    auto range = random_.range();
+    range.set_key("a");
+    range.set_range_end(key + "z");
+    range.clear_revision();
+    return build::txn({}, {build::op(put), build::op(range)});
+  }
+
+  conclavepb::Entry registration(uint64_t index) {
+    conclavepb::Entry entry = once::test::change_of_clients(Change::REGISTER);
+    entry.mutable_client_change()->set_random(random_.pick(1000));
+    clients_.push_back({once::encode({static_cast<int64_t>(index), entry.client_change().random()})});
+    return entry;
+  }
+
+  conclavepb::WriteIdentity next_identity() {
+    Client& client = recent(clients_, 4);
+    if (random_.one_in(4)) client.floor += random_.pick(static_cast<int>(client.next - client.floor) + 1);
+    std::vector<uint64_t> abandoned;
+    for (uint64_t number = client.floor; number < client.next + 3; ++number) {
+      if (random_.one_in(25)) abandoned.push_back(number);
+    }
+    return once::test::identity(client.id, client.next++ + random_.one_in(10), client.floor, abandoned);
+  }
+
+  conclavepb::Entry repeat() {
+    conclavepb::Entry write = recent(writes_, 16);
+    if (random_.one_in(4)) return once::test::abandonment(random_.one_in(2) ? write.identity() : next_identity());
+    if (random_.one_in(8)) write.mutable_client_change()->set_kind(Change::REFUSE_FOR_SPACE);
+    return write;
+  }
+
+  template <class T>
+  T& recent(std::vector<T>& all, int among) {
+    return all[all.size() - 1 - random_.pick(std::min(among, static_cast<int>(all.size())))];
+  }
+
+  RandomEntries random_;
+  bool enabled_ = false;
+  std::vector<Client> clients_;
+  std::vector<conclavepb::Entry> writes_;
 };
 
 }  // namespace apply

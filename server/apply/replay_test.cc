@@ -26,6 +26,7 @@ std::string heard_without_compactions(const std::string& heard) {
 void expect_equal(const fake::Content& a, const fake::Content& b) {
   EXPECT_EQ(a.meta, b.meta);
   EXPECT_EQ(a.leases, b.leases);
+  EXPECT_EQ(a.clients, b.clients);
   ASSERT_EQ(a.rows.size(), b.rows.size());
   for (const auto& [id, row] : a.rows) {
     auto other = b.rows.find(id);
@@ -38,13 +39,27 @@ void expect_equal(const fake::Content& a, const fake::Content& b) {
   }
 }
 
+// The part of the state that must be equal at every index, however far a compaction has got.
+struct ClientsAndHash {
+  std::map<int64_t, Bytes> clients;
+  uint64_t content_hash = 0;
+};
+
+// Every second seed has a table that holds only a few clients.
+void limit_clients(unsigned seed, Machine* machine) {
+  if (seed % 2 == 0) machine->client_table_bytes = 6 << 10;
+  machine->open();
+}
+
 // One entry a batch, nothing fails.
-void replay_plainly(const std::vector<LogEntry>& log, Machine* machine, Trace* trace) {
+void replay_plainly(const std::vector<LogEntry>& log, Machine* machine, Trace* trace,
+                    std::vector<ClientsAndHash>* states = nullptr) {
   ASSERT_TRUE(machine->applier->bootstrap(kMembers));
   for (const LogEntry& entry : log) {
     auto applied = machine->applier->apply({&entry, 1});
     ASSERT_TRUE(applied) << applied.error().message;
     trace->add(*applied);
+    if (states != nullptr) states->push_back({machine->content->clients, machine->content->meta.content_hash});
     // An answer to a physical compaction does not survive a restart: here all of them come at once.
     for (bool more = true; more;) {
       auto slice = machine->applier->step();
@@ -60,11 +75,13 @@ class Replay : public testing::TestWithParam<unsigned> {};
 TEST_P(Replay, InAnyBatchesWithFailuresAndRestarts) {
   const std::vector<LogEntry> log = random_log(GetParam());
   Machine plain;
+  limit_clients(GetParam(), &plain);
   Trace expected;
   replay_plainly(log, &plain, &expected);
 
   RandomEntries random(GetParam() + 1000);
   Machine rough;
+  limit_clients(GetParam(), &rough);
   Trace trace;
   int failures = 0;
   int restarts = 0;
@@ -121,16 +138,70 @@ TEST_P(Replay, InAnyBatchesWithFailuresAndRestarts) {
   expect_equal(*rough.content, *plain.content);
 }
 
+// Members differ in their waiting callers and their limits. Every member must store the same results all the same.
+TEST_P(Replay, StoresTheSameClientsWhateverIsLocalToAMember) {
+  const std::vector<LogEntry> log = random_log(GetParam());
+  Machine plain;
+  limit_clients(GetParam(), &plain);
+  Trace trace;
+  std::vector<ClientsAndHash> states;
+  replay_plainly(log, &plain, &trace, &states);
+
+  RandomEntries random(GetParam() + 4000);
+  Machine other;
+  limit_clients(GetParam(), &other);
+  ASSERT_TRUE(other.applier->bootstrap(kMembers));
+  for (size_t at = 0; at < log.size();) {
+    if (at == 0 || random.one_in(10)) {
+      other.responses.awaited = [&random, rarity = 1 + random.pick(3) * random.pick(3)](uint64_t, uint64_t) {
+        return random.one_in(rarity);
+      };
+      other.responses.bytes_max = int64_t{1} << random.pick(14);
+      other.batch_bytes_max = int64_t{1} << (8 + random.pick(12));
+      other.open();
+      other.applier->hold_compaction(random.one_in(2));
+    }
+    if (random.one_in(4)) other.store().fail(1 + random.pick(12), {Code::kResourceExhausted, "disk full"});
+    const size_t size = std::min<size_t>(log.size() - at, 1 + random.pick(random.one_in(4) ? 60 : 5));
+    const auto applied = other.applier->apply({&log[at], size});
+    if (applied) at += applied->entries;
+    const auto slice = random.one_in(3) ? other.applier->step() : Applier::Slice{};
+    ASSERT_TRUE(applied || applied.error().message == "disk full") << applied.error().message;
+    ASSERT_TRUE(slice || slice.error().message == "disk full") << slice.error().message;
+    if (at == 0) continue;
+    ASSERT_EQ(other.content->clients, states[at - 1].clients) << "after entry " << at;
+    ASSERT_EQ(other.content->meta.content_hash, states[at - 1].content_hash) << "after entry " << at;
+  }
+  other.store().fail(0, {});
+  other.applier->hold_compaction(false);
+  other.settle();
+  expect_equal(*other.content, *plain.content);
+}
+
 // The random log does exercise what it is meant to.
 TEST(ReplayLog, MeetsManyOutcomes) {
   std::map<std::string, int> kinds;
+  int64_t evictions = 0;
   for (unsigned seed = 1; seed <= 20; ++seed) {
     Machine machine;
+    limit_clients(seed, &machine);
     Trace trace;
     replay_plainly(random_log(seed), &machine, &trace);
     for (const auto& [index, answer] : trace.answers) {
       kinds[answer.starts_with("error") ? answer : answer.starts_with("@") ? "fine" : answer]++;
+      for (const char* mark : {"repeated:", "repeated incomplete:", ": not applied"}) {
+        kinds[mark] += answer.find(mark) != std::string::npos;
+      }
     }
+    evictions += machine.applier->once_stats().evictions;
+  }
+  EXPECT_GT(evictions, 20);
+  for (const std::string& text :
+       {std::string("repeated:"), std::string("repeated incomplete:"), std::string(": not applied"),
+        show(Error{Code::kAborted, once::kErrorBarred}), show(Error{Code::kOutOfRange, once::kErrorBelowFloor}),
+        show(Error{Code::kInvalidArgument, once::kErrorNumberReused}),
+        show(Error{Code::kFailedPrecondition, once::kErrorUnknownClient})}) {
+    EXPECT_GT(kinds[text], 10) << text;
   }
   for (const char* text :
        {"fine", "ok", "error 3: etcdserver: key is not provided", "error 3: etcdserver: key not found",
@@ -154,10 +225,12 @@ TEST(Fuzz, DamagedEntries) {
   const google::protobuf::LogSilencer silence;  // it tells of broken UTF-8
 #endif
   RandomEntries random(4711);
+  RandomIdentities identities(4712);
   Machine machine;
   uint64_t stops = 0;
   for (int round = 0; round < 20'000; ++round) {
-    Bytes data = random.next(machine.index + 1, machine.term).SerializeAsString();
+    const conclavepb::Entry intact = random.next(machine.index + 1, machine.term);
+    Bytes data = (round % 2 == 0 ? intact : identities.vary(intact, machine.index + 1)).SerializeAsString();
     for (int flips = random.pick(4); flips > 0 && !data.empty(); --flips) {
       data[random.pick(static_cast<int>(data.size()))] = static_cast<char>(random.pick(256));
     }

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "api/once.pb.h"
 #include "api/rpc.pb.h"
 #include "apply/reply.h"
 
@@ -57,10 +58,10 @@ inline std::string show(const etcdserverpb::AlarmMember& alarm) {
   return std::to_string(alarm.memberid()) + ":" + std::to_string(alarm.alarm());
 }
 
-inline std::string show(const Result<Message>& response) {
-  if (!response) return show(response.error());
-  const google::protobuf::Message* message = response->get();
+inline std::string show(const conclavepb::WriteResponse& write);
+inline std::string show_message(const google::protobuf::Message* message) {
   if (message == nullptr) return "ok";
+  if (auto* write = dynamic_cast<const conclavepb::WriteResponse*>(message)) return show(*write);
   if (auto* put = dynamic_cast<const etcdserverpb::PutResponse*>(message)) return show(*put);
   if (auto* range = dynamic_cast<const etcdserverpb::RangeResponse*>(message)) return show(*range);
   if (auto* deleted = dynamic_cast<const etcdserverpb::DeleteRangeResponse*>(message)) return show(*deleted);
@@ -79,6 +80,16 @@ inline std::string show(const Result<Message>& response) {
     return show(alarms->header()) + " alarms " + show_list(alarms->alarms());
   }
   return std::string(message->GetTypeName());
+}
+inline std::string show(const Result<Message>& response) {
+  return response ? show_message(response->get()) : show(response.error());
+}
+// "@3 #1 repeated: @3 deleted 2" is the write with the sequence number 1, and the response that it encloses.
+inline std::string show(const conclavepb::WriteResponse& write) {
+  const auto* enclosed = write.GetDescriptor()->FindFieldByNumber(write.response_case());
+  return show(write.header()) + " #" + std::to_string(write.identity().sequence()) +
+         (write.repeated() ? " repeated" : "") + (write.incomplete() ? " incomplete" : "") + ": " +
+         (enclosed == nullptr ? "not applied" : show_message(&write.GetReflection()->GetMessage(write, enclosed)));
 }
 
 }  // namespace apply

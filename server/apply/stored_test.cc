@@ -35,6 +35,7 @@ struct Expected {
   std::string everything;
   std::vector<Member> members;
   store::Meta meta;
+  std::map<int64_t, Bytes> clients;
 };
 
 etcdserverpb::RangeRequest all_keys() { return build::range(build::kOpenEnd, build::kOpenEnd); }
@@ -54,6 +55,7 @@ Expected on_the_fake_store(const std::vector<LogEntry>& log) {
   expected.everything = machine.read(all_keys());
   expected.members = machine.applier->members();
   expected.meta = machine.content->meta;
+  expected.clients = machine.content->clients;
   return expected;
 }
 
@@ -68,6 +70,10 @@ void expect_end(Machine& machine, const Expected& expected) {
     more = slice->more;
   }
   EXPECT_EQ(machine.any_store->meta(), expected.meta);
+  std::map<int64_t, Bytes> clients;
+  const auto rows = machine.any_store->load_clients().value();
+  for (const store::ClientRow& row : rows) clients[row.id] = row.state;
+  EXPECT_EQ(clients, expected.clients);
   EXPECT_EQ(machine.read(all_keys()), expected.everything);
 }
 

@@ -14,13 +14,17 @@ namespace apply {
 inline constexpr int kEntries = 600;
 inline const std::vector<Member> kMembers = {{.id = 1, .name = {}, .peer_urls = {"http://p"}, .client_urls = {}}};
 
-inline std::vector<LogEntry> random_log(unsigned seed) {
+// Client IDs contain log indexes. A caller that inserts an entry after each of these passes a `stride` of 2.
+inline std::vector<LogEntry> random_log(unsigned seed, uint64_t stride = 1) {
   RandomEntries random(seed);
+  RandomIdentities identities(seed + 500);
   std::vector<LogEntry> log;
   uint64_t term = 2;
   for (uint64_t index = 1; index <= kEntries; ++index) {
     if (random.one_in(100)) ++term;
-    Bytes data = random.one_in(50) ? Bytes() : random.next(index, term).SerializeAsString();
+    Bytes data;
+    if (!random.one_in(50))
+      data = identities.vary(random.next(index, term), (index - 1) * stride + 1).SerializeAsString();
     log.push_back({.index = index,
                    .term = term,
                    .type = EntryType::kCommand,

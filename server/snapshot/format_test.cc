@@ -72,7 +72,60 @@ TEST(Snapshot, ANewerFormatIsReadIfItSaysSoAndRefusedElse) {
   const auto refused = Reader::open(disk, kPath);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kFailedPrecondition);
-  EXPECT_THAT(refused.error().message, HasSubstr("requires a release that reads format 3"));
+  EXPECT_THAT(refused.error().message, HasSubstr("requires a release that reads format 5"));
+}
+
+TEST(Snapshot, OnlyClientsNeedFormat4) {
+  const std::vector<ClientRow> clients{{0, ""}, {7, Bytes(3 * kChunkBytes, 'c')}, {INT64_MAX, "last"}};
+  for (const uint32_t format : {1U, 2U, 4U}) {
+    for (const char* auth : {"", "users"}) {
+      MemoryDisk disk;
+      SeededRandom random(1);
+      auto content = random_content(random, 3, 20, 50);
+      if (format >= 2) content.manifest.auth = format == 2 ? "users" : auth;
+      if (format == 4) content.manifest.clients = clients;
+      ASSERT_TRUE(test::write(disk, kPath, content));
+      ASSERT_TRUE(test::read_and_compare(disk, kPath, content));
+      Bytes header;
+      encode(Header{.format = format, .oldest_reader = format}, header);
+      EXPECT_EQ(disk.content(kPath)->substr(0, kHeaderBytes), header);
+    }
+  }
+}
+
+Bytes manifest_with(std::vector<ClientRow> clients) {
+  Manifest manifest = test::some_manifest();
+  manifest.clients = std::move(clients);
+  Bytes payload;
+  encode(manifest, payload);
+  return payload;
+}
+
+Code error_of_manifest(const Bytes& payload, uint32_t format = kOnceFormat) {
+  const auto decoded = decode_manifest(as_bytes(payload), format);
+  return decoded ? Code::kOk : decoded.error().code;
+}
+
+TEST(Snapshot, ClientRowsThatAreCutOffAreCorruption) {
+  const Bytes whole = manifest_with({{0, ""}, {7, "seven"}, {9, "nine"}});
+  ASSERT_EQ(error_of_manifest(whole), Code::kOk);
+  const size_t without = manifest_with({}).size();
+  for (size_t size = without + 1; size < whole.size(); ++size) {
+    EXPECT_EQ(error_of_manifest(whole.substr(0, size)), Code::kDataLoss) << size;
+  }
+  for (const uint32_t count : {0U, 2U, 4U, UINT32_MAX}) {
+    Bytes encoded;
+    append_integer(encoded, count);
+    EXPECT_EQ(error_of_manifest(Bytes(whole).replace(without + 4, 4, encoded)), Code::kDataLoss) << count;
+  }
+  EXPECT_EQ(error_of_manifest(whole + "x"), Code::kDataLoss);
+  EXPECT_EQ(error_of_manifest(whole, kAuthFormat), Code::kDataLoss);
+  EXPECT_EQ(error_of_manifest(whole + "x", kFormat + 1), Code::kOk) << "a later format may append fields";
+}
+
+TEST(Snapshot, ClientRowsOutOfOrderAreCorruption) {
+  EXPECT_EQ(error_of_manifest(manifest_with({{0, ""}, {9, "a"}, {7, "b"}})), Code::kDataLoss);
+  EXPECT_EQ(error_of_manifest(manifest_with({{0, ""}, {7, "a"}, {7, "b"}})), Code::kDataLoss);
 }
 
 TEST(Snapshot, TakesNoMoreMemoryThanAChunk) {

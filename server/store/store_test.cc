@@ -402,6 +402,53 @@ TEST_F(StoreTest, TheFirstRowHashMigratesToFormat3AndKeepsTheMinimumReader) {
   }
 }
 
+TEST_F(StoreTest, TheFirstClientMigratesToFormat4WithinAnyTransaction) {
+  using Clients = std::vector<std::pair<int64_t, Bytes>>;
+  const auto listed = [](const Result<std::vector<ClientRow>>& rows) {
+    Clients clients;
+    for (const ClientRow& row : rows.value()) clients.emplace_back(row.id, row.state);
+    return clients;
+  };
+  for (int variant = 0; variant < 8; ++variant) {
+    SCOPED_TRACE(variant);
+    MemoryDisk disk;
+    test::make_folder(disk);
+    auto store = *open_store(disk);
+    const auto version = [&] {
+      EXPECT_TRUE(test::checkpoint(*store, [](const Mark&) {}));
+      return load_big32(disk.content(kDatabase)->data() + kUserVersionOffset);
+    };
+    const Bytes large(20'000, 'v');
+    Meta meta;
+    meta.auth = SharedBytes(Bytes(10'000, 'a'));
+    for (const bool commits : {false, true}) {
+      {
+        auto txn = *store->begin();
+        ASSERT_TRUE(txn->delete_client(7) && txn->set_meta(Meta()) && txn->commit());
+      }
+      EXPECT_EQ(listed((*store->read())->clients()), Clients());
+      EXPECT_EQ(version(), 0x10001u) << "earlier releases can still read it";
+      auto txn = *store->begin();
+      ASSERT_TRUE((variant & 1) == 0 || txn->set_meta(meta));
+      ASSERT_TRUE(txn->put_client(9, "old") && txn->put_client(7, large) && txn->put_client(0, {}));
+      ASSERT_TRUE((variant & 2) == 0 || txn->set_meta(meta));
+      ASSERT_TRUE((variant & 4) == 0 || txn->put_row_hash(test::hash_of(2)));
+      ASSERT_TRUE(!commits || txn->commit());
+    }
+    store.reset();
+    store = *open_store(disk);
+    auto before = *store->read();
+    {
+      auto txn = *store->begin();
+      ASSERT_TRUE(txn->put_client(9, "new") && txn->delete_client(7) && txn->delete_client(8) && txn->commit());
+    }
+    EXPECT_EQ(listed(before->clients()), (Clients{{0, ""}, {7, large}, {9, "old"}}));
+    before.reset();
+    EXPECT_EQ(listed(store->load_clients()), (Clients{{0, ""}, {9, "new"}}));
+    EXPECT_EQ(version(), 0x40004u);
+  }
+}
+
 TEST_F(StoreTest, AnotherSqliteDatabaseIsRefused) {
   { open(); }
   Bytes file = *disk_.content(kDatabase);

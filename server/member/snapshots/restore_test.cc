@@ -99,6 +99,37 @@ TEST_F(Restore, TheMarkerDoesNotReturnAfterAServerHasStarted) {
   expect_restored(volume);
 }
 
+TEST_F(Restore, EndsAllClientIdentitiesAndKeepsTheFeatureEnabled) {
+  MemoryDisk disk;
+  test::Machine source(disk);
+  ASSERT_TRUE(source.open());
+  ASSERT_TRUE(source.run_to(apply::random_log(1), 100));
+  saved = *source.state();
+  ASSERT_GT(source.applier->once_stats().table.clients, 0);
+  SnapshotMaker maker(source.maker_parts());
+  const auto made = test::make_snapshot(maker, 100);
+  ASSERT_TRUE(made);
+  volume.put("clients", as_bytes(*disk.content(snapshot_path("data", made->at))));
+  ASSERT_TRUE(restore_into(volume, "clients"));
+  expect_restored(volume);
+
+  test::Machine restored(volume, options);
+  ASSERT_TRUE(restored.open());
+  EXPECT_TRUE(restored.applier->once_stats().table.enabled);
+  EXPECT_EQ(restored.applier->once_stats().table.clients, 0);
+  EXPECT_EQ(restored.folder.store->meta().content_hash,
+            restored.mvcc->content_hash() + once::Table::load(*restored.folder.store)->hash());
+}
+
+TEST_F(Restore, MarksTheClusterAsOneThatMayEnableExactlyOnceWrites) {
+  ASSERT_TRUE(restore_into(volume));
+  test::Machine restored(volume, options);
+  ASSERT_TRUE(restored.open());
+  conclavepb::StoredMembers members;
+  ASSERT_TRUE(members.ParseFromString(restored.folder.store->meta().membership));
+  EXPECT_TRUE(members.began_with_once_support());
+}
+
 TEST_F(Restore, CleansUpAfterAnError) {
   volume.inject({.operation = MemoryDisk::Operation::kWrite, .code = Code::kResourceExhausted, .path = "data/wal"});
   ASSERT_FALSE(restore_into(volume));

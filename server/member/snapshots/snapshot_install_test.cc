@@ -187,6 +187,21 @@ TEST_F(SnapshotInstallTest, RowsThatAreNotWhatTheManifestSaysAreRefused) {
   EXPECT_EQ(*disk_.list("data/store"), std::vector<std::string>{"0-0"}) << "nothing is left of it";
 }
 
+TEST_F(SnapshotInstallTest, ClientsThatDoNotMatchTheContentHashAreRefused) {
+  const std::function<void(snapshot::Manifest&)> changes[] = {
+      [](snapshot::Manifest& manifest) { manifest.clients.pop_back(); },
+      [](snapshot::Manifest& manifest) { ++manifest.clients.back().id; },
+      [](snapshot::Manifest& manifest) { manifest.clients.back().state += "x"; }};
+  ASSERT_GT(state_at(log_, 400).clients.size(), 1U);
+  for (const auto& change : changes) {
+    disk_.put(kFile, as_bytes(content_));
+    rewrite(change);
+    const auto installed = install();
+    ASSERT_FALSE(installed);
+    EXPECT_THAT(installed.error().message, HasSubstr("do not match the content hash"));
+  }
+}
+
 TEST_F(SnapshotInstallTest, RowsBeyondTheRevisionAreRefused) {
   rewrite([](snapshot::Manifest& manifest) { --manifest.revision; });
   const auto installed = install();

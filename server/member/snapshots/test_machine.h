@@ -44,7 +44,7 @@ inline std::vector<LogEntry> mixed_log(unsigned seed) {
   const auto add = [&](uint64_t term, std::shared_ptr<const Bytes> data) {
     log.push_back({.index = log.size() + 1, .term = term, .type = EntryType::kCommand, .data = std::move(data)});
   };
-  for (const LogEntry& entry : apply::random_log(seed)) {
+  for (const LogEntry& entry : apply::random_log(seed, 2)) {
     add(entry.term, entry.data);
     Bytes value(1000 + random.below(8000), '\0');
     for (char& byte : value) byte = static_cast<char>(random.next());
@@ -66,6 +66,7 @@ struct State {
   store::Meta meta;
   std::map<store::RowId, std::tuple<Bytes, int64_t, int64_t, int64_t, Bytes>> rows;
   std::vector<store::LeaseRow> leases;
+  std::map<int64_t, Bytes> clients;
   friend bool operator==(const State&, const State&) = default;
 };
 
@@ -81,6 +82,7 @@ inline State state_at(const std::vector<LogEntry>& log, uint64_t index) {
     state.rows[id] = {row.key, row.create_revision, row.version, row.lease, row.value};
   }
   for (const auto& [id, lease] : machine.content->leases) state.leases.push_back(lease);
+  state.clients = machine.content->clients;
   return state;
 }
 
@@ -164,6 +166,8 @@ class Machine {
     State state;
     state.meta = folder.store->meta();
     TRY_ASSIGN(state.leases, folder.store->load_leases());
+    TRY_ASSIGN(const auto clients, folder.store->load_clients());
+    for (const store::ClientRow& client : clients) state.clients[client.id] = client.state;
     TRY_ASSIGN(const auto txn, folder.store->read());
     TRY(txn->scan(0, std::numeric_limits<store::RowId>::max(), false, [&](const store::RowView& row) {
       state.rows[row.id] = {Bytes(row.key), row.create_revision, row.version, row.lease, Bytes(row.value)};
