@@ -169,6 +169,9 @@ TEST(Auth, ReachesALaggingMemberInASnapshotAndSurvivesItsRestart) {
 
 TEST(Auth, IsRefusedUntilEveryMemberIsUpgraded) {
   Scenario scenario({});
+  // Members of the current format would enable exactly-once writes, and then refuse the old one.
+  for (const SimulatedNetwork::Node node : {0U, 1U, 2U})
+    scenario.cluster.network.set_format(node, Network::kFormatAuth);
   const size_t old = scenario.follower(scenario.await_leader());
   scenario.stop(old);
   scenario.cluster.network.set_format(old, 1);

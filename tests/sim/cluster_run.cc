@@ -9,6 +9,9 @@ namespace {
 using std::chrono::seconds;
 
 constexpr uint64_t kLittleLogMemory = 2 << 10;  // makes snapshots and the leader's backlog common
+constexpr int64_t kSmallClientTable = 7 << 10;  // makes eviction common, also of clients with open writes
+
+bool evicts_clients(const RunOptions& options) { return options.seed % 3 == 0; }
 
 class Run {
  public:
@@ -18,6 +21,7 @@ class Run {
                  [&options](size_t node, size_t nodes) {
                    member::Options member = cluster_options(node, options.members > 0 ? options.members : nodes);
                    if (options.seed % 5 == 2) member.log_memory_bytes = kLittleLogMemory;
+                   if (evicts_clients(options)) member.client_table_bytes = kSmallClientTable;
                    return member;
                  }),
         invariants_(cluster_),
@@ -25,6 +29,7 @@ class Run {
         watchers_(cluster_, 6),
         leases_(cluster_, result_.record),
         locks_(cluster_, result_.record),
+        once_(cluster_, evicts_clients(options)),
         membership_(cluster_, invariants_, options.members > 0 ? options.members : options.nodes),
         faults_(cluster_, options.faults ? *options.faults : Faults::some(cluster_.random)) {
     cluster_.after_step = [this](size_t node, const char* what) {
@@ -58,6 +63,7 @@ class Run {
     result_.given_up_parked = clients_.given_up_parked();
     result_.faults_injected = faults_.injected();
     result_.txns = clients_.txns();
+    result_.once = once_.ledger().counts();
     result_.slow_links = faults_.slow_links();
     result_.joins_without_quorum = membership_.joins_without_quorum();
     result_.leaders = invariants_.leaders();
@@ -103,6 +109,9 @@ class Run {
         case 4:
           locks_.act();
           break;
+        case 5:
+          if (random.below(4) == 0) once_.act();
+          break;
         default:
           break;
       }
@@ -143,6 +152,7 @@ class Run {
       clients_.give_up_the_late();
       return clients_.is_idle();
     });
+    wait("identified writes that get no outcome", seconds(30), [this] { return once_.settle(); });
     if (options_.members > 0) {
       wait("machines that are neither in nor out", seconds(60), [this] {
         if (cluster_.random.below(20) == 0) membership_.act();
@@ -159,13 +169,13 @@ class Run {
     });
   }
 
-  // Without what the lock clients write, which is not in the record of operations.
+  // Without the keys of the lock clients and the exactly-once clients, which are not in the record of operations.
   static history::Events of_recorded_keys(const history::Events& events) {
     history::Events recorded;
     for (const auto& [revision, all] : events) {
       for (const history::Event& event : all) {
         const bool of_locks = event.kv.key.starts_with("lock/") || event.kv.key.starts_with("fenced/");
-        if (!of_locks) recorded[revision].push_back(event);
+        if (!of_locks && !event.kv.key.starts_with(OnceClients::kPrefix)) recorded[revision].push_back(event);
       }
     }
     return recorded;
@@ -182,6 +192,7 @@ class Run {
     history::Record& record = result_.record;
     record.watches = watchers_.records();
     add_lease_sightings(record, record.watches);
+    once_.ledger().check(events);
     locks_.finish();
     hold("locks", history::check_locks(record.holds, record.uses));
     const history::Events written = of_recorded_keys(events);
@@ -204,6 +215,7 @@ class Run {
   Watchers watchers_;
   LeaseClients leases_;
   LockClients locks_;
+  OnceClients once_;
   Membership membership_;
   Faults faults_;
   bool led_ = false;

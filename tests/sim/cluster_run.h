@@ -11,6 +11,7 @@
 #include "sim/cluster_locks.h"
 #include "sim/cluster_membership.h"
 #include "sim/cluster_sessions.h"
+#include "sim/once/clients.h"
 
 namespace sim {
 
@@ -40,6 +41,7 @@ struct RunResult {
   uint64_t replacements = 0;   // members that took a snapshot's store
   uint64_t backlog_steps = 0;  // that wrote or read a leader's backlog
   TxnCounts txns;
+  OnceCounts once;
   uint64_t slow_links = 0;
   uint64_t joins_without_quorum = 0;
   history::Record record;

@@ -32,6 +32,7 @@ RunOptions with_membership_changes(uint64_t seed) { return {.seed = seed, .nodes
 struct Coverage {
   uint64_t runs = 0;
   TxnCounts txns;
+  OnceCounts once;
   uint64_t slow_links = 0;
   uint64_t joins_without_quorum = 0;
   uint64_t backlog_steps = 0;
@@ -39,6 +40,7 @@ struct Coverage {
   void add(const RunResult& result) {
     ++runs;
     txns += result.txns;
+    once += result.once;
     slow_links += result.slow_links;
     backlog_steps += result.backlog_steps;
     joins_without_quorum += result.joins_without_quorum;
@@ -48,6 +50,16 @@ struct Coverage {
               << txns.compare_only << " compare-only, " << txns.read_only << " read-only, " << txns.nested
               << " nested), " << slow_links << " slow links, " << joins_without_quorum << " joins without a quorum, "
               << backlog_steps << " backlog steps\n";
+    std::cout << once.applied << " identified writes applied, " << once.repeats << " repeats, " << once.incomplete
+              << " incomplete responses, " << once.abandoned_applied << " abandoned after and "
+              << once.abandoned_unapplied << " before they were applied; requests refused: " << once.barred
+              << " barred, " << once.below_floor << " below the floor, " << once.forgotten << " of evicted clients\n";
+  }
+  void expect_every_outcome_of_identified_writes() const {
+    for (const uint64_t count : {once.applied, once.repeats, once.incomplete, once.abandoned_applied,
+                                 once.abandoned_unapplied, once.barred, once.below_floor, once.forgotten}) {
+      EXPECT_GT(count, 0U);
+    }
   }
 };
 
@@ -93,6 +105,7 @@ TEST(Cluster, IsLinearizableUnderRandomFaults) {
   EXPECT_GT(coverage.txns.nested, 0U);
   EXPECT_GT(parked, 0U);
   EXPECT_GT(given_up_parked, 0U);
+  coverage.expect_every_outcome_of_identified_writes();
 }
 
 // A machine that was removed and added again must not hear of its old id from a member that lags: its empty log would
@@ -118,6 +131,7 @@ TEST(Cluster, MembersComeAndGo) {
   EXPECT_GT(coverage.backlog_steps, 0U);
   EXPECT_GT(coverage.joins_without_quorum, 0U);
   EXPECT_GT(replacements, 0U);
+  coverage.expect_every_outcome_of_identified_writes();
 }
 
 // Seeds that exposed a bug in the server or in a checker. They run regardless of CONCLAVE_SIM_SEEDS.

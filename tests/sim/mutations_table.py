@@ -289,6 +289,36 @@ TABLE = [
         ("server/lease/deadlines.cc",
          "  lease.deadline = std::max(lease.deadline, deadline_after(now, seconds(lease.ttl)));\n", ""),
     ]),
+    # --- Exactly-once writes
+    Mutation("once_result_not_stored", "a write with a large response is applied again when it is repeated", CLUSTER, [
+        ("server/apply/once.cc", "    client_->record(identity().sequence(), entry_.request_checksum(),",
+         "    if (!outcome) client_->record(identity().sequence(), entry_.request_checksum(),"),
+    ]),
+    Mutation("once_abandon_does_not_bar", "a write is applied after the verdict that it never will be", CLUSTER, [
+        ("server/apply/once.cc", "    if (result == nullptr) client_->bar(identity().sequence());\n", ""),
+    ]),
+    Mutation("once_list_ignored", "a write is applied after a later one that listed it as abandoned", CLUSTER, [
+        ("server/once/client.cc", "if (!used && sequence >= stored_.floor())", "if (!used && sequence == 0)"),
+    ]),
+    Mutation("once_floor_falls", "a late request lowers its client's floor", CLUSTER, [
+        ("server/once/client.cc", "if (identity.floor() > stored_.floor())",
+         "if (identity.floor() != stored_.floor())"),
+    ]),
+    Mutation("once_rollback_keeps_results", "results of a batch that was rolled back are kept", CLUSTER, [
+        ("server/apply/applier.cc", "state.clients_stale = state.clients.has_unsaved_changes();",
+         "state.clients_stale = false;"),
+    ]),
+    Mutation("once_values_only_for_caller", "only the member with the caller stores a write's ranges", CLUSTER, [
+        ("server/apply/txn.cc", "if (context.stores_values()) return context.writer.range(",
+         "if (context.stores_values() && context.answer_wanted) return context.writer.range("),
+    ]),
+    Mutation("once_order_lost_at_start", "a restarted member evicts other clients than its peers", CLUSTER, [
+        ("server/once/table.cc", "return used_index(a) < used_index(b);", "return used_index(a) > 0 && a < b;"),
+    ]),
+    Mutation("once_survives_forced_start", "a forced start keeps identities that are only in the log", ("once",), [
+        ("server/member/data/forced_start.cc", "if (!enabled_in_store && std::ranges::none_of(",
+         "if (!enabled_in_store || std::ranges::none_of("),
+    ]),
     # --- Watches and compaction
     Mutation("watch_joins_one_off", "a watch that caught up joins the tip one revision late", MEMBER, [
         ("server/watch/catch_up.cc", "        to_tip(watcher, cohort.next);", "        to_tip(watcher, cohort.next + 1);"),

@@ -1,0 +1,220 @@
+// When a cluster enables exactly-once writes, and what identities survive.
+#include <gmock/gmock.h>
+
+#include "once/entries_test.h"
+#include "once/identity.h"
+#include "sim/seeds.h"
+#include "sim/unattended/support.h"
+
+namespace sim {
+namespace {
+
+using conclavepb::ClientChange;
+using once::test::change_of_clients;
+using std::chrono::seconds;
+using testing::HasSubstr;
+
+Result<apply::Message> once_call(Scenario& scenario, size_t node, conclavepb::Entry entry) {
+  const auto response = scenario.ask(node, std::move(entry));
+  scenario.until([&] { return response->has_value(); });
+  return std::move(*response).value_or(fail(Code::kUnknown, "no response"));
+}
+
+// "applied at 2", "repeat of 2", "not applied", "ok" for a change of the table, or the error message.
+std::string once_result(Scenario& scenario, size_t node, conclavepb::Entry entry) {
+  const auto response = once_call(scenario, node, std::move(entry));
+  if (!response) return response.error().message;
+  const auto* write = dynamic_cast<const conclavepb::WriteResponse*>(response->get());
+  if (write == nullptr) return "ok";
+  if (write->response_case() == conclavepb::WriteResponse::RESPONSE_NOT_SET) return "not applied";
+  return (write->repeated() ? "repeat of " : "applied at ") + std::to_string(write->header().revision());
+}
+
+Bytes registered_client(Scenario& scenario, size_t node) {
+  const auto response = once_call(scenario, node, change_of_clients(ClientChange::REGISTER));
+  EXPECT_TRUE(response) << response.error().message;
+  return response ? dynamic_cast<const conclavepb::RegisterResponse&>(**response).client() : Bytes();
+}
+
+// Puts the key "k<sequence>".
+conclavepb::Entry numbered_put(const Bytes& client, uint64_t sequence, const std::string& value = "v") {
+  return once::test::identified(once::test::identity(client, sequence),
+                                command::put("k" + std::to_string(sequence), value));
+}
+
+bool await_once_enabled(Scenario& scenario) {
+  return scenario.until([&] {
+    for (size_t node = 0; node < scenario.cluster.size(); ++node) {
+      if (!scenario.cluster.is_up(node) || !scenario.member(node).once_status().enabled()) return false;
+    }
+    return true;
+  });
+}
+
+// Earlier releases stop at these entries, so none may reach the log.
+void expect_once_refused(Scenario& scenario, size_t node, const std::string& obstacle) {
+  ASSERT_TRUE(scenario.await_equal());
+  const uint64_t last_index = scenario.member(node).state().raft.last_index;
+  EXPECT_FALSE(scenario.member(node).once_status().enabled());
+  EXPECT_EQ(once_result(scenario, node, change_of_clients(ClientChange::REGISTER)), once::kErrorNotEnabled);
+  EXPECT_EQ(once_result(scenario, node, numbered_put(once::encode({1, 1}), 1)), once::kErrorNotEnabled);
+  if (obstacle.empty()) {
+    EXPECT_EQ(scenario.member(node).once_status().obstacle(), "");
+  } else {
+    EXPECT_THAT(scenario.member(node).once_status().obstacle(), HasSubstr(obstacle));
+    EXPECT_THAT(once_result(scenario, node, change_of_clients(ClientChange::ENABLE)), HasSubstr(obstacle));
+  }
+  EXPECT_EQ(scenario.member(node).state().raft.last_index, last_index);
+}
+
+void restart_with_format(Scenario& scenario, SimulatedNetwork::Node node, uint16_t format) {
+  scenario.stop(node);
+  scenario.cluster.network.set_format(node, format);
+  scenario.start(node);
+  scenario.run_for(seconds(5));
+}
+
+TEST(ExactlyOnce, ANewClusterHasItEnabledWhenAllMembersAreReady) {
+  for (const size_t nodes : {1U, 3U, 5U}) {
+    for_seeds(6, [nodes](uint64_t seed) {
+      Scenario scenario({.nodes = nodes, .seed = seed});
+      ASSERT_TRUE(scenario.until([&] {
+        for (size_t node = 0; node < nodes; ++node) {
+          if (!scenario.cluster.is_up(node) || !scenario.member(node).state().ready) return false;
+        }
+        return true;
+      }));
+      const Bytes client = registered_client(scenario, seed % nodes);
+      EXPECT_EQ(once_result(scenario, 0, numbered_put(client, 1)), "applied at 2");
+      EXPECT_EQ(once_result(scenario, nodes - 1, numbered_put(client, 1)), "repeat of 2");
+    });
+  }
+}
+
+TEST(ExactlyOnce, ANewClusterWaitsForAMemberThatHasNotStarted) {
+  Scenario scenario({});
+  scenario.stop(2);
+  scenario.run_for(seconds(10));
+  expect_once_refused(scenario, 0, "has not connected");
+  scenario.start(2);
+  EXPECT_TRUE(await_once_enabled(scenario));
+}
+
+TEST(ExactlyOnce, AClusterThatHadAnEarlierReleaseWaitsForItsOperator) {
+  Scenario scenario({});
+  scenario.cluster.network.set_format(2, Network::kFormatAuth);
+  scenario.stop(2);
+  scenario.run_for(seconds(5));
+  // All members run this build, so the test makes the earlier release's announcement, which lacks `supports_once`.
+  for (const apply::Member& member : scenario.member(0).members()) {
+    if (member.peer_urls != scenario.cluster.node(2).options.peer_urls) continue;
+    conclavepb::Entry announcement;
+    announcement.mutable_member_attributes()->set_id(member.id);
+    ASSERT_EQ(once_result(scenario, 0, announcement), "ok");
+  }
+  scenario.start(2);
+  scenario.run_for(seconds(5));
+  expect_once_refused(scenario, 0, "runs a release without exactly-once writes; upgrade it");
+
+  restart_with_format(scenario, 2, Network::kFormatOnce);
+  expect_once_refused(scenario, 0, "");
+  restart_with_format(scenario, 2, Network::kFormatAuth);  // a rollback
+  expect_once_refused(scenario, 0, "upgrade it");
+  restart_with_format(scenario, 2, Network::kFormatOnce);
+  EXPECT_EQ(once_result(scenario, 0, change_of_clients(ClientChange::ENABLE)), "ok");
+  EXPECT_TRUE(await_once_enabled(scenario));
+}
+
+TEST(ExactlyOnce, PeersOfAnOlderFormatAreRefusedAfterwards) {
+  Scenario scenario({});
+  ASSERT_TRUE(await_once_enabled(scenario));
+  ASSERT_TRUE(scenario.await_equal());
+  restart_with_format(scenario, 2, Network::kFormatAuth);
+  for (const char* value : {"running", "restarted"}) {
+    scenario.must(0, command::put("k", value));
+    scenario.run_for(seconds(5));
+    EXPECT_EQ(scenario.look(1, "k"), value);
+    EXPECT_EQ(scenario.look(2, "k"), "");
+    for (const SimulatedNetwork::Node node : {0U, 1U}) restart_with_format(scenario, node, Network::kFormatOnce);
+  }
+  restart_with_format(scenario, 2, Network::kFormatOnce);
+  ASSERT_TRUE(scenario.await_equal());
+  EXPECT_EQ(scenario.look(2, "k"), "restarted");
+}
+
+TEST(ExactlyOnce, ResultsAndBarsArriveWithASnapshot) {
+  Scenario scenario({});
+  ASSERT_TRUE(await_once_enabled(scenario));
+  const size_t leader = scenario.await_leader();
+  const size_t lagging = scenario.follower(leader);
+  scenario.stop(lagging);
+  const Bytes client = registered_client(scenario, leader);
+  ASSERT_EQ(once_result(scenario, leader, numbered_put(client, 1)), "applied at 2");
+  ASSERT_EQ(once_result(scenario, leader, once::test::abandonment(once::test::identity(client, 2))), "not applied");
+  scenario.leave_behind(lagging);
+  scenario.start(lagging);
+  for (int start = 0; start < 2; ++start) {
+    ASSERT_TRUE(scenario.await_equal());
+    ASSERT_EQ(scenario.cluster.replacements(), 1U);
+    EXPECT_EQ(once_result(scenario, lagging, numbered_put(client, 1)), "repeat of 2");
+    EXPECT_EQ(once_result(scenario, lagging, numbered_put(client, 2)), once::kErrorBarred);
+    scenario.cluster.crash(lagging);
+  }
+}
+
+TEST(ExactlyOnce, AMemberOverItsQuotaStillReturnsTheResultOfARepeat) {
+  Scenario scenario({.options = [](member::Options& options) {
+    if (options.name == "m0") options.quota_bytes = 200'000;
+  }});
+  ASSERT_TRUE(await_once_enabled(scenario));
+  const Bytes client = registered_client(scenario, 0);
+  const std::string large(300'000, 'v');
+  ASSERT_EQ(once_result(scenario, 1, numbered_put(client, 1, large)), "applied at 2");
+  EXPECT_EQ(once_result(scenario, 0, numbered_put(client, 1, large)), "repeat of 2");
+  EXPECT_EQ(once_result(scenario, 0, numbered_put(client, 2, large)), apply::kErrorNoSpace);
+  EXPECT_EQ(once_result(scenario, 1, numbered_put(client, 2, large)), once::kErrorBarred);
+  ASSERT_TRUE(has_alarm(scenario, 0, scenario.member(0).member_id(), etcdserverpb::NOSPACE));
+  const auto identity = once::test::identity(registered_client(scenario, 0), 1);
+  EXPECT_EQ(once_result(scenario, 0, once::test::identified(identity, command::erase("k1"))), "applied at 3");
+}
+
+// A power failure takes the store back to its last checkpoint, so the acknowledged writes are only in the log.
+TEST(ExactlyOnce, AForcedStartAppliesTheLoggedWritesAndThenEndsTheIdentities) {
+  for (const bool client_is_in_store : {false, true}) {
+    SCOPED_TRACE(client_is_in_store);
+    Scenario scenario({});
+    ASSERT_TRUE(await_once_enabled(scenario));
+    const Bytes client = registered_client(scenario, 0);
+    const int64_t revision = client_is_in_store ? scenario.fill(120, 2000) : 1;  // enough for a checkpoint
+    const auto applied = [revision](int later) { return "applied at " + std::to_string(revision + later); };
+    scenario.run_for(seconds(1));
+    ASSERT_EQ(once_result(scenario, 0, numbered_put(client, 1)), applied(1));
+    ASSERT_EQ(once_result(scenario, 0, numbered_put(client, 2)), applied(2));
+    ASSERT_TRUE(scenario.await_equal());
+    scenario.power_off(0, MemoryDisk::Loss::kEverything);
+    scenario.run_for(seconds(5));
+    ASSERT_EQ(once_result(scenario, 1, numbered_put(client, 3)), applied(3));  // member 0 never gets it
+    scenario.stop(1);
+    scenario.stop(2);
+    scenario.cluster.after_step = [](size_t, const char*) {};  // a new history begins
+
+    scenario.cluster.node(0).options.force_new_cluster = true;
+    ASSERT_TRUE(scenario.cluster.start(0));
+    ASSERT_EQ(scenario.look(0, "k2"), "");
+    ASSERT_EQ(scenario.member(0).once_status().enabled(), client_is_in_store);
+    // The identities must end even if the forced start is interrupted before it has applied anything.
+    scenario.power_off(0, MemoryDisk::Loss::kEverything);
+    scenario.cluster.node(0).options.force_new_cluster = false;
+    start_and_wait(scenario, 0);
+
+    for (const uint64_t sequence : {3U, 2U}) {
+      EXPECT_EQ(once_result(scenario, 0, numbered_put(client, sequence)), once::kErrorUnknownClient);
+    }
+    EXPECT_EQ(scenario.look(0, "k1") + scenario.look(0, "k2") + scenario.look(0, "k3"), "vv");
+    EXPECT_EQ(scenario.member(0).once_status().clients(), 0);
+    EXPECT_EQ(once_result(scenario, 0, numbered_put(registered_client(scenario, 0), 1)), applied(3));
+  }
+}
+
+}  // namespace
+}  // namespace sim
