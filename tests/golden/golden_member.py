@@ -63,6 +63,16 @@ class GoldenMember(Server):
                 "roles": {name: self.call("auth/role/get", role=name)["perm"]
                           for name in self.call("auth/role/list")["roles"]}}
 
+    def repeat(self, write: Json) -> Json:
+        """Sends an exactly-once write as its user. Returns the error, or the response with only the header's revision."""
+        root_token = self.headers["Authorization"]
+        accounts.act_as(write["user"], self)
+        response = dict(self.post("/v3/once/write", write["request"], timeout=20)[1])
+        self.headers["Authorization"] = root_token
+        if "header" in response:
+            response["header"] = {"revision": response["header"]["revision"]}
+        return response
+
     def events(self, first: int, last: int) -> list[str]:
         connection = self.connect(20)
         connection.request("POST", "/v3/watch", json.dumps({"create_request": {**EVERYTHING, "start_revision": first}}),

@@ -36,6 +36,15 @@ def assert_equal(actual, expected):
     assert actual == expected, f"expected {json.dumps(expected, indent=1)}\nfound {json.dumps(actual, indent=1)}"
 
 
+def check_repeats(member, expected, restored):
+    for write in expected.get("repeats", []):
+        response = member.repeat(write)
+        if restored:
+            assert "unknown client ID" in response.get("message", ""), response
+        else:
+            assert_equal(response, write["response"])
+
+
 def check(program, golden, kind, root):
     with tarfile.open(golden / f"{kind}.tar.xz") as tar:
         tar.extractall(root)
@@ -45,6 +54,8 @@ def check(program, golden, kind, root):
         subprocess.run([program, "snapshot", "restore", root / "snapshot", *members[0].identity_flags()], check=True)
     with running(members, "auth" in expected):
         for member in members:
+            assert_equal(member.call("once/status").get("enabled", False), "repeats" in expected or kind == "snapshot")
+            check_repeats(member, expected, restored=kind == "snapshot")
             assert_equal(member.content(), expected["content"])
             if "auth" in expected:
                 assert_equal(member.auth(), expected["auth"])
@@ -66,6 +77,7 @@ def check(program, golden, kind, root):
     assert_equal((members[0].data / "ORIGIN").read_text(), ORIGIN.read_text())
     with running(members, True):
         for member in members:
+            check_repeats(member, expected, restored=kind == "snapshot")
             assert_equal(member.content(), written)
         # The deletion subtracts the stored hashes from the content hash, which a restore validates against the rows.
         members[0].call("kv/deleterange", **EVERYTHING)
