@@ -99,8 +99,10 @@ bool CallState::may_be_uncertain(const conclave::Error& error) const {
   if ((timeout && lasted >= *timeout) || stop_.stop_requested() || app.ending()) return true;
   if (app.process.forgotten != forgotten_before_) return plan.has(Fault::kEvictClients) || record.ended.history > 0;
   if (error.detail.cause == conclave::ErrorCause::kCompacted) return plan.has(Fault::kCompact);
+  const bool denied = error.code == Code::kPermissionDenied && plan.has(Fault::kRevokePermission);
+  if (error.message.starts_with("the write was applied")) return denied;  // the reads of its response
   // Here the outcome is no write's: the participant has waited, and a round may have counted it.
-  return std::string_view(operation_) == "enter" && error.code == Code::kAborted;
+  return std::string_view(operation_) == "enter" && (error.code == Code::kAborted || denied);
 }
 
 }  // namespace sim::sdk

@@ -289,6 +289,17 @@ TEST(Scenario, AnIncompleteResponseIsRebuiltUnlessItsHistoryIsCompacted) {
   });
 }
 
+TEST(Scenario, ATransactionThatChangedNothingIsRebuiltAtItsOwnRevision) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.put("data/large", std::string(3000, '.')));
+    const conclave::Op all = conclave::op::range({.key = "data/", .prefix = true});
+    sim.network.lose_next_response();
+    const auto done = client.commit(conclave::Txn().then(conclave::op::del("data/missing"), all));
+    ASSERT_TRUE(done);
+    EXPECT_EQ(done->results.at(1).range()->kvs.size(), 1U);
+  });
+}
+
 // With a sort target and no order, the limit applies before the sorting.
 TEST(Scenario, ARebuiltRangeEqualsTheOneThatTheMemberReturned) {
   play([](Simulation& sim, const conclave::Client& client) {

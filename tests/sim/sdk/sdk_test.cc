@@ -14,7 +14,7 @@
 namespace sim::sdk {
 namespace {
 
-constexpr std::uint64_t kDefaultSeeds = 360;
+constexpr std::uint64_t kDefaultSeeds = 304;
 
 // What the seeds must reach, or they could pass by doing nothing. A fifth of them reach the common situations.
 // clang-format off

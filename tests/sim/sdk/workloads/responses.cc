@@ -163,7 +163,8 @@ class ResponsesWorkload final : public Workload {
         (void)co_await call;
       } else {
         Call<conclave::TxnResult> call(app, "txn");
-        const Txn txn = random_txn(begin(call.record()), {}, true);
+        const std::string value = begin(call.record());
+        const Txn txn = kind == 2 ? deletion_and_range() : random_txn(value, {}, true);
         nonblocking::commit(app.client(), txn, call.options(), checked(call, conclave::op::txn(txn)));
         (void)co_await call;
       }
@@ -189,6 +190,13 @@ class ResponsesWorkload final : public Workload {
             .sort_by = dice.pick({SortTarget::kKey, SortTarget::kMod, SortTarget::kValue}),
             .keys_only = dice.one_in(5),
             .count_only = dice.one_in(8)};
+  }
+
+  // It changes nothing if the key is missing.
+  Txn deletion_and_range() {
+    Txn txn;
+    txn.then(conclave::op::del(any_key()));
+    return txn.then(conclave::op::range(random_range()));
   }
 
   // A branch writes each key at most once, so a nested transaction is its last write. The outer one has at least one.
