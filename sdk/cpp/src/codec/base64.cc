@@ -6,20 +6,27 @@
 #include <string>
 #include <string_view>
 
+#include "codec/codec.h"
 #include "codec/json.h"
 #include "conclave/text.h"
 
 namespace conclave::inline v1 {
 
-std::string base64_encode(std::string_view bytes) {
+void internal::append_base64(std::string& text, std::string_view bytes) {
   constexpr std::size_t kBlockBytes = std::size_t{3} << 20;  // OpenSSL takes lengths as int
-  std::string text((bytes.size() + 2) / 3 * 4, '\0');
-  auto* out = reinterpret_cast<unsigned char*>(text.data());
+  const std::size_t begin = text.size();
+  text.resize(begin + (bytes.size() + 2) / 3 * 4);
+  auto* out = reinterpret_cast<unsigned char*>(text.data() + begin);
   while (!bytes.empty()) {
     const std::size_t size = std::min(bytes.size(), kBlockBytes);
     out += EVP_EncodeBlock(out, reinterpret_cast<const unsigned char*>(bytes.data()), static_cast<int>(size));
     bytes.remove_prefix(size);
   }
+}
+
+std::string base64_encode(std::string_view bytes) {
+  std::string text;
+  internal::append_base64(text, bytes);
   return text;
 }
 

@@ -4,12 +4,11 @@
 #include <span>
 #include <utility>
 
+#include "codec/enum_names.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
-
-constexpr const char* kOrders[] = {"NONE", "ASCEND", "DESCEND"};
-constexpr const char* kSortTargets[] = {"KEY", "VERSION", "CREATE", "MOD", "VALUE"};
 
 Json bytes(std::string_view text) { return Json(base64_encode(text)); }
 
@@ -61,31 +60,12 @@ RangeResult range_of(const Json& answer, Json::KeyValues decoded, const KeySpace
 
 Json int64(std::int64_t number) { return Json(std::to_string(number)); }
 
-Result<Json> encode_range(const RangeOptions& options, const KeySpace& keys) {
-  auto range = keys.range(options.key, options.prefix, options.range_end);
-  if (!range) return fail(std::move(range.error()));
-  Json body = Json::object();
-  set_range(body, *range);
-  set_nonzero(body, "limit", options.limit);
-  set_nonzero(body, "revision", number(options.revision));
-  if (options.order != SortOrder::kNone) body.set("sort_order", kOrders[static_cast<int>(options.order)]);
-  if (options.sort_by != SortTarget::kKey) body.set("sort_target", kSortTargets[static_cast<int>(options.sort_by)]);
-  set_true(body, "serializable", options.serializable);
-  set_true(body, "keys_only", options.keys_only);
-  set_true(body, "count_only", options.count_only);
-  set_nonzero(body, "min_mod_revision", number(options.min_mod_revision));
-  set_nonzero(body, "max_mod_revision", number(options.max_mod_revision));
-  set_nonzero(body, "min_create_revision", number(options.min_create_revision));
-  set_nonzero(body, "max_create_revision", number(options.max_create_revision));
-  return body;
-}
-
 RangeOptions decode_range_request(const Json& request) {
   RangeOptions options{.key = unbytes(request["key"]), .range_end = unbytes(request["range_end"])};
   options.limit = request["limit"].integer();
   options.revision = Revision{request["revision"].integer()};
-  options.order = decode_name<SortOrder>(request["sort_order"], kOrders);
-  options.sort_by = decode_name<SortTarget>(request["sort_target"], kSortTargets);
+  options.order = decode_name<SortOrder>(request["sort_order"], kSortOrderNames);
+  options.sort_by = decode_name<SortTarget>(request["sort_target"], kSortTargetNames);
   options.serializable = request["serializable"].boolean();
   options.keys_only = request["keys_only"].boolean();
   options.count_only = request["count_only"].boolean();
@@ -104,31 +84,6 @@ Json encode_kv(const KeyValue& kv) {
       .set("mod_revision", int64(number(kv.mod_revision)))
       .set("version", int64(kv.version))
       .set("lease", int64(number(kv.lease)));
-}
-
-Result<Json> encode_put(std::string_view key, std::string_view value, const PutOptions& options, const KeySpace& keys) {
-  auto range = keys.range(key, false, {});
-  if (!range) return fail(std::move(range.error()));
-  if (options.ignore_value && !value.empty()) return fail(Code::kInvalidArgument, "etcdserver: value is provided");
-  if (options.ignore_lease && options.lease != LeaseId{})
-    return fail(Code::kInvalidArgument, "etcdserver: lease is provided");
-  Json body = Json::object();
-  set_range(body, *range);
-  if (!value.empty()) body.set("value", bytes(value));
-  set_nonzero(body, "lease", number(options.lease));
-  set_true(body, "prev_kv", options.prev_kv);
-  set_true(body, "ignore_value", options.ignore_value);
-  set_true(body, "ignore_lease", options.ignore_lease);
-  return body;
-}
-
-Result<Json> encode_delete(std::string_view key, const DeleteOptions& options, const KeySpace& keys) {
-  auto range = keys.range(key, options.prefix, options.range_end);
-  if (!range) return fail(std::move(range.error()));
-  Json body = Json::object();
-  set_range(body, *range);
-  set_true(body, "prev_kv", options.prev_kv);
-  return body;
 }
 
 Json encode_compact(Revision revision, bool physical) {

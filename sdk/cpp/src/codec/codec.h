@@ -19,10 +19,13 @@
 
 namespace conclave::inline v1::internal {
 
-Result<Json> encode_range(const RangeOptions& options, const KeySpace& keys);
-Result<Json> encode_put(std::string_view key, std::string_view value, const PutOptions& options, const KeySpace& keys);
-Result<Json> encode_delete(std::string_view key, const DeleteOptions& options, const KeySpace& keys);
-Result<Json> encode_txn(const Txn& txn, const KeySpace& keys);
+// These four return JSON text.
+Result<std::string> encode_range(const RangeOptions& options, const KeySpace& keys);
+Result<std::string> encode_put(std::string_view key, std::string_view value, const PutOptions& options,
+                               const KeySpace& keys);
+Result<std::string> encode_delete(std::string_view key, const DeleteOptions& options, const KeySpace& keys);
+Result<std::string> encode_txn(const Txn& txn, const KeySpace& keys);
+
 Json encode_compact(Revision revision, bool physical);
 Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys, bool fragments = false);
 Json encode_kv(const KeyValue& kv);
@@ -59,6 +62,7 @@ Revision header_revision(const Json& answer);  // both also of a stream's messag
 std::uint64_t header_cluster(const Json& answer);
 ResponseHeader decode_header(const Json& answer);
 
+void append_base64(std::string& text, std::string_view bytes);
 Json int64(std::int64_t number);  // as the gateway writes it
 
 }  // namespace conclave::inline v1::internal

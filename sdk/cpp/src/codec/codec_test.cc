@@ -39,8 +39,8 @@ TEST(KeySpace, WritesRangesAsTheServerWantsThem) {
 
 TEST(Codec, LeavesOutWhatIsUsual) {
   const KeySpace keys;
-  EXPECT_EQ(encode_range({.key = "k"}, keys)->dump(), R"({"key":"aw=="})");
-  EXPECT_EQ(encode_put("k", "", {.lease = LeaseId{7}}, keys)->dump(), R"({"key":"aw==","lease":"7"})");
+  EXPECT_EQ(encode_range({.key = "k"}, keys).or_throw(), R"({"key":"aw=="})");
+  EXPECT_EQ(encode_put("k", "", {.lease = LeaseId{7}}, keys).or_throw(), R"({"key":"aw==","lease":"7"})");
   EXPECT_FALSE(encode_put("k", "v", {.ignore_value = true}, keys));
   EXPECT_FALSE(encode_put("k", "v", {.lease = LeaseId{1}, .ignore_lease = true}, keys));
 }
@@ -49,7 +49,7 @@ TEST(Codec, WritesTransactions) {
   const KeySpace keys;
   Txn txn;
   txn.when(compare::create_revision("k") == 0, compare::value("k") != "v").then(op::put("k", "v"));
-  EXPECT_EQ(encode_txn(txn, keys)->dump(),
+  EXPECT_EQ(encode_txn(txn, keys).or_throw(),
             R"({"compare":[{"key":"aw==","target":"CREATE","result":"EQUAL","create_revision":"0"},)"
             R"({"key":"aw==","target":"VALUE","result":"NOT_EQUAL","value":"dg=="}],)"
             R"("success":[{"request_put":{"key":"aw==","value":"dg=="}}],"failure":[]})");

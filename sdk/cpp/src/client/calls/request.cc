@@ -1,5 +1,6 @@
 #include "client/calls/request.h"
 
+#include <utility>
 #include <variant>
 
 #include "codec/codec.h"
@@ -34,9 +35,9 @@ struct Contents {
 };
 
 // A serializable read must not wait with others for a leader, and a read of many keys may be large and slow.
-Result<Request> kv_request(const Method& method, const Result<Json>& body, Effect effect, const Contents& contents) {
-  auto request = json_request(method, body, effect);
-  if (!request) return request;
+Result<Request> kv_request(const Method& method, Result<std::string> body, Effect effect, const Contents& contents) {
+  if (!body) return fail(std::move(body.error()));
+  Result<Request> request = Request{.method = method, .body = std::move(*body), .effect = effect};
   request->linearizable = contents.put || (contents.read && !contents.serializable_read);
   request->batchable = request->body.size() <= kBatchedBodyBytesMax && !contents.serializable_read &&
                        !(effect == Effect::kNone && contents.many_keys);
