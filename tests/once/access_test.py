@@ -74,6 +74,7 @@ class OverJson(unittest.TestCase):
                                         ("Abandon", "", "InvalidArgument", [], 0),
                                         ("Enable", "owner", "PermissionDenied", [], 0),
                                         ("Enable", "root", "OK", [], 2)])
+        self.assertEqual(text.count('"method":"/conclavepb.Once/Write","target":"put"'), 3)
         self.assertNotIn("a-secret-value", text)
 
 

@@ -116,13 +116,15 @@ void add_data_rules(Rules& rules) {
       [](const auto&) { return reads({.level = Demand::Level::kUser, .read_all_leases = true}); });
 }
 
+// All kinds of writes share one method here, so the audit record's target names the kind.
 AccessPlan writes_once(const conclavepb::WriteRequest& r) {
-  if (r.has_request_put()) return writes(auth::demand_of(r.request_put()));
-  if (r.has_request_delete_range()) return writes(auth::demand_of(r.request_delete_range()));
-  if (r.has_request_txn()) return writes(auth::demand_of(r.request_txn()));
-  if (!r.has_request_lease_revoke()) return writes(auth::any_user(), lease_target(r.request_lease_grant().id()));
+  if (r.has_request_put()) return writes(auth::demand_of(r.request_put()), "put");
+  if (r.has_request_delete_range()) return writes(auth::demand_of(r.request_delete_range()), "delete");
+  if (r.has_request_txn()) return writes(auth::demand_of(r.request_txn()), "transaction");
+  const auto of_lease = [](std::string kind, int64_t id) { return id == 0 ? kind : kind + " of " + lease_target(id); };
+  if (!r.has_request_lease_revoke()) return writes(auth::any_user(), of_lease("grant", r.request_lease_grant().id()));
   const int64_t lease = r.request_lease_revoke().id();
-  return writes(auth::on_lease(Access::kWrite, lease), lease_target(lease));
+  return writes(auth::on_lease(Access::kWrite, lease), of_lease("revocation", lease));
 }
 
 void add_once_rules(Rules& rules) {
