@@ -7,6 +7,7 @@
 #include "conclave/mutex.h"
 #include "conclave/nonblocking.h"
 #include "conclave/queue.h"
+#include "conclave/registry.h"
 #include "conclave/watch.h"
 #include "sim/sdk/app.h"
 
@@ -200,6 +201,22 @@ TEST(Scenario, AWaitEndsAlthoughARestoreHidesTheReleaseFromItsWatch) {
     });
     sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
     EXPECT_TRUE(barrier.wait({.timeout = 2min}));
+  });
+}
+
+TEST(Scenario, ADrainRemovesARecordThatARestoreHasBroughtBackUnderAnEarlierLease) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto record = [&sim] { return sim.history().find("/services/orders/a", sim.history().revision()); };
+    conclave::Registry registry(client, conclave::RegistryOptions{60s});
+    auto registration = registry.add({.service = "orders", .id = "a", .address = "10.0.0.1", .port = 80}).or_throw();
+    ASSERT_TRUE(registration.wait_ready());
+    sim.members->back_up();
+    sim.members->revoke(record()->lease);
+    sim.scheduler.run_for(3s);
+    ASSERT_NE(record(), nullptr);
+    sim.members->restore(true);
+    ASSERT_TRUE(registration.drain({.grace = 0ms}));
+    EXPECT_EQ(record(), nullptr);
   });
 }
 

@@ -223,6 +223,8 @@ Op KeyKeeper::removal(const Entry& entry) const {
   const std::string& key = entry.key->key();
   const auto under = [&key](LeaseId lease) { return Txn().when(compare::lease(key) == lease).then(op::del(key)); };
   std::vector<LeaseId> leases = entry.former_leases;
+  for (const LeaseId lease : earlier_leases_)
+    if (std::ranges::count(leases, lease) == 0 && leases.size() < kFormerLeasesMax) leases.push_back(lease);
   if (entry.key->may_exist()) leases.push_back(session_->lease());
   Txn txn = under(leases.front());
   for (std::size_t i = 1; i < leases.size(); ++i) txn = under(leases[i]).otherwise(op::txn(txn));
@@ -358,6 +360,8 @@ void KeyKeeper::give_up_lease() {
   if (!session_) return;
   former_ = std::exchange(session_, nullptr);  // an earlier one is left to expire
   former_->lose("the lease was not found on the server", false);
+  earlier_leases_.insert(earlier_leases_.begin(), former_->lease());
+  if (earlier_leases_.size() > kFormerLeasesMax) earlier_leases_.pop_back();
   const std::string why = "the lease was lost (" + former_->why() + ")";
   for (const EntryPtr& entry : entries_) {
     std::vector<LeaseId>& leases = entry->former_leases;

@@ -114,6 +114,7 @@ class KeyKeeper final : public SessionOwner, public std::enable_shared_from_this
   Batch entries_;
   std::shared_ptr<SessionCore> session_;
   std::shared_ptr<SessionCore> former_;  // lost, but its lease may still hold keys
+  std::vector<LeaseId> earlier_leases_;  // the last few that were given up; a restore can bring back their keys
   bool lease_lost_ = false;
 
   mutable AnnotatedMutex mutex_;
