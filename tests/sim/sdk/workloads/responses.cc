@@ -135,7 +135,8 @@ class ResponsesWorkload final : public Workload {
     for (const auto& [call, value] : writes_) {
       const auto puts = [&wanted = value](const History& history) {
         auto found = history.puts(kValues, wanted);
-        found.erase(std::ranges::unique(found, {}, &Change::revision).begin(), found.end());
+        const auto together = [](const Change* a, const Change* b) { return a->revision == b->revision; };
+        found.erase(std::unique(found.begin(), found.end(), together), found.end());
         return found;
       };
       // A write without a put leaves no value of its own. If it has succeeded, the model has checked its effect.

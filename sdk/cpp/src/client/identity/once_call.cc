@@ -92,8 +92,8 @@ Task<Result<Reply>> OnceCall::run() {
       identity.finish(ticket, Identity::End::kDecided);
       resolved = co_await complete(ticket, std::move(*reply), std::move(*verdict));
     } else {
-      const Error empty{Code::kInternal, Outcome::kMayHaveHappened, "the server's response to the write is empty"};
-      Error error = verdict ? empty : std::move(verdict.error());
+      Error error{Code::kInternal, Outcome::kMayHaveHappened, "the server's response to the write is empty"};
+      if (!verdict) error = std::move(verdict.error());
       resolved = co_await resolve_failure(ticket, std::move(error));
     }
     if (!resolved) continue;
