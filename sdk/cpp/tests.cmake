@@ -20,7 +20,7 @@ function(conclave_sdk_process_test name)
   endif()
 endfunction()
 
-file(GLOB unit CONFIGURE_DEPENDS src/*/*_test.cc src/http/${CONCLAVE_TRANSPORT}/*_test.cc)
+file(GLOB unit CONFIGURE_DEPENDS src/*/*_test.cc src/client/*/*_test.cc src/http/${CONCLAVE_TRANSPORT}/*_test.cc)
 list(FILTER unit EXCLUDE REGEX "_(process|contention)_test\\.cc$")
 conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support boost LABELS threads SOURCES ${unit})
 set_tests_properties(sdk_cache_file_test PROPERTIES LABELS unit)  # slow under TSan, and starts no thread
@@ -32,7 +32,7 @@ file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
 set(coordination ${process})
 list(FILTER coordination INCLUDE REGEX "/((session|lock|watch)/|config/adoption)[^/]+$")
 set(client ${process})
-list(FILTER client INCLUDE REGEX "/(client|admin|once)/[^/]+$")
+list(FILTER client INCLUDE REGEX "/(client|admin)/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")
@@ -43,11 +43,12 @@ conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_proces
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
   SERIAL Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
 
+file(GLOB writes CONFIGURE_DEPENDS tests/writes/*_test.cc)
 find_package(spdlog REQUIRED)
 find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail without it")
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases conclave::yaml
   conclave::schema conclave::toml
-  SOURCES ${client} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
+  SOURCES ${client} ${writes} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
           tests/close_process_test.cc tests/documents/locale_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")

@@ -253,9 +253,10 @@ class LostResponseTest(unittest.TestCase):
             self.assertEqual([(base64.b64decode(kv["value"]), kv["version"]) for kv in ctl.json("get", "app/a")["kvs"]],
                              [(b"8", 4)])
 
-            # Retention has removed the evidence, so the command must not claim either result.
+            # Retention has removed the evidence, so on etcd the command must not claim either result.
             ctl("config", "retention", "app/", 1)
-            lossy("publish", "app/", "--set", "a=9", afterwards=lambda: (rival(10)(), rival(11)()), code=7)
+            lossy("publish", "app/", "--set", "a=9", afterwards=lambda: (rival(10)(), rival(11)()),
+                  code=0 if program == SERVER else 7)
 
     def test_conclave(self):
         self.check(SERVER)

@@ -61,7 +61,8 @@ class BatchDelete(ClusterTest):
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
                 body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-                refused = self.path.endswith(path) and next(allowed, None) is None
+                enclosed = path == "/deleterange" and "request_delete_range" in body
+                refused = (self.path.endswith(path) or enclosed) and next(allowed, None) is None
                 code, answer = (status[0], {"code": status[1], "message": message}) if refused \
                     else member.post(self.path, body)
                 data = json.dumps(answer).encode()

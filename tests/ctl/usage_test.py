@@ -90,7 +90,8 @@ class Options(ClusterTest):
             self.assertIn(closed, ctl.fails(2, "--endpoints", closed, "--command-timeout=300ms", *command.split()))
         self.members[0].pause()
         self.addCleanup(self.members[0].resume)
-        self.assertIn("may have been applied", self.ctl.fails(7, "put", "k", "v", "--command-timeout=3s"))
+        self.assertIn("may have been applied", self.ctl.fails(7, "compaction", 1, "--command-timeout=3s"))
+        self.assertIn("timed out", self.ctl.fails(2, "put", "k", "v", "--command-timeout=1s"))  # it could not register
 
     def test_unwritable_output_fails(self):
         with open("/dev/full", "wb") as full:

@@ -66,12 +66,15 @@ class Amplification(unittest.TestCase):
         server.start()
         self.assertEqual(version(server, "marker"), 1)
 
-    def test_conclavectl_does_not_repeat_a_write_whose_response_was_dropped(self):
+    def test_conclavectl_reads_a_dropped_response_from_the_history(self):
         server = self.server()
         fill(server, "big", 33, MIB)
         command = [CTL, f"--endpoints=http://127.0.0.1:{server.port}", "del", "big/", "--prefix", "--prev-kv"]
         result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-        self.assertRegex(result.stderr, r"was applied at revision 35, .*\(--max-response-bytes\)$")
+        self.assertEqual((result.returncode, result.stderr), (0, ""))
+        self.assertEqual(result.stdout.partition("\n")[0], "33")
+        self.assertGreater(len(result.stdout), 33 * MIB)
+        self.assertEqual(must(server, "kv/range", prefix("big"))["header"]["revision"], "35")
 
     def test_the_limit_can_be_raised(self):
         server = self.server("--max-response-bytes", str(40 * MIB))

@@ -137,6 +137,18 @@ TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
   });
 }
 
+TEST(Scenario, AWriteOnASilentConnectionLearnsItsOutcomeWithoutTheRetryBudget) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.put("key", "first"));
+    auto& budget = conclave::internal::Access::core(client).budget();
+    while (budget.take(conclave::internal::BootClock::now())) {
+    }
+    sim.network.lose_next_response();
+    EXPECT_TRUE(client.commit(conclave::Txn().then(conclave::op::put("key", "second"))));
+    EXPECT_EQ(client.get("key").or_throw().value_or(conclave::KeyValue()).version, 2);
+  });
+}
+
 TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
   play([](Simulation& sim, const conclave::Client& client) {
     const conclave::PriorityQueue queue(client, "queue");

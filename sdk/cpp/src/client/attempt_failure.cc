@@ -14,9 +14,9 @@ using Evidence = AttemptFailure::Evidence;
 using Retry = AttemptFailure::Retry;
 
 // A port that has explained its refusal would refuse again, and a write in flight at the deadline is uncertain.
-AttemptFailure transport_failure(Error error, Effect effect, const HttpReply& reply) {
+AttemptFailure transport_failure(Error error, const Request& request, const HttpReply& reply) {
   Retry retry = reply.sent ? Retry::kFreeElsewhere : Retry::kFree;
-  if (reply.wrong_scheme && effect == Effect::kOnce) retry = Retry::kNever;
+  if (reply.wrong_scheme && (request.effect == Effect::kOnce || request.method.optional)) retry = Retry::kNever;
   return {.error = std::move(error), .evidence = Evidence::kFailed, .retry = retry, .may_have_happened = reply.sent};
 }
 
@@ -31,11 +31,8 @@ AttemptFailure proxy_failure(Error error, const CallPolicy& policy) {
           .may_have_happened = forwarded};
 }
 
-// From etcd 3.4, or from a proxy that forwards only the routes that it knows.
-bool refuses_route(int status) {
-  const bool redirect = status >= 300 && status < 400;
-  return redirect || status == 400 || status == 403 || status == 404 || status == 405 || status == 501;
-}
+// Not Found, Method Not Allowed and Not Implemented: from etcd 3.4, or a proxy that forwards only the routes it knows.
+bool lacks_route(int status) { return status == 404 || status == 405 || status == 501; }
 
 // A response that was not `sent` is the error of a failed login.
 AttemptFailure member_failure(Error error, bool sent, bool has_login) {
@@ -58,16 +55,17 @@ AttemptFailure classify_failure(Core& core, std::size_t member, const Request& r
   const std::string endpoint = core.endpoints().url(member);
   if (reply.status == 0 || !reply.failure.empty())
     return transport_failure(transport_error(core.endpoints().with_dns_problem(member, reply.failure), endpoint),
-                             request.effect, reply);
+                             request, reply);
   const auto parsed = Json::parse(reply.body);
   const auto from_member = parsed ? decode_error(*parsed) : std::nullopt;
   Error error = from_member ? *from_member : proxy_error(reply.status, reply.body);
   error.endpoint = endpoint;
-  if (!from_member && request.method.optional && refuses_route(reply.status)) {
+  if (!from_member && request.method.optional && lacks_route(reply.status)) {
     error.detail.cause = ErrorCause::kNoSuchRoute;
-    const bool forwarded = error.outcome != Outcome::kNeverWorks;
-    return {.error = std::move(error), .may_have_happened = forwarded};
+    return {.error = std::move(error)};
   }
+  if (!from_member && request.method.name() == method::kRegister.name())
+    return {.error = std::move(error)};  // see request_id()
   return from_member ? member_failure(std::move(error), reply.sent, core.login() != nullptr)
                      : proxy_failure(std::move(error), policy);
 }

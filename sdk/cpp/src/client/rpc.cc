@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/identity/envelope.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 
@@ -19,8 +20,11 @@ constexpr std::chrono::milliseconds kTooLate{5};         // less than this left:
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::chrono::seconds kHedgeAfter{1};
 constexpr int kHedgesMax = 3;
+constexpr std::chrono::microseconds kUploadTimePerByte{
+    10};  // of a slow link, on which a second copy would only compete
 
 constexpr std::chrono::minutes kPatientMax{2};  // enough for a full queue of logins at the default bcrypt cost
+constexpr std::chrono::milliseconds kCommitWaitMax{60000};  // a member gives a proposal up much earlier
 constexpr std::chrono::milliseconds kProbeSlackMax{5000};
 
 bool is_success(const Json& response, const Request& request) {
@@ -28,6 +32,8 @@ bool is_success(const Json& response, const Request& request) {
   return request.method.headerless_field != nullptr && response.is_object() &&
          response.members().size() == (response.has(request.method.headerless_field) ? 1U : 0U);
 }
+
+std::chrono::microseconds upload_time(const Request& request) { return kUploadTimePerByte * std::ssize(request.body); }
 
 std::chrono::nanoseconds usual_attempt_max(Purpose purpose, std::chrono::milliseconds call_timeout) {
   if (purpose == Purpose::kApplication || call_timeout > kTimeoutMax) return std::chrono::nanoseconds::max();
@@ -84,7 +90,7 @@ void Call::attempt() {
   HttpDone done = [self, number, sent_at](HttpReply reply) { self->on_reply(number, std::move(reply), sent_at); };
   // A repeated request must not share the fate of others again.
   auto exchange = first ? core_->batching().post(endpoint, request_, std::move(done))
-                        : endpoints.member(endpoint)->post(request_.method, request_.body,
+                        : endpoints.member(endpoint)->post(request_.method, renewed_body(request_, core_->identity()),
                                                            request_.effect == Effect::kOnce, std::move(done));
   lock.lock();
   if (posting_ == number) posting_ = 0;  // else the answer was faster than this thread, and the next one is on its way
@@ -133,7 +139,7 @@ void Call::wait_on(int attempt) {
   TimePoint until = attempt_until_;
   if (core_->endpoints().size() > 1 || until > policy_.deadline)
     until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
-  if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter));
+  if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter) + upload_time(request_));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
 }
@@ -148,7 +154,7 @@ bool Call::may_hedge() const {
 bool Call::may_hedge_after_probe() const {
   const bool paced = policy_.purpose == Purpose::kRefresh || policy_.purpose == Purpose::kKeepalive || is_login();
   return !paced && request_.effect != Effect::kOnce && !request_.method.expensive && hedges_ == 0 &&
-         BootClock::now() - sent_at_ >= kHedgeAfter;
+         BootClock::now() - sent_at_ >= kHedgeAfter + upload_time(request_);
 }
 
 // What has silenced one connection, such as a NAT that lost its state, may have silenced them all.
@@ -180,6 +186,10 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
     if (request_.effect == Effect::kOnce || exchange_->responding()) return;
     if (exchange_->sent() && !take_retry(BootClock::now())) {
       --hedges_;
+      // A write that fails is abandoned, which yields its outcome and adds less load than a copy.
+      if (request_.method.optional &&
+          BootClock::now() - sent_at_ >= std::min(core_->call_timeout(), kCommitWaitMax) / 2)
+        return give_up(lock, "timed out waiting for a response", false);
       return wait_on(attempt_);  // the budget refills
     }
     uncertain_ = uncertain_ || write;
@@ -298,6 +308,15 @@ Error Call::out_of_time(bool unsent) const {
   return error;
 }
 
+// How long an attempt that was sent may outlast its share of the timeout. A commit takes as long through any member, so
+// giving it up early would only make a slow cluster fail every attempt.
+TimePoint Call::awaited_until() const {
+  if (request_.effect == Effect::kOnce) return policy_.deadline;
+  if (!request_.method.needs_leader || policy_.attempt_max || policy_.purpose == Purpose::kRefresh) return sent_at_;
+  const auto longest = std::min(core_->call_timeout(), kCommitWaitMax);
+  return std::min(policy_.deadline, sent_at_ + longest + upload_time(request_));
+}
+
 void Call::on_timer(int attempt) {
   std::unique_lock lock(mutex_);
   if (over_ || attempt != attempt_) return;
@@ -320,9 +339,9 @@ void Call::on_timer(int attempt) {
     return probe_member(lock);
   }
   if (now < policy_.deadline) {
-    const bool with_member = request_.effect == Effect::kOnce && !given_up_unsent();
-    if (!with_member) return give_up(lock, "timed out waiting for a response", false);
-    attempt_until_ = policy_.deadline;  // wait for the answer as long as the caller does
+    const TimePoint awaited = awaited_until();
+    if (now >= awaited || given_up_unsent()) return give_up(lock, "timed out waiting for a response", false);
+    attempt_until_ = awaited;
     return wait_on(attempt);
   }
   const bool unsent = given_up_unsent();
@@ -332,8 +351,9 @@ void Call::on_timer(int attempt) {
   finish(lock, fail(out_of_time(unsent)));
 }
 
-// A false alarm leaves a write's outcome unknown, so a write that was sent gets a second probe. It gets the time of
-// both even if they fail at once, because a stopping member refuses connections while it completes its calls.
+// A false alarm loses the outcome of a write that cannot be repeated, or a long upload, so these get a second probe.
+// They get the time of both even if they fail at once, because a stopping member refuses connections while it completes
+// its calls.
 void Call::probe_member(std::unique_lock<std::mutex>& lock) {
   const auto self = shared_from_this();
   const std::size_t endpoint = endpoint_;
@@ -348,7 +368,8 @@ void Call::probe_member(std::unique_lock<std::mutex>& lock) {
   };
   core_->probes().ask(endpoint, limit, [self, attempt, endpoint, second_limit, confirmed](Probes::Finding finding) {
     std::unique_lock inner(self->mutex_);
-    const bool with_member = self->request_.effect == Effect::kOnce && self->exchange_ && self->exchange_->sent();
+    const bool costly = self->request_.effect == Effect::kOnce || upload_time(self->request_) >= kHedgeAfter;
+    const bool with_member = costly && self->exchange_ && self->exchange_->sent();
     inner.unlock();
     if (finding != Probes::Finding::kSilent || !with_member) return self->on_finding(attempt, finding);
     self->core_->probes().ask(endpoint, second_limit, confirmed);

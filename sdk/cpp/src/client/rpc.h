@@ -60,6 +60,7 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
   TimePoint attempt_deadline() const;
+  TimePoint awaited_until() const;
   bool is_login() const { return policy_.purpose == Purpose::kLogin; }
   bool take_retry(TimePoint now) const;  // false if that exceeds the retry budget
   void succeed(std::unique_lock<std::mutex>& lock, Json json, TimePoint sent_at);

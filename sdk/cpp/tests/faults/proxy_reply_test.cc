@@ -137,7 +137,7 @@ TEST(ProxyReply, RejectionIsFinalAndQuotesTheBody) {
       EXPECT_EQ(error.outcome, Outcome::kNeverWorks);
       EXPECT_THAT(error.message, HasSubstr("blocked by rule 7"));
     }
-    ASSERT_EQ(proxy.requests(), status == 403 ? 4 : 3);  // a 403 may concern only the registration's route
+    ASSERT_EQ(proxy.requests(), 4);  // a status request shows that the put's rejection concerns all routes
     EXPECT_EQ(client.state(), ConnectionState::kConnecting);
   }
 }
@@ -159,6 +159,71 @@ TEST(ProxyReply, DoesNotCountAsConnected) {
     EXPECT_TRUE(eventually([&] { return proxy.requests() >= 4; })) << "the endpoint is no longer probed";
     ASSERT_EQ(client.state(), ConnectionState::kConnecting) << status;
   }
+}
+
+// The responses of a member with exactly-once writes.
+constexpr const char* kRegistered = R"({"header":{"revision":"5"},"client":"SUQ="})";
+
+Response written(const std::string& request) {
+  const std::string name = R"("sequence":)";
+  const std::string sequence = std::to_string(std::stoi(request.substr(request.find(name) + name.size())));
+  return {200, R"({"header":{"revision":"5"},"identity":{"client":"SUQ=","sequence":")" + sequence +
+                   R"("},"response_put":{}})"};
+}
+
+TEST(ProxyReply, ToTheRegistrationAloneSelectsTheFallback) {
+  for (const int status : {200, 302, 401, 403, 404, 502, 503}) {
+    const ScriptedProxy proxy([status](const std::string& request) {
+      return request.starts_with("POST /v3/once/") ? Response{status, "no such backend"} : Response{200, kGranted};
+    });
+    EXPECT_TRUE(proxy.client().put("k", "v")) << status;
+  }
+}
+
+TEST(ProxyReply, ThatLacksAllRoutesForAMomentDoesNotSelectTheFallback) {
+  std::atomic<int> requests = 0;
+  std::atomic<int> plain = 0;
+  const ScriptedProxy proxy([&](const std::string& request) {
+    if (request.starts_with("GET")) return Response{200, "{}"};
+    plain += request.starts_with("POST /v3/kv/") ? 1 : 0;
+    if (const int number = ++requests; number >= 2 && number < 7) return Response{number == 2 ? 502 : 404, "down"};
+    const bool writes = request.starts_with("POST /v3/once/write") || request.starts_with("POST /v3/once/abandon");
+    return writes ? written(request) : Response{200, kRegistered};
+  });
+  EXPECT_TRUE(proxy.client().put("k", "v", {.call = {.timeout = 60s}}));
+  EXPECT_EQ(plain, 0);
+}
+
+// The response comes only after the member's share of the timeout, a third.
+TEST(SlowCommit, IsAwaitedInsteadOfRepeatedOnEachMember) {
+  std::atomic<int> writes = 0;
+  const auto script = [&](const std::string& request) {
+    if (!request.starts_with("POST /v3/once/write")) return Response{200, kRegistered};
+    ++writes;
+    std::this_thread::sleep_for(2500ms);
+    return written(request);
+  };
+  const ScriptedProxy first(script);
+  const ScriptedProxy second(script);
+  const ScriptedProxy third(script);
+  const Client client = Client::open({.endpoints = {first.url(), second.url(), third.url()}}).or_throw();
+  internal::Access::core(client).tuning().call_quiet = 1h;  // these proxies cannot respond to a probe meanwhile
+  EXPECT_TRUE(client.put("k", "v"));
+  EXPECT_EQ(writes, 1);
+}
+
+TEST(SlowCommit, OfALargeValueGetsNoCompetingCopy) {
+  std::atomic<int> writes = 0;
+  const ScriptedProxy proxy([&](const std::string& request) {
+    if (!request.starts_with("POST /v3/once/write")) return Response{200, kRegistered};
+    if (++writes == 1) std::this_thread::sleep_for(1500ms);
+    return written(request);
+  });
+  std::atomic<int> attempts = 0;
+  ClientOptions options{.endpoints = {proxy.url()}, .call_timeout = 60s};
+  options.on_call = [&](const CallReport& report) { attempts = report.attempts; };
+  EXPECT_TRUE(Client::open(options).or_throw().put("k", std::string(1 << 20, 'v')));
+  EXPECT_EQ(attempts, 1);
 }
 
 TEST(SlowLogin, IsAwaitedWhileItsMemberIsHealthy) {

@@ -30,6 +30,16 @@ Request enclose(const Request& write, const Ticket& ticket) {
   return envelope;
 }
 
+std::string renewed_body(const Request& request, const Identity& identity) {
+  std::string body = request.body;
+  if (request.method.name() != method::kOnceWrite.name()) return body;
+  const std::size_t size = body.find('}') + 1 - kIdentityField.size();
+  const Json sent = Json::parse_response(body.substr(kIdentityField.size(), size)).value_or(Json());
+  if (const auto ticket = identity.renew(sent["client"].text(), sent["sequence"].unsigned_integer()))
+    body.replace(kIdentityField.size(), size, ticket->json);
+  return body;
+}
+
 Request abandon_request(const Ticket& ticket) {
   return {.method = method::kAbandon, .body = std::string(kIdentityField) + ticket.json + '}'};
 }

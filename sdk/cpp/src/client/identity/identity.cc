@@ -20,7 +20,7 @@ Identity::Step Identity::next(Ticket* ticket) {
   const MutexGuard lock(mutex_);
   if (is_registration_due() && !std::exchange(registering_, true)) return Step::kRegister;
   if (support_ == Support::kNo) return Step::kPlain;
-  if (id_.empty() || (ticket != nullptr && numbers_.open.size() == kWindow)) return Step::kWait;
+  if (is_registration_due() || (ticket != nullptr && numbers_.open.size() == kWindow)) return Step::kWait;
   if (ticket == nullptr) return Step::kIdentified;
   *ticket = ticket_for(numbers_.floor + numbers_.open.size());
   numbers_.open.push_back(true);
@@ -41,13 +41,19 @@ Ticket Identity::ticket_for(std::uint64_t sequence) const {
   return ticket;
 }
 
+std::optional<Ticket> Identity::renew(const std::string& id, std::uint64_t sequence) const {
+  const MutexGuard lock(mutex_);
+  const bool open = id == id_ && sequence >= numbers_.floor && numbers_.open.at(sequence - numbers_.floor);
+  return open ? std::optional(ticket_for(sequence)) : std::nullopt;
+}
+
 bool Identity::supported() const {
   const MutexGuard lock(mutex_);
-  return support_ == Support::kYes;
+  return support_ == Support::kYes || support_ == Support::kDoubted;
 }
 
 bool Identity::is_registration_due() const {
-  return support_ == Support::kNo ? BootClock::now() >= recheck_at_ : id_.empty();
+  return support_ == Support::kNo ? BootClock::now() >= recheck_at_ : support_ == Support::kDoubted || id_.empty();
 }
 
 bool Identity::registration_due() const {
@@ -78,12 +84,17 @@ void Identity::registration_failed() {
 void Identity::unsupported() {
   {
     const MutexGuard lock(mutex_);
-    if (!std::exchange(registering_, false) && support_ == Support::kNo) return;
+    registering_ = false;
     support_ = Support::kNo;
     recheck_pause_ = std::clamp(2 * recheck_pause_, kRecheckPauseMin, kRecheckPauseMax);
     recheck_at_ = after(recheck_pause_);
   }
   changed_.notify();
+}
+
+void Identity::doubt() {
+  const MutexGuard lock(mutex_);
+  if (support_ == Support::kYes) support_ = Support::kDoubted;
 }
 
 void Identity::forgotten(const Ticket& ticket) {
@@ -122,7 +133,7 @@ void Identity::confirm(const Ticket& ticket) {
   std::erase_if(numbers_.abandoned, [&](const auto& entry) { return entry.second <= ticket.abandonments; });
 }
 
-bool Identity::is_unsettled() const { return support_ == Support::kYes && numbers_.confirmed < numbers_.abandonments; }
+bool Identity::is_unsettled() const { return support_ != Support::kNo && numbers_.confirmed < numbers_.abandonments; }
 
 // Every other abandoned number is in its list or below its floor.
 std::optional<Ticket> Identity::unsettled() const {

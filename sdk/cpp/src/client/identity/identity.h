@@ -41,6 +41,8 @@ class Identity {
 
   // What a write does next. With kIdentified, it fills `ticket` unless that is null; pass that to finish() later.
   Step next(Ticket* ticket) CONCLAVE_EXCLUDES(mutex_);
+  // The ticket of an open number as it would be now. Nothing if the number is finished, or `id` is no longer the ID.
+  std::optional<Ticket> renew(const std::string& id, std::uint64_t sequence) const CONCLAVE_EXCLUDES(mutex_);
   Condition& changed() { return changed_; }
 
   // As the cluster last said. False before it was asked.
@@ -49,8 +51,9 @@ class Identity {
 
   void registered(std::string id) CONCLAVE_EXCLUDES(mutex_);
   void registration_failed() CONCLAVE_EXCLUDES(mutex_);
-  // The cluster or a proxy lacks the routes. The ID is kept, because a proxy may say so only for a moment.
-  void unsupported() CONCLAVE_EXCLUDES(mutex_);
+  void unsupported() CONCLAVE_EXCLUDES(mutex_);  // the ID is kept, in case the routes return
+  // A request with the ID found no route. A proxy may say so only for a moment, so the next registration decides.
+  void doubt() CONCLAVE_EXCLUDES(mutex_);
   void forgotten(const Ticket& ticket) CONCLAVE_EXCLUDES(mutex_);  // the cluster does not know its ID
 
   enum class End : std::uint8_t {
@@ -68,7 +71,7 @@ class Identity {
   bool continue_settling() CONCLAVE_EXCLUDES(mutex_);
 
  private:
-  enum class Support : std::uint8_t { kUnknown, kYes, kNo };
+  enum class Support : std::uint8_t { kUnknown, kYes, kDoubted, kNo };
 
   // The numbers of one ID.
   struct Numbers {

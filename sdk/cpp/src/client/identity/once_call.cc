@@ -6,6 +6,7 @@
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "client/identity/rebuild.h"
+#include "client/identity/registration.h"
 #include "client/identity/settle.h"
 #include "codec/codec.h"
 #include "runtime/inline_strand.h"
@@ -120,16 +121,21 @@ Task<Result<Step>> OnceCall::await_identity(Ticket* ticket) {
   }
 }
 
-// A registration that succeeds counts as no attempt of the write.
+// Of a registration that succeeds, only the repeats count as attempts of the write.
 Task<Status> OnceCall::register_client() {
   Identity& identity = core_->identity();
-  const auto reply = co_await send(registration_request(), policy_);
-  if (!reply && reply.error().detail.cause != ErrorCause::kNoSuchRoute) {
+  int requests = 0;
+  const SendRequest send_counted = [this, &requests](Request request) {
+    ++requests;
+    return send(std::move(request), policy_);
+  };
+  auto registered = co_await request_id(send_counted);
+  if (!registered) {
     identity.registration_failed();
-    co_return fail(reply.error());
+    co_return fail(std::move(registered.error()));
   }
-  std::optional<std::string> id = reply ? registered_id(reply->json) : std::nullopt;
-  --report_.attempts;
+  report_.attempts -= requests;
+  std::optional<std::string>& id = *registered;
   if (!id) {
     identity.unsupported();
     co_return Status();
@@ -143,7 +149,13 @@ Task<Status> OnceCall::register_client() {
 Task<Resolution> OnceCall::resolve_failure(const Ticket& ticket, Error error) {
   Identity& identity = core_->identity();
   const auto is_final = [&error] { return error.detail.cause == ErrorCause::kWriteBarred || is_lost_identity(error); };
-  if (is_uncertain(error) && !is_final()) {
+  bool asks = is_uncertain(error) && !is_final();
+  if (is_uncertain(error) && error.detail.cause == ErrorCause::kNoSuchRoute) {
+    identity.doubt();
+    const Result<Step> step = co_await await_identity(nullptr);
+    asks = step == Step::kIdentified;
+  }
+  if (asks) {
     auto reply = co_await send(abandon_request(ticket), unbudgeted());
     auto verdict = reply ? open_envelope(std::move(reply->json), ticket) : fail(std::move(reply.error()));
     if (verdict && verdict->response) {
@@ -167,7 +179,7 @@ Task<Resolution> OnceCall::resolve_failure(const Ticket& ticket, Error error) {
 }
 
 void OnceCall::note_lost_identity(const Ticket& ticket, Error& error) {
-  if (error.detail.cause == ErrorCause::kNoSuchRoute) core_->identity().unsupported();
+  if (error.detail.cause == ErrorCause::kNoSuchRoute) core_->identity().doubt();
   if (error.detail.cause != ErrorCause::kUnknownClient) return;
   core_->identity().forgotten(ticket);
   error.message = "the cluster has forgotten this client, because it was restored or has too many clients";
@@ -178,7 +190,7 @@ Task<Resolution> OnceCall::complete(const Ticket& ticket, Reply reply, Verdict v
   reply.uncertain = false;
   if (!verdict.incomplete) co_return Resolution(std::move(reply));
   const int attempts = report_.attempts;
-  const SendRead read = [this](Request request) { return send(std::move(request), unbudgeted()); };
+  const SendRequest read = [this](Request request) { return send(std::move(request), unbudgeted()); };
   auto rebuilt = co_await rebuild_values(request_, reply.json, read);
   if (rebuilt || rebuilt.error().code == Code::kOutOfRange) {
     Status same = co_await check_same_history(ticket);
@@ -190,9 +202,11 @@ Task<Resolution> OnceCall::complete(const Ticket& ticket, Reply reply, Verdict v
     co_return Resolution(std::move(reply));
   }
   Error& error = rebuilt.error();
-  error.outcome = Outcome::kMayHaveHappened;
-  error.message = "the write was applied at revision " + std::to_string(number(header_revision(reply.json))) +
-                  ", but its response cannot be read from the history: " + error.message;
+  if (changed_keys(request_.method.operation, reply.json)) {
+    error.outcome = Outcome::kMayHaveHappened;
+    error.message = "the write was applied at revision " + std::to_string(number(header_revision(reply.json))) +
+                    ", but its response cannot be read from the history: " + error.message;
+  }
   const bool history_gone = error.detail.cause == ErrorCause::kCompacted || is_lost_identity(error);
   if (history_gone && may_resend(error)) co_return Resolution();
   co_return Resolution(fail(std::move(error)));

@@ -10,8 +10,6 @@
 
 namespace conclave::inline v1::internal {
 
-namespace {
-
 bool changed_keys(std::string_view operation, const Json& outcome) {
   if (operation != "txn") return operation == "put" || outcome["deleted"].integer() > 0;
   return std::ranges::any_of(outcome["responses"].items(), [](const Json& part) {
@@ -19,6 +17,8 @@ bool changed_keys(std::string_view operation, const Json& outcome) {
            changed_keys("txn", part["response_txn"]);
   });
 }
+
+namespace {
 
 Json encode_kvs(const std::vector<KeyValue>& kvs) {
   Json list = Json::array();
@@ -29,7 +29,8 @@ Json encode_kvs(const std::vector<KeyValue>& kvs) {
 // Works on the keys as they were sent, with the client's prefix. A failed read throws Exception.
 class ValueBuilder {
  public:
-  ValueBuilder(Revision before, Revision after, const SendRead& send) : send_(send), history_(keys_, before, after) {}
+  ValueBuilder(Revision before, Revision after, const SendRequest& send)
+      : send_(send), history_(keys_, before, after) {}
 
   Task<Json> build(std::string_view operation, const Json& request, Json outcome) {
     if (operation == "txn") co_return co_await build_txn(request, std::move(outcome));
@@ -46,11 +47,27 @@ class ValueBuilder {
       if (operation != "put") outcome.set("prev_kvs", encode_kvs(previous.kvs));
       if (operation == "put" && !previous.kvs.empty()) outcome.set("prev_kv", encode_kv(previous.kvs.front()));
     }
+    if (operation == "put") {
+      put_keys_.push_back(keys.key);
+    } else {
+      check_no_put_deleted(keys);
+    }
     history_.wrote(keys);
     co_return outcome;
   }
 
  private:
+  // Nested transactions may put a key and then delete it. No revision has that value, which operations between the two
+  // have seen.
+  void check_no_put_deleted(const RangeOptions& deleted) const {
+    TxnHistory only_this(keys_, Revision(), Revision());
+    only_this.wrote(deleted);
+    for (const std::string& key : put_keys_) {
+      if (only_this.written({.key = key}))
+        throw Exception({.code = Code::kFailedPrecondition, .message = "it deleted a key that it had put"});
+    }
+  }
+
   Task<Json> build_txn(const Json& request, Json outcome) {
     constexpr std::string_view kPrefix = "request_";
     const Json::Array& operations = request[outcome["succeeded"].boolean() ? "success" : "failure"].items();
@@ -76,14 +93,15 @@ class ValueBuilder {
   }
 
   const KeySpace keys_;
-  const SendRead& send_;
+  const SendRequest& send_;
   const TxnHistory::Read read_ = [this](const RangeOptions& options) { return read(options); };
   TxnHistory history_;
+  std::vector<std::string> put_keys_;
 };
 
 }  // namespace
 
-Task<Result<Json>> rebuild_values(const Request& write, const Json& outcome, const SendRead& send) {
+Task<Result<Json>> rebuild_values(const Request& write, const Json& outcome, const SendRequest& send) {
   const auto request = Json::parse(write.body);
   if (!request) co_return fail(request.error());
   const Revision after = header_revision(outcome);

@@ -31,12 +31,16 @@ Task<Status> settle_abandoned(Core& core, CallPolicy policy, std::stop_token sto
   const std::optional<Ticket> ticket = identity.unsettled();
   if (!ticket) co_return Status();
   auto reply = co_await send_request(core, abandon_request(*ticket), policy, stop);
+  if (!reply && reply.error().detail.cause == ErrorCause::kNoSuchRoute) {
+    identity.doubt();
+    reply = co_await send_request(core, registration_request(), policy, stop);
+    if (reply && !identity.supported()) co_return Status();
+    if (reply) reply = co_await send_request(core, abandon_request(*ticket), policy, stop);
+  }
   if (reply || reply.error().code == Code::kOutOfRange) {  // or a later write has raised the floor
     identity.settled(*ticket);
   } else if (reply.error().detail.cause == ErrorCause::kUnknownClient) {
     identity.forgotten(*ticket);
-  } else if (reply.error().detail.cause == ErrorCause::kNoSuchRoute) {
-    identity.unsupported();
   } else {
     co_return fail(std::move(reply.error()));
   }

@@ -32,10 +32,10 @@ class TxnHistory {
 
   Task<RangeResult> range(RangeOptions options, const Read& read) const;
   void wrote(const RangeOptions& keys) { written_.push_back(interval_of(keys)); }
+  bool written(const RangeOptions& options) const;  // any of its keys, so far
 
  private:
   KeySpace::Range interval_of(const RangeOptions& options) const;
-  bool written(const RangeOptions& options) const;
 
   const KeySpace& keys_;
   const Revision before_;

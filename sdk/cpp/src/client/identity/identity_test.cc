@@ -126,6 +126,27 @@ TEST_F(RegisteredIdentity, StillBarsItsWritesAfterAProxyLackedTheRoutes) {
   EXPECT_EQ(identity.unsettled().value_or(Ticket()).json, json(R"("sequence":1,"floor":1)"));
 }
 
+TEST_F(RegisteredIdentity, SendsNothingWithoutItsIdWhileItDoubtsTheRoutes) {
+  identity.finish(take(), End::kAbandoned);
+  identity.doubt();
+  EXPECT_TRUE(identity.unsettled());
+  EXPECT_EQ(identity.next(nullptr), Step::kRegister);
+  EXPECT_EQ(identity.next(nullptr), Step::kWait);
+  identity.registered("TkVX");
+  EXPECT_EQ(take().json, json(R"("sequence":2,"floor":2)"));
+}
+
+TEST_F(RegisteredIdentity, RepeatsAWriteWithTheCurrentFloor) {
+  const Ticket first = take();
+  const Ticket second = take();
+  const Request envelope = enclose({.method = method::kPut, .body = R"({"key":"aw=="})"}, second);
+  identity.finish(first, End::kDecided);
+  EXPECT_EQ(renewed_body(envelope, identity),
+            R"({"identity":)" + json(R"("sequence":2,"floor":2)") + R"(,"request_put":{"key":"aw=="}})");
+  identity.forgotten(first);
+  EXPECT_EQ(renewed_body(envelope, identity), envelope.body);
+}
+
 TEST_F(RegisteredIdentity, AcceptsOnlyAResponseThatEchoesTheTicket) {
   const Ticket ticket = take();
   const auto open = [&](const std::string& identity_json) {

@@ -25,7 +25,8 @@ const std::string kLargeValue(3000, 'v');  // more than a member stores with a r
 
 class ExactlyOnce : public testing::LostResponse {
  protected:
-  ExactlyOnce() : LostResponse(testing::built_server(), {"--max-response-bytes=1048576"}) {}
+  ExactlyOnce()
+      : LostResponse(testing::built_server(), {"--max-response-bytes=1048576", "--max-request-bytes=500000"}) {}
 
   // Starts a write with kPayload, and stops its call while the request is held back.
   template <class Write>
@@ -169,9 +170,33 @@ TEST_F(ExactlyOnce, SaysThatAWriteWasAppliedIfItsLargeResponseIsCompacted) {
 TEST_F(ExactlyOnce, ReadsAResponseAboveTheServersLimitFromTheHistory) {
   const std::string value(400'000, 'v');
   for (const char* key : {"orders/1", "orders/2", "orders/3", "orders/4"}) (void)root.put(key, value).or_throw();
+  proxy.rewrite_responses(R"("incomplete":true)", R"("incomplete":true)");  // only counts
   const DeleteResult deleted = user.del("orders/", {.prefix = true, .prev_kv = true}).or_throw();
   ASSERT_EQ(deleted.previous.size(), 4U);
   EXPECT_EQ(deleted.previous[3].value, value);
+  EXPECT_GT(proxy.rewritten(), 0);
+}
+
+TEST_F(ExactlyOnce, InventsNoValueThatTheHistoryLacks) {
+  (void)root.put("orders/large", kLargeValue).or_throw();
+  Txn txn;
+  txn.then(op::get("orders/large"), op::txn(order("1")), op::get("orders/1"), op::txn(Txn().then(op::del("orders/1"))));
+  lose_response();
+  const Error error = user.commit(txn).error();
+  EXPECT_EQ(error.outcome, Outcome::kMayHaveHappened);
+  EXPECT_TRUE(error.message.ends_with("it deleted a key that it had put")) << error.message;
+}
+
+TEST_F(ExactlyOnce, ATransactionThatChangedNothingDoesNotClaimToBeApplied) {
+  for (const char* key : {"orders/1", "orders/2", "orders/3", "orders/4"})
+    (void)root.put(key, std::string(400'000, 'v')).or_throw();
+  const Op sorted =
+      op::range({.key = "orders/", .prefix = true, .order = SortOrder::kDescend, .sort_by = SortTarget::kValue});
+  const auto result = user.commit(order("1").when(compare::missing("orders/1")).otherwise(sorted));
+  ASSERT_FALSE(result);
+  const Error& error = result.error();
+  EXPECT_EQ(error.code, Code::kResourceExhausted);
+  EXPECT_EQ(error.outcome, Outcome::kNothingHappened);
 }
 
 // Each transaction runs under two prefixes, and loses its response under one of them.
