@@ -93,14 +93,18 @@ class LostResponse : public ::testing::Test {
     EXPECT_EQ(stored(id).version, 3) << id;
   }
 
-  void expect_commit_after_abandoned_one(const Lock& lock) {
+  // The abandoned commit arrives just before the next one. The fallback has barred it by then. With an identity, the
+  // next commit is what bars it, provided that the background request is lost.
+  void expect_commit_after_abandoned_one(const Lock& lock, bool with_identity) {
+    if (with_identity) proxy.swallow("/v3/once/abandon");
     std::stop_source stop;
     auto abandoned = delay_request([stop] { stop.request_stop(); });
     EXPECT_EQ(lock.commit(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
     (void)delay_request(abandoned.get());
     EXPECT_TRUE(lock.commit(order("2")).or_throw().succeeded);
-    EXPECT_EQ(stored("1").version, 0);
+    EXPECT_EQ(stored("1").version, with_identity ? 1 : 0);
     EXPECT_EQ(stored("2").version, 1);
+    EXPECT_LT(stored("1").mod_revision, stored("2").mod_revision);
   }
 
   AuthServer secured;

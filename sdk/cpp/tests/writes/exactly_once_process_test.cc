@@ -21,7 +21,8 @@ using testing::kPayload;
 using testing::kPutOperation;
 
 constexpr const char* kAbandonRoute = "/v3/once/abandon";
-const std::string kLargeValue(3000, 'v');  // more than a member stores with a result
+// More than a member stores with a result.
+std::string large_value() { return std::string(3000, 'v'); }
 
 class ExactlyOnce : public testing::LostResponse {
  protected:
@@ -158,7 +159,7 @@ TEST_F(ExactlyOnce, AForgottenClientStillGetsItsLock) {
 }
 
 TEST_F(ExactlyOnce, SaysThatAWriteWasAppliedIfItsLargeResponseIsCompacted) {
-  (void)root.put("orders/1", kLargeValue).or_throw();
+  (void)root.put("orders/1", large_value()).or_throw();
   lose_response([&] { (void)root.compact(root.put("other", "").or_throw().revision).or_throw(); });
   const Error error = user.put("orders/1", kPayload, {.prev_kv = true}).error();
   EXPECT_EQ(error.outcome, Outcome::kMayHaveHappened);
@@ -178,7 +179,7 @@ TEST_F(ExactlyOnce, ReadsAResponseAboveTheServersLimitFromTheHistory) {
 }
 
 TEST_F(ExactlyOnce, InventsNoValueThatTheHistoryLacks) {
-  (void)root.put("orders/large", kLargeValue).or_throw();
+  (void)root.put("orders/large", large_value()).or_throw();
   Txn txn;
   txn.then(op::get("orders/large"), op::txn(order("1")), op::get("orders/1"), op::txn(Txn().then(op::del("orders/1"))));
   lose_response();
@@ -206,7 +207,7 @@ TEST_F(ExactlyOnce, RebuildsTheResponseThatTheServerWouldHaveSent) {
   };
   const Client direct = below("a/", secured.server.endpoint());
   const Client losing = below("b/", proxy.endpoint());
-  for (const Client* each : {&direct, &losing}) (void)each->put("large", kLargeValue).or_throw();
+  for (const Client* each : {&direct, &losing}) (void)each->put("large", large_value()).or_throw();
   int compared = 0;
   for (unsigned seed = 0; seed < 120; ++seed) {
     std::mt19937 random(seed);

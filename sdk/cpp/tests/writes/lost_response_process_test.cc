@@ -43,7 +43,7 @@ TEST_F(LostResponse, ALostLockAndALostRequestMeanThatNothingHappened) {
 
 TEST_F(LostResponse, AnAbandonedCommitIsNotMistakenForTheNext) {
   const Lock lock = Mutex(session, "locks/m").lock().or_throw();
-  expect_commit_after_abandoned_one(lock);
+  expect_commit_after_abandoned_one(lock, testing::exactly_once());
 }
 
 TEST_F(LostResponseInFallback, AnotherClientsWriteToTheLockKeyIsNotMistakenForTheCommit) {
@@ -109,7 +109,7 @@ TEST_F(ConcurrentCommitInFallback, OvertakesAStalledOneAndIsAppliedOnce) {
 TEST_F(ConcurrentCommitInFallback, IsResolvedAfterAnAbandonedOneAndAfterTheLeaseHasEnded) {
   const Lock lock = Mutex(permitted, "locks/m").lock().or_throw();
   const std::jthread stalled = stalled_commit(lock);
-  expect_commit_after_abandoned_one(lock);
+  expect_commit_after_abandoned_one(lock, false);
 
   lose_response([&] { revoke_lease(root, permitted.lease()).or_throw(); });
   EXPECT_TRUE(lock.commit(order("3")).or_throw().succeeded);
