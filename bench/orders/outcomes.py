@@ -19,7 +19,7 @@ HERE = Path(__file__).resolve().parent
 sys.path += [str(HERE.parent), str(HERE.parents[1] / "tests" / "cluster")]
 from workloads.servers import Member, leader, running_cluster, settle
 
-from programs import build_go_client, build_released_client
+from client_builds import build_go_client, build_released_client
 from server import b64, suspend, unb64
 
 KINDS = ["put", "swap", "push", "pop"]

@@ -21,7 +21,7 @@ from workloads.rounds import Results, Table, alternate, cpu_ticks, noise_warning
 from workloads.servers import FAILURES
 
 import clusters
-from programs import build_go_client, build_released_client
+from client_builds import build_go_client, build_released_client
 
 # A workload's name ends in its number of threads. A target is the least ratio of the SDK on Conclave to Go on etcd.
 TARGETS = {"order-1": 2, "order-64": 4, "fused-1": None, "fused-64": None, "hot-16": 3, "hot-128": 3, "put-64": 4,

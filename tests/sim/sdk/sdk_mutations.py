@@ -120,8 +120,8 @@ TABLE = [
     Mutation("refusal_hides_lost_response", "an applied write whose repeat is refused reports that nothing happened",
              SCENARIOS + SDK, [
         (SRC + "client/identity/once_call.cc", "  bool asks = is_uncertain(error) && !is_final();",
-         "  if (error.code == Code::kPermissionDenied) mark_not_applied(error);\n"
-         "  bool asks = is_uncertain(error) && !is_final();"),
+         ("  if (error.code == Code::kPermissionDenied) mark_not_applied(error);\n"
+          "  bool asks = is_uncertain(error) && !is_final();")),
     ]),
     Mutation("rebuild_reads_wrong_revision", "a rebuilt response has the new values as the previous ones", SDK + SCENARIOS, [
         (SRC + "client/identity/rebuild.cc", "outcome) ? 1 : 0)};", "outcome) ? 0 : 0)};"),
