@@ -1,29 +1,17 @@
 #include "member/consensus/pending_revocations.h"
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include <algorithm>
 #include <optional>
 
-#include "api/entry.pb.h"
+#include "apply/entry_command.h"
 
 namespace member {
 namespace {
 
-// Skips over the fields of the entry, because parsing a large one would block the Raft loop.
+// Parsing a large entry would block the Raft loop.
 bool may_revoke(const Bytes& data) {
-  constexpr uint32_t kVarint = 0;
-  constexpr uint32_t kLengthDelimited = 2;
-  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(data.data()),
-                                               static_cast<int>(data.size()));
-  while (const uint32_t tag = input.ReadTag()) {
-    const uint32_t type = tag & 7;
-    uint64_t number = 0;
-    if (tag >> 3 == conclavepb::Entry::kLeaseRevokeFieldNumber) return true;
-    if ((type != kVarint && type != kLengthDelimited) || !input.ReadVarint64(&number)) return true;
-    if (type == kLengthDelimited && !input.Skip(static_cast<int>(number))) return true;
-  }
-  return false;
+  const auto command = apply::peek_command(data);
+  return command == conclavepb::Entry::kLeaseRevoke || command == conclavepb::Entry::COMMAND_NOT_SET;
 }
 
 std::optional<int64_t> lease_revoked_by(const LogEntry& entry) {
