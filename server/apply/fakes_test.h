@@ -212,6 +212,7 @@ class Hub final : public watch::Hub {
   void set_header(std::function<void(etcdserverpb::ResponseHeader*)>) override {}
   void tick(std::chrono::nanoseconds) override {}
   watch::Hub::Stats stats() const override { return {}; }
+  bool has_watchers() const override { return false; }
 
   int64_t last_revision = 0;
 };

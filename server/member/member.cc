@@ -375,6 +375,7 @@ void MemberOf::build_loop() {
           .leader_changed =
               [this](bool has_leader) { around_.activity->no_leader.set(!has_leader, world_.clock.monotonic()); },
           .backlog = [this](raft::BacklogWork work) { return backlog_->push(std::move(work)); },
+          .has_watchers = [this] { return hub_->has_watchers(); },
       });
 }
 

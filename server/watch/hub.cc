@@ -103,7 +103,7 @@ void HubImpl::create(StreamImpl& stream, const etcdserverpb::WatchCreateRequest&
       watcher.shape = shape_of(request, id);
       watcher.group = index_.enter(range);
       watcher.progress_notify = request.progress_notify();
-      stats_.watchers++;
+      watchers_.fetch_add(1, std::memory_order_relaxed);
       if (watcher.progress_notify && notes.progress_notify++ == 0) schedule_progress(stream);
       if (start == 0) {
         to_tip(watcher, now + 1);
@@ -294,7 +294,7 @@ void HubImpl::leave(Watcher& watcher) {
   leave_place(watcher);
   if (watcher.group == nullptr) return;  // ended before
   index_.leave(std::exchange(watcher.group, nullptr));
-  stats_.watchers--;
+  watchers_.fetch_sub(1, std::memory_order_relaxed);
   if (watcher.progress_notify && --watcher.stream->notes.progress_notify == 0) unschedule_progress(*watcher.stream);
 }
 
@@ -317,6 +317,7 @@ void HubImpl::end(Watcher& watcher, const std::string& reason, Effects& effects)
 HubImpl::Stats HubImpl::stats() const {
   MutexLock lock(mutex_);
   Stats stats = stats_;
+  stats.watchers = watchers_.load(std::memory_order_relaxed);
   stats.buffered_bytes = buffered_bytes_.load(std::memory_order_relaxed);
   return stats;
 }

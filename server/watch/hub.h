@@ -126,7 +126,8 @@ class Hub {
     uint64_t events = 0;  // handed out
     uint64_t buffered_bytes = 0;
   };
-  virtual Stats stats() const = 0;  // any thread
+  virtual Stats stats() const = 0;        // any thread
+  virtual bool has_watchers() const = 0;  // any thread; never blocks
 };
 
 }  // namespace watch

@@ -51,6 +51,7 @@ class HubImpl final : public Hub {
   void set_on_work(std::function<void()> on_work) override { on_work_ = std::move(on_work); }
   void tick(std::chrono::nanoseconds now) override EXCLUDES(mutex_);
   Stats stats() const override EXCLUDES(mutex_);
+  bool has_watchers() const override { return watchers_.load(std::memory_order_relaxed) > 0; }
 
   // For streams.
   void create(StreamImpl& stream, const etcdserverpb::WatchCreateRequest& request) EXCLUDES(mutex_);
@@ -114,6 +115,7 @@ class HubImpl final : public Hub {
   ResponseBuilder builder_;
   std::function<void()> on_work_;
   std::atomic<uint64_t> buffered_bytes_{0};
+  std::atomic<size_t> watchers_{0};
   std::map<int64_t, std::weak_ptr<const mvcc::EventBatch>> large_revisions_;  // read from history; step()'s own
 
   mutable Mutex mutex_;

@@ -160,7 +160,7 @@ Time Loop::step() {
   tick(now);
   take_proposals(now);
   propose_due(now);
-  hand_over();
+  hand_over(now);
   reads_.finish(applied_index_);
   finish_transfer(now);
   forward_.flush();
@@ -245,12 +245,13 @@ void Loop::take_applied(Time now) {
   if (leads() && applied_term_ == node_.term() && !leases_.active()) leases_.begin_term(node_.term(), now);
 }
 
-void Loop::hand_over() {
+void Loop::hand_over(Time now) {
   while (auto ready = node_.take_ready()) {
     if (ready->soft_state) take_soft_state(*ready->soft_state);
     for (const raft::Message& message : ready->messages_now) {
       if (!send(parts_.network, message) && message.type == raft::MessageType::kHeartbeat) ++heartbeats_dropped_;
     }
+    if (ready->snapshot) release_committed(now);  // they must reach the apply stage before the new store does
     if (ready->persists()) {
       WalStage::Job job;
       job.batch = ready->batch;
@@ -262,7 +263,7 @@ void Loop::hand_over() {
     }
     if (!ready->committed.empty()) {
       leases_.committed(ready->committed.back());
-      parts_.commit(std::move(ready->committed));
+      committed_.add(std::move(ready->committed), now);
     }
     reads_.take(*ready);
     // An older snapshot may not know the member that it is for.
@@ -271,6 +272,15 @@ void Loop::hand_over() {
     if (ready->snapshot_offered) parts_.snapshot_offered(*ready->snapshot_offered);
     if (!ready->backlog.empty() && !parts_.backlog(std::move(ready->backlog))) node_.drop_backlog();
   }
+  if (!committed_.empty() && (committed_.due() <= now || are_entries_awaited())) release_committed(now);
+}
+
+bool Loop::are_entries_awaited() const {
+  return node_.role() != raft::Role::kFollower || !reads_.empty() || parts_.waiters.size() > 0 || parts_.has_watchers();
+}
+
+void Loop::release_committed(Time now) {
+  if (!committed_.empty()) parts_.commit(committed_.take(now));
 }
 
 void Loop::take_soft_state(const raft::SoftState& soft) {
@@ -317,7 +327,7 @@ void Loop::publish() {
 Time Loop::next_time() const {
   if (!forwarded_later_.empty()) return kNow;
   const Time leases = leases_paused() ? kWhenWoken : leases_.next();  // propose_due()
-  return std::min({next_tick_, std::max(leases, kNow + Time(1))});
+  return std::min({next_tick_, committed_.due(), std::max(leases, kNow + Time(1))});
 }
 
 }  // namespace member

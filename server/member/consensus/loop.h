@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/network.h"
 #include "base/world.h"
+#include "member/consensus/commit_buffer.h"
 #include "member/consensus/forward.h"
 #include "member/consensus/lease_requests.h"
 #include "member/consensus/parked.h"
@@ -70,6 +71,7 @@ class Loop final : public Stage {
     std::function<void(uint64_t from, conclavepb::HashReport)> hashes_reported = [](auto, const auto&) {};
     std::function<void(bool has_leader)> leader_changed = [](bool) {};
     std::function<bool(raft::BacklogWork)> backlog = [](const auto&) { return false; };  // BacklogStage::push
+    std::function<bool()> has_watchers = [] { return false; };
   };
 
   Loop(const Options& options, raft::Config config, raft::Restored restored, Parts parts);
@@ -144,7 +146,9 @@ class Loop final : public Stage {
   void propose_here();
   void propose_membership(const Command& command);
   void propose_due(Time now);
-  void hand_over();
+  void hand_over(Time now);
+  bool are_entries_awaited() const;
+  void release_committed(Time now);
   void take_soft_state(const raft::SoftState& soft);
   void finish_transfer(Time now);
   void leave_if_removed(Time now);
@@ -161,6 +165,7 @@ class Loop final : public Stage {
   ReadIndexes reads_;
   LeaseRequests lease_requests_;
   Parked parked_;
+  CommitBuffer committed_;
   bool try_parked_ = true;  // somebody may take them now: a leader was found, or some time has passed
   Inbox<Command> proposals_in_;
   Inbox<raft::BatchNumber> persisted_in_;

@@ -48,7 +48,8 @@ class LoopTest : public testing::Test {
                .members = [this] { return members_; },
                .members_changed = [] {},
                .snapshot_needed = [](uint64_t, uint64_t) {},
-               .snapshot_offered = [](const raft::SnapshotOffer&) {}}) {}
+               .snapshot_offered = [](const raft::SnapshotOffer&) {},
+               .has_watchers = [this] { return has_watchers_; }}) {}
 
   void lead() {
     for (int i = 0; i < 100 && loop_.status().role != raft::Role::kLeader; ++i) {
@@ -103,6 +104,7 @@ class LoopTest : public testing::Test {
   AnswersWire wire_;
   std::vector<LogEntry> committed_;  // last
   std::vector<apply::Member> members_;
+  bool has_watchers_ = false;
   Loop loop_;
 };
 
@@ -215,6 +217,66 @@ TEST_F(LoopTest, AWriteWaitsForSomebodyWhoTakesIt) {
   loop_.step();
   EXPECT_EQ(wire_.proposals, (std::vector<uint64_t>{5, 9}));
   EXPECT_EQ(answers, std::vector<std::string>{kErrorCancelled});
+}
+
+class BusyFollowerTest : public LoopTest {
+ protected:
+  void SetUp() override {
+    for (int i = 0; i < 150; ++i) {
+      clock_.advance(std::chrono::milliseconds(1));
+      commit_put();
+    }
+    clock_.advance(CommitBuffer::kDelayMax);
+    commit_put();
+    ASSERT_EQ(held(), 0U);
+    commit_put();
+    ASSERT_EQ(held(), 1U);
+  }
+  void commit_put() {
+    conclavepb::Entry put;
+    put.mutable_put()->set_key("k");
+    const uint64_t previous = last_index_++;
+    loop_.receive(
+        {.type = raft::MessageType::kAppend,
+         .from = 2,
+         .to = 1,
+         .term = 1,
+         .log_index = previous,
+         .log_term = std::min<uint64_t>(previous, 1),
+         .commit = last_index_,
+         .entries = {{last_index_, 1, EntryType::kCommand, std::make_shared<Bytes>(put.SerializeAsString())}}});
+    loop_.step();
+    loop_.step();  // it is persisted
+  }
+  uint64_t held() const { return last_index_ - committed_.back().index; }
+
+  uint64_t last_index_ = 0;
+};
+
+TEST_F(BusyFollowerTest, AppliesItsEntriesWhenTheDelayEnds) {
+  const Time due = loop_.step();
+  EXPECT_EQ(due, clock_.monotonic() + CommitBuffer::kDelayMax);
+  clock_.advance(CommitBuffer::kDelayMax);
+  loop_.step();
+  EXPECT_EQ(held(), 0U);
+}
+
+TEST_F(BusyFollowerTest, AppliesAtOnceForALinearizableRead) {
+  ASSERT_TRUE(loop_.read_index([](const Status&) {}));
+  loop_.step();
+  EXPECT_EQ(held(), 0U);
+}
+
+TEST_F(BusyFollowerTest, AppliesAtOnceForAForwardedWrite) {
+  waiters_.add({.command = {.request_id = 1, .data = {}}, .deadline = kWhenWoken, .done = [](const auto&) {}});
+  commit_put();
+  EXPECT_EQ(held(), 0U);
+}
+
+TEST_F(BusyFollowerTest, AppliesAtOnceForAWatcher) {
+  has_watchers_ = true;
+  commit_put();
+  EXPECT_EQ(held(), 0U);
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ class ReadIndexes {
   void finish(uint64_t applied_index);
   void expire(Time now);
   void refuse(const Error& error);
+  bool empty() const { return reads_.empty(); }
 
  private:
   struct Read {
