@@ -80,6 +80,14 @@ else()
     long_released_exclusion)
 endif()
 
+add_executable(sharer sharer.cc)
+target_link_libraries(sharer PRIVATE conclave_options conclave::sdk)
+conclave_compile_quickly(sharer)
+set_target_properties(sharer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+conclave_released_versions(versions)
+conclave_long_test(long_released_sharing env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/released_sharing_test.py
+  $<TARGET_FILE:conclave> ${CMAKE_CXX_COMPILER} $<TARGET_FILE:sharer> ${versions})
+
 set(number 0)
 foreach(program ${etcdctls})
   math(EXPR number "${number} + 1")
