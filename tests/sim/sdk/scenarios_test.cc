@@ -244,7 +244,7 @@ TEST(Scenario, AHoldWhoseResponseWasLostIsNotAppliedAgain) {
 TEST(Scenario, ALateHoldIsNotAppliedAfterTheRelease) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
     const conclave::Barrier barrier(client, "barrier");
-    sim.network.deliver_next_request_late();
+    sim.network.deliver_next_request_late(200ms);  // before the abandonment is repeated
     sim.network.lose_next_abandonment();
     EXPECT_EQ(barrier.hold({.call = {.timeout = 100ms}}).error().outcome, conclave::Outcome::kMayHaveHappened);
     ASSERT_TRUE(barrier.release());
@@ -255,11 +255,25 @@ TEST(Scenario, ALateHoldIsNotAppliedAfterTheRelease) {
 
 TEST(Scenario, AnAbandonedWriteIsBarredInTheBackground) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
-    sim.network.deliver_next_request_late();
+    sim.network.deliver_next_request_late(500ms);
     ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
     sim.scheduler.run_for(3s);
     EXPECT_TRUE(sim.history().changes("data").empty());
   });
+}
+
+TEST(Scenario, ClosingBarsAnAbandonedWriteAlthoughTheFirstAttemptStalls) {
+  for (const std::size_t size : {1U, 3U}) {
+    play_on({.size = size}, [](Simulation& sim, const conclave::Client& client) {
+      ASSERT_TRUE(client.commit(put("first")));
+      sim.network.deliver_next_request_late(900ms);
+      sim.network.lose_next_abandonment();
+      ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
+      client.close();
+      sim.scheduler.run_for(3s);
+      EXPECT_TRUE(sim.history().puts("data", "late").empty());
+    });
+  }
 }
 
 // The open write keeps the floor below the abandoned one. The padding keeps the writes out of batches.
@@ -273,7 +287,7 @@ TEST(Scenario, ALaterWriteBarsAnAbandonedOneAndSparesAnOpenOne) {
     conclave::nonblocking::commit(client, padded("open"), {},
                                   [open_succeeded](const auto& done) { *open_succeeded = done.has_value(); });
     sim.scheduler.run_for(100ms);
-    sim.network.deliver_next_request_late();
+    sim.network.deliver_next_request_late(200ms);  // before the abandonment is repeated
     sim.network.lose_next_abandonment();
     ASSERT_FALSE(client.commit(padded("late"), {.timeout = 100ms}));
     ASSERT_TRUE(client.commit(padded("later")));

@@ -14,7 +14,6 @@ namespace {
 
 constexpr int kFirstPort = 2379;
 constexpr Time kConnectRetry = 1s;
-constexpr Time kScriptedDelay = 500ms;
 
 RequestHead head_of(const internal::HttpExchange& exchange) {
   const std::string& target = exchange.request().path;
@@ -140,7 +139,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
       scripted_ = downstream_cut_ = true;
       upstream_cut_ = loss == Loss::kRequest;
       request_delayed_ = loss == Loss::kLateRequest;
-      if (request_delayed_) upstream_at_ = members_.now() + kScriptedDelay;
+      if (request_delayed_) upstream_at_ = members_.now() + network_.scripted_delay_;
       return;
     }
     if (kind == Kind::kAbandon) network_.journal_.count("write abandoned");

@@ -39,7 +39,10 @@ class ClientNetwork {
   // For scripted scenarios. These silence the connection of the next request of a kind, after `skipped` others.
   void lose_next_request(int skipped = 0) { scripts_.push_back({Kind::kTxn, Loss::kRequest, skipped}); }
   void lose_next_response() { scripts_.push_back({Kind::kTxn, Loss::kResponse}); }
-  void deliver_next_request_late() { scripts_.push_back({Kind::kTxn, Loss::kLateRequest}); }  // by half a second
+  void deliver_next_request_late(Time delay) {
+    scripted_delay_ = delay;
+    scripts_.push_back({Kind::kTxn, Loss::kLateRequest});
+  }
   void lose_next_read() { scripts_.push_back({Kind::kRange, Loss::kRequest}); }
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
@@ -75,6 +78,7 @@ class ClientNetwork {
   std::uint64_t sockets_ = 0;
   Time last_arrival_{};
   std::vector<Script> scripts_;
+  Time scripted_delay_{};
 };
 
 }  // namespace sim::sdk

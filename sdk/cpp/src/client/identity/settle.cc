@@ -12,11 +12,15 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kCloseWaitsForSettling{500};
+constexpr std::chrono::milliseconds kHurriedAttempt{150};
 
+// The member in use has probably stalled, and the process may be about to exit. The first call therefore moves on to
+// other members and connections long before a failover would.
 Task<void> settle_until_confirmed(Core& core) {
   Backoff backoff;
-  while (core.identity().continue_settling()) {
-    const CallPolicy policy(Purpose::kCleanup, after(core.call_timeout()));
+  for (bool hurried = true; core.identity().continue_settling(); hurried = false) {
+    CallPolicy policy(Purpose::kCleanup, after(hurried ? kCloseWaitsForSettling : core.call_timeout()));
+    if (hurried) policy.attempt_max = kHurriedAttempt;
     const Status settled = co_await settle_abandoned(core, policy, std::stop_token());
     if (settled) continue;
     const Status paused = co_await pause_for(core, backoff.next(), Limit());
