@@ -17,6 +17,10 @@ using Retry = AttemptFailure::Retry;
 AttemptFailure transport_failure(Error error, const Request& request, const HttpReply& reply) {
   Retry retry = reply.sent ? Retry::kFreeElsewhere : Retry::kFree;
   if (reply.wrong_scheme && (request.effect == Effect::kOnce || request.method.optional)) retry = Retry::kNever;
+  if (reply.sent && !reply.wrong_scheme && request.method.name() == method::kRegister.name()) {
+    error.outcome = Outcome::kMayHaveHappened;
+    return {.error = std::move(error)};  // see request_id()
+  }
   return {.error = std::move(error), .evidence = Evidence::kFailed, .retry = retry, .may_have_happened = reply.sent};
 }
 

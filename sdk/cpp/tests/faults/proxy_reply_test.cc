@@ -33,6 +33,8 @@ constexpr const char* kMaintenance = R"({"status":"maintenance"})";
 // Valid as the response to a lease grant and to a transaction.
 constexpr const char* kGranted = R"({"header":{"revision":"5"},"TTL":"600","succeeded":true})";
 
+constexpr int kCloseConnection = 444;  // as in nginx
+
 struct Response {
   int status = 0;  // 0: the connection stays open without a response
   std::string body = {};
@@ -91,7 +93,8 @@ class ScriptedProxy {
     }
     if (request.starts_with("POST")) ++requests_;  // not the pings
     const Response response = script_(request);
-    if (response.status == 0) return;
+    if (response.status == kCloseConnection) ::shutdown(peer, SHUT_WR);
+    if (response.status == 0 || response.status == kCloseConnection) return;
     const std::string text = "HTTP/1.1 " + std::to_string(response.status) + " Scripted\r\nConnection: close\r\n" +
                              "Content-Length: " + std::to_string(response.body.size()) + "\r\n\r\n" + response.body;
     (void)::send(peer, text.data(), text.size(), MSG_NOSIGNAL);
@@ -172,7 +175,7 @@ Response written(const std::string& request) {
 }
 
 TEST(ProxyReply, ToTheRegistrationAloneSelectsTheFallback) {
-  for (const int status : {200, 302, 401, 403, 404, 502, 503}) {
+  for (const int status : {200, 302, 401, 403, 404, kCloseConnection, 502, 503}) {
     const ScriptedProxy proxy([status](const std::string& request) {
       return request.starts_with("POST /v3/once/") ? Response{status, "no such backend"} : Response{200, kGranted};
     });
