@@ -39,8 +39,8 @@ class Barrier {
  public:
   Barrier(const Client& client, std::string name);
 
-  // A request of hold() that a stalled member applies late can hold the barrier again after release(). Set a lease, or
-  // use a new name each time.
+  // On a cluster without exactly-once writes, a request of hold() that a stalled member applies late can hold the
+  // barrier again after release(). Set a lease there, or use a new name each time.
   Status hold(BarrierOptions options = {}) const;  // kAlreadyExists: it is held
   Status release(CallOptions call = {}) const;     // whoever holds it; success, too, if nobody does
   Status wait(CallOptions call = {}) const;        // until nobody holds it, without limit unless `call` sets one

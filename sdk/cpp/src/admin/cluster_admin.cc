@@ -62,7 +62,7 @@ Result<internal::Reply> call_exactly_once_route(const Client& client, const char
   if (detail.cause != ErrorCause::kNoSuchRoute && detail.http_status != 404) return reply;
   return fail(Code::kUnimplemented, reply.error().endpoint +
                                         " does not support exactly-once writes; they need a client port of a "
-                                        "Conclave release after 0.3.0, and etcd lacks them");
+                                        "Conclave release after 0.3.0, and a proxy must forward /v3/once/");
 }
 
 }  // namespace
