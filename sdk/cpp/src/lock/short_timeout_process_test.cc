@@ -64,6 +64,7 @@ TEST_F(ShortTimeout, IsNoFailureOfTheOnlyMember) {
 }
 
 TEST_F(ShortTimeout, KeepsTheIdleConnectionsOfTheOnlyMember) {
+  const testing::ForcedFallback fallback;  // a registration or an abandonment may open and close further sockets
   const Client client = Client::open({.endpoints = {first_.endpoint()}}).or_throw();
   allow_slow_member(client);
   Access::core(client).tuning().call_quiet = 60s;
