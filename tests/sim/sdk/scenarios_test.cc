@@ -269,7 +269,7 @@ TEST(Scenario, ClosingBarsAnAbandonedWriteAlthoughTheFirstAttemptStalls) {
       sim.network.deliver_next_request_late(900ms);
       sim.network.lose_next_abandonment();
       ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
-      client.close();
+      ASSERT_TRUE(conclave::Client(client).close());
       sim.scheduler.run_for(3s);
       EXPECT_TRUE(sim.history().puts("data", "late").empty());
     });
