@@ -227,7 +227,7 @@ class BusyFollowerTest : public LoopTest {
       commit_put();
     }
     clock_.advance(CommitBuffer::kDelayMax);
-    commit_put();
+    loop_.step();
     ASSERT_EQ(held(), 0U);
     commit_put();
     ASSERT_EQ(held(), 1U);
