@@ -137,6 +137,17 @@ TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
   });
 }
 
+// The value's upload time puts the repeat between two of the probes, which are 500 ms apart.
+TEST(Scenario, AWriteOnASilentConnectionToAHealthyMemberIsRepeatedOnTime) {
+  play_on({.size = 3}, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.put("key", "first"));
+    sim.network.lose_next_response();
+    const Time began = sim.members->now();
+    EXPECT_TRUE(client.commit(conclave::Txn().then(conclave::op::put("key", std::string(8000, '.')))));
+    EXPECT_LT(sim.members->now() - began, 1300ms);
+  });
+}
+
 TEST(Scenario, AWriteOnASilentConnectionLearnsItsOutcomeWithoutTheRetryBudget) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
     ASSERT_TRUE(client.put("key", "first"));

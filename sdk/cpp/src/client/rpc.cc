@@ -135,8 +135,8 @@ std::chrono::milliseconds Call::probe_slack() const {
 }
 
 // Until the attempt is to be given up, but with a look at the member every now and then, if there are others.
-void Call::wait_on(int attempt) {
-  TimePoint until = attempt_until_;
+void Call::wait_on(int attempt, TimePoint latest) {
+  TimePoint until = std::min(attempt_until_, latest);
   if (core_->endpoints().size() > 1 || until > policy_.deadline)
     until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
   if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter) + upload_time(request_));
@@ -150,11 +150,11 @@ bool Call::may_hedge() const {
   return policy_.purpose != Purpose::kRefresh && !request_.method.expensive && !(is_login() && overtaken_sent());
 }
 
-// The member responds to probes, so this request's connection may be dead. Keepalives and logins have their own pace.
-bool Call::may_hedge_after_probe() const {
+// If the member responds to probes, this request's connection may be dead. Keepalives and logins have their own pace.
+TimePoint Call::hedge_after_probe_from() const {
   const bool paced = policy_.purpose == Purpose::kRefresh || policy_.purpose == Purpose::kKeepalive || is_login();
-  return !paced && request_.effect != Effect::kOnce && !request_.method.expensive && hedges_ == 0 &&
-         BootClock::now() - sent_at_ >= kHedgeAfter + upload_time(request_);
+  if (paced || request_.effect == Effect::kOnce || request_.method.expensive || hedges_ > 0) return kNever;
+  return sent_at_ + kHedgeAfter + upload_time(request_);
 }
 
 // What has silenced one connection, such as a NAT that lost its state, may have silenced them all.
@@ -392,8 +392,9 @@ void Call::on_finding(int attempt, Probes::Finding finding) {
   if (finding == Probes::Finding::kSilent) return give_up(lock, "the member stopped responding", true);
   const bool elsewhere = request_.effect != Effect::kOnce && core_->endpoints().any_untried(tried_);
   if (finding == Probes::Finding::kNoLeader && elsewhere) return give_up(lock, "the member has no leader", true);
-  if (finding == Probes::Finding::kAnswers && may_hedge_after_probe()) return hedge(lock);
-  wait_on(attempt);
+  const TimePoint hedge_from = finding == Probes::Finding::kAnswers ? hedge_after_probe_from() : kNever;
+  if (BootClock::now() >= hedge_from) return hedge(lock);
+  wait_on(attempt, hedge_from);
 }
 
 void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead) {

@@ -50,10 +50,10 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   void on_timer(int attempt);
   void probe_member(std::unique_lock<std::mutex>& lock);
   void on_finding(int attempt, Probes::Finding finding);
-  void wait_on(int attempt);  // mutex_ held
+  void wait_on(int attempt, TimePoint latest = kNever);  // mutex_ held
   void wait_for_connection(std::unique_lock<std::mutex>& lock);
   bool may_hedge() const;
-  bool may_hedge_after_probe() const;
+  TimePoint hedge_after_probe_from() const;
   void forget_idle_connections() const;
   bool overtaken_sent() const;
   void hedge(std::unique_lock<std::mutex>& lock);
