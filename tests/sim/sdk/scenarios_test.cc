@@ -1,6 +1,8 @@
 // Scripted forms of the faults that random runs have found, because a seed's run changes with the code.
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "client/core.h"
 #include "conclave/barrier.h"
 #include "conclave/counter.h"
@@ -32,6 +34,16 @@ void play_on(const Members::Options& cluster, const Script& script) {
 
 void play(Protocol protocol, const Script& script) {
   play_on({.etcd_features = protocol == Protocol::kFallback}, script);
+}
+
+// On three members. The seed decides how many endpoints the client gets.
+void play_with_one_and_all_endpoints(const Script& script) {
+  std::set<std::size_t> counts;
+  for (std::uint64_t seed = 1; counts.size() < 2; ++seed) {
+    play_on({.seed = seed, .size = 3}, [&](Simulation& sim, const conclave::Client& client) {
+      if (counts.insert(conclave::internal::Access::core(client).endpoints().size()).second) script(sim, client);
+    });
+  }
 }
 
 // With both protocols.
@@ -139,7 +151,7 @@ TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
 
 // The value's upload time puts the repeat between two of the probes, which are 500 ms apart.
 TEST(Scenario, AWriteOnASilentConnectionToAHealthyMemberIsRepeatedOnTime) {
-  play_on({.size = 3}, [](Simulation& sim, const conclave::Client& client) {
+  play_with_one_and_all_endpoints([](Simulation& sim, const conclave::Client& client) {
     ASSERT_TRUE(client.put("key", "first"));
     sim.network.lose_next_response();
     const Time began = sim.members->now();
@@ -274,17 +286,15 @@ TEST(Scenario, AnAbandonedWriteIsBarredInTheBackground) {
 }
 
 TEST(Scenario, ClosingBarsAnAbandonedWriteAlthoughTheFirstAttemptStalls) {
-  for (const std::size_t size : {1U, 3U}) {
-    play_on({.size = size}, [](Simulation& sim, const conclave::Client& client) {
-      ASSERT_TRUE(client.commit(put("first")));
-      sim.network.deliver_next_request_late(900ms);
-      sim.network.lose_next_abandonment();
-      ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
-      ASSERT_TRUE(conclave::Client(client).close());
-      sim.scheduler.run_for(3s);
-      EXPECT_TRUE(sim.history().puts("data", "late").empty());
-    });
-  }
+  play_with_one_and_all_endpoints([](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.commit(put("first")));
+    sim.network.deliver_next_request_late(900ms);
+    sim.network.lose_next_abandonment();
+    ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
+    ASSERT_TRUE(conclave::Client(client).close());
+    sim.scheduler.run_for(3s);
+    EXPECT_TRUE(sim.history().puts("data", "late").empty());
+  });
 }
 
 // The open write keeps the floor below the abandoned one. The padding keeps the writes out of batches.
