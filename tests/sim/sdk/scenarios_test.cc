@@ -239,6 +239,27 @@ TEST(Scenario, AWaitEndsAlthoughARestoreHidesTheReleaseFromItsWatch) {
   });
 }
 
+TEST(Scenario, AWaiterWhoseKeyAHiddenRestoreHasRemovedDoesNotGetTheLock) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto holder = conclave::Session::open(client, {.ttl = 60s}).or_throw();
+    const auto waiter = conclave::Session::open(client, {.ttl = 60s}).or_throw();
+    const auto lock = conclave::Mutex(holder, "lock").lock().or_throw();
+    sim.members->back_up();
+    sim.after(100ms, [&sim] {
+      sim.network.hold_requests(0, true);
+      sim.members->restore(false);
+    });
+    sim.after(1s, [&sim, key = lock.key()] {
+      for (int i = 0; i < 5; ++i) sim.members->write({});
+      sim.members->write({{key}});
+    });
+    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
+    const auto granted = conclave::Mutex(waiter, "lock").lock();
+    ASSERT_FALSE(granted);
+    EXPECT_EQ(granted.error().code, Code::kAborted);
+  });
+}
+
 TEST(Scenario, ADrainRemovesARecordThatARestoreHasBroughtBackUnderAnEarlierLease) {
   play([](Simulation& sim, const conclave::Client& client) {
     const auto record = [&sim] { return sim.history().find("/services/orders/a", sim.history().revision()); };

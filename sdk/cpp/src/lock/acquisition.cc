@@ -15,12 +15,16 @@ namespace {
 
 Task<Result<Waiter::Next>> watch_for_turn(Waiter& waiter, Hold& hold, const Limit& limit) {
   const AnyStop either{limit.stop, hold.vanished()};
-  const ScopedWatch watch(hold.session().core(), waiter.watch());
+  const auto events = std::make_shared<WatchCore>(hold.session().core().shared_from_this(), waiter.watch());
+  const ScopedWatch watch(events);
   while (true) {
-    auto batch = co_await next_or_gap(*watch.get(), limit.with(either));
+    auto batch = co_await next_or_gap(*events, limit.with(either));
     if (hold.vanished().stop_requested()) co_return fail(hold.removed_by_others().error());
     if (!batch) co_return fail(std::move(batch.error()));
-    if (const Waiter::Next next = waiter.on_batch(*batch); next != Waiter::Next::kWatch) co_return next;
+    const Waiter::Next next = waiter.on_batch(*batch);
+    // Between two streams, a restore may have removed the waiter's key without an event. Only a read shows that.
+    if (next == Waiter::Next::kAcquired && events->was_resumed()) co_return Waiter::Next::kRequest;
+    if (next != Waiter::Next::kWatch) co_return next;
   }
 }
 

@@ -74,10 +74,15 @@ bool WatchCore::was_requested() const {
   return requested_;
 }
 
+bool WatchCore::was_resumed() const {
+  std::scoped_lock lock(mutex_);
+  return resumed_;
+}
+
 std::string WatchCore::create_request(std::uint64_t stream) {
   std::scoped_lock lock(mutex_);
   asked_ = stream;
-  requested_ = true;
+  resumed_ = std::exchange(requested_, true);
   interruptions_.begin(BootClock::now());
   return encode_watch(options_, Revision{next_}, core_->keys(), fragments_)->dump();  // open() has checked the encoding
 }

@@ -44,6 +44,7 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
   // For a reader that passes batches on: synced(), or `passed_on` if try_next() has returned something newer.
   Revision synced_unless_taken_after(Revision passed_on) const;
   Interruptions interruptions() const;  // each lasts from the request for a new stream until a member confirms one
+  bool was_resumed() const;             // it was requested from more than one stream
   void on_reset(const Reset& reset) override;  // tells a gap and goes on in the new history
 
   // For the hub. `stream` is the one that was asked or that speaks; the word of any but the last asked one that
@@ -107,6 +108,7 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
   bool fragments_ = false;
   WatchBatch unfinished_;  // the last revision of a fragment, which the next fragment may continue
   bool requested_ = false;
+  bool resumed_ = false;
   bool ready_ = false;
   bool paused_ = false;  // the queue is full; no stream carries the watch until half of it is read
   std::optional<Error> end_;
