@@ -1,4 +1,5 @@
 // Random entries over few keys and leases, so that they meet; well formed ones mostly.
+// At most one argument of a call may draw random numbers, because compilers evaluate arguments in different orders.
 #pragma once
 
 #include <algorithm>
@@ -73,8 +74,12 @@ class RandomEntries {
   std::string end() { return one_in(2) ? "" : one_in(6) ? build::kOpenEnd : key(); }
 
   etcdserverpb::PutRequest put() {
-    auto request =
-        build::put(key(), one_in(6) ? std::string() : std::string(1 + pick(20), static_cast<char>(pick(256))));
+    std::string value;
+    if (!one_in(6)) {
+      const auto byte = static_cast<char>(pick(256));
+      value.assign(1 + pick(20), byte);
+    }
+    auto request = build::put(key(), value);
     if (one_in(3)) request.set_lease(pick(6));
     request.set_prev_kv(one_in(3));
     if (one_in(8)) {
@@ -87,9 +92,15 @@ class RandomEntries {
     }
     return request;
   }
-  etcdserverpb::DeleteRangeRequest erase() { return build::erase(key(), end(), one_in(2)); }
+  etcdserverpb::DeleteRangeRequest erase() {
+    const bool previous = one_in(2);
+    const std::string range_end = end();
+    return build::erase(key(), range_end, previous);
+  }
   etcdserverpb::RangeRequest range() {
-    auto request = build::range(key(), end(), one_in(3) ? pick(about_ + 2) - 1 : 0);
+    const int revision = one_in(3) ? pick(about_ + 2) - 1 : 0;
+    const std::string range_end = end();
+    auto request = build::range(key(), range_end, revision);
     request.set_limit(pick(4) - 1);
     if (one_in(3)) request.set_sort_target(static_cast<etcdserverpb::RangeRequest::SortTarget>(pick(5)));
     if (one_in(3)) request.set_sort_order(static_cast<etcdserverpb::RangeRequest::SortOrder>(pick(3)));

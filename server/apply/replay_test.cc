@@ -10,6 +10,7 @@
 
 #include "apply/machine_test.h"
 #include "apply/trace_test.h"
+#include "base/crc32c.h"
 
 namespace apply {
 namespace {
@@ -215,6 +216,15 @@ TEST(ReplayLog, MeetsManyOutcomes) {
     EXPECT_GT(kinds[text], 0) << text;
   }
   EXPECT_GT(kinds["fine"], 20 * kEntries / 3);
+}
+
+// Tests choose a seed for what its log contains. Update the value when the generator changes.
+TEST(ReplayLog, IsTheSameWithEveryCompiler) {
+  uint32_t checksum = 0;
+  for (unsigned seed = 1; seed <= 5; ++seed) {
+    for (const LogEntry& entry : random_log(seed)) checksum = crc32c(as_bytes(*entry.data), checksum);
+  }
+  EXPECT_EQ(checksum, 3123996109U);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Replay, testing::Range(1u, 41u));
