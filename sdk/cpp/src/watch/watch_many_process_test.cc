@@ -99,7 +99,6 @@ TEST(ManyWatches, ShareFewConnectionsAndEachSeesItsEventsOnceWhileTheyChangeOver
 
 TEST(ManyWatches, ThatWereOpenedOneByOneBecomeOneStreamWhichEndsWithThem) {
   TestServer server;
-  const Client writer = server.client();
   const Client client = server.client();
   Access::core(client).tuning().watch_gather = 200ms;
   std::vector<Watch> watches;
@@ -108,10 +107,10 @@ TEST(ManyWatches, ThatWereOpenedOneByOneBecomeOneStreamWhichEndsWithThem) {
     watches.back().wait_ready({.timeout = 20s}).or_throw();
   }
   EXPECT_TRUE(eventually([&] { return connections_to(server.port()) == 1; }, 20s)) << connections_to(server.port());
-  const auto put = writer.put("a", "1").or_throw().revision;
+  const auto put = server.client().put("a", "1").or_throw().revision;
   for (Watch& watch : watches) EXPECT_EQ(watch.next({.timeout = 20s}).or_throw().revision, put);
   watches.clear();
-  EXPECT_TRUE(eventually([&] { return connections_to(server.port()) <= 1; }, 20s));  // the writer's
+  EXPECT_TRUE(eventually([&] { return connections_to(server.port()) == 0; }, 20s)) << connections_to(server.port());
 }
 
 TEST(ManyViews, ReadTheirListsOnFewConnections) {
