@@ -118,8 +118,8 @@ const std::vector<Fault>& table() {
        .cells = cells({kGoesOn, 0, 5})},
       {.id = "Partitioned",
        .name = "A follower is partitioned from the majority",
-       .what = "The client still reaches it. A write that it accepts before it detects the partition times out with "
-               "`kMayHaveHappened`.",
+       .what = "The client still reaches it. Without exactly-once writes, a write that it accepts before it detects "
+               "the partition times out with `kMayHaveHappened`.",
        .ttl = std::chrono::seconds(15),
        .cells = cells({kGoesOn, 0, 5}, {{{kGoesOn, 0, 10}, {kSession, kMutex, kC, kReopening}}})},
       {.id = "LeaderChange",
