@@ -32,7 +32,7 @@ function(process_test name script)
   endif()
 endfunction()
 
-foreach(name descriptors disk failover flags goaway leaderless listen restore services stop tls)
+foreach(name descriptors disk failover flags goaway leaderless listen repeated_lock restore services stop tls)
   process_test(${name} ${name} ${server})
 endforeach()
 foreach(name front_end peer_tls quorum snapshot_clients unread)

@@ -1,8 +1,10 @@
 #include "rpc/services/turns.h"
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <map>
+#include <set>
 #include <thread>
 #include <unordered_map>
 #include <utility>
@@ -37,6 +39,34 @@ Entry entering(const Place& place, const std::string& value) {
   for (auto* operations : {txn.mutable_success(), txn.mutable_failure()}) {
     *operations->Add()->mutable_request_range() = first_created(place.prefix);
   }
+  return command;
+}
+
+// Rewrites the key, with its present value if `value` is null.
+Entry claiming(const Place& place, const std::string* value) {
+  Entry command = if_created_at(place.created, place.key, {});
+  auto& put = *command.mutable_txn()->mutable_success(0)->mutable_request_put();
+  put.set_key(place.key);
+  put.set_lease(place.lease);
+  put.set_ignore_value(value == nullptr);
+  if (value != nullptr) put.set_value(*value);
+  *command.mutable_txn()->add_success()->mutable_request_range() = first_created(place.prefix);
+  return command;
+}
+
+// `response` is that of entering(), or of a claiming() that succeeded.
+bool is_first(const Place& place, const TxnResponse& response) {
+  const auto& owners = response.responses(1).response_range().kvs();
+  return owners.empty() || owners[0].create_revision() == place.created;
+}
+
+Entry removing(const Place& place) {
+  Entry command;
+  auto& compare = *command.mutable_txn()->add_compare();
+  compare.set_key(place.key);
+  compare.set_target(etcdserverpb::Compare::MOD);
+  compare.set_mod_revision(place.claimed);
+  command.mutable_txn()->add_success()->mutable_request_delete_range()->set_key(place.key);
   return command;
 }
 
@@ -135,6 +165,11 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
   };
   using CallPtr = std::shared_ptr<Call>;
 
+  struct WaitingKey {
+    size_t calls = 0;
+    int64_t claimed = 0;  // by a call that has ended; the last waiting call inherits it
+  };
+
   // --- Any thread
 
   void propose_for(const Call& call, Entry command, member::Done done) {
@@ -161,36 +196,47 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
   void placed(const CallPtr& call, const TxnResponse& response) {
     Place& place = call->place;
     place.entered = response.header().revision();
-    place.created = place.entered;
-    if (!response.succeeded()) {
-      const mvccpb::KeyValue& there = response.responses(0).response_range().kvs(0);
-      place.created = there.create_revision();
-      if (call->candidate.set_value && there.value() != call->candidate.value) return set_value(call, response);
+    if (response.succeeded()) {
+      place.created = place.claimed = place.entered;
+      return go_on(call, response);
     }
-    go_on(call, response);
+    const mvccpb::KeyValue& there = response.responses(0).response_range().kvs(0);
+    place.created = there.create_revision();
+    const bool sets_value = call->candidate.set_value && there.value() != call->candidate.value;
+    if (!sets_value && was_granted(place)) return go_on(call, response);
+    claim(call, sets_value);
   }
 
-  void set_value(const CallPtr& call, const TxnResponse& entered) {
-    const Place& place = call->place;
-    etcdserverpb::RequestOp put;
-    put.mutable_request_put()->set_key(place.key);
-    put.mutable_request_put()->set_value(call->candidate.value);
-    put.mutable_request_put()->set_lease(place.lease);
-    const auto set = [self = shared_from_this(), call, entered](const Result<apply::Message>& done) {
+  void claim(const CallPtr& call, bool sets_value) {
+    const auto claimed = [self = shared_from_this(), call](const Result<apply::Message>& done) {
       if (!done) return self->refuse(call, done.error());
       const auto& response = static_cast<const TxnResponse&>(**done);
       if (!response.succeeded()) return self->refuse(call, {Code::kUnknown, call->candidate.lost});
-      self->go_on(call, entered);
+      call->place.claimed = is_first(call->place, response) ? 0 : response.header().revision();
+      self->go_on(call, response);
     };
-    propose_for(*call, if_created_at(place.created, place.key, std::move(put)), set);
+    propose_for(*call, claiming(call->place, sets_value ? &call->candidate.value : nullptr), claimed);
+  }
+
+  void grant(const CallPtr& call, int64_t revision) {
+    const Place& place = call->place;
+    if (!call->reply.wanted()) return leave(place);
+    if (place.claimed == place.created) {
+      MutexLock lock(mutex_);
+      granted_.insert(place.created);
+      if (granted_.size() > kCallsMax) granted_.erase(granted_.begin());
+    }
+    call->candidate.won(place, revision, std::move(call->reply));
+  }
+
+  // No call can remove a key that was granted, so its holder can lock again without a write, as in etcd.
+  bool was_granted(const Place& place) {
+    MutexLock lock(mutex_);
+    return granted_.contains(place.created);
   }
 
   void go_on(const CallPtr& call, const TxnResponse& entered) {
-    const auto& owners = entered.responses(1).response_range().kvs();
-    if (owners.empty() || owners[0].create_revision() == call->place.created) {
-      if (entered.succeeded() && !call->reply.wanted()) return leave(call->place);
-      return call->candidate.won(call->place, entered.header().revision(), std::move(call->reply));
-    }
+    if (is_first(call->place, entered)) return grant(call, entered.header().revision());
     MutexLock lock(mutex_);
     if (stopping_) return;
     fresh_.push_back(call);
@@ -204,7 +250,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
 
   void leave(const Place& place) {
     MutexLock lock(mutex_);
-    if (stopping_ || (place.created == 0 && !place.own_lease)) return;
+    if (stopping_ || (place.claimed == 0 && !place.own_lease)) return;
     leaving_.push_back(place);
     changed_.notify_one();
   }
@@ -255,7 +301,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
     watch.set_start_revision(reader->at().revision + 1);
     watch.add_filters(etcdserverpb::WatchCreateRequest::NOPUT);
     watching_.emplace(last_watch_, call);
-    ++waiting_keys_[place.key];
+    ++waiting_keys_[place.key].calls;
     stream_->create(watch);
   }
 
@@ -269,8 +315,8 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       if (*own == nullptr || (*own)->create_revision != call->place.created) {
         return self->refuse(call, {Code::kUnknown, call->candidate.lost});
       }
-      if (!call->reply.wanted()) return self->leave(call->place);
-      call->candidate.won(call->place, reader->at().revision, std::move(call->reply));
+      if ((*own)->mod_revision != call->place.claimed && call->reply.wanted()) return self->claim(call, false);
+      self->grant(call, reader->at().revision);
     });
   }
 
@@ -308,21 +354,24 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
     CallPtr call = std::move(watch->second);
     watching_.erase(watch);
     const auto key = waiting_keys_.find(call->place.key);
-    if (--key->second == 0) waiting_keys_.erase(key);
+    if (--key->second.calls > 0) return call;
+    call->place.claimed = std::max(call->place.claimed, key->second.claimed);
+    waiting_keys_.erase(key);
     return call;
   }
 
   // Tried again until it is known to be done or on its way. Not if another call waits for the same turn: a client that
   // lost its connection has asked again.
   void remove(const Place& place) {
-    if (waiting_keys_.contains(place.key)) return;
+    if (const auto shared = waiting_keys_.find(place.key); shared != waiting_keys_.end()) {
+      shared->second.claimed = std::max(shared->second.claimed, place.claimed);
+      return;
+    }
     Entry command;
     if (place.own_lease) {
       command.mutable_lease_revoke()->set_id(place.lease);
     } else {
-      etcdserverpb::RequestOp erase;
-      erase.mutable_request_delete_range()->set_key(place.key);
-      command = if_created_at(place.created, place.key, std::move(erase));
+      command = removing(place);
     }
     command.set_internal(true);  // the caller's entry must go even if the caller has lost its permission
     member_.propose(std::move(command), [self = shared_from_this(), place](const Result<apply::Message>& done) {
@@ -347,7 +396,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
   // The thread's own, and stop()'s after it.
   std::shared_ptr<watch::Stream> stream_;
   Watching watching_;  // by the watch of the key before
-  std::unordered_map<std::string, size_t> waiting_keys_;
+  std::unordered_map<std::string, WaitingKey> waiting_keys_;
   int64_t last_watch_ = 0;
   int64_t last_looked_ = 0;
 
@@ -356,6 +405,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
   std::deque<CallPtr> fresh_ GUARDED_BY(mutex_);    // in the queue, and not first
   std::vector<Place> leaving_ GUARDED_BY(mutex_);   // to be removed
   std::vector<Place> not_left_ GUARDED_BY(mutex_);  // that failed; again after kLookPeriod
+  std::set<int64_t> granted_ GUARDED_BY(mutex_);    // create revisions of the latest keys that won on this member
   bool woken_ GUARDED_BY(mutex_) = false;           // by the hub
   bool stopping_ GUARDED_BY(mutex_) = false;
 };

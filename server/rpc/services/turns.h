@@ -5,6 +5,10 @@
 // A candidate whose turn has not come watches the one key before its own. All these watches are in one stream of the
 // hub, which one thread reads. Who gave up waiting (its connection closed, its deadline passed) has its key removed,
 // some 100 ms later.
+//
+// Calls with the same lease share a key, and a stalled member can remove it long after the client has repeated its call
+// elsewhere. A call therefore claims an existing key by rewriting it, and wins or removes the key only while its own
+// write is the latest. It never removes a key that was already first when it claimed it: another call may have won.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +30,7 @@ struct Place {
   std::string key;      // below it
   int64_t created = 0;  // the key's create revision; 0: it is not known to exist
   int64_t entered = 0;  // the store's revision when the call asked for it
+  int64_t claimed = 0;  // the mod revision at which this call may remove the key; 0: at none
   int64_t lease = 0;
   bool own_lease = false;  // granted for this call, and revoked with it
 };
