@@ -75,9 +75,26 @@ def canceling_both_calls_removes_the_key(cluster, path, same_member, step):
     wait_for("the key is removed", lambda: contender.version() == 0)
 
 
+def repeat_outlasts_a_removal_just_before_its_claim(cluster, path):
+    leader, stalled = cluster.leader(), cluster.followers()[0]
+    contender = Contender(leader, path, path + "-rejoin")
+    canceled = contender.wait_on(leader)
+    applied = int(leader.status()["raftIndex"])
+    cluster.isolate([stalled], outgoing=False)
+    repeat = begin(stalled, path, contender.request)
+    wait_for("the repeat finds the key", lambda: int(leader.status()["raftAppliedIndex"]) > applied)
+    cancel(canceled, leader)
+    wait_for("the key is removed", lambda: contender.version() == 0)
+    cluster.heal()
+    contender.end_holder()
+    assert answer(repeat)[0] == 200
+    assert keys(leader, contender.prefix) == [contender.key]
+
+
 def main():
     with Cluster(sys.argv[1], proxied=True) as cluster:
         for path in ("/v3/lock/lock", "/v3/election/campaign"):
+            repeat_outlasts_a_removal_just_before_its_claim(cluster, path)
             for order in ("winner first", "winner second", "winner after the release"):
                 late_removal_spares_the_winner(cluster, path, order)
             for same_member in (True, False):

@@ -25,6 +25,7 @@ using etcdserverpb::TxnResponse;
 
 constexpr int64_t kLeaseSeconds = 60;  // of a call that brings none
 constexpr std::chrono::milliseconds kLookPeriod{100};
+constexpr int kRejoinsMax = 3;
 constexpr int kLooksPerPass = 256;
 
 // If the key is new it enters the queue, else it keeps its place: answers with it and with who has the turn.
@@ -161,6 +162,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
     std::atomic<size_t>& count;
     const Turns::Candidate candidate;
     Place place;
+    int rejoins = 0;
     http::Reply reply;
   };
   using CallPtr = std::shared_ptr<Call>;
@@ -207,10 +209,13 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
     claim(call, sets_value);
   }
 
+  // If an earlier call's removal comes first, the call joins the queue again.
   void claim(const CallPtr& call, bool sets_value) {
+    if (!call->reply.wanted()) return leave(call->place);
     const auto claimed = [self = shared_from_this(), call](const Result<apply::Message>& done) {
       if (!done) return self->refuse(call, done.error());
       const auto& response = static_cast<const TxnResponse&>(**done);
+      if (!response.succeeded() && ++call->rejoins <= kRejoinsMax) return self->take_place(call, call->place.lease);
       if (!response.succeeded()) return self->refuse(call, {Code::kUnknown, call->candidate.lost});
       call->place.claimed = is_first(call->place, response) ? 0 : response.header().revision();
       self->go_on(call, response);
@@ -315,7 +320,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
       if (*own == nullptr || (*own)->create_revision != call->place.created) {
         return self->refuse(call, {Code::kUnknown, call->candidate.lost});
       }
-      if ((*own)->mod_revision != call->place.claimed && call->reply.wanted()) return self->claim(call, false);
+      if ((*own)->mod_revision != call->place.claimed) return self->claim(call, false);
       self->grant(call, reader->at().revision);
     });
   }
