@@ -131,6 +131,8 @@ Reply change_auth(Batch& batch, const conclavepb::AuthChange& change) {
   batch.auth = std::move(*next);
   // A later user of that name must not get their results.
   if (change.kind() == conclavepb::AuthChange::DELETE_USER) batch.clients.remove_clients_of(change.user());
+  // Anonymous clients are now refused as unknown, so their late writes must stay barred if authentication ends again.
+  if (change.kind() == conclavepb::AuthChange::ENABLE) batch.clients.remove_clients_of("");
   return Reply{};
 }
 

@@ -237,6 +237,12 @@ TEST_F(Once, OnlyTheRegisteringUserCanUseAnId) {
   EXPECT_EQ(write(1, put("app/a")), "@2 #1 repeated: @2");
 }
 
+TEST_F(Once, DisablingAuthenticationDoesNotReviveAnAnonymousId) {
+  change_auth(auth::test::standard_setup());
+  change_auth({auth::test::change(AuthChange::DISABLE, "")});
+  EXPECT_EQ(write(1, put("a")), unknown_);
+}
+
 TEST_F(Once, ANewUserOfADeletedNameGetsNoResults) {
   change_auth(auth::test::standard_setup());
   user_ = "app";
@@ -246,7 +252,7 @@ TEST_F(Once, ANewUserOfADeletedNameGetsNoResults) {
   EXPECT_EQ(abandon(1), "@2 #1 repeated: @2") << "losing a permission does not hide the outcome";
   change_auth({auth::test::change(AuthChange::DELETE_USER, "app"), auth::test::change(AuthChange::ADD_USER, "app")});
   EXPECT_EQ(abandon(1), unknown_);
-  EXPECT_EQ(machine_.applier->once_stats().table.clients, 1);
+  EXPECT_EQ(machine_.applier->once_stats().table.clients, 0);
 }
 
 TEST_F(Once, RepeatsAndAbandonmentsWorkUnderEveryAlarm) {
