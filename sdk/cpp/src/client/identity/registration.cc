@@ -4,10 +4,24 @@
 
 namespace conclave::inline v1::internal {
 
+namespace {
+
+// Succeeds if a member responds on one of etcd's routes. A proxy may forward only those for keys and leases.
+Task<Result<Reply>> reach_member(const SendRequest& send) {
+  Request status{.method = method::kStatus, .body = "{}"};
+  status.method.optional = true;
+  auto reply = co_await send(std::move(status));
+  if (reply || reply.error().detail.http_status == 0) co_return reply;
+  Request empty_txn{.method = method::kTxn, .body = "{}"};
+  co_return co_await send(std::move(empty_txn));
+}
+
+}  // namespace
+
 // A proxy's response to a route that it lacks looks like its response during an outage. It means the former if it
-// persists while status requests succeed. Closing the connection is such a response too, but a weaker sign.
+// persists while other requests succeed. Closing the connection is such a response too, but a weaker sign.
 Task<Result<std::optional<std::string>>> request_id(const SendRequest& send) {
-  constexpr int kProxyRefusalsMax = 3;
+  constexpr int kProxyRefusalsMax = 4;
   constexpr int kLostConnectionsMax = 12;
   const std::optional<std::string> none;
   for (int refusals = 1;; ++refusals) {
@@ -16,13 +30,15 @@ Task<Result<std::optional<std::string>>> request_id(const SendRequest& send) {
     const ErrorDetail& detail = reply.error().detail;
     const bool lost = detail.http_status == 0 && reply.error().outcome == Outcome::kMayHaveHappened;
     if (!lost && detail.http_status == 0) {
-      if (detail.cause == ErrorCause::kNoSuchRoute) co_return none;
+      const Code code = reply.error().code;
+      if (detail.cause == ErrorCause::kNoSuchRoute || code == Code::kNotFound || code == Code::kUnimplemented)
+        co_return none;
       co_return fail(std::move(reply.error()));
     }
     if (refusals >= (lost ? kLostConnectionsMax : kProxyRefusalsMax)) co_return none;
-    Request status_request{.method = method::kStatus, .body = "{}"};
-    auto status = co_await send(std::move(status_request));
-    if (!status) co_return fail(std::move(status.error()));
+    if (refusals % 2 == 0) continue;  // two in a row, in case the proxy alternates with a backend that is down
+    auto reached = co_await reach_member(send);
+    if (!reached) co_return fail(std::move(reached.error()));
   }
 }
 
