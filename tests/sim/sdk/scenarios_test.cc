@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "conclave/barrier.h"
+#include "conclave/config_publisher.h"
 #include "conclave/counter.h"
 #include "conclave/mutex.h"
 #include "conclave/nonblocking.h"
@@ -167,8 +168,11 @@ TEST(Scenario, AWriteOnASilentConnectionLearnsItsOutcomeWithoutTheRetryBudget) {
     while (budget.take(conclave::internal::BootClock::now())) {
     }
     sim.network.lose_next_response();
-    EXPECT_TRUE(client.commit(conclave::Txn().then(conclave::op::put("key", "second"))));
-    EXPECT_EQ(client.get("key").or_throw().value_or(conclave::KeyValue()).version, 2);
+    EXPECT_TRUE(client.commit(conclave::Txn().then(conclave::op::put("key", "second")), {.timeout = 1500ms}));
+    sim.network.lose_next_response();
+    sim.network.lose_next_response();  // of its one copy
+    EXPECT_TRUE(client.commit(conclave::Txn().then(conclave::op::put("key", "third"))));
+    EXPECT_EQ(client.get("key").or_throw().value_or(conclave::KeyValue()).version, 3);
   });
 }
 
@@ -288,7 +292,7 @@ TEST(Scenario, AHoldWhoseResponseWasLostIsNotAppliedAgain) {
 TEST(Scenario, ALateHoldIsNotAppliedAfterTheRelease) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
     const conclave::Barrier barrier(client, "barrier");
-    sim.network.deliver_next_request_late(200ms);  // before the abandonment is repeated
+    sim.network.deliver_next_request_late(140ms);  // before the abandonment is repeated
     sim.network.lose_next_abandonment();
     EXPECT_EQ(barrier.hold({.call = {.timeout = 100ms}}).error().outcome, conclave::Outcome::kMayHaveHappened);
     ASSERT_TRUE(barrier.release());
@@ -318,6 +322,47 @@ TEST(Scenario, ClosingBarsAnAbandonedWriteAlthoughTheFirstAttemptStalls) {
   });
 }
 
+TEST(Scenario, AnAbandonedWriteIsBarredWithinTheWaitOfADestructor) {
+  play_with_one_and_all_endpoints([](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.commit(put("first")));
+    sim.network.lose_next_request();
+    sim.network.lose_next_abandonment();
+    ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
+    sim.scheduler.run_for(149ms);
+    EXPECT_FALSE(conclave::internal::Access::core(client).identity().unsettled());
+  });
+}
+
+TEST(Scenario, ARecipeThatOnlyReadsSettlesAbandonedWritesFirst) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const std::vector<std::function<bool()>> reads{
+        [&] { return conclave::Counter(client, "counter").value().has_value(); },
+        [&] { return conclave::ConfigPublisher(client, {.prefix = "config/"}).read().has_value(); },
+        [&] { return conclave::Mutex(session, "lock").contenders().has_value(); }};
+    for (const auto& read : reads) {
+      sim.network.lose_next_request();
+      sim.network.lose_next_abandonment();
+      ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
+      ASSERT_TRUE(read());
+      EXPECT_FALSE(conclave::internal::Access::core(client).identity().unsettled());
+      sim.scheduler.run_for(1s);
+    }
+  });
+}
+
+TEST(Scenario, AFirstAddCountsOnceAfterAClientWithoutReceiptsHasResetTheCounter) {
+  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
+    sim.network.deliver_next_request_late(400ms);
+    sim.after(100ms, [&sim] { sim.members->write({{"counter", "5"}}); });
+    sim.after(200ms, [&sim] { sim.members->write({{"counter"}}); });
+    sim.after(700ms, [&sim] { sim.members->write({{"counter", "101"}, {"__counter", "another receipt"}}); });
+    const conclave::Counter counter(client, "counter");
+    EXPECT_EQ(counter.add(100).or_throw(), 100);
+    EXPECT_EQ(counter.value().or_throw(), 101);
+  });
+}
+
 // The open write keeps the floor below the abandoned one. The padding keeps the writes out of batches.
 TEST(Scenario, ALaterWriteBarsAnAbandonedOneAndSparesAnOpenOne) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
@@ -329,7 +374,7 @@ TEST(Scenario, ALaterWriteBarsAnAbandonedOneAndSparesAnOpenOne) {
     conclave::nonblocking::commit(client, padded("open"), {},
                                   [open_succeeded](const auto& done) { *open_succeeded = done.has_value(); });
     sim.scheduler.run_for(100ms);
-    sim.network.deliver_next_request_late(200ms);  // before the abandonment is repeated
+    sim.network.deliver_next_request_late(140ms);  // before the abandonment is repeated
     sim.network.lose_next_abandonment();
     ASSERT_FALSE(client.commit(padded("late"), {.timeout = 100ms}));
     ASSERT_TRUE(client.commit(padded("later")));

@@ -51,7 +51,7 @@ TABLE = [
         (SRC + "recipes/queue.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),
     ]),
     Mutation("first_add_applied_late", "a late first add recreates a deleted counter", FALLBACK, [
-        (SRC + "fallback/receipts.cc", "  if (change.modified == Revision{})\n", "  if (change.modified < Revision{})\n"),
+        (SRC + "fallback/receipts.cc", "(change.modified == Revision{}) txn", "(change.modified < Revision{}) txn"),
     ]),
     Mutation("search_outlasts_restore", "a write whose history was restored waits forever", SCENARIOS, [
         (SRC + "fallback/receipts.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),

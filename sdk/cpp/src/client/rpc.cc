@@ -183,8 +183,10 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
     given_up_unsent();
   }
   if (exchange_) {
-    if (request_.effect == Effect::kOnce || exchange_->responding()) return;
-    if (exchange_->sent() && !take_retry(BootClock::now())) {
+    // Only another request can tell the outcome of an identified write, so it always gets one copy.
+    const bool owed = request_.method.optional && hedges_ == 1;
+    if (request_.effect == Effect::kOnce || (!owed && exchange_->responding())) return;
+    if (!owed && exchange_->sent() && !take_retry(BootClock::now())) {
       --hedges_;
       // A write that fails is abandoned, which yields its outcome and adds less load than a copy.
       if (request_.method.optional &&
@@ -206,6 +208,13 @@ void Call::on_reply(int attempt, HttpReply reply, TimePoint sent_at) {
   if (const auto earlier = overtaken_.extract(attempt)) {
     auto json = Json::parse_response(reply.body);
     const std::size_t endpoint = earlier.mapped().endpoint;
+    // A refusal uses up the write's number, so the later attempts cannot learn its reason.
+    if (request_.method.name() == method::kOnceWrite.name() && json && decode_error(*json)) {
+      AttemptFailure refusal = classify_failure(*core_, endpoint, request_, policy_, reply);
+      if (refusal.retry != Retry::kNever || refusal.may_have_happened) return;
+      endpoint_ = endpoint;
+      return failed(lock, std::move(refusal));
+    }
     if (reply.status != kHttpOk || !reply.failure.empty() || !json || !is_success(*json, request_) ||
         !core_->endpoints().belongs(endpoint, header_cluster(*json), sent_at))
       return;

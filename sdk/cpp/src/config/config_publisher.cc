@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "client/calls/drivers.h"
+#include "client/calls/kv_tasks.h"
 #include "client/core.h"
 #include "config/set_content.h"
 #include "config/text.h"
@@ -36,11 +38,10 @@ ConfigPublisher::ConfigPublisher(const Client& client, PublisherOptions options)
 Result<ConfigSet> ConfigPublisher::read(GetOptions options) const {
   const std::string& prefix = options_.prefix;
   if (prefix.empty()) return fail(no_prefix());
-  const auto found = client_.range({.key = prefix,
-                                    .prefix = true,
-                                    .revision = options.revision,
-                                    .serializable = options.serializable,
-                                    .call = std::move(options.call)});
+  internal::Core& core = internal::Access::core(client_);
+  const RangeOptions all{
+      .key = prefix, .prefix = true, .revision = options.revision, .serializable = options.serializable};
+  const auto found = block(core, read_range(core, all, internal::Limit(options.call, core.call_timeout())));
   if (!found) return fail(found.error());
   ConfigMap values;
   for (const KeyValue& kv : found->kvs) values.emplace(kv.key.substr(prefix.size()), kv.value);

@@ -17,9 +17,22 @@ const KeyValue* only_key(const OpResult& result) {
   return range != nullptr && !range->kvs.empty() ? &range->kvs.front() : nullptr;
 }
 
+Compare receipt_is_unchanged(const Change& change) {
+  return compare::mod_revision(change.receipt) < conclave::number(change.seen) + 1;
+}
+
 // The first change of the key after it was seen decides, and the receipt of that revision is its author's.
 Task<Result<bool>> was_ours(Core& core, const Change& change, const std::string& number, Limit limit) {
-  const WatchOptions first{.key = change.key, .from = Revision{conclave::number(change.seen) + 1}};
+  WatchOptions first{.key = change.key, .from = Revision{conclave::number(change.seen) + 1}};
+  // A client that writes no receipts may have created and deleted a missing key, after which our request fits again.
+  // The first new receipt decides then. If there is none, this one bars the request.
+  if (change.modified == Revision{} && change.receipt != change.key) {
+    const Txn bar = Txn().when(receipt_is_unchanged(change)).then(op::put(change.receipt, ""));
+    auto barred = co_await commit_repeatable(core, bar, limit);
+    if (!barred) co_return fail(std::move(barred.error()));
+    first.key = change.receipt;
+    first.deletes = false;
+  }
   auto batch = co_await find_change(core, first, limit, nullptr);
   if (!batch) co_return fail(std::move(batch.error()));
   if (batch->gap) co_return fail(Code::kUnavailable, change.key + ": the history is compacted");
@@ -32,8 +45,7 @@ Task<Result<bool>> was_ours(Core& core, const Change& change, const std::string&
 Txn with_receipt(const Change& change, const std::string& number) {
   Txn txn = txn_of(change);
   // A key can be missing again after a deletion, but the receipt still shows that it has existed.
-  if (change.modified == Revision{})
-    txn.when(compare::mod_revision(change.receipt) < conclave::number(change.seen) + 1);
+  if (change.modified == Revision{}) txn.when(receipt_is_unchanged(change));
   txn.then(op::put(change.receipt, number)).otherwise(op::get(change.receipt));
   return txn;
 }

@@ -132,7 +132,7 @@ Result<std::vector<KeyValue>> Claim::read_queue(const CallOptions& call, std::in
     return fail(std::move(released.error()));
   RangeOptions range = oldest_key(spec.queue());
   range.limit = limit;
-  auto found = block(core(), read_range(core(), range, until, Purpose::kApplication));
+  auto found = block(core(), read_range(core(), range, until));
   if (!found) return fail(std::move(found.error()));
   std::vector<KeyValue>& keys = found->kvs;
   if (keys.empty()) return keys;

@@ -73,7 +73,9 @@ void nonblocking::add(const Counter& counter, std::int64_t delta, const CallOpti
 }
 
 Result<std::int64_t> Counter::value(CallOptions call) const {
-  auto now = client_.range({.key = name_, .call = std::move(call)});
+  internal::Core& core = internal::Access::core(client_);
+  const RangeOptions key{.key = name_};
+  auto now = block(core, read_range(core, key, internal::Limit(call, core.call_timeout())));
   if (!now) return fail(std::move(now.error()));
   return number_in(*now);
 }

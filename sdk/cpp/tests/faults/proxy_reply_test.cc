@@ -140,7 +140,7 @@ TEST(ProxyReply, RejectionIsFinalAndQuotesTheBody) {
       EXPECT_EQ(error.outcome, Outcome::kNeverWorks);
       EXPECT_THAT(error.message, HasSubstr("blocked by rule 7"));
     }
-    ASSERT_EQ(proxy.requests(), 4);  // a status request shows that the put's rejection concerns all routes
+    ASSERT_EQ(proxy.requests(), 5);  // two requests show that the put's rejection concerns all routes
     EXPECT_EQ(client.state(), ConnectionState::kConnecting);
   }
 }
@@ -188,13 +188,57 @@ TEST(ProxyReply, ThatLacksAllRoutesForAMomentDoesNotSelectTheFallback) {
   std::atomic<int> plain = 0;
   const ScriptedProxy proxy([&](const std::string& request) {
     if (request.starts_with("GET")) return Response{200, "{}"};
-    plain += request.starts_with("POST /v3/kv/") ? 1 : 0;
+    plain += request.starts_with("POST /v3/kv/put") ? 1 : 0;
     if (const int number = ++requests; number >= 2 && number < 7) return Response{number == 2 ? 502 : 404, "down"};
     const bool writes = request.starts_with("POST /v3/once/write") || request.starts_with("POST /v3/once/abandon");
     return writes ? written(request) : Response{200, kRegistered};
   });
   EXPECT_TRUE(proxy.client().put("k", "v", {.call = {.timeout = 60s}}));
   EXPECT_EQ(plain, 0);
+}
+
+TEST(ProxyReply, ToAllButTheKeyRoutesSelectsTheFallback) {
+  for (const Response& refusal :
+       {Response{403, "denied"}, Response{404, "none"}, Response{404, R"({"code":5,"message":"no such route"})"}}) {
+    const ScriptedProxy proxy([&](const std::string& request) {
+      return request.starts_with("POST /v3/kv/") ? Response{200, kGranted} : refusal;
+    });
+    EXPECT_TRUE(proxy.client().put("k", "v")) << refusal.body;
+  }
+}
+
+TEST(ProxyReply, OfEverySecondBackendDoesNotSelectTheFallback) {
+  std::atomic<int> requests = 0;
+  const ScriptedProxy proxy([&](const std::string& request) {
+    if (request.starts_with("GET")) return Response{200, "{}"};
+    if (++requests % 2 == 1) return Response{502, "down"};
+    return request.starts_with("POST /v3/once/write") ? written(request) : Response{200, kRegistered};
+  });
+  const Client client = proxy.client();
+  EXPECT_TRUE(client.put("k", "v", {.call = {.timeout = 60s}}));
+  EXPECT_TRUE(internal::Access::core(client).identity().supported());
+}
+
+// Each number's first request is refused after its copy was sent, and the copy finds the number used up.
+TEST(SlowCommit, ReportsTheRefusalOfItsFirstAttempt) {
+  std::string refused;
+  const ScriptedProxy proxy([&](const std::string& request) {
+    if (request.starts_with("POST /v3/once/abandon")) {
+      std::string body = written(request).body;
+      return Response{200, body.erase(body.find(R"(,"response_put")")) + "}"};
+    }
+    if (!request.starts_with("POST /v3/once/write")) return Response{200, kRegistered};
+    const bool repeated = refused == request;
+    refused = request;
+    std::this_thread::sleep_for(repeated ? 300ms : 1300ms);
+    if (repeated)
+      return Response{409, R"({"code":10,"message":"etcdserver: the write was refused or abandoned earlier"})"};
+    return Response{404, R"({"code":5,"message":"etcdserver: requested lease not found"})"};
+  });
+  const auto put = proxy.client().put("k", "v", {.call = {.timeout = 60s}});
+  ASSERT_FALSE(put);
+  EXPECT_EQ(put.error().detail.cause, ErrorCause::kLeaseNotFound);
+  EXPECT_EQ(put.error().outcome, Outcome::kNeverWorks);
 }
 
 // The response comes only after the member's share of the timeout, a third.

@@ -175,6 +175,7 @@ Task<Resolution> OnceCall::resolve_failure(const Ticket& ticket, Error error) {
   note_lost_identity(ticket, error);
   settle_in_background(*core_);
   if (is_final() && may_resend(error)) co_return Resolution();
+  if (error.detail.cause == ErrorCause::kWriteBarred) error.code = Code::kUnavailable;  // kAborted means a lost lock
   co_return Resolution(fail(std::move(error)));
 }
 
@@ -182,7 +183,9 @@ void OnceCall::note_lost_identity(const Ticket& ticket, Error& error) {
   if (error.detail.cause == ErrorCause::kNoSuchRoute) core_->identity().doubt();
   if (error.detail.cause != ErrorCause::kUnknownClient) return;
   core_->identity().forgotten(ticket);
-  error.message = "the cluster has forgotten this client, because it was restored or has too many clients";
+  error.message =
+      "the cluster has forgotten this client, because it was restored, has too many clients, or "
+      "has changed its authentication";
 }
 
 Task<Resolution> OnceCall::complete(const Ticket& ticket, Reply reply, Verdict verdict) {
