@@ -46,8 +46,7 @@ class BarrierWorkload final : public Workload {
         return !hold->identified || hold->outcome == CallRecord::Outcome::kNoEffect;
       });
       for (const Moment& creation : creations_) {
-        if (creation.history == history && sim_.take_author(unused, {history, creation.revision}) == nullptr)
-          explain_by_fallback(creation);
+        if (creation.history == history) explain(creation, unused);
       }
     }
     for (const Moment& deletion : deletions_) {
@@ -95,13 +94,16 @@ class BarrierWorkload final : public Workload {
   }
 
   // Without an identity, an unanswered request of hold() can hold the barrier again, also after the call has ended.
-  void explain_by_fallback(const Moment& creation) {
+  // An identified hold explains one creation only, so it is not used up for one that the fallback may have made.
+  void explain(const Moment& creation, std::vector<const CallRecord*>& unused) {
     bool late = false;
     for (const CallRecord* hold : holds_) {
       if (hold->identified || !began_before(*hold, creation)) continue;
       if (hold->outcome != CallRecord::Outcome::kNoEffect && creation.time <= hold->ended.time) return;
       late = late || (hold->unanswered && hold->outcome != CallRecord::Outcome::kNoEffect);
     }
+    std::vector<const CallRecord*> copy = unused;
+    if (sim_.take_author(late ? copy : unused, {creation.history, creation.revision}) != nullptr) return;
     if (late) return sim_.journal.count("excused: barrier held by a late request of the fallback");
     sim_.journal.violation("no hold explains revision " + std::to_string(creation.revision));
   }
