@@ -26,7 +26,7 @@ conclave_test(sdk_unit_tests PER_FILE sdk_ DEPS sdk_test_support boost LABELS th
 set_tests_properties(sdk_cache_file_test PROPERTIES LABELS unit)  # slow under TSan, and starts no thread
 set_tests_properties(sdk_shutdown_fork_test PROPERTIES LABELS unit)  # TSan delivers no signals after fork
 conclave_test(sdk_mock_server_tests PER_FILE sdk_ DEPS sdk_test_support
-  SOURCES tests/faults/failover_test.cc tests/faults/proxy_reply_test.cc)
+  SOURCES tests/faults/failover_test.cc tests/faults/proxy_reply_test.cc tests/faults/slow_call_test.cc)
 
 file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
 set(coordination ${process})
@@ -117,7 +117,7 @@ foreach(name async_process auth_process batching_process black_hole_process canc
              locale_process lost_response_process mutex_process observe_process proxy_reply reopen_process reset_process
              security_process session_process short_timeout_process signal_mask_process single_endpoint soak_process
              stopping_member_process thread_limit_process tls transport_process watch_duplex_process watch_large_process
-             watch_many_process watch_process watch_switch_process)
+             watch_many_process watch_process watch_switch_process slow_call)
   set_property(TEST sdk_${name}_test APPEND PROPERTY LABELS transport)
 endforeach()
 set_property(TEST sdk_mutex_contention_test sdk_watch_many_process_test APPEND PROPERTY LABELS stress)

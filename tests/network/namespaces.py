@@ -81,6 +81,11 @@ class Network:
         self.forgotten |= {(self.addresses[client], int(line.split()[1].split(":")[1], 16)) for line in listed}
         self.install(servers)
 
+    def throttle(self, host: str, bytes_per_second: int) -> None:
+        """Limits what `host` sends. heal() does not undo this."""
+        run(*self.on(host), "tc", "qdisc", "add", "dev", "eth0", "root", "tbf",
+            "rate", f"{bytes_per_second}bps", "burst", "16k", "latency", "1s")
+
     def heal(self, *hosts: str) -> None:
         """Removes the faults of these hosts' links, or all faults."""
         self.loss = {link: percent for link, percent in self.loss.items() if hosts and not set(link) & set(hosts)}

@@ -127,6 +127,19 @@ void writer(const std::string& call) {
   ready_until_input();
 }
 
+// Overwrites one key with values of this many bytes.
+void uploader(const std::string& bytes) {
+  const Client client = open_client();
+  const std::string value(std::stoul(bytes), 'v');
+  const std::jthread worker([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(300ms)) {
+      const double began = monotonic();
+      if (succeeded("put large", client.put("app/large", value))) emit("uploaded", std::to_string(monotonic() - began));
+    }
+  });
+  ready_until_input();
+}
+
 void sessions(const std::string& count) {
   std::vector<std::pair<Client, Session>> all;
   while (all.size() < std::stoul(count)) {
@@ -178,6 +191,6 @@ void idle(const std::string& /*unused*/) {
 int main(int argc, char** argv) {
   const std::map<std::string, void (*)(const std::string&)> roles{
       {"orders", orders},     {"writer", writer}, {"sessions", sessions}, {"holder", holder},
-      {"instance", instance}, {"caller", caller}, {"idle", idle}};
+      {"instance", instance}, {"caller", caller}, {"idle", idle},         {"uploader", uploader}};
   roles.at(argc > 1 ? argv[1] : "")(argc > 2 ? argv[2] : "");
 }

@@ -86,14 +86,15 @@ def leader_kill(site, kills):
 
 
 def write_stall(site, rounds):
-    """Each silent fault, this many times, stalls a put for no longer than the election and 1.5 s."""
-    writer = site.run("put", "writer", "put")
+    """Each silent fault, this many times, stalls a small or large put for no longer than the election and 1.5 s."""
+    writer, uploader = site.run("put", "writer", "put"), site.run("large", "uploader", 400_000)
     network, hosts, late = site.network, list(site.network.addresses), []
     faults = {"the leader cannot send": lambda leader: network.drop([leader], hosts),
               "the leader cannot receive": lambda leader: network.drop(hosts, [leader]),
               "the leader is cut off": lambda leader: network.cut([leader], hosts),
               "the leader is cut off from its peers": lambda leader: network.cut([leader], MEMBERS),
-              "the client's connections are forgotten": lambda _: network.forget_connections("put", MEMBERS)}
+              "the client's connections are forgotten": lambda _: [network.forget_connections(client, MEMBERS)
+                                                                   for client in ("put", "large")]}
     for name, inject in [*faults.items()] * rounds:
         leader, since = site.leader(), monotonic()
         inject(leader.name)
@@ -102,14 +103,27 @@ def write_stall(site, rounds):
         election = monotonic() - since if "leader" in name else 0
         sleep(6)  # longer than the call timeout
         stall = max((float(text) for _, text in writer.events("stalled", since)), default=0)
-        print(f"{name}: election {election:.2f} s, longest write {stall:.2f} s", flush=True)
-        if stall > election + 1.5:
+        large = max(float(text) for _, text in uploader.events("uploaded", since))
+        print(f"{name}: election {election:.2f} s, longest write {stall:.2f} s, of 400 kB {large:.2f} s", flush=True)
+        if max(stall, large) > election + 1.5:
             late.append(name)
         network.heal()
         site.wait_for_orders()
         sleep(3)  # the client returns to the leader
-    assert not writer.events("unknown") and not writer.events("failed"), writer.events("unknown") + writer.events("failed")
+    errors = [event for client in (writer, uploader) for kind in ("unknown", "failed") for event in client.events(kind)]
+    assert not errors, errors
     assert not late, late
+
+
+def slow_link(site, puts):
+    """This many puts succeed although each upload takes 4 of the call's 5 s, which leaves no room for a second copy."""
+    clients = {name: site.run(name, "uploader", 600_000, endpoints) for name, endpoints in (("all", MEMBERS), ("one", ["m0"]))}
+    for name in clients:
+        site.network.throttle(name, 210_000)
+    for client in clients.values():
+        eventually(lambda client=client: sum(float(text) > 3 for _, text in client.events("uploaded")) >= puts,
+                   10 * puts, "the slow uploads end")
+    site.expect_none("failed", "unknown")
 
 
 def hanging_dns(site, seconds):

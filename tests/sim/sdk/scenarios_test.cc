@@ -333,6 +333,21 @@ TEST(Scenario, AnAbandonedWriteIsBarredWithinTheWaitOfADestructor) {
   });
 }
 
+TEST(Scenario, AnAbandonedWriteIsBarredWithinThatWaitDespiteSlowHandshakes) {
+  play_with_one_and_all_endpoints([](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.commit(put("first")));
+    auto& core = conclave::internal::Access::core(client);
+    for (std::size_t member = 0; member < core.endpoints().size(); ++member)
+      core.endpoints().member(member)->forget_idle();
+    sim.network.handshake = 80ms;
+    sim.network.lose_next_request();
+    ASSERT_FALSE(client.commit(put("late"), {.timeout = 100ms}));
+    ASSERT_TRUE(core.identity().unsettled());
+    sim.scheduler.run_for(149ms);
+    EXPECT_FALSE(core.identity().unsettled());
+  });
+}
+
 TEST(Scenario, ARecipeThatOnlyReadsSettlesAbandonedWritesFirst) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
     const auto session = conclave::Session::open(client).or_throw();

@@ -41,6 +41,7 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     bool cancel() override { return lane->cancel(*this, false); }
     bool cancel_unsent() override { return lane->cancel(*this, true); }
     bool sent() const override { return lane->has_reached(*this, &Exchange::sent); }
+    bool transferring() const override { return lane->has_reached(*this, &Exchange::transferring); }
     bool responding() const override { return lane->has_reached(*this, &Exchange::responding); }
 
     std::shared_ptr<BatchLane> lane;

@@ -20,8 +20,8 @@ constexpr std::chrono::milliseconds kTooLate{5};         // less than this left:
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::chrono::seconds kHedgeAfter{1};
 constexpr int kHedgesMax = 3;
-constexpr std::chrono::microseconds kUploadTimePerByte{
-    10};  // of a slow link, on which a second copy would only compete
+constexpr std::chrono::microseconds kUploadTimePerByte{10};  // on a slow link
+constexpr int kSizeAllowanceDivisor = 25;                    // of the call's timeout
 
 constexpr std::chrono::minutes kPatientMax{2};  // enough for a full queue of logins at the default bcrypt cost
 constexpr std::chrono::milliseconds kCommitWaitMax{60000};  // a member gives a proposal up much earlier
@@ -139,9 +139,16 @@ void Call::wait_on(int attempt, TimePoint latest) {
   TimePoint until = std::min(attempt_until_, latest);
   if (core_->endpoints().size() > 1 || until > policy_.deadline)
     until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
-  if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter) + upload_time(request_));
+  if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter) + size_allowance());
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
+}
+
+// Delays the copy of a large request, which may be crossing a slow link behind a proxy or between the members. The
+// connection may be dead instead, so the first copy keeps most of the call's time.
+std::chrono::nanoseconds Call::size_allowance() const {
+  const std::chrono::nanoseconds whole = upload_time(request_);
+  return hedges_ > 0 ? whole : std::min(whole, (policy_.deadline - started_at_) / kSizeAllowanceDivisor);
 }
 
 // A login is slow and expensive on a healthy member too, so it is sent at most twice.
@@ -154,7 +161,7 @@ bool Call::may_hedge() const {
 TimePoint Call::hedge_after_probe_from() const {
   const bool paced = policy_.purpose == Purpose::kRefresh || policy_.purpose == Purpose::kKeepalive || is_login();
   if (paced || request_.effect == Effect::kOnce || request_.method.expensive || hedges_ > 0) return kNever;
-  return sent_at_ + kHedgeAfter + upload_time(request_);
+  return sent_at_ + kHedgeAfter + size_allowance();
 }
 
 // What has silenced one connection, such as a NAT that lost its state, may have silenced them all.
@@ -174,6 +181,7 @@ bool Call::overtaken_sent() const {
 // A single endpoint may be a load balancer, so a probe says nothing about the member behind this connection. The
 // request is repeated on a new connection instead. The earlier attempt continues, because its member may only be slow.
 void Call::hedge(std::unique_lock<std::mutex>& lock) {
+  if (transferring()) return wait_on(attempt_);  // a copy would compete for the link
   ++hedges_;
   const bool write = request_.effect != Effect::kNone;
   forget_idle_connections();
@@ -318,9 +326,10 @@ Error Call::out_of_time(bool unsent) const {
 }
 
 // How long an attempt that was sent may outlast its share of the timeout. A commit takes as long through any member, so
-// giving it up early would only make a slow cluster fail every attempt.
+// giving it up early would only make a slow cluster fail every attempt. The same holds for a long download.
 TimePoint Call::awaited_until() const {
   if (request_.effect == Effect::kOnce) return policy_.deadline;
+  if (transferring() && exchange_->responding()) return std::min(policy_.deadline, after(kHedgeAfter));
   if (!request_.method.needs_leader || policy_.attempt_max || policy_.purpose == Purpose::kRefresh) return sent_at_;
   const auto longest = std::min(core_->call_timeout(), kCommitWaitMax);
   return std::min(policy_.deadline, sent_at_ + longest + upload_time(request_));
@@ -377,7 +386,7 @@ void Call::probe_member(std::unique_lock<std::mutex>& lock) {
   };
   core_->probes().ask(endpoint, limit, [self, attempt, endpoint, second_limit, confirmed](Probes::Finding finding) {
     std::unique_lock inner(self->mutex_);
-    const bool costly = self->request_.effect == Effect::kOnce || upload_time(self->request_) >= kHedgeAfter;
+    const bool costly = self->request_.effect == Effect::kOnce || self->size_allowance() >= kHedgeAfter;
     const bool with_member = costly && self->exchange_ && self->exchange_->sent();
     inner.unlock();
     if (finding != Probes::Finding::kSilent || !with_member) return self->on_finding(attempt, finding);
@@ -398,7 +407,10 @@ void Call::wait_for_connection(std::unique_lock<std::mutex>& lock) {
 void Call::on_finding(int attempt, Probes::Finding finding) {
   std::unique_lock lock(mutex_);
   if (over_ || attempt != attempt_) return;
-  if (finding == Probes::Finding::kSilent) return give_up(lock, "the member stopped responding", true);
+  if (finding == Probes::Finding::kSilent) {
+    if (transferring()) return wait_on(attempt);  // the probe was queued behind this call's data
+    return give_up(lock, "the member stopped responding", true);
+  }
   const bool elsewhere = request_.effect != Effect::kOnce && core_->endpoints().any_untried(tried_);
   if (finding == Probes::Finding::kNoLeader && elsewhere) return give_up(lock, "the member has no leader", true);
   const TimePoint hedge_from = finding == Probes::Finding::kAnswers ? hedge_after_probe_from() : kNever;
@@ -407,7 +419,7 @@ void Call::on_finding(int attempt, Probes::Finding finding) {
 }
 
 void Call::give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead) {
-  const bool continues = exchange_ && policy_.purpose == Purpose::kKeepalive && std::ssize(overtaken_) < kHedgesMax;
+  const bool continues = exchange_ && policy_.attempts_overlap && std::ssize(overtaken_) < kHedgesMax;
   const bool unsent = continues ? !exchange_->sent() : given_up_unsent();
   if (continues) overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
   if (exchange_ && !unsent && !exchange_->cancel()) return;  // the answer is just coming in

@@ -52,6 +52,8 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   void on_finding(int attempt, Probes::Finding finding);
   void wait_on(int attempt, TimePoint latest = kNever);  // mutex_ held
   void wait_for_connection(std::unique_lock<std::mutex>& lock);
+  std::chrono::nanoseconds size_allowance() const;
+  bool transferring() const { return exchange_ && exchange_->transferring(); }
   bool may_hedge() const;
   TimePoint hedge_after_probe_from() const;
   void forget_idle_connections() const;

@@ -21,6 +21,7 @@ class HttpConnection {
   virtual void carry(std::shared_ptr<HttpExchange> exchange) = 0;
   virtual void finish() = 0;                        // the tail of the request may go
   virtual void send(std::string_view /*bytes*/) {}  // see Stream::send
+  virtual bool transferring() { return false; }     // see Exchange::transferring
   virtual void close() = 0;                         // the exchange is over, and hears nothing any more
 };
 

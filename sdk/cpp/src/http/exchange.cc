@@ -56,6 +56,13 @@ bool HttpExchange::cancel_unsent() {
   return cancel();
 }
 
+bool HttpExchange::transferring() const {
+  std::unique_lock lock(connection_mutex_);
+  const auto connection = connection_;
+  lock.unlock();
+  return sent() && connection && connection->transferring();
+}
+
 void HttpExchange::finish() {
   tail_ready_ = true;
   std::unique_lock lock(connection_mutex_);

@@ -33,6 +33,7 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   bool cancel() override;
   bool cancel_unsent() override;
   bool sent() const override { return phase_ == Phase::kSent; }
+  bool transferring() const override;
   bool responding() const override { return responding_; }
   void finish() override;
   bool duplex() const override { return duplex_; }
@@ -71,7 +72,7 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   std::atomic<bool> duplex_{false};
   std::atomic<bool> paused_{false};
 
-  std::mutex connection_mutex_;
+  mutable std::mutex connection_mutex_;
   std::shared_ptr<HttpConnection> connection_;  // null before start() and after the end
   std::function<void()> read_on_;               // set while the connection waits for resume()
 

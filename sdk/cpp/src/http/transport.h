@@ -36,7 +36,8 @@ class Exchange {
   // The same, but only if the request has not left: true means that nothing can have happened.
   virtual bool cancel_unsent() = 0;
   virtual bool sent() const = 0;
-  virtual bool responding() const = 0;  // the headers of the response have arrived
+  virtual bool transferring() const = 0;  // the upload or the download is making progress
+  virtual bool responding() const = 0;    // the headers of the response have arrived
 };
 
 // What a stream sends: `head` at once, and `tail` (if any) when finish() is called. The answer is read from then on.

@@ -1,20 +1,15 @@
 // Responses that come from an HTTP proxy instead of a member.
-#include <arpa/inet.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <atomic>
-#include <functional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "conclave/mutex.h"
 #include "conclave/watch.h"
-#include "sdk/cpp/testing/reserved_port.h"
+#include "sdk/cpp/tests/faults/scripted_proxy.h"
 #include "session/session_core.h"
 #include "session/session_source.h"
 #include "support/test_log.h"
@@ -25,6 +20,7 @@ namespace conclave {
 namespace {
 
 using namespace std::chrono_literals;
+using namespace testing::scripted;
 using testing::eventually;
 using ::testing::HasSubstr;
 using testing::LogCounter;
@@ -32,82 +28,6 @@ using testing::LogCounter;
 constexpr const char* kMaintenance = R"({"status":"maintenance"})";
 // Valid as the response to a lease grant and to a transaction.
 constexpr const char* kGranted = R"({"header":{"revision":"5"},"TTL":"600","succeeded":true})";
-
-constexpr int kCloseConnection = 444;  // as in nginx
-
-struct Response {
-  int status = 0;  // 0: the connection stays open without a response
-  std::string body = {};
-};
-
-// Serves one request per connection.
-class ScriptedProxy {
- public:
-  using Script = std::function<Response(const std::string& request)>;
-
-  ScriptedProxy(int status, const std::string& body)
-      : ScriptedProxy([=](const std::string&) {
-          return Response{status, body};
-        }) {}
-  explicit ScriptedProxy(Script script) : script_(std::move(script)) {
-    sockaddr_in address = testing::loopback(0);
-    socklen_t size = sizeof address;
-    EXPECT_EQ(::bind(listener_, reinterpret_cast<sockaddr*>(&address), size), 0);
-    EXPECT_EQ(::listen(listener_, 64), 0);
-    EXPECT_EQ(::getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &size), 0);
-    url_ = "http://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
-    thread_ = std::thread([this] {
-      for (int peer = 0; (peer = ::accept(listener_, nullptr, nullptr)) >= 0;) serve(peer);
-    });
-  }
-  ~ScriptedProxy() {
-    ::shutdown(listener_, SHUT_RDWR);
-    thread_.join();
-    for (const int peer : peers_) ::close(peer);
-    ::close(listener_);
-  }
-
-  const std::string& url() const { return url_; }
-  Client client() const { return Client::open({.endpoints = {url_}}).or_throw(); }
-  int requests() const { return requests_; }
-
- private:
-  static bool complete(const std::string& request) {
-    const std::string name = "Content-Length:";
-    const std::size_t end = request.find("\r\n\r\n");
-    if (request.starts_with("GET ")) return end != std::string::npos;
-    return end != std::string::npos &&
-           request.size() >= end + 4 + std::stoul(request.substr(request.find(name) + name.size()));
-  }
-
-  void serve(int peer) {
-    peers_.push_back(peer);
-    const timeval timeout{.tv_sec = 5, .tv_usec = 0};
-    ::setsockopt(peer, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-    std::string request;
-    while (!complete(request)) {
-      char buffer[4096];
-      const ssize_t size = ::recv(peer, buffer, sizeof buffer, 0);
-      if (size <= 0) return;
-      request.append(buffer, static_cast<std::size_t>(size));
-    }
-    if (request.starts_with("POST")) ++requests_;  // not the pings
-    const Response response = script_(request);
-    if (response.status == kCloseConnection) ::shutdown(peer, SHUT_WR);
-    if (response.status == 0 || response.status == kCloseConnection) return;
-    const std::string text = "HTTP/1.1 " + std::to_string(response.status) + " Scripted\r\nConnection: close\r\n" +
-                             "Content-Length: " + std::to_string(response.body.size()) + "\r\n\r\n" + response.body;
-    (void)::send(peer, text.data(), text.size(), MSG_NOSIGNAL);
-    ::shutdown(peer, SHUT_WR);
-  }
-
-  const Script script_;
-  const int listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  std::string url_;
-  std::atomic<int> requests_{0};
-  std::vector<int> peers_;
-  std::thread thread_;
-};
 
 TEST(ProxyReply, WithoutHeaderIsAnError) {
   for (const char* body : {kMaintenance, "{}", "[]", R"({"header":"x"})", R"({"result":{}})", "<html>"}) {
@@ -165,15 +85,6 @@ TEST(ProxyReply, DoesNotCountAsConnected) {
 }
 
 // The responses of a member with exactly-once writes.
-constexpr const char* kRegistered = R"({"header":{"revision":"5"},"client":"SUQ="})";
-
-Response written(const std::string& request) {
-  const std::string name = R"("sequence":)";
-  const std::string sequence = std::to_string(std::stoi(request.substr(request.find(name) + name.size())));
-  return {200, R"({"header":{"revision":"5"},"identity":{"client":"SUQ=","sequence":")" + sequence +
-                   R"("},"response_put":{}})"};
-}
-
 TEST(ProxyReply, ToTheRegistrationAloneSelectsTheFallback) {
   for (const int status : {200, 302, 401, 403, 404, kCloseConnection, 502, 503}) {
     const ScriptedProxy proxy([status](const std::string& request) {
@@ -217,60 +128,6 @@ TEST(ProxyReply, OfEverySecondBackendDoesNotSelectTheFallback) {
   const Client client = proxy.client();
   EXPECT_TRUE(client.put("k", "v", {.call = {.timeout = 60s}}));
   EXPECT_TRUE(internal::Access::core(client).identity().supported());
-}
-
-// Each number's first request is refused after its copy was sent, and the copy finds the number used up.
-TEST(SlowCommit, ReportsTheRefusalOfItsFirstAttempt) {
-  std::string refused;
-  const ScriptedProxy proxy([&](const std::string& request) {
-    if (request.starts_with("POST /v3/once/abandon")) {
-      std::string body = written(request).body;
-      return Response{200, body.erase(body.find(R"(,"response_put")")) + "}"};
-    }
-    if (!request.starts_with("POST /v3/once/write")) return Response{200, kRegistered};
-    const bool repeated = refused == request;
-    refused = request;
-    std::this_thread::sleep_for(repeated ? 300ms : 1300ms);
-    if (repeated)
-      return Response{409, R"({"code":10,"message":"etcdserver: the write was refused or abandoned earlier"})"};
-    return Response{404, R"({"code":5,"message":"etcdserver: requested lease not found"})"};
-  });
-  const auto put = proxy.client().put("k", "v", {.call = {.timeout = 60s}});
-  ASSERT_FALSE(put);
-  EXPECT_EQ(put.error().detail.cause, ErrorCause::kLeaseNotFound);
-  EXPECT_EQ(put.error().outcome, Outcome::kNeverWorks);
-}
-
-// The response comes only after the member's share of the timeout, a third.
-TEST(SlowCommit, IsAwaitedInsteadOfRepeatedOnEachMember) {
-  std::atomic<int> writes = 0;
-  const auto script = [&](const std::string& request) {
-    if (!request.starts_with("POST /v3/once/write")) return Response{200, kRegistered};
-    ++writes;
-    std::this_thread::sleep_for(2500ms);
-    return written(request);
-  };
-  const ScriptedProxy first(script);
-  const ScriptedProxy second(script);
-  const ScriptedProxy third(script);
-  const Client client = Client::open({.endpoints = {first.url(), second.url(), third.url()}}).or_throw();
-  internal::Access::core(client).tuning().call_quiet = 1h;  // these proxies cannot respond to a probe meanwhile
-  EXPECT_TRUE(client.put("k", "v"));
-  EXPECT_EQ(writes, 1);
-}
-
-TEST(SlowCommit, OfALargeValueGetsNoCompetingCopy) {
-  std::atomic<int> writes = 0;
-  const ScriptedProxy proxy([&](const std::string& request) {
-    if (!request.starts_with("POST /v3/once/write")) return Response{200, kRegistered};
-    if (++writes == 1) std::this_thread::sleep_for(1500ms);
-    return written(request);
-  });
-  std::atomic<int> attempts = 0;
-  ClientOptions options{.endpoints = {proxy.url()}, .call_timeout = 60s};
-  options.on_call = [&](const CallReport& report) { attempts = report.attempts; };
-  EXPECT_TRUE(Client::open(options).or_throw().put("k", std::string(1 << 20, 'v')));
-  EXPECT_EQ(attempts, 1);
 }
 
 TEST(SlowLogin, IsAwaitedWhileItsMemberIsHealthy) {

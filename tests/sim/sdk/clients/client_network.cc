@@ -50,7 +50,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     if (closed_) return;
     exchange_ = std::move(exchange);
     if (open) return begin();
-    process_.io().after(latency(), [self = shared_from_this()] { self->connect(); });
+    process_.io().after(network_.handshake + latency(), [self = shared_from_this()] { self->connect(); });
   }
 
   void finish() {

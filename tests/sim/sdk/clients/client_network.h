@@ -48,6 +48,7 @@ class ClientNetwork {
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
 
   MessageFaults faults;
+  Time handshake{};  // added to the setup of each connection
 
  private:
   class Socket;

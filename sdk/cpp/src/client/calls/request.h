@@ -47,18 +47,20 @@ enum class Purpose : std::uint8_t {
   kApplication,
   kRecipe,     // may wait without limit, so an attempt ends after the call timeout
   kRefresh,    // its owner repeats it after a failure: time for two attempts, which never overlap
-  kKeepalive,  // a timed-out attempt continues beside the next one
+  kKeepalive,  // its attempts overlap
   kCleanup,    // as kRecipe, and also while the client closes
   kLogin,      // also while the client closes; once sent, it is awaited beyond the deadline while its member is healthy
 };
 
 struct CallPolicy {
-  CallPolicy(Purpose given, TimePoint until) : purpose(given), deadline(until) {}
+  CallPolicy(Purpose given, TimePoint until)
+      : purpose(given), deadline(until), attempts_overlap(given == Purpose::kKeepalive) {}
 
   bool survives_close() const { return purpose == Purpose::kCleanup || purpose == Purpose::kLogin; }
 
   Purpose purpose;
   TimePoint deadline;
+  bool attempts_overlap;                                // a timed-out attempt continues beside the next one
   std::optional<std::chrono::nanoseconds> attempt_max;  // unset: as the purpose says
   std::chrono::milliseconds pause_max{2000};            // between two attempts
 };

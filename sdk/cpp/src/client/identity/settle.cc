@@ -1,6 +1,5 @@
 #include "client/identity/settle.h"
 
-#include <array>
 #include <memory>
 #include <utility>
 
@@ -13,17 +12,16 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kCloseWaitsForSettling{500};
-// The first fits three times into the wait of a client's destructor. The second is for slower links.
-constexpr std::array kHurriedAttempts{std::chrono::milliseconds(50), std::chrono::milliseconds(150)};
+constexpr std::chrono::milliseconds kHurriedAttempt{50};  // fits three times into the wait of a client's destructor
 
-// The member in use has probably stalled, and the process may be about to exit. The first calls therefore move on to
-// other members and connections long before a failover would.
+// The member in use has probably stalled, and the process may be about to exit. The first call therefore moves on to
+// other members and connections long before a failover would. Its attempts overlap, because the link may be slow.
 Task<void> settle_until_confirmed(Core& core) {
   Backoff backoff;
-  for (std::size_t round = 0; core.identity().continue_settling(); ++round) {
-    const bool hurried = round < kHurriedAttempts.size();
-    CallPolicy policy(Purpose::kCleanup, after(hurried ? 3 * kHurriedAttempts[round] : core.call_timeout()));
-    if (hurried) policy.attempt_max = kHurriedAttempts[round];
+  for (bool hurried = true; core.identity().continue_settling(); hurried = false) {
+    CallPolicy policy(Purpose::kCleanup, after(hurried ? kCloseWaitsForSettling : core.call_timeout()));
+    if (hurried) policy.attempt_max = kHurriedAttempt;
+    policy.attempts_overlap = hurried;
     const Status settled = co_await settle_abandoned(core, policy, std::stop_token());
     if (settled || hurried) continue;
     const Status paused = co_await pause_for(core, backoff.next(), Limit());

@@ -25,6 +25,7 @@
 #include "http/beast/request_text.h"
 #include "http/dialer.h"
 #include "http/exchange.h"
+#include "http/tcp_state.h"
 #include "http/tls.h"
 #include "runtime/classic_locale.h"
 #include "runtime/weak_call.h"
@@ -86,6 +87,11 @@ class Wire : public std::enable_shared_from_this<Wire> {
   void send_more(std::string_view bytes) {
     std::scoped_lock lock(mutex_);
     if (open_ && !closed_ && exchange_) send(body_piece(exchange_->request(), bytes));
+  }
+
+  bool transferring() {
+    std::scoped_lock lock(mutex_);
+    return open_ && !closed_ && is_transferring(descriptor_);
   }
 
   // From any thread. The exchange hears nothing any more.
@@ -375,6 +381,7 @@ class BeastConnection : public HttpConnection {
   void carry(std::shared_ptr<HttpExchange> exchange) override { wire_->carry(std::move(exchange)); }
   void finish() override { wire_->finish(); }
   void send(std::string_view bytes) override { wire_->send_more(bytes); }
+  bool transferring() override { return wire_->transferring(); }
   void close() override { wire_->close(); }
 
  private:

@@ -95,6 +95,8 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
     if (body) body->finish();
   }
 
+  bool transferring() override { return socket_->transferring(); }
+
   void close() override {
     std::shared_ptr<HttpExchange> dropped;
     {

@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <system_error>
 
+#include "http/tcp_state.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -61,6 +63,11 @@ void ClientSocket::on_handshake_start() {
 void ClientSocket::on_upload() {
   const MutexGuard lock(mutex_);
   if (!may_continue()) throw AbandonedRequest();
+}
+
+bool ClientSocket::transferring() {
+  const MutexGuard lock(mutex_);
+  return duplicated_ && is_transferring(duplicate_);
 }
 
 // Duplicates the connected socket if that is still to be done.

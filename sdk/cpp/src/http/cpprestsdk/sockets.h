@@ -42,6 +42,7 @@ class ClientSocket {
   void before_request(void* handle, bool tls) CONCLAVE_EXCLUDES(mutex_);
   // Called while that request is sent. Throws AbandonedRequest if it must not continue.
   void on_upload() CONCLAVE_EXCLUDES(mutex_);
+  bool transferring() CONCLAVE_EXCLUDES(mutex_);  // see Exchange::transferring
 
   // Fails the current request and all later ones. Returns false if the socket is not connected yet: the request then
   // needs cpprestsdk's cancellation, which is safe at that stage.
