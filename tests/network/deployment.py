@@ -148,6 +148,13 @@ class Deployment:
         for name in WORKERS:
             self.services[name].wait("written", since)
 
+    def wait_for_catch_up(self) -> None:
+        def applied() -> list[int]:
+            return [int(member.call("maintenance/status")["raftAppliedIndex"]) for member in self.members]
+
+        target = max(eventually(applied, 30, "all members respond"))
+        eventually(lambda: min(applied()) >= target, 30, "all members catch up")
+
     def stop_and_check(self) -> None:
         """Checks for one holder at a time, rising tokens, and no lost or doubled order."""
         self.wait_for_orders()

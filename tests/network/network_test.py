@@ -108,6 +108,9 @@ def write_stall(site, rounds):
         if max(stall, large) > election + 1.5:
             late.append(name)
         network.heal()
+        since = monotonic()
+        site.wait_for_catch_up()  # otherwise the next fault leaves no quorum that can commit
+        print(f"  all members caught up in {monotonic() - since:.2f} s", flush=True)
         site.wait_for_orders()
         sleep(3)  # the client returns to the leader
     errors = [event for client in (writer, uploader) for kind in ("unknown", "failed") for event in client.events(kind)]
