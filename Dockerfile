@@ -30,6 +30,7 @@ RUN apt-get update -qq \
  && useradd --system --uid 2379 --user-group --no-create-home --home-dir /var/lib/conclave conclave \
  && install -d -o conclave -g conclave -m 700 /var/lib/conclave
 COPY docker/healthcheck /usr/local/bin/conclave-healthcheck
+COPY docker/restore /usr/local/bin/conclave-restore
 COPY docker/secure-setup /usr/local/bin/conclave-secure-setup
 COPY docker/kubernetes-setup /usr/local/bin/conclave-kubernetes-setup
 COPY --from=build /out/bin/ /usr/local/bin/
