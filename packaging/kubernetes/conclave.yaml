@@ -65,7 +65,7 @@ kind: StatefulSet
 metadata:
   name: "conclave"
   labels: {app.kubernetes.io/name: "conclave"}
-  annotations: {conclave-pod-hash: "a95da7ab94e58bbb"}  # Shows Helm whether an upgrade restarts pods.
+  annotations: {conclave-pod-hash: "b376a76c2a9f14c5"}  # Shows Helm whether an upgrade restarts pods.
 spec:
   serviceName: conclave-members
   replicas: 3  # Changing this number does not change the cluster's membership.
@@ -74,17 +74,18 @@ spec:
     matchLabels: {app.kubernetes.io/name: "conclave"}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: "conclave"}
+      labels:
+        app.kubernetes.io/name: "conclave"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false  # The programs would read the injected CONCLAVE_* variables as settings.
       securityContext:
+        fsGroup: 2379
+        fsGroupChangePolicy: "OnRootMismatch"
+        runAsGroup: 2379
         runAsNonRoot: true
         runAsUser: 2379
-        runAsGroup: 2379
-        fsGroup: 2379
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile: {"type":"RuntimeDefault"}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -128,12 +129,44 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
-          # Liveness needs no quorum, so that the loss of two members does not restart the third.
+          # Node drains ignore minReadySeconds, and so do many versions' parallel StatefulSets.
           startupProbe:
-            httpGet: {path: /livez, port: metrics}
-            periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 300
+            exec:
+              command:
+                - bash
+                - -c
+                - |
+                  #!/bin/bash
+                  # Keeps a started member unready for DELAY seconds, which paces updates and node drains.
+                  # After a restart of all members, the oldest skips the delay to serve clients; the others keep pacing.
+                  #   startup-probe DELAY MEMBERS
+                  delay=$1 members=$2 own=${POD##*-} now=$EPOCHSECONDS
+                  get() { curl -fs --fail-early --noproxy '*' --connect-timeout 0.5 --max-time 1 "http://$1:2381/$2"; }
+                  started() {  # HOST CHECK: prints the member's start time if it passes the check
+                    [[ $(get "$1" "{$2,metrics}") =~ process_start_time_seconds\ ([0-9][0-9.e+]*) ]] && printf %.0f "${BASH_REMATCH[1]}"
+                  }
+                  hold() { echo "waiting for readinessDelaySeconds" && exit 1; }
+                  start=$(started 127.0.0.1 livez) || { echo "/livez fails" && exit 1; }
+                  ((now - start <= delay)) || exit 0
+                  # An update waits for the last member first, so that one never skips the delay.
+                  ((own < members - 1)) || hold
+                  get 127.0.0.1 readyz >/dev/null || hold
+                  waiting=1
+                  for ((number = 0; number < members; number++)); do
+                    if ((number != own)) && other=$(started "${POD%-*}-$number.$DOMAIN" readyz); then
+                      ((now - other <= delay)) || hold
+                      ((number == members - 1 || other > start || (other == start && number > own))) || hold
+                      waiting=$((waiting + 1))
+                    fi
+                  done
+                  ((waiting > members / 2)) || hold  # An unreachable member may be in service.
+                - startup-probe
+                - "35"
+                - "3"
+            periodSeconds: 1
+            timeoutSeconds: 15
+            failureThreshold: 635
+          # Liveness needs no quorum, so that the loss of two members does not restart the third.
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             periodSeconds: 10
@@ -141,8 +174,6 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
-            # Outlasts DNS caches. Node drains ignore minReadySeconds, and so do many versions' parallel StatefulSets.
-            initialDelaySeconds: 35
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 3
@@ -162,24 +193,25 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: conclave-setup-42869b58
+  name: conclave-setup-7a0b8038
   labels: {app.kubernetes.io/name: conclave-setup}
 spec:
   backoffLimit: 10
   template:
     metadata:
-      labels: {app.kubernetes.io/name: conclave-setup}
+      labels:
+        app.kubernetes.io/name: "conclave-setup"
     spec:
       restartPolicy: Never
       serviceAccountName: conclave-setup
       enableServiceLinks: false  # The programs would read the injected CONCLAVE_* variables as settings.
       securityContext:
+        fsGroup: 2379
+        fsGroupChangePolicy: "OnRootMismatch"
+        runAsGroup: 2379
         runAsNonRoot: true
         runAsUser: 2379
-        runAsGroup: 2379
-        fsGroup: 2379
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile: {"type":"RuntimeDefault"}
       containers:
         - name: setup
           image: "conclave:0.4.0"

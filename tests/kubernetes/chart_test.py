@@ -1,5 +1,6 @@
 """Checks what the chart renders and refuses without a cluster. Needs helm in PATH."""
 import json
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -14,17 +15,36 @@ from manual import ROOT
 
 CHART = ROOT / "packaging/helm/conclave"
 EVERYTHING = Path(__file__).with_name("everything.yaml")
+FREE_MAPS = ("flags", "nodeSelector", "labels", "podLabels", "podAnnotations", "serviceAnnotations", "podSecurityContext")
+LABEL = "app.kubernetes.io/name"
+S3 = "backupJob.s3.url=s3://a/b,backupJob.s3.credentialsSecret=a"
 
 
 def run(*command):
     return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
 
 
+def parent_chart(directory, dependency=CHART):
+    """Returns the chart "shop" from `helm create`, with Conclave as its dependency."""
+    parent = Path(directory, "shop")
+    parent.parent.mkdir(exist_ok=True)
+    run("helm", "create", parent).check_returncode()
+    shutil.copytree(dependency, parent / "charts/conclave")
+    with (parent / "Chart.yaml").open("a") as file:
+        file.write('dependencies: [{name: conclave, version: "*", condition: conclave.enabled}]\n')
+    return parent
+
+
+def pod_template(item):
+    spec = item.get("spec", {})
+    return pod_template(spec["jobTemplate"]) if "jobTemplate" in spec else spec.get("template", {})
+
+
 def misspell(values, path=()):
     """Adds an unknown key to every map with fixed keys, and returns those keys."""
     added = []
     for key, value in list(values.items()):
-        if isinstance(value, dict) and key not in ("flags", "nodeSelector", "labels"):
+        if isinstance(value, dict) and key not in FREE_MAPS:
             added += misspell(value, (*path, key))
     added.append("-".join(("unknown", *path, "key")))
     values[added[-1]] = 1
@@ -32,8 +52,8 @@ def misspell(values, path=()):
 
 
 class Chart(unittest.TestCase):
-    def render(self, *options, release="conclave"):
-        done = run("helm", "template", release, CHART, *options)
+    def render(self, *options, release="conclave", chart=CHART):
+        done = run("helm", "template", release, chart, *options)
         self.assertEqual(done.returncode, 0, done.stderr)
         return [item for item in yaml.safe_load_all(done.stdout) if item]
 
@@ -54,9 +74,12 @@ class Chart(unittest.TestCase):
     def test_single_features_render_valid_pods(self):
         for values in ("tls.clientSecret=a", "tls.peerSecret=a", "auth.rootSecret=a,console.enabled=true",
                        "gateway.enabled=true,console.enabled=true", "backups.claim=a", "backups.enabled=false,flags=null",
-                       "updateStrategy=OnDelete", "updateStrategy=null"):
+                       "updateStrategy=OnDelete", "updateStrategy=null", S3, "recovery=true,auth.rootSecret=a",
+                       f"recovery=true,{S3},backupJob.s3.caSecret=a", "recovery=true,backupJob.claim=a",
+                       "recovery=true,backupJob.claim=a,backups.claim=a",
+                       "recovery=true,backupJob=null,setupJob=null,networkPolicy=null"):
             for item in self.render("--set", values, release="no"):  # a Boolean in YAML 1.1
-                if pod := item.get("spec", {}).get("template", {}).get("spec"):
+                if pod := pod_template(item).get("spec"):
                     with self.subTest(values=values, name=item["metadata"]["name"]):
                         kubernetes_validate.validate(item, KUBERNETES, strict=True)
                         volumes = pod.get("volumes", []) + [c["metadata"] for c in item["spec"].get("volumeClaimTemplates", [])]
@@ -75,6 +98,73 @@ class Chart(unittest.TestCase):
             return {text for item in objects for text in (
                 item["metadata"]["name"], item["metadata"].get("labels", {}).get("app.kubernetes.io/name")) if text}
         self.assertEqual(names("one") & names("two"), set())
+
+    def test_a_dependency_shares_no_name_or_label_with_its_parent(self):
+        parent = parent_chart(self.enterContext(tempfile.TemporaryDirectory()))
+        own, both = (self.render("--set", f"conclave.enabled={on}", release="shop", chart=parent) for on in ("false", "true"))
+        added = [item for item in both if item not in own]
+        self.assertEqual(added, self.render(release="shop-conclave"))
+        self.assertNotIn("shop-conclave", json.dumps(own))
+        # These values may be those of an existing cluster, which `helm template` cannot see.
+        self.assertEqual([item for item in self.render(release="shop", chart=parent) if item not in own], self.render(release="shop"))
+
+    def pods(self, *options):
+        return {pod["metadata"]["labels"][LABEL]: pod for pod in map(pod_template, self.render("-f", EVERYTHING, *options)) if pod}
+
+    def test_user_and_group_ids(self):
+        fixed = {"runAsUser": 2379, "runAsGroup": 2379, "fsGroup": 2379}
+        for values, expected in {"fixedUser=false": {}, "fixedUser=true": fixed, "fixedUser=null": fixed,
+                                 "fixedUser=true,podSecurityContext.runAsGroup=0": fixed | {"runAsGroup": 0}}.items():
+            contexts = [pod["spec"]["securityContext"] for pod in self.pods("--set", values).values()]
+            self.assertEqual([{key: context[key] for key in fixed if key in context} for context in contexts], [expected] * 5)
+
+    def test_placement_and_extras(self):
+        values, pods = yaml.safe_load(EVERYTHING.read_text()), self.pods()
+        member = pods["conclave"]["spec"]
+        self.assertEqual({pod["spec"]["priorityClassName"] for pod in pods.values()}, {values["priorityClassName"]})
+        for name, part in (("conclave", values), ("conclave-gateway", values["gateway"])):
+            self.assertEqual(pods[name]["spec"]["topologySpreadConstraints"],
+                             [part["topologySpreadConstraints"][0] | {"labelSelector": {"matchLabels": {LABEL: name}}}])
+        self.assertTrue(member["affinity"].pop("podAntiAffinity"))
+        self.assertEqual(member["affinity"], values["affinity"])
+        self.assertEqual(pods["conclave"]["metadata"],
+                         {"labels": {LABEL: "conclave"} | values["podLabels"], "annotations": values["podAnnotations"]})
+        self.assertEqual(pods["conclave-setup"]["metadata"]["annotations"], values["setupJob"]["podAnnotations"])
+        self.assertEqual(member["containers"][1:], values["extraContainers"])
+        self.assertIn(values["extraVolumes"][0], member["volumes"])
+        self.assertIn(values["extraVolumeMounts"][0], member["containers"][0]["volumeMounts"])
+        objects = {(item["kind"], item["metadata"]["name"]): item for item in self.render("-f", EVERYTHING)}
+        self.assertEqual(objects["Service", "conclave"]["metadata"]["annotations"], values["serviceAnnotations"])
+        self.assertEqual(objects["PodDisruptionBudget", "conclave-gateway"]["spec"],
+                         {"maxUnavailable": "50%", "selector": {"matchLabels": {LABEL: "conclave-gateway"}}})
+
+    def test_network_policies(self):
+        def sources(*options):
+            found = {}
+            for item in self.render(*options, "--show-only", "templates/network-policy.yaml"):
+                for rule in item["spec"]["ingress"]:
+                    self.assertTrue(rule["from"] and rule["ports"])
+                    for port in rule["ports"]:
+                        found.setdefault((item["spec"]["podSelector"]["matchLabels"][LABEL], port["port"]), set()).update(
+                            peer["podSelector"].get("matchLabels", {LABEL: "any"})[LABEL] for peer in rule["from"])
+            return found
+
+        own = set(self.pods())
+        self.assertEqual(sources("-f", EVERYTHING), {
+            ("conclave", 2379): own | {"orders"}, ("conclave", 2380): {"conclave"}, ("conclave", 2381): own | {"prometheus"},
+            ("conclave-console", 8080): {"orders"},
+            ("conclave-gateway", 8500): {"orders", "prometheus"}, ("conclave-gateway", 8600): {"orders"}})
+        self.assertEqual(sources("--set", "networkPolicy.enabled=true"),
+                         {("conclave", 2379): own | {"any"}, ("conclave", 2380): {"conclave"}, ("conclave", 2381): own})
+
+    def test_the_image_of_0_3_0_gets_listen_addresses_with_a_host(self):
+        arguments = self.pods("--set", "image.tag=0.3.0")["conclave-gateway"]["spec"]["containers"][0]["args"]
+        self.assertLessEqual({"--listen=0.0.0.0:8500", "--dns-listen=0.0.0.0:8600"}, set(arguments))
+
+    def test_the_image_has_every_command(self):
+        pods = [*self.pods().values(), *self.pods("--set", "recovery=true").values()]
+        for command in {pod["spec"]["containers"][0].get("command", ["conclave"])[0] for pod in pods} - {"conclave", "conclavectl"}:
+            self.assertTrue(f" /usr/local/bin/{command}\n" in (ROOT / "Dockerfile").read_text(), f"the Dockerfile lacks {command}")
 
     def member(self, *options, release="conclave", namespace="test"):
         """The first member's flags and variables."""
@@ -111,6 +201,15 @@ class Chart(unittest.TestCase):
             "image.repository=host:5000/conclave:1": "image.repository takes no",
             "image.repository=https://host/conclave": "image.repository takes no",
             "image.tag=sha256:abc": "image.tag must be",
+            "enabled=false": "condition: conclave.enabled",
+            f"{S3},backupJob.claim=a": "set either",
+            "backupJob.s3.url=s3://a": "needs backupJob.s3.credentialsSecret",
+            "backupJob.s3.url=bucket": "url",
+            "backupJob.s3.credentialsSecret=a": "need backupJob.s3.url",
+            "backupJob.recipients={AGE-SECRET-KEY-1}": "recipients",
+            "extraVolumes[0].name=data": "the chart uses the name",
+            "extraVolumeMounts[0].name=a,extraVolumeMounts[0].mountPath=/var/lib/conclave/data/": "would hide",
+            r"podLabels.app\.kubernetes\.io/name=a": "podLabels cannot set",
             "name=a.b": "must be at most 40 lowercase letters",
             "tls.peerSwitchTo=https": "tls.peerSwitchTo needs tls.peerSecret",
             "backups.enabled=false,backups.claim=a": "backups.claim needs backups.enabled",

@@ -1,4 +1,5 @@
 """Computes a container's command line and variables as the kubelet does."""
+import base64
 import re
 from collections.abc import Mapping
 
@@ -7,7 +8,8 @@ from accounts import Json
 ENTRYPOINT = ["conclave"]
 
 
-def resolve(container: Json, metadata: Json, config_maps: Mapping[str, Json]) -> tuple[list[str], dict[str, str]]:
+def resolve(container: Json, metadata: Json, config_maps: Mapping[str, Json],
+            secrets: Mapping[str, Json] | None = None) -> tuple[list[str], dict[str, str]]:
     variables: dict[str, str] = {}
 
     def expand(text: str) -> str:
@@ -22,6 +24,9 @@ def resolve(container: Json, metadata: Json, config_maps: Mapping[str, Json]) ->
             case {"valueFrom": {"configMapKeyRef": {"name": name, "key": key, "optional": True}}}:
                 if key in config_maps.get(name, {}):
                     variables[variable["name"]] = config_maps[name][key]
+            case {"valueFrom": {"secretKeyRef": {"name": name, "key": key, "optional": optional}}} if secrets:
+                if key in secrets[name]["data"] or not optional:
+                    variables[variable["name"]] = base64.b64decode(secrets[name]["data"][key]).decode()
             case _:
                 raise AssertionError(f"unsupported variable: {variable}")
     return [expand(word) for word in container.get("command", ENTRYPOINT) + container.get("args", [])], variables

@@ -14,7 +14,7 @@ from namespaces import CONTROLLER
 from server import Server
 
 PORT = 6443
-CONTROLLERS = "statefulset,deployment,replicaset,job,garbagecollector,serviceaccount,pvc-protection"
+CONTROLLERS = "statefulset,deployment,replicaset,job,garbagecollector,serviceaccount,pvc-protection,disruption"
 
 
 def issue(authority: Authority, file: str, subject: str, names: str) -> Identity:

@@ -2,6 +2,7 @@
 import json
 import shlex
 import ssl
+from pathlib import Path
 from urllib.parse import quote
 
 import yaml
@@ -9,10 +10,8 @@ import yaml
 from cluster import eventually
 from control_plane import PORT, fetch
 from manual import ROOT, commands_in
-from release import CHART, EVERYTHING, FAST, IMMUTABLE, WAIT, ReleaseTest, main
+from release import BACKUP_CLAIM, CHART, EVERYTHING, FAST, IMMUTABLE, PASSWORD, ROOT_USER, WAIT, ReleaseTest, main
 
-PASSWORD = "it's $(a) \"pass\" word"
-ROOT_USER = f"--user root --password {shlex.quote(PASSWORD)}"
 MONITOR_DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -23,12 +22,6 @@ spec:
   names: {kind: ServiceMonitor, plural: servicemonitors}
   versions:
     - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
-"""
-BACKUP_CLAIM = """
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: {name: backups}
-spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
 """
 
 
@@ -108,6 +101,11 @@ class Everything(ReleaseTest):
         self.check_gateway()
         self.assertEqual(self.get("console", "/api/configs")[0], 401)
         self.check_monitor()
+        with self.subTest("IPv6"):
+            self.check_ipv6()
+        self.sh("kubectl create job backup --from=cronjob/conclave-backup")
+        self.sh(f"kubectl wait --for=condition=Complete job/backup --timeout={WAIT}s")
+        self.assertEqual(len(list(self.node.volume("backups").glob("*/*.snap.age"))), 1)
         self.refused("kubectl scale statefulset conclave --replicas=3", "Scaling does not change the membership")
         for replicas in (0, 5):
             self.sh(f"kubectl scale statefulset conclave --replicas={replicas} --dry-run=server")
@@ -136,6 +134,18 @@ class Everything(ReleaseTest):
         for port, option in (("dns", "+notcp"), ("dns-tcp", "+tcp")):
             query = f"dig +short {option} @{gateway.address} -p {gateway.port(port)} web.service.conclave"
             eventually(lambda query=query: self.sh(query) == "192.0.2.250\n", WAIT, query)
+
+    def check_ipv6(self):
+        if not Path("/proc/net/if_inet6").exists():
+            print("SKIPPED: kubernetes_helm: IPv6 is unavailable")
+            self.skipTest("no IPv6")
+        self.sh("ip address add 2001:db8::ff/64 dev switch nodad")
+        for number, part in enumerate(("0", "console", "gateway"), 1):
+            pod, address = self.pod(f"conclave-{part}"), f"2001:db8::{number}"
+            self.sh(f"kubectl exec {pod.name} -- ip address add {address}/64 dev eth0 nodad")
+            self.assertTrue(pod.probe("livenessProbe", address) and pod.probe("readinessProbe", address), part)
+        for option in ("+notcp", "+tcp"):
+            self.assertEqual(self.sh(f"dig +short {option} @{address} -p 8600 web.service.conclave"), "192.0.2.250\n")
 
     def check_monitor(self):
         spec = json.loads(self.sh("kubectl get servicemonitor conclave -o json"))["spec"]

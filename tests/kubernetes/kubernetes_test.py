@@ -96,9 +96,8 @@ def check_pods(stateful_set, stack):
     for number, (pod, server) in enumerate(pods.items()):
         server.command = pod_command(container, pod, pods, spec["serviceName"]).copy
         server.start(wait=False)
-        eventually(lambda server=server: probe(container, server, "startupProbe") == 200, 60, f"{pod} starts")
+        eventually(lambda server=server: probe(container, server, "livenessProbe") == 200, 60, f"{pod} starts")
         if number == 0:  # without a quorum, a pod is alive but gets no clients
-            assert probe(container, server, "livenessProbe") == 200
             assert probe(container, server, "readinessProbe") == 503
     eventually(lambda: all(probe(container, server, "readinessProbe") == 200 for server in pods.values()), 60, "ready")
     return container, pods

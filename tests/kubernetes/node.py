@@ -30,9 +30,10 @@ class Pod(threading.Thread):
         super().__init__(daemon=True)
         self.node, self.metadata, self.spec, self.previous = node, item["metadata"], item["spec"], previous
         self.name, self.log = self.metadata["name"], node.directory / f"{self.metadata['uid']}.log"
-        (self.container,) = self.spec["containers"]
+        self.container = self.spec["containers"][0]  # Sidecars do not run.
         self.deleted, self.host, self.address, self.exits, self.status = threading.Event(), "", "", 0, ("", False)
         self.volumes: dict[str, Path] = {}
+        self.variables: dict[str, str] = {}  # of the running container
         self.log.touch()
 
     def run(self) -> None:
@@ -64,7 +65,7 @@ class Pod(threading.Thread):
             return self.node.volume(volume["persistentVolumeClaim"]["claimName"])
         directory = self.node.directory / self.metadata["uid"] / volume["name"]
         directory.mkdir(parents=True)
-        for source in volume["projected"]["sources"]:
+        for source in [] if "emptyDir" in volume else volume["projected"]["sources"]:
             if "secret" in source:
                 data = self.node.items("secrets")[source["secret"]["name"]]["data"]
                 for item in source["secret"]["items"]:
@@ -76,25 +77,34 @@ class Pod(threading.Thread):
                 (ACCOUNT / "token").write_text(json.loads(self.node.plane.request("POST", path, {})[1])["status"]["token"])
         return directory
 
-    def prepare(self, container: Json) -> tuple[list[str], dict[str, str]]:
+    def localize(self, text: str, container: Json | None = None) -> str:
         """Replaces mount paths with the volumes' directories."""
-        mounts = {mount["mountPath"]: str(self.volumes[mount["name"]]) for mount in container.get("volumeMounts", [])}
+        mounts = {mount["mountPath"]: mount["name"] for mount in (container or self.container).get("volumeMounts", [])}
+        return re.sub(r"/(etc|var/\w+)/conclave", lambda path: str(self.volumes[mounts[path[0]]]), text)
 
-        def localize(text: str) -> str:
-            return re.sub(r"/(etc|var/\w+)/conclave", lambda path: mounts[path[0]], text)
-
+    def prepare(self, container: Json) -> tuple[list[str], dict[str, str]]:
         config_maps = {name: item.get("data", {}) for name, item in self.node.items("configmaps").items()}
-        command, variables = resolve(container, self.metadata, config_maps)
-        return list(map(localize, command)), {name: localize(value) for name, value in variables.items()} | {
+        command, variables = resolve(container, self.metadata, config_maps, self.node.items("secrets"))
+        variables = {name: self.localize(value, container) for name, value in variables.items()}
+        return [self.localize(word, container) for word in command], variables | {
             "PATH": f"{self.node.directory}/bin:{os.environ['PATH']}",
             "KUBERNETES_SERVICE_HOST": CONTROLLER, "KUBERNETES_SERVICE_PORT": str(self.node.api_port)}
 
     def run_container(self, container: Json) -> int:
-        command, variables = self.prepare(container)
+        command, self.variables = self.prepare(container)
         with self.log.open("a") as log:
-            process = subprocess.Popen([*PodNetwork.on(self.host), *command], env=variables, stdout=log, stderr=log)
+            process = subprocess.Popen([*PodNetwork.on(self.host), *command], env=self.variables, stdout=log, stderr=log)
         delay = container.get("readinessProbe", {}).get("initialDelaySeconds", 0)
         first_probe, failures = time.monotonic() + delay, 0
+        if container is self.container:
+            self.report("Running", False)
+        if startup := container.get("startupProbe"):
+            pause = startup["periodSeconds"]
+            while process.poll() is None and not self.deleted.wait(pause):
+                due = time.monotonic() + startup["periodSeconds"]
+                if self.probe("startupProbe"):
+                    break
+                pause = due - time.monotonic()
         while process.poll() is None and not self.deleted.wait(0.3):
             if "readinessProbe" in container and time.monotonic() >= first_probe:
                 failures = 0 if self.probe("readinessProbe") else failures + 1
@@ -107,13 +117,15 @@ class Pod(threading.Thread):
         (port,) = (port["containerPort"] for port in self.container["ports"] if port["name"] == name)
         return port
 
-    def probe(self, kind: str) -> bool:
+    def probe(self, kind: str, address: str = "") -> bool:
         probe = self.container[kind]
+        if "exec" in probe:
+            return self.execute(*probe["exec"]["command"]).returncode == 0
         request = probe["httpGet"]
         with contextlib.suppress(OSError, http.client.HTTPException):
             context = UNVERIFIED if request["scheme"] == "HTTPS" else None
             port, timeout = self.port(request["port"]), probe["timeoutSeconds"]
-            return fetch(self.address, port, request["path"], context, timeout=timeout)[0] == 200
+            return fetch(address or self.address, port, request["path"], context, timeout=timeout)[0] == 200
         return False
 
     def report(self, phase: str, ready: bool) -> None:
@@ -123,9 +135,9 @@ class Pod(threading.Thread):
                 "metadata": {"uid": self.metadata["uid"]}, "status": {"phase": phase, "conditions": [condition]}})
             self.status = phase, ready
 
-    def execute(self, *command: str) -> Done:
-        assert self.host, f"{self.name} has not started"
-        return subprocess.run([*PodNetwork.on(self.host), *command], env=self.prepare(self.container)[1],
+    def execute(self, *command: str, stdin: str = "") -> Done:
+        assert self.variables, f"{self.name} has not started"
+        return subprocess.run([*PodNetwork.on(self.host), *map(self.localize, command)], env=self.variables, input=stdin,
                               capture_output=True, text=True, timeout=120, check=False)
 
 

@@ -1,11 +1,13 @@
 """Rolling updates with cached DNS, and the manual's procedures. Needs the same programs as helm_test.py."""
 import contextlib
 import itertools
+import json
 import re
-import shutil
 import subprocess
 import threading
+import time
 
+from chart_test import parent_chart
 from cluster import eventually
 from manual import ROOT, commands_in
 from release import CHART, FAST, IMMUTABLE, WAIT, ReleaseTest, main
@@ -69,6 +71,40 @@ class CachedDns(ProcedureTest):
             with self.rolling_update(kind, f"--cacert={authority.cert}"):
                 self.sh(f"helm upgrade conclave {CHART} --reuse-values --set image.tag={kind}")
 
+    def evict(self, name, query=""):
+        """Makes the request of `kubectl drain`, and returns whether the disruption budget allows it."""
+        status, body = self.plane.request("POST", f"{self.node.path}/pods/{name}/eviction{query}", {
+            "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})
+        self.assertIn(status, (201, 429), body)
+        return status == 201
+
+    def test_all_members_restart_and_their_nodes_are_drained(self):
+        self.deploy("")
+        names = [f"conclave-{number}" for number in range(3)]
+        lease = self.ctl("lease grant 10").split()[1]
+        before = list(map(self.pod, names))
+        self.node.unschedulable = set(names)
+        self.sh(f"kubectl delete pod {' '.join(names)}")
+        for pod in before:
+            pod.join(WAIT)
+        pods = eventually(lambda: list(map(self.pod, names)), WAIT, "new pods")
+        self.node.unschedulable, start = set(), time.monotonic()
+        (early,) = eventually(lambda: [pod for pod in pods if pod.status[1]], 5, "a member in the client Service")
+        print(f"{early.name} is ready after {time.monotonic() - start:.1f} s", flush=True)
+        while time.monotonic() < start + DNS_CACHE_SECONDS:
+            self.sh(f"conclavectl --endpoints={early.address}:2379 lease keep-alive --once {lease}")
+            self.assertEqual([name for name in names if self.evict(name, "?dryRun=All")], [])
+            time.sleep(1)
+        self.wait_for_ready(0, 1, 2)
+
+        times = []
+        with self.rolling_update("stale"):
+            for pod in pods:
+                eventually(lambda pod=pod: time.sleep(0.5) or self.evict(pod.name), WAIT, f"the eviction of {pod.name}")
+                times.append(time.monotonic())
+                pod.join(WAIT)
+        self.assertGreater(min(later - earlier for earlier, later in itertools.pairwise(times)), DNS_CACHE_SECONDS)
+
     def test_the_manifest_applies_over_the_last_release(self):
         self.apply_released(list(RELEASES)[-1])
         self.settle()
@@ -93,6 +129,49 @@ class CachedDns(ProcedureTest):
         self.sh(f"kubectl apply -f {MANIFEST}")
         self.deploy("--take-ownership --force-conflicts")
         self.assertIs(self.pod("conclave-2"), pod)
+
+
+class ReleasedChart(ProcedureTest):
+    def released(self):
+        self.sh(f"git archive -o {self.path('old.tar')} {RELEASES['0.3.0']} {CHART}")
+        self.sh(f"tar -xf {self.path('old.tar')} -C {self.node.directory}")
+        return self.path(CHART)
+
+    def clusters(self):
+        return [item["metadata"]["name"] for item in json.loads(self.sh("kubectl get statefulset -o json"))["items"]]
+
+    def test_an_upgrade_with_its_values(self):
+        self.sh(f"helm install conclave {self.released()} {FAST} --set gateway.enabled=true,gateway.replicas=1")
+        self.settle()
+        context = self.pod("conclave-0").spec["securityContext"]
+        with self.writing():
+            self.deploy("--reuse-values")
+        self.assertEqual(self.pod("conclave-0").spec["securityContext"], context)
+        self.deploy("--reuse-values --set backupJob.claim=backups,networkPolicy.enabled=true")
+        self.assertIn("--keep=14", self.sh("kubectl get cronjob conclave-backup -o json"))
+
+    def test_a_dependency_keeps_its_name(self):
+        options = "--set replicaCount=0,conclave.readinessDelaySeconds=0"
+        self.sh(f"helm install conclave {parent_chart(self.path('old'), self.released())} {options}")
+        self.settle()
+        members, parent = self.members(), parent_chart(self.path("new"))
+        with self.writing():
+            for more in ("", ",conclave.enabled=true"):
+                self.sh(f"helm upgrade conclave {parent} {options}{more}")
+                self.assertEqual(self.clusters(), ["conclave"])
+                self.settle()
+        self.sh("helm uninstall conclave --cascade=foreground --wait")
+        self.sh(f"helm install conclave {parent} {options},conclave.enabled=true")
+        self.settle()
+        self.assertEqual((self.clusters(), self.members()), (["conclave"], members))
+
+    def test_a_new_dependency_avoids_its_parents_name(self):
+        parent = parent_chart(self.path("new"))
+        for more in ("", ",conclave.enabled=true", ""):
+            self.sh(f"helm upgrade --install shop {parent} --set replicaCount=0,conclave.readinessDelaySeconds=0{more}")
+            self.assertEqual(self.clusters(), ["shop-conclave"])
+            self.settle()
+        self.sh("kubectl exec shop-conclave-0 -- conclavectl put key value")
 
 
 class Volumes(ProcedureTest):
@@ -277,16 +356,14 @@ class Rehearsal(ProcedureTest):
     def test_a_restored_backup_stays_apart(self):
         self.deploy(f"{FAST} --set backups.interval=2s,backups.keep=1000")
         self.ctl("put key original")
-        listing, fetch, restore, start = commands_in(MANUAL, "Rehearse a restore")
-        volume = self.node.volume("data-conclave-0")
+        listing, fetch, restore, start = commands_in("operate/kubernetes-recovery.md", "Rehearse a restore")
 
         def backups():
-            return {name for name in self.sh(listing.replace("/var/lib/conclave", str(volume))).split() if name.endswith(".snap")}
+            return {name for name in self.sh(listing).split() if name.endswith(".snap")}
 
         earlier = backups()
         eventually(lambda: len(backups() - earlier) >= 2, WAIT, "a backup that began after the write")
-        source, target = fetch.removeprefix("kubectl cp conclave-0:/var/lib/conclave/").split()
-        shutil.copy(volume / source.replace("FILE", max(backups())), self.node.directory / target)
+        self.sh(fetch.replace("FILE", max(backups())))
         subprocess.run(restore.split(), cwd=self.node.directory, check=True, timeout=60)
         server = subprocess.Popen(start.split(), cwd=self.node.directory)
         self.addCleanup(server.wait)

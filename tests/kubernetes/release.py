@@ -21,6 +21,14 @@ EVERYTHING = "tests/kubernetes/everything.yaml"
 FAST = "--set readinessDelaySeconds=0"
 IMMUTABLE = "updates to statefulset spec"
 WAIT = 400
+PASSWORD = "it's $(a) \"pass\" word"
+ROOT_USER = f"--user root --password {shlex.quote(PASSWORD)}"
+BACKUP_CLAIM = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: backups}
+spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
+"""
 
 
 class ReleaseTest(unittest.TestCase):
@@ -57,8 +65,17 @@ class ReleaseTest(unittest.TestCase):
         match shlex.split(line):
             case ["kubectl", "exec", pod, "--", *command]:
                 return when_healthy(lambda: self.node.pods[pod].execute(*command))
+            case ["kubectl", "exec", "-i", pod, "--", *command, "<", file]:
+                return self.node.pods[pod].execute(*command, stdin=Path(file).read_text())
+            case ["kubectl", "cp", source, target]:
+                line = f"cp {self.path(source)} {self.path(target)}"
         return subprocess.run(shlex.split(line), input=stdin, cwd=ROOT, capture_output=True, text=True, timeout=900,
                               check=False)
+
+    def path(self, name: str) -> Path:
+        """Locates POD:PATH, or a file of the operator."""
+        pod, _, path = name.rpartition(":")
+        return Path(self.node.pods[pod].localize(path)) if pod else self.node.directory / path
 
     def sh(self, line: str, stdin: str = "") -> str:
         for alternative in line.split(" || "):
@@ -86,7 +103,7 @@ class ReleaseTest(unittest.TestCase):
     def wait_for_ready(self, *numbers: int) -> None:
         """Waits until exactly these members are ready, according to the API server."""
         def ready() -> set[str]:
-            return {name for name, pod in self.node.items("pods").items() if "-setup-" not in name
+            return {name for name, pod in self.node.items("pods").items() if "subdomain" in pod["spec"]
                     and any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", []))}
         eventually(lambda: ready() == {f"conclave-{number}" for number in numbers}, WAIT, f"ready members {numbers}")
 

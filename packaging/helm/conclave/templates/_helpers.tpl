@@ -1,4 +1,4 @@
-{{- define "conclave.name" }}{{ .Values.name | default .Release.Name }}{{ end }}
+{{- /* `helm upgrade --reuse-values` leaves values unset that the previous chart lacked, so templates repeat their defaults. */}}
 
 {{- define "conclave.image" }}
 {{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | toJson }}
@@ -15,7 +15,6 @@
 
 {{- define "conclave.peerScheme" }}{{ .Values.tls.peerSwitchTo | default (empty .Values.tls.peerSecret | ternary "http" "https") }}{{ end }}
 
-{{- /* `helm upgrade --reuse-values` from a chart without this value leaves it unset. */}}
 {{- define "conclave.updateStrategy" }}{{ .Values.updateStrategy | default "RollingUpdate" }}{{ end }}
 
 {{- define "conclave.podHash" }}{{ include "conclave.memberPod" . | fromYaml | toJson | sha256sum | trunc 16 }}{{ end }}
@@ -62,13 +61,22 @@
 
 {{- define "conclave.pod" -}}
 enableServiceLinks: false  # The programs would read the injected CONCLAVE_* variables as settings.
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- if ne (toString .Values.fixedUser) "false" }}
+{{- $context = merge $context (dict "runAsUser" 2379 "runAsGroup" 2379 "fsGroup" 2379) }}
+{{- end }}
+{{- range $key, $value := .Values.podSecurityContext }}
+{{- $context = set $context $key $value }}
+{{- end }}
 securityContext:
-  runAsNonRoot: true
-  runAsUser: 2379
-  runAsGroup: 2379
-  fsGroup: 2379
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+  {{- range $key, $value := $context }}
+  {{- if not (kindIs "invalid" $value) }}
+  {{ $key }}: {{ toJson $value }}
+  {{- end }}
+  {{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -91,14 +99,40 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{- /* Takes the value of the pods' name label. */}}
-{{- define "conclave.spread" -}}
+{{- /* Takes the value of the pods' name label, and the values of their part of the chart. */}}
+{{- define "conclave.podMetadata" -}}
+labels:
+  app.kubernetes.io/name: {{ first . | quote }}
+  {{- range $key, $value := (last .).podLabels }}
+  {{- if eq $key "app.kubernetes.io/name" }}{{ fail "podLabels cannot set app.kubernetes.io/name, by which the chart selects its pods" }}{{ end }}
+  {{ quote $key }}: {{ quote $value }}
+  {{- end }}
+{{- with (last .).podAnnotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- /* Takes the same arguments. */}}
+{{- define "conclave.spread" }}
+{{- $own := dict "labelSelector" (dict "matchLabels" (dict "app.kubernetes.io/name" (first .))) }}
+{{- $affinity := (last .).affinity | default dict -}}
 affinity:
+  {{- range $kind, $rules := $affinity }}
+  {{ $kind }}: {{ toJson $rules }}
+  {{- end }}
+  {{- if not (hasKey $affinity "podAntiAffinity") }}
   podAntiAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
       - weight: 100
         podAffinityTerm:
           topologyKey: kubernetes.io/hostname
           labelSelector:
-            matchLabels: {app.kubernetes.io/name: {{ quote . }}}
+            matchLabels: {app.kubernetes.io/name: {{ first . | quote }}}
+  {{- end }}
+{{- with (last .).topologySpreadConstraints }}
+topologySpreadConstraints:
+  {{- range . }}
+  - {{ hasKey . "labelSelector" | ternary . (merge (deepCopy .) $own) | toJson }}
+  {{- end }}
+{{- end }}
 {{- end }}

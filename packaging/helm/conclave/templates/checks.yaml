@@ -5,6 +5,9 @@
 {{- end }}
 
 {{- with .Values }}
+  {{- if eq (toString .enabled) "false" }}
+    {{- fail (printf "enabled=false has no effect unless a parent chart lists this dependency with \"condition: %s.enabled\"" $.Chart.Name) }}
+  {{- end }}
   {{- if regexMatch "@|://|:[^/]*$" .image.repository }}
     {{- fail "image.repository takes no scheme, tag or digest; use image.tag for a tag or digest" }}
   {{- end }}
@@ -16,6 +19,28 @@
   {{- end }}
   {{- if and .backups.claim (not .backups.enabled) }}
     {{- fail "backups.claim needs backups.enabled" }}
+  {{- end }}
+  {{- with .backupJob }}
+    {{- $s3 := .s3 | default dict }}
+    {{- if and .claim $s3.url }}
+      {{- fail "set either backupJob.claim or backupJob.s3.url" }}
+    {{- end }}
+    {{- if and $s3.url (not $s3.credentialsSecret) }}
+      {{- fail "backupJob.s3.url needs backupJob.s3.credentialsSecret" }}
+    {{- end }}
+    {{- if and (not $s3.url) (values $s3 | compact) }}
+      {{- fail "the values in backupJob.s3 need backupJob.s3.url" }}
+    {{- end }}
+  {{- end }}
+  {{- range .extraVolumes }}
+    {{- if has .name (list "data" "files" "backups" "archive" "recovery") }}
+      {{- fail (printf "extraVolumes: the chart uses the name %q" .name) }}
+    {{- end }}
+  {{- end }}
+  {{- range .extraVolumeMounts }}
+    {{- if regexMatch "^/var/lib/conclave(/data(/.*)?)?$" (clean (print "/" .mountPath)) }}
+      {{- fail (printf "extraVolumeMounts: %s would hide the member's data" .mountPath) }}
+    {{- end }}
   {{- end }}
   {{- if and .gateway.enabled .auth.rootSecret (not .gateway.passwordSecret) }}
     {{- fail "with auth.rootSecret, the gateway needs gateway.passwordSecret" }}
@@ -37,7 +62,7 @@
       {{- fail (printf "flags: %q is not a flag's name without leading dashes" $flag) }}
     {{- end }}
     {{- if regexMatch "^(name|(data|wal)-dir|config-file|force-new-cluster|initial-cluster.*|.*-urls|backup-.*|peer-.*|(cert|key|trusted-ca)-file|client-c.*|auto-tls)$" $flag }}
-      {{- fail (printf "flags.%s is not supported: the chart manages identity, addresses, storage, backups and certificates" $flag) }}
+      {{- fail (printf "flags.%s is not supported: the chart manages identity, addresses, storage, backups and certificates. For recovery, see docs/operate/kubernetes-recovery.md" $flag) }}
     {{- end }}
   {{- end }}
 {{- end }}
@@ -65,8 +90,8 @@
   {{- range until 5 }}
     {{- $volumes = or $volumes (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .)) }}
   {{- end }}
-  {{- if not $volumes }}
-    {{- fail (printf "the ConfigMap %s-state records an earlier cluster, but its volume claims are gone. Restore them, or start an empty cluster after: kubectl delete configmap %s-state" $name $name) }}
+  {{- if not (or $volumes .Values.recovery) }}
+    {{- fail (printf "the ConfigMap %s-state records an earlier cluster, but its volume claims are gone. Follow docs/operate/kubernetes-recovery.md, or start an empty cluster after: kubectl delete configmap %s-state" $name $name) }}
   {{- end }}
   {{- $current = dig "data" "layout" $layout $state }}
 {{- else if .Release.IsUpgrade }}

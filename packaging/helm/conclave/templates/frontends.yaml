@@ -1,4 +1,6 @@
 {{- /* The console and the gateway: each is a Deployment of conclavectl, with a Service. */}}
+{{- /* An empty host means both IP families. Release 0.3.0 refuses it. */}}
+{{- $host := regexMatch "^v?0\\.3([^0-9]|$)" (.Values.image.tag | default "") | ternary "0.0.0.0" "" }}
 {{- range $part, $port := dict "console" 8080 "gateway" 8500 }}
 {{- $values := get $.Values $part }}
 {{- if $values.enabled }}
@@ -13,6 +15,9 @@ kind: Service
 metadata:
   name: {{ $name }}
   labels: {{ $labels }}
+  {{- with $values.serviceAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   selector: {{ $labels }}
   ports:
@@ -21,6 +26,18 @@ spec:
     - {name: dns, port: 8600, targetPort: dns, protocol: UDP}
     - {name: dns-tcp, port: 8600, targetPort: dns-tcp, protocol: TCP}
     {{- end }}
+{{- if and $gateway (dig "disruptionBudget" "enabled" true $values) }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{ $labels }}
+spec:
+  maxUnavailable: {{ dig "disruptionBudget" "maxUnavailable" 1 $values }}
+  selector:
+    matchLabels: {{ $labels }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -33,11 +50,11 @@ spec:
     matchLabels: {{ $labels }}
   template:
     metadata:
-      labels: {{ $labels }}
+      {{- include "conclave.podMetadata" (list $name $values) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       {{- include "conclave.pod" $ | nindent 6 }}
-      {{- include "conclave.spread" $name | nindent 6 }}
+      {{- include "conclave.spread" (list $name $values) | nindent 6 }}
       {{- if $.Values.auth.rootSecret }}
       # Until authentication is enabled, callers would need no credentials.
       initContainers:
@@ -56,7 +73,7 @@ spec:
           {{- include "conclave.container" $ | nindent 10 }}
           command: [conclavectl, {{ $part }}]
           args:
-            - --listen=0.0.0.0:{{ $port }}
+            - --listen={{ $host }}:{{ $port }}
             - --allow-host={{ $name }}
             {{- range list "" ".svc" ".svc.cluster.local" }},{{ $name }}.$(NAMESPACE){{ . }}{{ end }}
             {{- range $values.allowHosts }},{{ . }}{{ end }}
@@ -68,7 +85,7 @@ spec:
             - --read-only
             {{- end }}
             {{- if $gateway }}
-            - --dns-listen=0.0.0.0:8600
+            - --dns-listen={{ $host }}:8600
             {{- end }}
             {{- range $values.kvPrefixes }}
             - {{ include "conclave.text" (print "--kv-prefix=" .) }}

@@ -22,23 +22,26 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-setup}
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-setup}
+{{- if not .Values.recovery }}
 ---
 {{- /* Not a hook: `helm --wait` and Argo CD run hooks once all pods are ready, but some pods wait for this job. */}}
 {{- $pod := include "conclave.setupPod" . }}
+{{- $metadata := include "conclave.podMetadata" (list (print $name "-setup") (.Values.setupJob | default dict)) }}
 # Records that the cluster exists, and enables authentication if that is configured. See docker/kubernetes-setup.
 # A job is immutable, so delete it before you apply an edited copy.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-setup-{{ print .Release.Revision $pod | sha256sum | trunc 8 }}
+  name: {{ $name }}-setup-{{ print .Release.Revision $metadata $pod | sha256sum | trunc 8 }}
   labels: {{ $labels }}
 spec:
   backoffLimit: 10
   template:
     metadata:
-      labels: {{ $labels }}
+      {{- $metadata | nindent 6 }}
     spec:
       {{- $pod | nindent 6 }}
+{{- end }}
 
 {{- define "conclave.setupPod" }}
 {{- $name := include "conclave.name" . }}
