@@ -2,19 +2,24 @@
 find_package(CLI11 2.1 REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
+find_package(OpenSSL REQUIRED)
+find_package(pugixml 1.11 REQUIRED)
 find_path(CONCLAVE_DTL_INCLUDE_DIR dtl/dtl.hpp REQUIRED DOC "Headers of dtl (Debian: libdtl-dev)")
 if(NOT TARGET conclave_releases)
   message(FATAL_ERROR "conclavectl needs conclave::releases; install PCRE2 (libpcre2-dev)")
 endif()
 
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS backup/*.cc cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console gateway sdk releases
-  LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json)
+  LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")
 # The program waits for the network in the optimized SDK. Optimizing its own code would mostly add build time.
 target_compile_options(conclavectl PRIVATE $<$<CONFIG:Release>:-O1>)
-set_target_properties(conclavectl PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+set_target_properties(conclavectl PROPERTIES UNITY_BUILD_MODE GROUP)
+set_source_files_properties(main.cc ${sources} PROPERTIES UNITY_GROUP commands)
+file(GLOB backup_sources backup/*.cc commands/backup.cc)
+set_source_files_properties(${backup_sources} PROPERTIES UNITY_GROUP backup)
 # CLI11 is slow to compile, so its only user stays out of the unity batch.
 set_source_files_properties(cli/scanner.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 conclave_install_program(conclavectl ctl)

@@ -71,6 +71,9 @@ std::vector<std::string> open_listener_reasons(const Survey& survey, const Membe
   return reasons;
 }
 
+// Allows for the time that a backup takes, and for clock skew.
+bool is_overdue(double age, double interval) { return age > 2 * interval + 10; }
+
 void check_other_history(const std::string& name, const MetricsPage& metrics, Findings& out) {
   const double files = metrics.value("conclave_backup_other_history_files").value_or(0);
   if (files <= 0) return;
@@ -90,6 +93,38 @@ void check_other_history(const std::string& name, const MetricsPage& metrics, Fi
         {Severity::kWarning, name + ": " + backups + (files == 1 ? " is" : " are") + " never pruned",
          "If data is missing, restore a backup; see docs/operate/backup.md. Otherwise move or delete these files."});
   }
+}
+
+// The jobs of "conclavectl backup run". Their records are replicated, so the most up-to-date member has them all.
+Findings check_backup_jobs(const Survey& survey) {
+  const std::string success_metric = "conclave_backup_job_last_success_timestamp_seconds";
+  const auto best = std::ranges::max_element(survey.members, {}, [&](const MemberSurvey& found) {
+    return found.status && found.metrics && found.metrics->value(success_metric) ? found.status->raft_applied_index : 0;
+  });
+  if (best == survey.members.end()) return {};
+  const std::optional<MetricsPage>& metrics = best->metrics;
+  if (!metrics) return {};
+  std::map<std::string, double> intervals;
+  for (const auto& sample : metrics->samples("conclave_backup_job_interval_seconds"))
+    intervals[sample.label("name")] = sample.value;
+  Findings findings;
+  for (const auto& last : metrics->samples(success_metric)) {
+    const std::string job = last.label("name");
+    const double age = unix_seconds() - last.value;
+    const std::string state = "job " + job + ": the last backup is " + age_text(age) + " old";
+    const std::string advice =
+        "Check that conclavectl backup run is scheduled, and read its log. If the job is retired, run: conclavectl del "
+        "__backups/" +
+        job;
+    if (last.value == 0) {
+      findings.push_back({Severity::kWarning, "job " + job + " has completed no backup", advice});
+    } else if (is_overdue(age, intervals[job])) {
+      findings.push_back({Severity::kWarning, state + "; one is due every " + age_text(intervals[job]), advice});
+    } else {
+      findings.push_back({Severity::kOk, state});
+    }
+  }
+  return findings;
 }
 
 }  // namespace
@@ -219,7 +254,7 @@ Findings check_access(const Survey& survey) {
 
 Findings check_backups(const Survey& survey) {
   Finding summary{Severity::kWarning, "no checked member makes scheduled backups",
-                  "Set --backup-dir on at least one member, or schedule conclavectl snapshot save."};
+                  "Set --backup-dir on at least one member, or schedule conclavectl backup run."};
   if (std::ranges::none_of(survey.members,
                            [](const auto& found) { return found.metrics && found.metrics->is_from_conclave(); }))
     summary = {Severity::kUnknown, "etcd does not report backups"};
@@ -235,7 +270,7 @@ Findings check_backups(const Survey& survey) {
       const bool failing = metrics.value("conclave_backup_failures_total") > 0;
       out.push_back({Severity::kWarning, name + (failing ? ": every backup has failed" : " has made no backup yet"),
                      failing ? advice : "The first backup follows the start. Run doctor again."});
-    } else if (age > 2 * interval + 10) {  // allows for the time that a backup takes, and for clock skew
+    } else if (is_overdue(age, interval)) {
       out.push_back({Severity::kWarning,
                      name + ": the last backup is " + age_text(age) + " old; one is due every " + age_text(interval),
                      advice});
@@ -244,7 +279,10 @@ Findings check_backups(const Survey& survey) {
       summary = {Severity::kOk, "the last backup is " + age_text(age) + " old, on " + name};
     }
   });
-  return or_summary(std::move(findings), summary);
+  const Findings jobs = check_backup_jobs(survey);
+  if (jobs.empty() || newest > 0) findings = or_summary(std::move(findings), summary);
+  findings.insert(findings.end(), jobs.begin(), jobs.end());
+  return findings;
 }
 
 }  // namespace ctl

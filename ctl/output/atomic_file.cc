@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <utility>
@@ -15,6 +16,12 @@ namespace ctl {
 namespace {
 
 constexpr std::size_t kAtomicFileSyncBytes = 8 << 20;
+
+int rename_unless_present(const char* from, const char* to) noexcept {
+  if (::renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return 0;
+  // NFS and many FUSE file systems lack the flag, but the kernel has checked that the name is free.
+  return errno == EINVAL ? std::rename(from, to) : -1;
+}
 
 }  // namespace
 
@@ -62,14 +69,20 @@ void AtomicFile::keep_previous(const std::string& reason) const {
   warn(reason + "; the previous file was kept as " + kept);
 }
 
-void AtomicFile::commit() {
-  if (std::fflush(file_) != 0 || ::fsync(::fileno(file_)) != 0 || std::rename(temporary_.c_str(), path_.c_str()) != 0)
+void AtomicFile::commit(Existing existing) {
+  const auto rename = existing == Existing::kReplace ? std::rename : rename_unless_present;
+  if (std::fflush(file_) != 0 || ::fsync(::fileno(file_)) != 0 || rename(temporary_.c_str(), path_.c_str()) != 0)
     throw io_failure("cannot write " + path_);
   temporary_.clear();
-  const std::filesystem::path parent = std::filesystem::absolute(path_).parent_path();
+  sync_parent_directory(path_);
+}
+
+void sync_parent_directory(const std::string& path) {
+  const std::filesystem::path parent = std::filesystem::absolute(path).parent_path();
   const int directory = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0 || ::fsync(directory) != 0) throw io_failure("cannot sync the directory of " + path_);
-  ::close(directory);
+  const bool synced = directory >= 0 && ::fsync(directory) == 0;
+  if (directory >= 0) ::close(directory);
+  if (!synced) throw io_failure("cannot sync the directory of " + path);
 }
 
 }  // namespace ctl

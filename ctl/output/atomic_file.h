@@ -22,7 +22,8 @@ class AtomicFile {
   bool previous_is_larger() const;
   void keep_previous(const std::string& reason) const;  // renames it to PATH.kept-XXXXXX and prints a warning
 
-  void commit();  // syncs the file, renames it and syncs the directory
+  enum class Existing : bool { kReplace, kRefuse };
+  void commit(Existing existing = Existing::kReplace);  // syncs the file, renames it and syncs the directory
 
  private:
   const std::string path_;
@@ -30,5 +31,7 @@ class AtomicFile {
   std::FILE* file_ = nullptr;
   std::size_t unflushed_ = 0;
 };
+
+void sync_parent_directory(const std::string& path);
 
 }  // namespace ctl

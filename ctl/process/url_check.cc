@@ -2,9 +2,10 @@
 
 #include <curl/curl.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include <memory>
+
+#include "ctl/process/system_authorities.h"
 
 namespace ctl {
 
@@ -25,12 +26,6 @@ bool is_valid_check_url(const std::string& url, bool needs_port) {
   return has_port || !needs_port;
 }
 
-// The libcurl of a release archive requires Debian's CA bundle. Some distributions have only the directory around it.
-void ignore_missing_ca_bundle(CURL* curl) {
-  const char* const bundle = curl_version_info(CURLVERSION_NOW)->cainfo;
-  if (bundle != nullptr && ::access(bundle, F_OK) != 0) curl_easy_setopt(curl, CURLOPT_CAINFO, nullptr);
-}
-
 // The reason is published in the service record, so it leaves out the URL, which may hold a password.
 Health probe_url(const std::string& url, bool connect_only, std::chrono::milliseconds timeout) {
   const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(), curl_easy_cleanup);
@@ -43,7 +38,7 @@ Health probe_url(const std::string& url, bool connect_only, std::chrono::millise
   curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, static_cast<long>(timeout.count()));
   curl_easy_setopt(curl.get(), CURLOPT_USERAGENT, "conclavectl");
   curl_easy_setopt(curl.get(), CURLOPT_WRITEFUNCTION, stop_at_body);
-  ignore_missing_ca_bundle(curl.get());
+  use_system_authorities(curl.get());
   const CURLcode code = curl_easy_perform(curl.get());
   if (code != CURLE_OK && code != CURLE_WRITE_ERROR) return Health::critical(curl_easy_strerror(code));
   long status = 0;

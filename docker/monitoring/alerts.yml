@@ -146,6 +146,21 @@ groups:
           summary: Backups of {{ $labels.instance }} keep failing.
           action: Fix the cause that "backup failed" names in its log. The member retries by itself.
 
+      # The members report the job's last success, so this also fires when the job no longer runs.
+      - alert: ConclaveBackupJobOverdue
+        expr: >-
+          time() - max by (job, name) (conclave_backup_job_last_success_timestamp_seconds)
+          > 2 * max by (job, name) (conclave_backup_job_interval_seconds)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The backup job {{ $labels.name }} of {{ $labels.job }} has completed no backup
+            {{ if gt $value 1e9 }}yet{{ else }}for {{ $value | humanizeDuration }}{{ end }}.
+          action: >-
+            Check that conclavectl backup run is scheduled, and read its log. If the job is retired, delete the key
+            __backups/{{ $labels.name }}.
+
       - alert: ConclaveCertificateExpiring
         expr: conclave_tls_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

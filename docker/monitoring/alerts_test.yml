@@ -203,6 +203,19 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
 
+  - name: ConclaveBackupJobOverdue
+    interval: 1m
+    input_series:
+      - {series: 'conclave_backup_job_last_success_timestamp_seconds{job="conclave", instance="a", name="bad"}', values: 60x50}
+      - {series: 'conclave_backup_job_last_success_timestamp_seconds{job="conclave", instance="a", name="good"}', values: 0+60x50}
+      - {series: 'conclave_backup_job_last_success_timestamp_seconds{job="conclave", instance="stale", name="good"}', values: 0x50}
+      - {series: 'conclave_backup_job_interval_seconds{job="conclave", instance="a", name="bad"}', values: 60x50}
+      - {series: 'conclave_backup_job_interval_seconds{job="conclave", instance="a", name="good"}', values: 60x50}
+    promql_expr_test:
+      - expr: count by (name) (last_over_time(ALERTS{alertname="ConclaveBackupJobOverdue", alertstate="firing"}[1h]))
+        eval_time: 50m
+        exp_samples: [{labels: '{name="bad"}', value: 1}]
+
   - name: ConclaveCertificateExpiring
     interval: 1m
     input_series:

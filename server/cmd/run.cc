@@ -16,6 +16,7 @@
 #include "base/thread.h"
 #include "base/world.h"
 #include "cmd/access_control.h"
+#include "cmd/backup_job_metrics.h"
 #include "cmd/call_metrics.h"
 #include "cmd/component_options.h"
 #include "cmd/data_guard.h"
@@ -346,6 +347,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_info(client_routes, context, metrics);
   rpc::add_version(peer_routes);
   rpc::add_peer_info(peer_routes, context);
+  add_backup_job_metrics(metrics, **member);
   add_disk_metrics(metrics, (*member)->options());
   metrics.gauge("conclave_log_files_failing", "Files of --log-outputs that cannot be opened or written.",
                 [] { return static_cast<double>(failing_log_files()); });

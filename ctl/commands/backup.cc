@@ -1,0 +1,220 @@
+// backup run, list and fetch.
+#include <algorithm>
+#include <tuple>
+
+#include "ctl/backup/age_keys.h"
+#include "ctl/backup/directory_store.h"
+#include "ctl/backup/fetch.h"
+#include "ctl/backup/job.h"
+#include "ctl/backup/s3_store.h"
+#include "ctl/output/failure.h"
+#include "ctl/output/json.h"
+#include "ctl/output/text.h"
+
+namespace ctl::backup {
+namespace {
+
+// Zero if the option is not set.
+std::chrono::seconds period(const Arguments& arguments, const std::string& name) {
+  const std::chrono::milliseconds value = arguments.duration(name);
+  if (arguments.given(name) && value < std::chrono::seconds(1))
+    throw Failure(Exit::kBadArguments, arguments.setting(name).origin + " must be at least 1s");
+  return std::chrono::ceil<std::chrono::seconds>(value);
+}
+
+std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_token& stop) {
+  const auto text = [&](const char* name) { return std::string(trim(arguments.text(name))); };
+  const std::string location = text("location");
+  if (location.empty()) throw Failure(Exit::kBadArguments, "set --location to s3://BUCKET/PREFIX or a directory");
+  if (lower_case(location).starts_with("s3://")) {
+    return open_bucket({.address = S3Address(location, text("s3-endpoint"), text("s3-region"), text("s3-addressing")),
+                        .credentials = CredentialSource(text("s3-credentials")),
+                        .ca_file = text("s3-cacert"),
+                        .stall_timeout = period(arguments, "stall-timeout"),
+                        .stop = stop});
+  }
+  // A mistyped URL must not become a local directory.
+  if (const std::size_t colon = location.find(':'); colon < location.find('/'))
+    throw Failure(Exit::kBadFeature,
+                  "--location: \"" + location.substr(0, colon + 1) +
+                      "\" is not supported in this form; expected s3://BUCKET/PREFIX or a directory");
+  return open_directory(location);
+}
+
+Json backup_json(const StoredBackup& backup) {
+  const Name& name = backup.name;
+  return {{"name", name.text()},       {"cluster", name.cluster}, {"time", format_utc(name.time)},
+          {"revision", name.revision}, {"size", backup.bytes},    {"encrypted", name.encrypted}};
+}
+
+JobOptions read_job_options(const Arguments& arguments) {
+  JobOptions options{
+      .name = lower_case(trim(arguments.text("job"))),
+      .expected_interval = period(arguments, arguments.given("expect-every") ? "expect-every" : "interval"),
+      .keep = arguments.integer("keep"),
+      .keep_for = period(arguments, "keep-for")};
+  if (options.name.empty() || options.name.size() > 63 ||
+      options.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos)
+    throw Failure(Exit::kBadArguments, "--job: expected 1 to 63 letters, digits, hyphens, underscores or dots");
+  const std::string& origin = arguments.setting("recipient").origin;
+  for (const std::string& key : arguments.list("recipient")) options.recipients.push_back(parse_recipient(key, origin));
+  if (arguments.given("recipient") && options.recipients.empty())
+    throw Failure(Exit::kBadArguments, origin + " is empty; leave it out for an unencrypted backup");
+  return options;
+}
+
+void run_job(Context& context, const Arguments& arguments) {
+  JobOptions options = read_job_options(arguments);
+  options.report = [&context](const char* action, const StoredBackup& backup) {
+    if (context.json()) {
+      print_json({{action, backup_json(backup)}});
+    } else {
+      print_line(std::string("Backup ") + action + ": " + backup.name.text() + " (" + human_bytes(backup.bytes) + ")");
+    }
+    flush_output();
+  };
+  context.client();  // validates the options
+  const auto store = open_store(arguments, context.stop());
+  Job job(context, *store, std::move(options));
+  arguments.given("interval") ? job.run_every(period(arguments, "interval")) : job.run_once();
+}
+
+void run_list(Context& context, const Arguments& arguments) {
+  std::vector<StoredBackup> backups = open_store(arguments, {})->list("");
+  std::ranges::sort(backups, {}, [](const StoredBackup& backup) {
+    return std::tie(backup.name.time, backup.name.revision, backup.name.id);
+  });
+  Json list = Json::array();
+  Table table{.header = {"name", "time", "revision", "size"}, .align_left = true};
+  for (const StoredBackup& backup : backups) {
+    const Name& name = backup.name;
+    list.push_back(backup_json(backup));
+    table.rows.push_back(
+        {name.text(), format_utc(name.time), std::to_string(name.revision), human_bytes(backup.bytes)});
+  }
+  if (backups.empty()) warn("there are no backups in " + arguments.text("location"));
+  context.json() ? print_json(list) : context.show_with_header(table);
+}
+
+void run_fetch(Context&, const Arguments& arguments) {
+  const std::string name(trim(arguments.positional[0]));
+  const std::string& path = arguments.positional[1];
+  if (name.empty() || name.starts_with('/') || ("/" + name).find("/../") != std::string::npos)
+    throw Failure(Exit::kBadArguments,
+                  "NAME must be relative to the location, as \"conclavectl backup list\" prints it");
+  if (path == "-")
+    throw Failure(Exit::kBadFeature,
+                  "standard output is not supported, because a backup is verified before it is written; name a file");
+  std::vector<std::string> identities;
+  if (arguments.given("identity") && name.ends_with(kEncryptedSuffix))
+    identities = read_identities(arguments.text("identity"));
+  const conclave::ShutdownSignal shutdown;  // Context::stop() would read the cluster's credentials
+  const auto store = open_store(arguments, shutdown.token());
+  try {
+    fetch(*store, name, identities, path, shutdown.token());
+  } catch (const Failure& failure) {
+    throw Failure(failure.code(), "cannot fetch " + name + ": " + failure.what());
+  }
+  print_line("Backup verified and saved at " + escape(path));
+}
+
+std::vector<Option> location_options() {
+  return {{.name = "location",
+           .value = "URL",
+           .help = "s3://BUCKET/PREFIX, or a directory",
+           .variables = {"CONCLAVE_BACKUP_LOCATION"}},
+          {.name = "s3-endpoint",
+           .value = "URL",
+           .help = "The S3 server, if it is not AWS",
+           .variables = {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}},
+          {.name = "s3-region",
+           .value = "NAME",
+           .help = "The bucket's region",
+           .fallback = "us-east-1",
+           .variables = {"AWS_REGION", "AWS_DEFAULT_REGION"}},
+          {.name = "s3-addressing",
+           .value = "STYLE",
+           .help = "Whether the bucket is named in the path or in the host name",
+           .fallback = "auto",
+           .choices = {"auto", "path", "virtual"},
+           .variables = {"CONCLAVE_BACKUP_S3_ADDRESSING"}},
+          {.name = "s3-cacert",
+           .value = "FILE",
+           .help = "Verify the S3 server with this CA bundle",
+           .variables = {"AWS_CA_BUNDLE"}},
+          {.name = "s3-credentials",
+           .value = "FILE",
+           .help = "An AWS credentials file to use instead of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"},
+          {.name = "stall-timeout",
+           .value = "DURATION",
+           .help = "Retry an S3 request that transfers nothing for this long",
+           .fallback = "30s",
+           .variables = {"CONCLAVE_BACKUP_STALL_TIMEOUT"}}};
+}
+
+std::vector<Option> job_options() {
+  return {
+      {.name = "interval",
+       .value = "DURATION",
+       .help = "Keep running, and save a backup this often",
+       .variables = {"CONCLAVE_BACKUP_EVERY"}},
+      {.name = "expect-every",
+       .value = "DURATION",
+       .help = "The period of an external schedule, for doctor and the alert; initially 24h",
+       .variables = {"CONCLAVE_BACKUP_EXPECT_EVERY"}},
+      {.name = "keep", .value = "N", .help = "Keep the newest N backups", .variables = {"CONCLAVE_BACKUP_KEEP_LAST"}},
+      {.name = "keep-for",
+       .value = "DURATION",
+       .help = "Keep the backups of this period, such as 30d",
+       .variables = {"CONCLAVE_BACKUP_KEEP_FOR"}},
+      {.name = "recipient",
+       .value = "KEY",
+       .help = "Encrypt to this public key of age-keygen; repeatable",
+       .variables = {"CONCLAVE_BACKUP_RECIPIENT"}},
+      {.name = "job",
+       .value = "NAME",
+       .help = "Distinguishes schedules that have their own retention and alert",
+       .fallback = "default",
+       .variables = {"CONCLAVE_BACKUP_JOB"}}};
+}
+
+std::vector<Command> backup_commands() {
+  return {
+      {.name = "backup",
+       .summary = "Keep backups in object storage or a directory",
+       .options = location_options(),
+       .has_fields = false,
+       .subcommands = {
+           {.name = "run",
+            .summary = "Save a verified backup from a healthy member",
+            .details = "After a success, it deletes the job's backups that neither --keep nor --keep-for retains. "
+                       "Without both options it deletes nothing. It never deletes backups from before a data loss.",
+            .example = "conclavectl backup run --location s3://backups/conclave --keep 14\n"
+                       "conclavectl backup run --location /mnt/backups --interval 24h --keep-for 30d",
+            .options = job_options(),
+            .run = run_job},
+           {.name = "list",
+            .summary = "List the backups in a location, oldest first",
+            .details = "It needs no running cluster.",
+            .example = "conclavectl backup list --location s3://backups/conclave",
+            .output = Output::kJsonAndTable,
+            .run = run_list},
+           {.name = "fetch",
+            .usage = "NAME FILE",
+            .min_arguments = 2,
+            .max_arguments = 2,
+            .summary = "Download, decrypt and verify a backup",
+            .details = "FILE must not exist. Pass it to \"conclave snapshot restore\". It needs no running cluster.",
+            .example = "conclavectl backup fetch --location s3://backups/conclave NAME backup.snap",
+            .options = {{.name = "identity",
+                         .value = "FILE",
+                         .help = "The private key file of age-keygen",
+                         .variables = {"CONCLAVE_BACKUP_IDENTITY_FILE"}}},
+            .output = Output::kFixed,
+            .run = run_fetch}}}};
+}
+
+const Registrar backup_registrar(backup_commands);
+
+}  // namespace
+}  // namespace ctl::backup

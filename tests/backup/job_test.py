@@ -1,0 +1,170 @@
+"""A job's choice of member, retention, schedule and monitoring."""
+import re
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+from pathlib import Path
+
+import member_states as states
+from backup_case import BackupCase
+from cluster import Cluster, eventually
+from ctl_harness import SERVER, TIMEOUT, read_until
+
+
+def dated(name, days_ago):
+    return re.sub(r"\d{8}T\d{6}Z", time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() - days_ago * 86400)), name)
+
+
+class Retention(BackupCase):
+    def setUp(self):
+        super().setUp()
+        self.member = self.start_member()
+        self.data = Path(self.member.folder, "data")
+
+    def save_dated(self, days_ago):
+        name = self.save()
+        renamed = dated(name, days_ago)
+        for suffix in ("", ".sha256"):
+            (self.location / (name + suffix)).rename(self.location / (renamed + suffix))
+        return renamed
+
+    def assert_survive(self, names):
+        for _ in range(10):  # passes the revisions of the lost data
+            self.ctl("put", "new", "data")
+        later = [self.save("--keep", 1) for _ in range(3)]
+        self.assertCountEqual(self.names(), [*names, later[-1]])
+
+    def test_a_backup_stays_while_either_rule_keeps_it(self):
+        names = [self.save_dated(days) for days in (40, 35, 20, 1)]
+        self.assertEqual(self.names(), names)
+        for options, deleted in ((["--keep=4", "--keep-for=30d"], 1), (["--keep=1", "--keep-for=30d"], 2), (["--keep-for=2d"], 3)):
+            names.append(self.save(*options))
+            self.assertEqual(self.names(), names[deleted:])
+        self.assertEqual(len(list(self.location.glob("*/*"))), 2 * len(names[3:]))
+
+    def test_a_wrong_clock_does_not_change_the_order(self):
+        names = [self.save_dated(-365), self.save(), self.save("--keep", 2)]
+        self.assertEqual(self.names(), names[1:])
+
+    def test_other_jobs_keep_their_backups(self):
+        self.assert_survive([self.save("--job", "Weekly") for _ in range(2)])
+
+    def test_a_lost_data_directory(self):
+        names = [self.save(), self.save()]
+        self.member.kill()
+        shutil.rmtree(self.data)
+        self.member.start()
+        self.assert_survive(names)
+        self.assertEqual(len(list(self.location.iterdir())), 1, "the new cluster has the same ID")
+
+    def test_deleted_keys(self):
+        for number in range(12):
+            self.ctl("put", f"order/{number}", "paid")
+        names = [self.save(), self.save()]
+        self.ctl("del", "--prefix", "order")
+        self.assert_survive(names)
+
+    def test_a_rolled_back_data_directory(self):
+        self.save()
+        self.member.kill()
+        shutil.copytree(self.data, self.scratch / "copy")
+        self.member.start()
+        names = [self.save(), self.save()]
+        self.member.kill()
+        shutil.rmtree(self.data)
+        shutil.move(self.scratch / "copy", self.data)
+        self.member.start()
+        self.assert_survive(names)
+
+    def test_a_restore(self):
+        names = [self.save() for _ in range(3)]
+        self.member.kill()
+        shutil.rmtree(self.data)
+        subprocess.run([SERVER, "snapshot", "restore", self.fetch(names[1]), *self.member.command()[1:]], check=True, capture_output=True)
+        self.member.start()
+        self.assertEqual(self.ctl("get", "order"), "order\npaid\n")
+        self.assert_survive(names)
+
+    def test_only_old_partial_backups_are_discarded(self):
+        name = self.save()
+        paths = [self.location / f"{one}.part-abcdef" for one in (dated(name, 2), name, Path(name).with_name("other"))]
+        for path in paths:
+            path.touch()
+        self.save()
+        self.assertEqual([path.exists() for path in paths], [False, True, True])
+
+    def test_a_foreign_value_in_the_record_is_left_alone(self):
+        self.save()
+        self.ctl("put", "__backups/default", "mine")
+        self.assertIn("is not a job record", self.ctl.run("backup", "run", "--keep", 1).stderr)
+        self.assertEqual((len(self.names()), self.ctl("get", "__backups/default", "--print-value-only")), (2, "mine\n"))
+
+
+class Sources(BackupCase):
+    def test_only_a_member_with_correct_and_current_data_is_used(self):
+        cluster = self.enterContext(Cluster(SERVER, proxied=True))
+        bad, cut = cluster.followers()
+        leader = cluster.leader()
+        cluster.isolate([cut])
+        leader.put("written", "later")
+        quick = "--command-timeout=2s"
+        self.assertIn(b"writtenlater", self.fetch(self.save(quick, ctl=self.client([cut, leader]))).read_bytes())
+        self.assertIn("no leader", self.client([cut]).fails(2, "backup", "run", quick))
+        cluster.heal()
+        cluster.same_everywhere()
+        states.diverge(cluster, bad)
+        self.assertIn("CORRUPT", self.client([bad]).fails(2, "backup", "run"))
+        self.assertIn(states.GOOD_VALUE.encode(), self.fetch(self.save(ctl=self.client([bad, leader]))).read_bytes())
+        self.assertEqual(len(self.names()), 2)
+
+    def test_endpoints_of_two_clusters_are_refused(self):
+        self.assertIn("different clusters", self.client([self.start_member(), self.start_member()]).fails(1, "backup", "run"))
+
+    def test_a_full_cluster_is_backed_up(self):
+        states.exhaust_quota(self.start_member(*states.QUOTA_FLAGS))
+        self.assertRegex(self.ctl.run("backup", "run").stderr, "not recorded .* database space exceeded")
+        self.fetch(*self.names())
+
+    def test_authentication(self):
+        self.start_member("--bcrypt-cost", "4")
+        for command in ("user add root:secret", "user add app:secret", "auth enable"):
+            self.ctl(*command.split())
+        self.assertIn("log in with --user", self.ctl.fails(1, "backup", "run"))
+        self.assertIn("needs the role root", self.ctl.fails(1, "backup", "run", "--user", "app:secret"))
+        self.fetch(self.save("--user", "root:secret"))
+
+
+class Schedule(BackupCase):
+    def findings(self):
+        return [f"{one['result']}: {one['finding']}" for one in self.ctl.json("doctor") if one["check"] == "backups"]
+
+    def test_a_restart_repeats_no_recent_backup(self):
+        self.start_member()
+        for _ in range(2):
+            job = self.ctl.start(self, "backup", "run", "--interval", "1h")
+            read_until(job.stderr.fileno(), b"The next backup is due")
+            job.send_signal(signal.SIGTERM)
+            self.assertEqual((job.wait(TIMEOUT), len(self.names())), (0, 1))
+
+    def test_a_job_outlasts_failures_and_is_missed_when_it_stops(self):
+        member = self.start_member()
+        self.location.parent.touch()
+        job = self.ctl.start(self, "backup", "run", "--interval", "1s", "--keep", 2)
+        read_until(job.stderr.fileno(), b"Error: cannot create")
+        self.assertEqual(self.findings(), ["warning: job default has completed no backup"])
+        self.location.parent.unlink()
+        read_until(job.stdout.fileno(), b"Backup deleted")
+        self.assertRegex(*self.findings(), r"^ok: job default: the last backup is \d+ s old$")
+        job.kill()
+        member.kill()
+        member.start()
+        self.assertEqual(states.metric(member, 'conclave_backup_job_interval_seconds{name="default"}'), 1)
+        time.sleep(10)
+        eventually(lambda: self.findings()[0].startswith("warning"), TIMEOUT, "the backup is overdue")
+        self.assertRegex(*self.findings(), r"the last backup is \d+ s old; one is due every 1 s$")
+
+
+if __name__ == "__main__":
+    unittest.main()
