@@ -24,14 +24,19 @@ RUN cmake --install build --component server --strip --prefix /out \
 
 FROM debian:bookworm-slim
 COPY --from=build /out/packages /tmp/packages
+# New volumes inherit the owner and mode of these directories. An arbitrary user ID, as on OpenShift, has group 0.
+# The Compose service "recover" mounts the data volumes below /members.
 RUN apt-get update -qq \
- && xargs apt-get install -y -qq --no-install-recommends curl openssl < /tmp/packages \
+ && xargs apt-get install -y -qq --no-install-recommends ca-certificates curl openssl < /tmp/packages \
  && rm -rf /tmp/packages /var/lib/apt/lists/* /var/cache/apt /var/log/* \
  && useradd --system --uid 2379 --user-group --no-create-home --home-dir /var/lib/conclave conclave \
- && install -d -o conclave -g conclave -m 700 /var/lib/conclave
+ && install -d -o conclave -g 0 -m 770 /var/lib/conclave /var/backups/conclave \
+    /members/conclave1 /members/conclave2 /members/conclave3
 COPY docker/healthcheck /usr/local/bin/conclave-healthcheck
 COPY docker/restore /usr/local/bin/conclave-restore
+COPY docker/compose-recover /usr/local/bin/conclave-compose-recover
 COPY docker/secure-setup /usr/local/bin/conclave-secure-setup
+COPY docker/kubernetes-recover /usr/local/bin/conclave-kubernetes-recover
 COPY docker/kubernetes-setup /usr/local/bin/conclave-kubernetes-setup
 COPY --from=build /out/bin/ /usr/local/bin/
 # ETCD_* variables have the lowest precedence, so a flag or either kind of variable can override these defaults.
@@ -40,7 +45,7 @@ ENV ETCD_DATA_DIR=/var/lib/conclave \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379 \
     ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380
-USER conclave
+USER 2379
 VOLUME /var/lib/conclave
 EXPOSE 2379 2380
 HEALTHCHECK --interval=5s --timeout=8s --start-period=10s --retries=3 CMD ["conclave-healthcheck"]

@@ -1,4 +1,4 @@
-# Adds Prometheus and Grafana to the cluster of docker-compose.yml:
+# Adds Prometheus and Grafana to the cluster of docker-compose.yml or docker-compose.secure.yml:
 #   docker-compose -f docker-compose.yml -f docker-compose.monitoring.yml up -d --build
 # The dashboard is at http://localhost:3000, and the alerts are at http://localhost:9090/alerts (override the ports with
 # CONCLAVE_GRAFANA_PORT and CONCLAVE_PROMETHEUS_PORT). Neither has a login, so both are published on 127.0.0.1 only.
@@ -7,8 +7,11 @@ services:
   prometheus:
     image: prom/prometheus:v2.53.4
     restart: unless-stopped
+    depends_on: [conclave1]  # which starts after the certificates exist
+    secrets:  # Each cluster's file selects its scrape configuration. Compose 1 has no `configs`.
+      - {source: prometheus-config, target: /etc/prometheus/prometheus.yml}
     volumes:
-      - ./docker/monitoring/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - prometheus-tls:/etc/conclave-prometheus:ro  # filled only by the secure cluster
       - ./docker/monitoring/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
     ports: ["127.0.0.1:${CONCLAVE_PROMETHEUS_PORT:-9090}:9090"]
@@ -32,3 +35,4 @@ services:
 
 volumes:
   prometheus:
+  prometheus-tls:

@@ -4,7 +4,8 @@
 # The web console is at https://localhost:8080. Log in as root, with root.password from that directory.
 # The discovery gateway is at https://localhost:8500. It refuses DNS queries unless CONCLAVE_ANONYMOUS_DNS=true.
 # The first start generates the CAs, the certificates and root's password in the volume `secrets`.
-# `down` keeps the data and the secrets; `down --volumes` deletes both. Ports and variables are those of docker-compose.yml.
+# `down` keeps the data and the secrets; `down --volumes` deletes both, and the backups in the volume `secure-backups` too.
+# Ports and variables are those of docker-compose.yml. See docs/operate/compose.md.
 x-member: &member
   image: ${CONCLAVE_IMAGE:-conclave}
   restart: unless-stopped
@@ -14,8 +15,8 @@ x-member: &member
     test: [CMD, conclave-healthcheck, "2381"]
 
 x-environment: &environment
-  ETCD_INITIAL_CLUSTER: conclave1=https://conclave1:2380,conclave2=https://conclave2:2380,conclave3=https://conclave3:2380
-  ETCD_INITIAL_CLUSTER_TOKEN: ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
+  ETCD_INITIAL_CLUSTER: &peers conclave1=https://conclave1:2380,conclave2=https://conclave2:2380,conclave3=https://conclave3:2380
+  ETCD_INITIAL_CLUSTER_TOKEN: &token ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
   ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
   ETCD_AUTO_COMPACTION_BEFORE_QUOTA: "true"
   ETCD_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
@@ -36,7 +37,18 @@ x-job: &job
   user: root
   entrypoint: [conclave-secure-setup]
   healthcheck: {disable: true}
-  volumes: ["secrets:/etc/conclave"]
+  volumes: ["secrets:/etc/conclave", "prometheus-tls:/etc/conclave-prometheus"]
+
+# The backup location, for the services "backup" and "recover".
+x-location: &location
+  CONCLAVE_BACKUP_LOCATION: ${CONCLAVE_BACKUP_LOCATION:-/var/backups/conclave}
+  CONCLAVE_BACKUP_S3_ADDRESSING:
+  AWS_ENDPOINT_URL:
+  AWS_REGION:
+  AWS_ACCESS_KEY_ID:
+  AWS_SECRET_ACCESS_KEY:
+  AWS_SESSION_TOKEN:
+  AWS_CA_BUNDLE: ${CONCLAVE_BACKUP_CA_FILE:-}
 
 services:
   setup:
@@ -134,7 +146,56 @@ services:
       - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/tcp
       - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/udp
 
+  backup:
+    <<: *member
+    user: "2382:0"  # the same in both Compose files; group 0 may write to the volume
+    depends_on:
+      enable-auth: {condition: service_completed_successfully}
+    entrypoint: [conclavectl, backup, run]
+    environment:
+      <<: *location
+      CONCLAVE_BACKUP_EVERY: ${CONCLAVE_BACKUP_EVERY:-24h}
+      CONCLAVE_BACKUP_KEEP_LAST: ${CONCLAVE_BACKUP_KEEP_LAST-14}
+      CONCLAVE_BACKUP_KEEP_FOR:
+      CONCLAVE_BACKUP_RECIPIENT:
+      CONCLAVE_ENDPOINTS: https://conclave1:2379,https://conclave2:2379,https://conclave3:2379
+      CONCLAVE_CA_FILE: /etc/conclave/backup/ca.crt
+      CONCLAVE_SDK_CERT_FILE: /etc/conclave/backup/client.crt
+      CONCLAVE_SDK_KEY_FILE: /etc/conclave/backup/client.key
+    healthcheck: {disable: true}
+    volumes:
+      - &backups ${CONCLAVE_BACKUP_VOLUME:-secure-backups}:/var/backups/conclave
+      - &backup-ca ${CONCLAVE_BACKUP_CA_FILE:-/dev/null}:${CONCLAVE_BACKUP_CA_FILE:-/mnt/no-ca}:ro
+      - secrets:/etc/conclave:ro
+
+  # Runs only on request, as in `docker-compose run --rm recover list`.
+  recover:
+    image: ${CONCLAVE_IMAGE:-conclave}
+    profiles: [recover]
+    user: root  # The backups and the data have different owners.
+    init: true
+    entrypoint: [conclave-compose-recover]
+    working_dir: /members
+    environment:
+      <<: *location
+      ETCD_INITIAL_CLUSTER: *peers
+      ETCD_INITIAL_CLUSTER_TOKEN: *token
+      CONCLAVE_RESTORE_BUMP:
+    healthcheck: {disable: true}
+    volumes:
+      - *backups
+      - *backup-ca
+      - secure-data1:/members/conclave1
+      - secure-data2:/members/conclave2
+      - secure-data3:/members/conclave3
+
+secrets:
+  prometheus-config:  # for docker-compose.monitoring.yml
+    file: ./docker/monitoring/prometheus.secure.yml
+
 volumes:
+  secure-backups:
+  prometheus-tls:
   secrets:
   secure-data1:
   secure-data2:

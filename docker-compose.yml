@@ -6,18 +6,29 @@
 # Members may start in any order, and the cluster tolerates the failure of one.
 # Client ports are published on 127.0.0.1 only: 2379, 2381 and 2383 (override with CONCLAVE_PORT_1 to _3).
 # Containers on this network use the advertised URLs, such as http://conclave1:2379. Peer traffic uses port 2380.
-# `down` keeps the data; `down --volumes` deletes it. The Dockerfile defines the health check.
-# See "Containers" in docs/operate/install.md.
+# The Dockerfile defines the health check. A daily backup goes to the volume `backups`, or to CONCLAVE_BACKUP_LOCATION.
+# `down` keeps the data; `down --volumes` deletes it, and the backups in that volume too. See docs/operate/compose.md.
 x-member: &member
   image: ${CONCLAVE_IMAGE:-conclave}
   restart: unless-stopped
 
 x-environment: &environment
-  ETCD_INITIAL_CLUSTER: conclave1=http://conclave1:2380,conclave2=http://conclave2:2380,conclave3=http://conclave3:2380
-  ETCD_INITIAL_CLUSTER_TOKEN: ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
+  ETCD_INITIAL_CLUSTER: &peers conclave1=http://conclave1:2380,conclave2=http://conclave2:2380,conclave3=http://conclave3:2380
+  ETCD_INITIAL_CLUSTER_TOKEN: &token ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
   ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
   ETCD_AUTO_COMPACTION_BEFORE_QUOTA: "true"
   ETCD_METRICS: extensive  # request latency for the console's chart
+
+# The backup location, for the services "backup" and "recover".
+x-location: &location
+  CONCLAVE_BACKUP_LOCATION: ${CONCLAVE_BACKUP_LOCATION:-/var/backups/conclave}
+  CONCLAVE_BACKUP_S3_ADDRESSING:
+  AWS_ENDPOINT_URL:
+  AWS_REGION:
+  AWS_ACCESS_KEY_ID:
+  AWS_SECRET_ACCESS_KEY:
+  AWS_SESSION_TOKEN:
+  AWS_CA_BUNDLE: ${CONCLAVE_BACKUP_CA_FILE:-}
 
 services:
   conclave1:
@@ -83,7 +94,51 @@ services:
       - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/tcp
       - 127.0.0.1:${CONCLAVE_DNS_PORT:-8600}:8600/udp
 
+  backup:
+    <<: *member
+    user: "2382:0"  # the same in both Compose files; group 0 may write to the volume
+    depends_on: [conclave1]
+    entrypoint: [conclavectl, backup, run]
+    environment:
+      <<: *location
+      CONCLAVE_BACKUP_EVERY: ${CONCLAVE_BACKUP_EVERY:-24h}
+      CONCLAVE_BACKUP_KEEP_LAST: ${CONCLAVE_BACKUP_KEEP_LAST-14}
+      CONCLAVE_BACKUP_KEEP_FOR:
+      CONCLAVE_BACKUP_RECIPIENT:
+      CONCLAVE_ENDPOINTS: http://conclave1:2379,http://conclave2:2379,http://conclave3:2379
+      ETCDCTL_USER: ${CONCLAVE_BACKUP_USER:-}
+    healthcheck: {disable: true}
+    volumes:
+      - &backups ${CONCLAVE_BACKUP_VOLUME:-backups}:/var/backups/conclave
+      - &backup-ca ${CONCLAVE_BACKUP_CA_FILE:-/dev/null}:${CONCLAVE_BACKUP_CA_FILE:-/mnt/no-ca}:ro
+
+  # Runs only on request, as in `docker-compose run --rm recover list`.
+  recover:
+    image: ${CONCLAVE_IMAGE:-conclave}
+    profiles: [recover]
+    user: root  # The backups and the data have different owners.
+    init: true
+    entrypoint: [conclave-compose-recover]
+    working_dir: /members
+    environment:
+      <<: *location
+      ETCD_INITIAL_CLUSTER: *peers
+      ETCD_INITIAL_CLUSTER_TOKEN: *token
+      CONCLAVE_RESTORE_BUMP:
+    healthcheck: {disable: true}
+    volumes:
+      - *backups
+      - *backup-ca
+      - data1:/members/conclave1
+      - data2:/members/conclave2
+      - data3:/members/conclave3
+
+secrets:
+  prometheus-config:  # for docker-compose.monitoring.yml
+    file: ./docker/monitoring/prometheus.yml
+
 volumes:
+  backups:
   data1:
   data2:
   data3:

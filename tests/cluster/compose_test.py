@@ -6,7 +6,7 @@ Needs a Docker engine on this machine.
 
     compose_test.py [--image NAME]     an image that is there already; without it the image is built first
 """
-import argparse, datetime, http.client, json, os, shutil, ssl, subprocess, tempfile, time, uuid
+import argparse, datetime, http.client, json, os, re, shutil, ssl, subprocess, sys, tempfile, time, uuid
 
 from ports import reserve_port
 from server import b64, unb64
@@ -128,6 +128,9 @@ class Compose:
         self.console_port, self.gateway_port, self.dns_port = reserve_port(), reserve_port(), reserve_port()
         self.environment = dict(os.environ, CONCLAVE_IMAGE=image, CONCLAVE_CONSOLE_PORT=str(self.console_port),
                                 CONCLAVE_GATEWAY_PORT=str(self.gateway_port), CONCLAVE_DNS_PORT=str(self.dns_port))
+        # Empty values override those of the shell and of .env, which may name a real bucket.
+        with open(f"{ROOT}/{file}") as text:
+            self.environment.update(dict.fromkeys(re.findall(r"(?:AWS|CONCLAVE_BACKUP|CONCLAVE_RESTORE)_\w+", text.read()), ""))
         for number, name in enumerate(NAMES, 1):
             self.environment[f"CONCLAVE_PORT_{number}"] = str(self.ports[name])
 
@@ -143,7 +146,7 @@ class Compose:
         return run(*self.command, *arguments, check=check, env=self.environment)
 
     def container(self, name):
-        return self("ps", "--quiet", name)
+        return self("ps", "--all", "--quiet", name)
 
     def up(self, name):
         self("up", "--detach", "--no-build", name)
@@ -282,6 +285,12 @@ def check_gateway(cluster, tls=None, token=""):
     assert call(port, "/v1/kv/config/missing", **options)[0] == 404
 
 
+def wait_for_backup(cluster, tls=None):
+    records = {"key": b64("__backups/"), "range_end": b64("__backups0")}
+    until(lambda: ".snap" in cluster("run", "--rm", "-T", "recover", "list"))
+    until(lambda: "kvs" in call(cluster.ports[NAMES[1]], "/v3/kv/range", records, tls=tls)[1])
+
+
 def three_members(image):
     expected = {}
     with Compose(image) as cluster:
@@ -295,6 +304,7 @@ def three_members(image):
         assert cluster("port", "console", "8080") == f"127.0.0.1:{cluster.console_port}"
         check_gateway(cluster)
         assert dig(cluster, "+short") == dig(cluster, "+short", "+tcp") == "192.0.2.1"
+        wait_for_backup(cluster)  # which writes a key
         write(cluster, expected, "before", NAMES)
         check_keys(cluster, expected)
         kill_leader(cluster, expected)
@@ -368,6 +378,7 @@ def secure_cluster(image):
         members = call(port, "/v3/cluster/member/list", {}, tls=root)[1]["members"]
         assert sorted(member["peerURLs"] for member in members) == [[f"https://{name}:2380"] for name in NAMES]
         for name, keys in ((NAMES[0], ["member/peer.key", "member/server.key"]),
+                           ("backup", ["backup/client.key"]),
                            ("gateway", ["gateway/client.key", "gateway/server.key"]),
                            ("console", ["console/client.key", "console/server.key"])):
             readable = run("docker", "exec", cluster.container(name), "find", "/etc/conclave", "-name", "*.key",
@@ -390,15 +401,24 @@ def secure_cluster(image):
     print("secure cluster: mutual TLS and authentication after one `up`; credentials and data survive `down`")
 
 
-def main():
+def prepare_image(test):
+    """Returns the image of --image, or builds one. Skips the test without a Docker engine."""
+    if not shutil.which("docker") or subprocess.run(["docker", "info"], capture_output=True, timeout=60).returncode:
+        print(f"SKIPPED: {test}: no Docker engine is available")
+        raise SystemExit(77)
     parser = argparse.ArgumentParser()
     parser.add_argument("--image")
-    image = parser.parse_args().image
-    if image is None:
-        image = "conclave"
-        begin = time.monotonic()
-        run("docker", "build", "--network", "host", "--tag", image, ROOT, timeout=3600)
-        print(f"image built in {time.monotonic() - begin:.0f} s")
+    options, sys.argv[1:] = parser.parse_known_args()
+    if options.image:
+        return options.image
+    begin = time.monotonic()
+    run("docker", "build", "--network", "host", "--tag", "conclave", ROOT, timeout=3600)
+    print(f"image built in {time.monotonic() - begin:.0f} s")
+    return "conclave"
+
+
+def main():
+    image = prepare_image("long_compose")
     size = int(run("docker", "image", "inspect", "--format", "{{.Size}}", image))
     print(f"image: {size / 1e6:.0f} MB")
     one_member_by_one_command(image)
@@ -407,7 +427,4 @@ def main():
 
 
 if __name__ == "__main__":
-    if not shutil.which("docker") or subprocess.run(["docker", "info"], capture_output=True, timeout=60).returncode:
-        print("SKIPPED: long_compose: no Docker engine is available")
-        raise SystemExit(77)
     main()
