@@ -15,6 +15,8 @@
 #include <stdexcept>
 #include <string_view>
 
+#include "serve/certificate.h"
+
 namespace serve {
 
 class Exchange::State {
@@ -155,6 +157,19 @@ void on_request_end(void* /*argument*/, MHD_Connection* /*connection*/, void** s
   delete static_cast<SharedState*>(std::exchange(*state, nullptr));
 }
 
+// The library cannot replace its certificate, so each connection gets the current one before its handshake.
+void on_tls_connection(void* certificate, MHD_Connection* connection, void** state,
+                       MHD_ConnectionNotificationCode event) {
+  if (event == MHD_CONNECTION_NOTIFY_CLOSED) {
+    delete static_cast<Certificate::Credentials*>(std::exchange(*state, nullptr));
+    return;
+  }
+  auto* credentials = new Certificate::Credentials(static_cast<const Certificate*>(certificate)->current());
+  *state = credentials;
+  void* session = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
+  gnutls_credentials_set(static_cast<gnutls_session_t>(session), GNUTLS_CRD_CERTIFICATE, credentials->get());
+}
+
 }  // namespace
 
 std::string HttpRequest::header(const std::string& name) const {
@@ -172,8 +187,8 @@ bool HttpRequest::has_allowed_host(const std::vector<std::string>& allowed_hosts
 
 HttpServer::HttpServer(const ListenOptions& options, Handler handler)
     : handler_(std::move(handler)),
-      listener_(open_listener(options.address, SOCK_STREAM)),
-      uses_tls_(!options.certificate.empty()) {
+      certificate_(options.tls ? std::make_unique<Certificate>(*options.tls) : nullptr),
+      listener_(open_listener(options.address, SOCK_STREAM)) {
   unsigned flags = handler_.blocks ? MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC
                                    : MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME;
   std::vector<MHD_OptionItem> settings = {
@@ -181,20 +196,18 @@ HttpServer::HttpServer(const ListenOptions& options, Handler handler)
       {MHD_OPTION_CONNECTION_LIMIT, handler_.connections_max, nullptr},
       {MHD_OPTION_CONNECTION_TIMEOUT, handler_.idle_max.count(), nullptr},
       {MHD_OPTION_CONNECTION_MEMORY_LIMIT, static_cast<std::intptr_t>(handler_.header_bytes_max), nullptr}};
-  if (uses_tls_) {
+  if (options.tls) {
     flags |= MHD_USE_TLS;
-    settings.push_back({MHD_OPTION_HTTPS_MEM_CERT, 0, const_cast<char*>(options.certificate.c_str())});
-    settings.push_back({MHD_OPTION_HTTPS_MEM_KEY, 0, const_cast<char*>(options.key.c_str())});
+    settings.push_back({MHD_OPTION_HTTPS_MEM_CERT, 0, const_cast<char*>(options.tls->pair.certificate.c_str())});
+    settings.push_back({MHD_OPTION_HTTPS_MEM_KEY, 0, const_cast<char*>(options.tls->pair.key.c_str())});
     settings.push_back({MHD_OPTION_HTTPS_PRIORITIES, 0, const_cast<char*>(kTlsPriorities)});
+    settings.push_back(
+        {MHD_OPTION_NOTIFY_CONNECTION, reinterpret_cast<std::intptr_t>(&on_tls_connection), certificate_.get()});
   }
   settings.push_back({MHD_OPTION_END, 0, nullptr});
   daemon_ = MHD_start_daemon(flags, 0, nullptr, nullptr, on_request_part, &handler_, MHD_OPTION_ARRAY, settings.data(),
                              MHD_OPTION_NOTIFY_COMPLETED, on_request_end, nullptr, MHD_OPTION_END);
-  if (daemon_ != nullptr) return;
-  throw std::runtime_error(options.certificate.empty()
-                               ? "cannot start the HTTP server"
-                               : "cannot start TLS: the certificate and the key must be PEM files that belong "
-                                 "together, and the key must have no password");
+  if (daemon_ == nullptr) throw std::runtime_error("cannot start the HTTP server");
 }
 
 HttpServer::~HttpServer() { MHD_stop_daemon(daemon_); }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,11 +62,27 @@ class Exchange {
   std::shared_ptr<State> state_;
 };
 
+struct KeyPair {
+  std::string certificate = {};  // PEM text
+  std::string key = {};
+
+  bool operator==(const KeyPair&) const = default;
+};
+
+// Both functions are called on a thread of the server.
+struct TlsOptions {
+  KeyPair pair = {};
+  // Optional. Polled for a renewed pair. If it throws or returns an unusable pair, the previous one stays in use.
+  std::function<KeyPair()> reread = nullptr;
+  std::function<void(const std::string&)> log = nullptr;  // required with `reread`
+};
+
 struct ListenOptions {
   Address address = {};
-  std::string certificate = {};  // PEM text; empty: no TLS
-  std::string key = {};
+  std::optional<TlsOptions> tls = {};
 };
+
+class Certificate;
 
 class HttpServer {
  public:
@@ -88,13 +105,13 @@ class HttpServer {
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  std::string url() const { return (uses_tls_ ? "https://" : "http://") + listener_.address.text(); }
-  bool is_exposed() const { return !uses_tls_ && !listener_.is_loopback; }  // to other hosts, without TLS
+  std::string url() const { return (certificate_ ? "https://" : "http://") + listener_.address.text(); }
+  bool is_exposed() const { return !certificate_ && !listener_.is_loopback; }  // to other hosts, without TLS
 
  private:
   Handler handler_;
+  const std::unique_ptr<Certificate> certificate_;  // null without TLS
   const Listener listener_;
-  const bool uses_tls_;
   MHD_Daemon* daemon_ = nullptr;
 };
 

@@ -7,10 +7,10 @@
 namespace serve {
 
 struct Address {
-  std::string host = {};   // a name or an address, without brackets
+  std::string host = {};   // a name or an address, without brackets; empty: all IPv4 and IPv6 addresses
   std::uint16_t port = 0;  // zero: any free port
 
-  std::string text() const;  // "[::1]:8500"
+  std::string text() const;  // "[::1]:8500"; an empty host appears as "localhost"
 };
 
 struct Listener {

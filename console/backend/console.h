@@ -37,7 +37,7 @@ class Console {
   const serve::HttpServer& server() const { return server_; }
 
  private:
-  bool uses_tls() const { return !options_.listen.certificate.empty(); }
+  bool uses_tls() const { return options_.listen.tls.has_value(); }
   void admit_large_body(const HttpRequest& request);
   HttpResponse handle(const HttpRequest& request);
   HttpResponse handle_api(const HttpRequest& request);

@@ -56,11 +56,11 @@ std::vector<Command> console_commands() {
                       "interrupted. If the cluster has authentication enabled, each user logs in with their own "
                       "password. Otherwise, everyone who can reach the console has full access.",
            .example = "conclavectl console\n"
-                      "conclavectl console --listen 0.0.0.0:8443 --tls-cert console.pem --tls-key console.key "
+                      "conclavectl console --listen :8443 --tls-cert console.pem --tls-key console.key "
                       "--allow-host console.example.com",
            .options = {{.name = "listen",
                         .value = "HOST:PORT",
-                        .help = "Address to serve on; port 0 chooses a free port",
+                        .help = "Address to serve on; :PORT is all addresses, and port 0 a free port",
                         .fallback = "127.0.0.1:8080"},
                        {.name = "read-only", .help = "Refuse all changes"},
                        {.name = "tls-cert", .value = "FILE", .help = "Serve HTTPS with this certificate chain"},

@@ -75,7 +75,7 @@ std::vector<Command> gateway_commands() {
        .options =
            {{.name = "listen",
              .value = "HOST:PORT",
-             .help = "Address for HTTP; port 0 chooses a free port",
+             .help = "Address for HTTP; :PORT is all addresses, and port 0 a free port",
              .fallback = "127.0.0.1:8500"},
             {.name = "dns-listen",
              .value = "HOST:PORT",

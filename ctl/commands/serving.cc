@@ -2,7 +2,9 @@
 
 #include <absl/time/clock.h>
 
+#include <filesystem>
 #include <fstream>
+#include <functional>
 
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -23,13 +25,21 @@ std::string read_pem_file(const std::string& path) {
   return std::string(trim(text)) + "\n";
 }
 
+// A pipe, such as that of --tls-key <(COMMAND), can be read only once.
+std::function<std::string()> pem_reader(const std::string& path) {
+  if (std::error_code ignored; std::filesystem::is_regular_file(path, ignored))
+    return [path] { return read_pem_file(path); };
+  return [text = read_pem_file(path)] { return text; };
+}
+
 }  // namespace
 
 serve::Address read_listen_address(const Arguments& arguments, const std::string& option) {
   const std::string text(trim(arguments.text(option)));
   const std::size_t colon = text.rfind(':');
-  if (colon == std::string::npos || colon == 0 || text.find('/') != std::string::npos)
-    throw Failure(Exit::kBadArguments, "--" + option + " must be HOST:PORT, such as 127.0.0.1:8080 or 0.0.0.0:8080");
+  if (colon == std::string::npos || text.starts_with("[]") || text.find('/') != std::string::npos)
+    throw Failure(Exit::kBadArguments,
+                  "--" + option + " must be HOST:PORT, such as 127.0.0.1:8080, or :PORT for all addresses");
   const std::int64_t port = parse_number(text.substr(colon + 1), "the port of --" + option);
   if (port > 65535) throw Failure(Exit::kBadArguments, "the port of --" + option + " must be from 0 to 65535");
   const bool bracketed = text.starts_with('[') && text[colon - 1] == ']';
@@ -42,8 +52,10 @@ serve::ListenOptions read_listen_options(const Arguments& arguments) {
   if (arguments.given("tls-cert") != arguments.given("tls-key"))
     throw Failure(Exit::kBadArguments, "--tls-cert and --tls-key must be used together");
   if (arguments.given("tls-cert")) {
-    listen.certificate = read_pem_file(arguments.text("tls-cert"));
-    listen.key = read_pem_file(arguments.text("tls-key"));
+    const auto certificate = pem_reader(arguments.text("tls-cert"));
+    const auto key = pem_reader(arguments.text("tls-key"));
+    const auto read = [certificate, key] { return serve::KeyPair{certificate(), key()}; };
+    listen.tls = serve::TlsOptions{.pair = read(), .reread = read, .log = log_with_time};
   }
   return listen;
 }
@@ -54,7 +66,7 @@ std::vector<std::string> read_allowed_hosts(const Arguments& arguments) {
     if (host.find_first_of("/*") != std::string::npos)
       throw Failure(Exit::kBadArguments, "--allow-host takes host names such as conclave.example.com, not " + host);
   }
-  hosts.push_back(read_listen_address(arguments, "listen").host);
+  if (const std::string own = read_listen_address(arguments, "listen").host; !own.empty()) hosts.push_back(own);
   return hosts;
 }
 

@@ -1,0 +1,12 @@
+"""The console's listening addresses and certificate renewal."""
+import unittest
+
+import listen_cases
+
+
+class Console(listen_cases.ListenCases):
+    command, listeners, path = "console", ("--listen",), "/"
+
+
+if __name__ == "__main__":
+    unittest.main()
