@@ -77,7 +77,10 @@ Status AccessControl::load_token_keys() {
 
 Result<http::Interceptor*> AccessControl::open_gate(member::Member& member, metrics::Registry& metrics,
                                                     bool audit_required) {
-  if (!options_.audit_log.empty()) {
+  if (rpc::AuditStream::is_named_by(options_.audit_log)) {
+    TRY_ASSIGN(auto stream, rpc::AuditStream::open(options_.audit_log, world_.clock));
+    audit_.emplace(std::move(stream), world_.clock, metrics);
+  } else if (!options_.audit_log.empty()) {
     auto file = RotatingFile::create(options_.audit_log, options_.audit_log_max_bytes, options_.audit_log_max_files);
     if (!file) return fail(file.error().code, "--audit-log: " + file.error().message);
     if (const Status opened = (*file)->reopen(); !opened) {

@@ -13,6 +13,7 @@
 #include "cmd/directory_checks.h"
 #include "cmd/etcd_files.h"
 #include "cmd/tls_setup.h"
+#include "rpc/access/audit_stream.h"
 #include "tls/credentials.h"
 
 namespace {
@@ -65,6 +66,7 @@ Status check_writable(const std::string& flag, const std::string& path, OutputKi
 
 // A start creates the directories of the other outputs, but not that of the audit log.
 Status check_audit_log(const config::Options& options) {
+  if (rpc::AuditStream::is_named_by(options.audit_log)) return {};
   TRY(check_writable("--audit-log", options.audit_log, OutputKind::kAuditLog));
   const std::string parent = std::filesystem::path(options.audit_log).parent_path();
   std::vector<std::string> created = log_files(options.log);

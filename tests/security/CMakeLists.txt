@@ -5,7 +5,7 @@ endif()
 set(tests ${PROJECT_SOURCE_DIR}/tests)
 set(python_path ${tests}/cluster:${tests}/conformance:${CMAKE_BINARY_DIR}/tests/clients/python)
 
-foreach(name advisories audit durability extremes logins matrix sessions warnings)
+foreach(name advisories audit audit_stream durability extremes logins matrix sessions warnings)
   add_test(NAME security_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(security_${name} PROPERTIES TIMEOUT 300 LABELS "process;memory_process" FIXTURES_REQUIRED client_python
     ENVIRONMENT "CONCLAVE_BIN=$<TARGET_FILE:conclave>;PYTHONPATH=${python_path}")

@@ -6,17 +6,20 @@ namespace rpc {
 namespace {
 
 constexpr std::chrono::seconds kAuditWarningInterval{10};
+constexpr std::chrono::seconds kAuditDrainTimeout{2};
 
 }  // namespace
 
-AuditLog::AuditLog(std::unique_ptr<RotatingFile> file, Clock& clock, metrics::Registry& metrics, size_t queue_bytes_max)
-    : file_(std::move(file)),
+AuditLog::AuditLog(Output output, Clock& clock, metrics::Registry& metrics, size_t queue_bytes_max)
+    : output_(std::move(output)),
       clock_(clock),
       queue_bytes_max_(queue_bytes_max),
       lost_total_(metrics.counter("conclave_audit_records_lost_total", "Audit records that could not be written.")),
       thread_([this] { run(); }) {}
 
 AuditLog::~AuditLog() {
+  if (const auto* stream = std::get_if<std::unique_ptr<AuditStream>>(&output_))
+    (*stream)->cancel_after(kAuditDrainTimeout);
   {
     MutexLock lock(mutex_);
     stopping_ = true;
@@ -59,16 +62,20 @@ void AuditLog::run() {
     if (!written) lost_total_.add(static_cast<double>(lines.size()));
     if ((!written || dropped > 0) && clock_.monotonic() >= next_warning) {
       next_warning = clock_.monotonic() + kAuditWarningInterval;
-      log_error("audit records are being lost; check the disk that holds --audit-log",
-                {{"error", written ? "the disk is too slow" : written.error().message}});
+      log_error("audit records are being lost; check the disk or the reader of --audit-log",
+                {{"error", written ? "the output is too slow" : written.error().message}});
     }
   }
 }
 
 Status AuditLog::write(const std::vector<std::string>& lines, uint64_t lost) {
-  for (const std::string& line : lines) TRY(file_->write(line));
-  if (lost > 0) TRY(file_->write(format_audit_gap(lost, clock_.wall())));
-  return file_->flush();
+  const auto write_line = [this](const std::string& line) {
+    return std::visit([&line](const auto& output) { return output->write(line); }, output_);
+  };
+  for (const std::string& line : lines) TRY(write_line(line));
+  if (lost > 0) TRY(write_line(format_audit_gap(lost, clock_.wall())));
+  const auto* file = std::get_if<std::unique_ptr<RotatingFile>>(&output_);
+  return file != nullptr ? (*file)->flush() : Status();
 }
 
 }  // namespace rpc

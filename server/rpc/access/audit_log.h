@@ -1,4 +1,4 @@
-// Writes audit records on a thread of its own, so that a slow disk never stalls a request. Thread-safe.
+// Writes audit records on a thread of its own, so that a slow disk or reader never stalls a request. Thread-safe.
 //
 // Records that cannot be queued or written are counted in a metric, in the server log and in the audit log itself.
 #pragma once
@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <variant>
 #include <vector>
 
 #include "base/rotating_file.h"
@@ -13,16 +14,18 @@
 #include "base/world.h"
 #include "metrics/registry.h"
 #include "rpc/access/audit_record.h"
+#include "rpc/access/audit_stream.h"
 
 namespace rpc {
 
 class AuditLog {
  public:
+  using Output = std::variant<std::unique_ptr<RotatingFile>, std::unique_ptr<AuditStream>>;
+
   static constexpr size_t kQueueBytesMax = 32 << 20;
 
-  AuditLog(std::unique_ptr<RotatingFile> file, Clock& clock, metrics::Registry& metrics,
-           size_t queue_bytes_max = kQueueBytesMax);
-  ~AuditLog();  // writes what is queued
+  AuditLog(Output output, Clock& clock, metrics::Registry& metrics, size_t queue_bytes_max = kQueueBytesMax);
+  ~AuditLog();  // writes what is queued, but waits only briefly for the reader of a stream
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
 
@@ -32,7 +35,7 @@ class AuditLog {
   void run() EXCLUDES(mutex_);
   Status write(const std::vector<std::string>& lines, uint64_t lost);
 
-  const std::unique_ptr<RotatingFile> file_;
+  const Output output_;
   Clock& clock_;
   const size_t queue_bytes_max_;
   metrics::Counter& lost_total_;
