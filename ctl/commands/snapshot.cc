@@ -1,4 +1,9 @@
 // snapshot save.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <functional>
+
 #include "ctl/cli/endpoints.h"
 #include "ctl/output/atomic_file.h"
 #include "ctl/output/failure.h"
@@ -48,29 +53,45 @@ std::pair<std::string, conclave::Revision> snapshot_source(Context& context) {
   return {endpoints[best], statuses[best]->header.revision};
 }
 
-void run_snapshot_save(Context& context, const Arguments& arguments) {
-  const std::string& path = arguments.positional[0];
-  if (path == "-") throw Failure(Exit::kBadArguments, "a snapshot cannot be written to standard output; name a file");
-  const auto [endpoint, revision] = snapshot_source(context);
+// Passes the snapshot to `write`, verifies it, and returns the server's version.
+std::string download_snapshot(Context& context, const Arguments& arguments, const std::string& endpoint,
+                              const std::stop_token& stop, const std::function<void(std::string_view)>& write) {
   const auto member = conclave::Maintenance::open(context.options(), endpoint).or_throw();
-  conclave::SnapshotOptions options{.call = {.stop = context.stop()}};
+  conclave::SnapshotOptions options{.call = {.stop = stop}};
   if (arguments.given("command-timeout")) options.call.timeout = context.options().call_timeout;
-  AtomicFile file(path);
   Progress progress("Saving snapshot");
   progress.update(0, 0);
   std::uint64_t received = 0;
   const auto store = [&](std::string_view bytes, std::uint64_t total) {
-    file.write(bytes);
+    write(bytes);
     progress.update(received += bytes.size(), total);
     return conclave::Status();
   };
   const auto info = member.snapshot(store, options);
   if (!info) throw Failure(exit_code(info.error()), "no snapshot was saved: " + describe(info.error()));
-  progress.clear();
+  return info->version;
+}
+
+void print_snapshot(Context& context, const Arguments& arguments) {
+  if (::fcntl(STDOUT_FILENO, F_GETFD) < 0) throw io_failure("cannot write to standard output");
+  if (::isatty(STDOUT_FILENO) == 1)
+    throw Failure(Exit::kBadArguments, "cannot write a snapshot to a terminal; redirect the output or name a file");
+  // There is no file to remove, so signals keep their default action, which also ends a write to a stalled reader.
+  download_snapshot(context, arguments, snapshot_source(context).first, {}, print);
+}
+
+void run_snapshot_save(Context& context, const Arguments& arguments) {
+  const std::string& path = arguments.positional[0];
+  if (path == "-") return print_snapshot(context, arguments);
+  const auto [endpoint, revision] = snapshot_source(context);
+  const std::stop_token stop = context.stop();
+  AtomicFile file(path);
+  const std::string version =
+      download_snapshot(context, arguments, endpoint, stop, [&file](std::string_view bytes) { file.write(bytes); });
   keep_newer_snapshot(file, static_cast<std::uint64_t>(revision));
   file.commit();
   print_line("Snapshot saved at " + escape(path));
-  if (!info->version.empty()) print_line("Server version " + escape(info->version));
+  if (!version.empty()) print_line("Server version " + escape(version));
 }
 
 std::vector<Command> snapshot_commands() {
@@ -85,7 +106,8 @@ std::vector<Command> snapshot_commands() {
                 .max_arguments = 1,
                 .summary = "Save a snapshot of the most up-to-date endpoint",
                 .details = "FILE is replaced only after the download is verified and synced. The download has no time "
-                           "limit, unless --command-timeout is set or no data arrives for 5 minutes.",
+                           "limit, unless --command-timeout is set or no data arrives for 5 minutes. With - as FILE, "
+                           "the snapshot goes to standard output, and is valid only if the exit code is 0.",
                 .example = "conclavectl snapshot save backup.db",
                 .output = Output::kFixed,
                 .run = run_snapshot_save},

@@ -3,6 +3,7 @@ import hashlib
 import http.server
 import json
 import os
+import signal
 import subprocess
 import tempfile
 import threading
@@ -31,6 +32,27 @@ class RealMember(ClusterTest):
         terminal = Terminal(self, Ctl(self.members, env={"TERM": "xterm"}), "snapshot", "save", backup)
         terminal.expect("Snapshot saved")
         self.assertRegex(terminal.screen, rb"Saving snapshot \[#+\] 100% [^\r]*\r\x1b\[KSnapshot saved")
+
+    def test_standard_output_gets_only_the_snapshot(self):
+        self.members[0].put("large", os.urandom(700_000), timeout=TIMEOUT)
+        process = self.ctl.start(self, "snapshot", "save", "-")
+        content, errors = process.communicate(timeout=TIMEOUT)
+        self.assertEqual((process.returncode, errors, content[:8]), (0, b"", b"CNCLSNAP"))
+        self.assertEqual(hashlib.sha256(content[:-32]).digest(), content[-32:])
+
+        for end, code in ((subprocess.Popen.terminate, signal.SIGTERM), (lambda each: each.stdout.close(), signal.SIGPIPE)):
+            stalled = self.ctl.start(self, "snapshot", "save", "-")
+            self.assertEqual(stalled.stdout.read(8), b"CNCLSNAP")
+            end(stalled)
+            self.assertEqual(stalled.wait(TIMEOUT), -code)
+
+    def test_unusable_standard_output(self):
+        terminal = Terminal(self, self.ctl, "snapshot", "save", "-")
+        terminal.expect("cannot write a snapshot to a terminal")
+        self.assertEqual(terminal.wait(), 128)
+        with open("/dev/full", "wb") as full:
+            for output in ({"stdout": full}, {"preexec_fn": lambda: os.close(1)}):
+                self.assertEqual(self.ctl.start(self, "snapshot", "save", "-", **output).wait(TIMEOUT), 6)
 
     def test_unwritable_targets(self):
         self.ctl.fails(6, "snapshot", "save", self.cluster.folder)
@@ -83,6 +105,7 @@ class BrokenDownloads(unittest.TestCase):
                 (b'{"result":{"blob":"!"}}', 0, 1, "base64"), (message(whole), 10, 2, "no snapshot was saved")):
             self.mock.body, self.mock.missing = body, missing
             self.assertIn(text, self.ctl.fails(code, "snapshot", "save", self.backup))
+            self.assertIn(text, self.ctl.fails(code, "snapshot", "save", "-"))
             self.assert_untouched()
         self.mock.body, self.mock.missing = message(whole[:-5]) + message(whole[-5:]), 0
         self.ctl("snapshot", "save", self.backup)
