@@ -42,7 +42,7 @@ class Table:
 
     def row(self, path):
         """The deepest listed folder that holds `path`, or None."""
-        while path:
+        while path.strip("/"):
             if path in self.rows:
                 return path
             path = os.path.dirname(path)
@@ -162,6 +162,7 @@ def self_test():
         "server/rpc/services/kv.cc": ('#include "http/router/handler.h"\n#include "http/server.h"\n', 2, "above or beside"),
         "server/http/router/handler.h": ("", None, None),
         "server/http/server.h": ("#include <sqlite3.h>\n", 1, "belongs to"),
+        "base/absolute.cc": (f'#include "{os.path.abspath(__file__)}"\n', 1, "above or beside"),
         "server/odd/odd.cc": ('#include "missing.h"\n', 1, "no file of ours"),
         "server/wal/clock.cc": ("/* rand() */ // system_clock::now()\nauto t = std::chrono::system_clock::now();\n", 2,
                                 "system_clock::now"),
