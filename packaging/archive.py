@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Writes the relocatable archive of a finished build: both programs, every library that they need except glibc's, and
-the licence notices. scripts/release runs it.
+"""Writes the relocatable archive of a finished build: both programs, every library that they need except glibc's and
+libgcc, and the licence notices. scripts/release runs it.
 """
 import argparse
 import re
@@ -12,11 +12,13 @@ from functools import cache
 from pathlib import Path
 
 from notices import NoticeError, notices
+from older_glibc import replace_arc4random
 
 ROOT = Path(__file__).resolve().parents[1]
 PROGRAMS = ("conclave", "conclavectl")
-GLIBC = "2.36"  # as stated in docs/operate/install.md
-GLIBC_LIBRARY = re.compile(r"(ld-linux-[\w-]+|lib(anl|c|dl|m|mvec|pthread|resolv|rt|util))\.so\.\d")
+GLIBC = "2.34"  # as stated in docs/operate/install.md
+# glibc itself loads libgcc_s, so distributions install them together. Debian 12's would need glibc 2.35.
+SYSTEM_LIBRARY = re.compile(r"(ld-linux-[\w-]+|lib(anl|c|dl|gcc_s|m|mvec|pthread|resolv|rt|util))\.so\.\d")
 # The ELF machine and the library directory.
 ARCHITECTURES = {"amd64": ("X86-64", "x86_64-linux-gnu"), "arm64": ("AArch64", "aarch64-linux-gnu")}
 # A directory of its own, so that unpacking the archive into /usr/local replaces no library of other programs.
@@ -25,11 +27,12 @@ README = """\
 Conclave {version} for Linux on {architecture}
 
 bin/conclave is the server and bin/conclavectl the client; both explain themselves with --help.
-They need glibc {glibc} or later and a mounted /proc.
+They need glibc {glibc} or later, libgcc_s and a mounted /proc.
 Move this directory as a whole, and put bin/ or symbolic links to the programs on PATH.
 
 System updates do not reach the libraries in lib/conclave, such as OpenSSL.
-THIRD-PARTY-NOTICES has their versions.
+THIRD-PARTY-NOTICES has their versions. Libraries that call arc4random are edited to import it from
+libconclave_arc4random.so instead of glibc; their code is unchanged.
 """
 
 
@@ -56,7 +59,7 @@ def needed_libraries(programs: list[Path], directories: list[Path]) -> dict[str,
         if file not in programs and set(re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", headers)) - {"$ORIGIN"}:
             raise ArchiveError(f"{file} has its own library path, so it could load libraries from outside the archive")
         for name in re.findall(r"\(NEEDED\).*\[(.+)\]", headers):
-            if name in found or GLIBC_LIBRARY.fullmatch(name):
+            if name in found or SYSTEM_LIBRARY.fullmatch(name):
                 continue
             candidates = [directory / name for directory in directories if (directory / name).is_file()]
             if not candidates:
@@ -80,7 +83,7 @@ def check_glibc(files: list[Path], stated: str) -> None:
             needs.append((version_numbers(version), version, file))
     numbers, version, file = max(needs)
     if numbers > version_numbers(stated):
-        raise ArchiveError(f"{file} needs glibc {version}, but the archive would state {stated}; "
+        raise ArchiveError(f"{file.name} needs glibc {version}, but the archive would state {stated}; "
                            f"build on Debian 12, or pass --glibc {version}")
 
 
@@ -113,18 +116,19 @@ def write_archive(build: Path, architecture: str, glibc: str, output: Path) -> N
     if "console/web/installed" not in inputs:
         raise ArchiveError(f"{build} is built without the console; configure it with -DCONCLAVE_CONSOLE=ON")
     libraries = needed_libraries(programs, [sysroot / prefix / triplet for prefix in ("usr/lib", "lib")])
-    check_glibc([*programs, *libraries.values()], glibc)
 
     with tempfile.TemporaryDirectory() as work:
         top = Path(work, f"conclave-{version}-linux-{architecture}")
         (top / LIBRARIES).mkdir(parents=True)
         for name, library in libraries.items():
             shutil.copyfile(library, top / LIBRARIES / name)
+        replace_arc4random(top / LIBRARIES, f"{triplet}-gcc")
+        check_glibc([*programs, *(top / LIBRARIES).iterdir()], glibc)
         (top / "bin").mkdir()
         for program in programs:
             copy = top / "bin" / program.name
             run(settings["CMAKE_STRIP"], "-o", copy, program)
-            # Unlike RUNPATH, RPATH also applies to the libraries' own dependencies, so they stay as Debian built them.
+            # Unlike RUNPATH, RPATH also applies to the libraries' own dependencies.
             # Unlike a wrapper that sets LD_LIBRARY_PATH, it does not affect child processes.
             run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", copy)
         for name in ("LICENSE", "NOTICE"):

@@ -8,13 +8,14 @@ from pathlib import Path
 from manual import ROOT
 
 NATIVE = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
-HOST_GLIBC = platform.libc_ver()[1]
+IS_RELEASE_HOST = platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm"
 (STATED_GLIBC,) = re.findall(r"glibc (\d+\.\d+)", (ROOT / "docs/operate/install.md").read_text())
+ARCHIVE_GLIBC = STATED_GLIBC if IS_RELEASE_HOST else platform.libc_ver()[1]
 
 
 def release(*arguments: str | Path) -> list[Path]:
     """Runs scripts/release, and returns the files that it reports. Overrides the glibc only on a newer distribution."""
-    glibc = [] if HOST_GLIBC == STATED_GLIBC else ["--glibc", HOST_GLIBC]
+    glibc = [] if IS_RELEASE_HOST else ["--glibc", ARCHIVE_GLIBC]
     output = subprocess.check_output([ROOT / "scripts/release", *glibc, *arguments], text=True)
     return [Path(line) for line in output.splitlines() if line.endswith((".tar.gz", "SHA256SUMS"))]
 
@@ -38,7 +39,7 @@ def check_notices(top: Path, sysroot: Path = Path("/")) -> None:
     """Each bundled library has its package's copyright file, and each licence that is cited has its text."""
     text = (top / "THIRD-PARTY-NOTICES").read_text()
     query = ["dpkg-query", f"--admindir={sysroot}/var/lib/dpkg"]
-    libraries = sorted((top / "lib/conclave").iterdir())
+    libraries = sorted(file for file in (top / "lib/conclave").iterdir() if file.name != "libconclave_arc4random.so")
     assert libraries
     owned = subprocess.check_output([*query, "--search", *(f"*-linux-gnu/{file.name}" for file in libraries)], text=True)
     bundled = {line.split(":")[0] for line in owned.splitlines() if not re.match(r"diversion |\S+-cross:", line)}

@@ -26,9 +26,9 @@ def check_crc32c(work):
 
 
 def emulated(top, work):
-    """Returns commands that run the archive's programs on a system that has nothing but glibc."""
+    """Returns commands that run the archive's programs on a system that has nothing but glibc and libgcc."""
     system = work / "glibc"
-    for name in run("dpkg-query", f"--admindir={SYSROOT}/var/lib/dpkg", "--listfiles", "libc6").splitlines():
+    for name in run("dpkg-query", f"--admindir={SYSROOT}/var/lib/dpkg", "--listfiles", "libc6", "libgcc-s1").splitlines():
         if ".so" in name and "gconv" not in name and name.startswith(("/lib/", "/usr/lib/")):
             copy = system / name.removeprefix("/usr").lstrip("/")
             copy.parent.mkdir(parents=True, exist_ok=True)

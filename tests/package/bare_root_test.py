@@ -12,7 +12,7 @@ import urllib.request
 from contextlib import contextmanager
 from pathlib import Path
 
-from archives import HOST_GLIBC, NATIVE, STATED_GLIBC, release, unpack, write_script
+from archives import IS_RELEASE_HOST, NATIVE, release, unpack, write_script
 from certificates import Authority
 from cluster import eventually
 from deb_test import ROOT, run
@@ -98,7 +98,7 @@ def check_tls(root, wrappers):
 
 def main():
     skip_without_debootstrap("long_bare_root")
-    if HOST_GLIBC != STATED_GLIBC:
+    if not IS_RELEASE_HOST:
         print("SKIPPED: long_bare_root: needs Debian 12, on which releases are built")
         sys.exit(77)
     with tempfile.TemporaryDirectory() as directory:

@@ -31,7 +31,8 @@ def check_contents(packages, work):
         "conclavectl": ["usr/bin/conclavectl", "usr/share/man/man1/conclavectl.1.gz",
                         "usr/share/bash-completion/completions/conclavectl", "usr/share/zsh/*/_conclavectl",
                         "usr/share/fish/*/conclavectl.fish", "**/systemd/system/conclave-gateway.service",
-                        "etc/default/conclave-gateway"],
+                        "etc/default/conclave-gateway", "etc/default/conclave-backup",
+                        "**/systemd/system/conclave-backup.service", "**/systemd/system/conclave-backup.timer"],
         "runtime": ["usr/lib/libconclave.so.0.*", "usr/lib/libconclave_c.so.0"],
         "libconclave-dev": ["usr/include/conclave/conclave.h", "usr/include/conclave_c/conclave.h",
                             "usr/lib/libconclave_sdk.a", "usr/lib/cmake/conclave/conclave-config.cmake",
@@ -62,9 +63,13 @@ def check_metadata(packages, work):
     assert (control / "conffiles").read_text().split() == ["/etc/conclave/conclave.yml"]
     assert "deb-systemd-invoke" not in (control / "postinst").read_text(), "an upgrade would restart the member"
     assert "deb-systemd-invoke stop" in (control / "prerm").read_text()
-    assert "libldns" in depends("conclavectl")
-    gateway_setup = (work / "conclavectl/DEBIAN/postinst").read_text()
-    assert "debian-installed 'conclave-gateway.service'" in gateway_setup, "a first installation would enable the gateway"
+    assert "libldns" in depends("conclavectl") and "libpugixml" in depends("conclavectl")
+    setup = (work / "conclavectl/DEBIAN/postinst").read_text()
+    for unit in ("conclave-gateway.service", "conclave-backup.timer"):
+        assert f"debian-installed '{unit}'" in setup, f"a first installation would enable {unit}"
+    assert "conclave-backup.service" not in setup, "an upgrade would interrupt a backup"
+    assert "/etc/default/conclave-backup" in (work / "conclavectl/DEBIAN/conffiles").read_text().split()
+    assert (work / "conclavectl/etc/default/conclave-backup").stat().st_mode & 0o777 == 0o600
 
 
 def check_manual(work):
@@ -72,6 +77,23 @@ def check_manual(work):
     run(sys.executable, "-B", ROOT / "tests/checks/links.py", installed)
     for page in (ROOT / "docs").rglob("*.md"):
         assert (installed / page.relative_to(ROOT)).read_text() == page.read_text(), page
+
+
+def check_backup_service(package, port, location):
+    """Runs the unit's command with nothing but the variables of its settings file."""
+    (unit,) = (file.read_text() for file in package.glob("**/conclave-backup.service"))
+    program, *arguments = re.search(r"ExecStart=/(.+)", unit)[1].split()
+    command = [package / program, *arguments]
+    settings = (package / re.search(r"EnvironmentFile=/(.+)", unit)[1]).read_text()
+    usage = run(*command, "--help")
+    for name in re.findall(r"(?m)^#?(CONCLAVE_BACKUP_\w+)=", settings):
+        assert name in usage, name
+    variables = dict(re.findall(r"(?m)^(\w+)=(.*)", settings)) | {"CONCLAVE_ENDPOINTS": f"127.0.0.1:{port}"}
+    unedited = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=60, check=False)
+    assert unedited.returncode != 0 and "location" in unedited.stderr, unedited
+    location.mkdir()
+    subprocess.run(command, env=variables | {"CONCLAVE_BACKUP_LOCATION": location}, timeout=60, check=True)
+    assert len(list(location.glob("*/*.snap"))) == 1
 
 
 def check_default_settings(work):
@@ -85,6 +107,7 @@ def check_default_settings(work):
         ctl = [work / "conclavectl/usr/bin/conclavectl", "--endpoints", f"127.0.0.1:{server.port}"]
         assert run(*ctl, "put", "a", "1") == "OK\n"
         assert run(*ctl, "get", "a") == "a\n1\n"
+        check_backup_service(work / "conclavectl", server.port, work / "location")
     assert (work / "lib/conclave/data/CURRENT").exists() and (work / "backups/conclave").is_dir()
 
 

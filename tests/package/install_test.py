@@ -13,7 +13,8 @@ from debian_root import INSTALL, PRELUDE, bootstrap, inside, skip_without_deboot
 
 # Runs in its own network and process namespaces, so it can use the default ports and leaves nothing running.
 SCENARIO = PRELUDE + r"""
-systemd-analyze verify conclave.service
+systemd-analyze verify conclave.service conclave-gateway.service conclave-backup.service conclave-backup.timer
+test "$(systemctl is-enabled conclave-backup.timer)" = disabled
 systemd-analyze security --offline=true --threshold=20 conclave.service | tail -n 1
 man conclave | grep -q -- --data-dir
 man conclavectl | grep -q doctor

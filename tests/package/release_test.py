@@ -1,4 +1,5 @@
 """Checks scripts/release and the archive that it writes from a finished build: release_test.py BUILD_DIRECTORY."""
+import ctypes
 import os
 import re
 import subprocess
@@ -6,7 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from archives import HOST_GLIBC, NATIVE, check_notices, release, unpack, write_script
+from archives import ARCHIVE_GLIBC, NATIVE, check_notices, release, unpack, write_script
 from deb_test import ROOT, run
 from server import Server
 
@@ -46,14 +47,23 @@ def check_update_warning(work):
 
 
 def check_libraries(top):
-    glibc = {Path(file).name for file in run("dpkg-query", "--listfiles", "libc6").splitlines()}
+    glibc = {Path(file).name for file in run("dpkg-query", "--listfiles", "libc6", "libgcc-s1").splitlines()}
     bundled, loaded = set((top / "lib/conclave").iterdir()), set()
     for program in ("conclave", "conclavectl"):
         listing = run("ldd", top / "bin" / program)
         assert "not found" not in listing, listing
         loaded |= {Path(os.path.normpath(path)) for path in re.findall(r"=> (.+) \(0x", listing)}
     assert {path for path in loaded if path.name not in glibc} == bundled, loaded ^ bundled
-    assert f"glibc {HOST_GLIBC} or" in (top / "README").read_text()
+    assert f"glibc {ARCHIVE_GLIBC} or" in (top / "README").read_text()
+    needed = re.findall(r"GLIBC_2\.(\d+)", run("objdump", "--private-headers", *bundled, *(top / "bin").iterdir()))
+    assert max(map(int, needed)) <= int(ARCHIVE_GLIBC.removeprefix("2."))
+
+
+def check_arc4random(top):
+    library, buffer = ctypes.CDLL(str(top / "lib/conclave/libconclave_arc4random.so")), ctypes.create_string_buffer(65537)
+    library.arc4random_buf(buffer, ctypes.c_size_t(65536))
+    assert len(set(buffer.raw[32768:])) == 256 and buffer.raw[-1] == 0
+    assert len({library.arc4random() for _ in range(1000)}) > 990
 
 
 def check_programs(top, links):
@@ -102,6 +112,7 @@ def main():
         top = unpack(archive, work / "moved: to $HOME")
         check_notices(top)
         check_libraries(top)
+        check_arc4random(top)
         check_programs(top, work / "links")
 
 
