@@ -16,8 +16,21 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from compose_test import (NAMES, ROOT, Compose, call, credentials, inspect, prepare_image, run, says_well, secure_console,
-                          secure_up, until, wait_for_backup)
+from compose_test import (
+    NAMES,
+    ROOT,
+    Compose,
+    call,
+    credentials,
+    inspect,
+    prepare_image,
+    run,
+    says_well,
+    secure_console,
+    secure_up,
+    until,
+    wait_for_backup,
+)
 from manual import commands_in
 from ports import reserve_port
 from s3_servers import Minio, Seaweed

@@ -34,7 +34,7 @@ class Scripts(unittest.TestCase):
 
     def shell(self, command, error=None):
         done = subprocess.run(command, shell=True, cwd=self.volumes, env=self.environment, capture_output=True, text=True,
-                              timeout=60)
+                              timeout=60, check=False)
         self.assertEqual(done.returncode != 0, error is not None, done.stderr)
         self.assertIn(error or "", done.stderr)
         self.assertEqual(list(self.scratch.iterdir()), [])
