@@ -66,6 +66,8 @@ std::string parse_recipient(std::string_view text, const std::string& origin) {
 }
 
 std::vector<std::string> read_identities(const std::string& path) {
+  if (lower_case(path).find(std::string(kIdentityLabel) + "1") != std::string::npos)
+    throw Failure(Exit::kBadArguments, "--identity takes the name of a file, not the key itself");
   std::istringstream lines(read_file(path, 1U << 20U));
   std::vector<std::string> keys;
   for (std::string line; std::getline(lines, line);) {

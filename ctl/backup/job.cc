@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ctl/backup/crypto.h"
+#include "ctl/backup/key_count.h"
 #include "ctl/backup/save.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -12,6 +14,7 @@ namespace {
 
 constexpr std::chrono::seconds kJobRetryMin{2};
 constexpr std::chrono::seconds kJobRetryMax{900};
+constexpr std::size_t kFailedDeletionsMax = 100;
 
 // Runs a step whose failure must not prevent the backup, and returns its error message, if any.
 std::string error_of(const std::function<void()>& step) {
@@ -23,23 +26,28 @@ std::string error_of(const std::function<void()>& step) {
   }
 }
 
-conclave::Client open_record_client(Context& context, const Sources& sources) {
+RecordKey open_record(Context& context, const Sources& sources, const std::string& job) {
   conclave::ClientOptions options = context.options();
   options.endpoints = sources.endpoints;
-  options.key_prefix.clear();
-  return conclave::Client::open(std::move(options)).or_throw();
+  return {std::move(options), job, context.stop()};
+}
+
+std::string digest_of(const std::vector<std::string>& recipients) {
+  return recipients.empty() ? "-" : to_hex(sha256(join(recipients, "")).substr(0, 8));
 }
 
 }  // namespace
 
 void Job::run_once() {
   const Sources sources = find_sources(context_);
-  const conclave::Client client = open_record_client(context_, sources);
+  const RecordKey key = open_record(context_, sources, options_.name);
   const std::string id = Name::new_id();
   // A cluster that refuses writes, as it does when it is full, still needs its backup.
   std::string record_error = error_of([&] {
-    update_record(client, options_.name, [&](JobRecord& record) {
+    const std::int64_t keys = count_durable_keys(key.client(), context_.stop());
+    key.update([&](JobRecord& record) {
       if (options_.expected_interval.count() > 0) record.interval_seconds = options_.expected_interval.count();
+      record.set_keys(keys);
       record.start(id);
     });
   });
@@ -49,56 +57,75 @@ void Job::run_once() {
   last_saved_ = backup.name.time;
   JobRecord record;
   const std::string finish_error = error_of([&] {
-    record = update_record(client, options_.name, [&](JobRecord& stored) {
-      const conclave::ResponseHeader now = Context::header();
+    const std::int64_t keys = count_durable_keys(key.client(), context_.stop());
+    record = key.update([&](JobRecord& stored) {
+      stored.set_keys(keys);
+      const conclave::ResponseHeader now = Context::header();  // of the read of `stored`
       if (now.cluster_id == sources.cluster_id && std::cmp_greater_equal(number(now.revision), backup.name.revision))
-        stored.finish(id, backup.name.time);
+        stored.finish(backup, digest_of(options_.recipients));
     });
   });
   options_.report("saved", backup);
   if (!discard_error.empty()) warn("cannot discard abandoned uploads: " + discard_error);
-  if (record.has_saved(id)) return apply_retention(client, backup.name, record);
-  if (record_error.empty())
-    record_error = finish_error.empty() ? "the cluster lost data during the backup" : finish_error;
-  warn("the backup is not recorded in the cluster, so monitoring and retention ignore it: " + record_error);
+  if (!record.has_saved(backup)) {
+    if (record_error.empty()) record_error = finish_error.empty() ? "the cluster lost data meanwhile" : finish_error;
+    throw Failure(Exit::kFailedAfterBackup,
+                  "the backup was saved, but not recorded in the cluster, so monitoring and retention ignore it: " +
+                      record_error);
+  }
+  if (const std::string error = error_of([&] { remove(key, expired(backup.name, record)); }); !error.empty())
+    throw Failure(Exit::kFailedAfterBackup, "the backup was saved, but retention failed: " + error);
 }
 
-void Job::apply_retention(const conclave::Client& client, const Name& newest, const JobRecord& record) {
-  if (options_.keep == 0 && options_.keep_for.count() == 0) return;
-  std::vector<std::string> deleted;
-  const std::string error = error_of([&] {
-    std::vector<StoredBackup> backups = store_.list(newest.cluster);
-    const auto others = std::erase_if(backups, [&](const auto& backup) { return !record.has_saved(backup.name.id); });
-    if (others > 0)
-      print_diagnostic("Retention keeps backups from before a data loss or of another job: " + std::to_string(others) +
-                       " in " + newest.cluster + "/");
-    // Each backup writes the record, so revisions order the backups even if the clock was wrong.
-    std::ranges::sort(backups, {}, [](const StoredBackup& backup) { return backup.name.revision; });
-    backups.resize(backups.size() - std::min(backups.size(), static_cast<std::size_t>(options_.keep)));
-    for (const StoredBackup& backup : backups) {
-      const bool young = options_.keep_for.count() > 0 && newest.time - backup.name.time <= options_.keep_for;
-      if (young || backup.name.revision >= newest.revision) continue;
-      store_.remove(backup.name.text());
-      store_.remove(backup.name.text() + kChecksumSuffix);
-      deleted.push_back(backup.name.id);
-      options_.report("deleted", backup);
-    }
-    if (deleted.empty()) return;
-    update_record(client, options_.name, [&](JobRecord& stored) {
-      for (const std::string& id : deleted) std::erase(stored.saved, id);
-    });
+std::vector<StoredBackup> Job::expired(const Name& newest, const JobRecord& record) {
+  if (options_.keep == 0 && options_.keep_for.count() == 0) return {};
+  std::vector<StoredBackup> backups = store_.list(newest.cluster);
+  if (const auto others = std::erase_if(backups, [&](const auto& backup) { return !record.has_saved(backup); }))
+    print_diagnostic("Retention keeps backups that are not in this job's record: " + std::to_string(others) + " in " +
+                     newest.cluster + "/");
+  // Each backup writes the record, so revisions order the backups even if the clock was wrong.
+  std::ranges::sort(backups, {}, [](const StoredBackup& backup) { return backup.name.revision; });
+  backups.resize(backups.size() - std::min(backups.size(), static_cast<std::size_t>(options_.keep)));
+  std::erase_if(backups, [&](const StoredBackup& backup) {
+    const bool young = options_.keep_for.count() > 0 && newest.time - backup.name.time <= options_.keep_for;
+    return young || backup.name.revision >= newest.revision;
   });
-  if (!error.empty()) throw Failure(Exit::kError, "the backup was saved, but retention failed: " + error);
+  return backups;
 }
 
-// The time of the job's last backup, if this location has it and the settings are the same.
+// One protected object must not keep all the others.
+void Job::remove(const RecordKey& key, const std::vector<StoredBackup>& backups) {
+  std::vector<std::string> deleted;
+  std::vector<std::string> errors;
+  for (const StoredBackup& backup : backups) {
+    const std::string error = error_of([&] {
+      store_.remove(backup.name.text());
+      deleted.push_back(JobRecord::entry(backup));
+      store_.remove(backup.name.text() + kChecksumSuffix);
+      options_.report("deleted", backup);
+    });
+    if (!error.empty()) errors.push_back(error);
+    if (errors.size() == kFailedDeletionsMax || context_.stop().stop_requested()) break;
+  }
+  if (!deleted.empty()) {
+    key.update([&](JobRecord& stored) {
+      for (const std::string& entry : deleted) std::erase(stored.saved, entry);
+    });
+  }
+  if (!errors.empty()) throw Failure(Exit::kError, errors.front());
+}
+
+// The time of the job's last backup, if this location has it, and the interval and the recipients are the same.
 std::optional<std::chrono::sys_seconds> Job::last_stored() {
   const Sources sources = find_sources(context_);
-  const JobRecord record = read_record(open_record_client(context_, sources), options_.name);
-  if (record.saved.empty() || record.interval_seconds != options_.expected_interval.count()) return std::nullopt;
+  JobRecord record;
+  // After an error, the record is empty, so a backup follows and reports the cause.
+  error_of([&] { record = open_record(context_, sources, options_.name).read(); });
+  if (record.saved.empty() || record.interval_seconds != options_.expected_interval.count() ||
+      record.recipients != digest_of(options_.recipients))
+    return std::nullopt;
   for (const StoredBackup& backup : store_.list(hex_id(sources.cluster_id))) {
-    if (backup.name.id == record.saved.back() && backup.name.encrypted != options_.recipients.empty())
-      return backup.name.time;
+    if (JobRecord::entry(backup) == record.saved.back()) return backup.name.time;
   }
   return std::nullopt;
 }

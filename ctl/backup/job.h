@@ -29,14 +29,15 @@ class Job {
   Job(Context& context, Store& store, JobOptions options)
       : context_(context), store_(store), options_(std::move(options)) {}
 
-  // Throws if the backup or the retention fails.
+  // Throws on failure; Exit::kFailedAfterBackup means that the backup itself was saved.
   void run_once();
   // Prints failures and retries them. Returns when the program is asked to stop.
   void run_every(std::chrono::seconds interval);
 
  private:
   std::optional<std::chrono::sys_seconds> last_stored();
-  void apply_retention(const conclave::Client& client, const Name& newest, const JobRecord& record);
+  std::vector<StoredBackup> expired(const Name& newest, const JobRecord& record);
+  void remove(const RecordKey& key, const std::vector<StoredBackup>& backups);
 
   Context& context_;
   Store& store_;

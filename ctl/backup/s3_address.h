@@ -15,7 +15,6 @@ class S3Address {
 
   const std::string& prefix() const { return prefix_; }  // empty, or ends with "/"
   const std::string& region() const { return region_; }
-  const std::string& bucket_url() const { return bucket_url_; }
   // In the canonical form of Signature Version 4, because libcurl 7 signs the URL without sorting or encoding it.
   std::string url(const std::string& key, const S3Query& query) const;
 

@@ -32,6 +32,12 @@ Problem server_problem(S3Exchange& exchange, const S3Response& response, const s
     text += "; set --s3-region " + region;
   } else if (code == "RequestTimeTooSkewed") {
     text += "; correct this machine's clock";
+  } else if (code == "InvalidObjectState") {
+    text += "; restore the object from its archive storage class first";
+  } else if (code == "SignatureDoesNotMatch") {
+    text += "; check the S3 credentials, and that no proxy changes the Host header";
+  } else if (status == 413) {
+    text += "; let the proxy in front of the S3 server accept requests of 8 MiB";
   } else if (status == 401 || status == 403) {
     text += "; check the S3 credentials and their permissions";
   } else if (code.empty() && status < 500) {
@@ -61,7 +67,7 @@ S3Response S3Client::send(S3Request request) {
     failures = exchange.delivered > 0 ? 1 : failures + 1;  // the object's size limits the attempts that make progress
     if (!problem.temporary || failures >= request.attempts) {
       const std::string message =
-          request.method + " " + options().address.bucket_url() + "/" + request.key + ": " + problem.text;
+          request.method + " " + options().address.url(request.key, request.query) + ": " + problem.text;
       throw S3Failure(message, exchange.status);
     }
     if (!wait_unless_stopped(kFirstRetryDelay * (1 << (failures - 1)), request.stop.value_or(options().stop)))

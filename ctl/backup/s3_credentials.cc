@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
@@ -40,8 +41,8 @@ S3Credentials read_profile(const std::string& path) {
   std::string section = "default";
   std::map<std::string, std::string> values;
   for (std::string text; std::getline(lines, text);) {
-    const std::string_view line = trim(text);
-    const std::size_t equals = line.find('=');
+    const std::string_view line = trim(std::string_view(text).substr(0, std::min(text.find(" #"), text.find(" ;"))));
+    const std::size_t equals = line.find_first_of("=:");
     if (line.starts_with('[')) {
       section = trim(line.substr(1, line.find(']') - 1));
     } else if (section == profile && equals != std::string_view::npos) {
@@ -74,7 +75,11 @@ CredentialSource::CredentialSource(std::string file) : file_(std::move(file)) {
 
 const S3Credentials& CredentialSource::current() {
   std::error_code error;
-  if (std::filesystem::is_regular_file(file_, error)) credentials_ = read_profile(file_);
+  try {
+    if (std::filesystem::is_regular_file(file_, error)) credentials_ = read_profile(file_);
+  } catch (const Failure& failure) {  // it may be being rewritten
+    warn(std::string("using the previous S3 credentials: ") + failure.what());
+  }
   return credentials_;
 }
 

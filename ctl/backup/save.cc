@@ -30,9 +30,13 @@ class BackupWriter {
     upload_->commit();
     const std::string name = backup_.name.text();
     const std::string line = to_hex(hash_.finish()) + "  " + name.substr(name.find('/') + 1) + "\n";
-    upload_ = store_.create(name + kChecksumSuffix, line.size());
-    upload_->write(line);
-    upload_->commit();
+    try {
+      upload_ = store_.create(name + kChecksumSuffix, line.size());
+      upload_->write(line);
+      upload_->commit();
+    } catch (const Failure& failure) {
+      warn(std::string("the backup is complete, but has no .sha256 file: ") + failure.what());
+    }
     return backup_;
   }
 

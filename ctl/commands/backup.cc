@@ -1,5 +1,9 @@
 // backup run, list and fetch.
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstring>
+#include <filesystem>
 #include <tuple>
 
 #include "ctl/backup/age_keys.h"
@@ -22,11 +26,13 @@ std::chrono::seconds period(const Arguments& arguments, const std::string& name)
   return std::chrono::ceil<std::chrono::seconds>(value);
 }
 
+bool is_bucket(const std::string& location) { return lower_case(location).starts_with("s3://"); }
+
 std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_token& stop) {
   const auto text = [&](const char* name) { return std::string(trim(arguments.text(name))); };
   const std::string location = text("location");
   if (location.empty()) throw Failure(Exit::kBadArguments, "set --location to s3://BUCKET/PREFIX or a directory");
-  if (lower_case(location).starts_with("s3://")) {
+  if (is_bucket(location)) {
     return open_bucket({.address = S3Address(location, text("s3-endpoint"), text("s3-region"), text("s3-addressing")),
                         .credentials = CredentialSource(text("s3-credentials")),
                         .ca_file = text("s3-cacert"),
@@ -38,6 +44,9 @@ std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_to
     throw Failure(Exit::kBadFeature,
                   "--location: \"" + location.substr(0, colon + 1) +
                       "\" is not supported in this form; expected s3://BUCKET/PREFIX or a directory");
+  if (location.starts_with('~') ||
+      (arguments.given("s3-endpoint") && !location.starts_with('/') && !location.starts_with('.')))
+    throw Failure(Exit::kBadArguments, "--location: \"" + location + "\" is ambiguous; begin it with s3://, / or ./");
   return open_directory(location);
 }
 
@@ -63,13 +72,31 @@ JobOptions read_job_options(const Arguments& arguments) {
   return options;
 }
 
+// A misspelled variable could silently turn encryption or retention off.
+void warn_of_unknown_variables() {
+  std::vector<std::string> known;
+  const Command* group = command_tree().find("backup");
+  for (const Command& command : group->subcommands) {
+    for (const Option& option : options_of({group, &command}))
+      known.insert(known.end(), option.variables.begin(), option.variables.end());
+  }
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string name(*entry, std::strcspn(*entry, "="));
+    if (name.starts_with("CONCLAVE_BACKUP_") && std::ranges::count(known, name) == 0)
+      warn(name + " is ignored; \"conclavectl backup run --help\" lists the variables");
+  }
+}
+
 void run_job(Context& context, const Arguments& arguments) {
+  warn_of_unknown_variables();
   JobOptions options = read_job_options(arguments);
-  options.report = [&context](const char* action, const StoredBackup& backup) {
+  options.report = [&](const char* action, const StoredBackup& backup) {
     if (context.json()) {
       print_json({{action, backup_json(backup)}});
     } else {
-      print_line(std::string("Backup ") + action + ": " + backup.name.text() + " (" + human_bytes(backup.bytes) + ")");
+      const std::string location(trim(arguments.text("location")));
+      print_line(std::string("Backup ") + action + ": " + backup.name.text() + " (" + human_bytes(backup.bytes) +
+                 ") in " + escape(is_bucket(location) ? location : std::filesystem::absolute(location).string()));
     }
     flush_output();
   };
@@ -92,14 +119,16 @@ void run_list(Context& context, const Arguments& arguments) {
     table.rows.push_back(
         {name.text(), format_utc(name.time), std::to_string(name.revision), human_bytes(backup.bytes)});
   }
-  if (backups.empty()) warn("there are no backups in " + arguments.text("location"));
+  if (backups.empty())
+    warn("there are no backups in " + arguments.text("location") +
+         "; give the job's exact location, without a cluster ID");
   context.json() ? print_json(list) : context.show_with_header(table);
 }
 
 void run_fetch(Context&, const Arguments& arguments) {
   const std::string name(trim(arguments.positional[0]));
   const std::string& path = arguments.positional[1];
-  if (name.empty() || name.starts_with('/') || ("/" + name).find("/../") != std::string::npos)
+  if (name.empty() || name.starts_with('/') || is_bucket(name) || ("/" + name).find("/../") != std::string::npos)
     throw Failure(Exit::kBadArguments,
                   "NAME must be relative to the location, as \"conclavectl backup list\" prints it");
   if (path == "-")

@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "ctl/backup/snapshot_start.h"
 #include "ctl/cli/endpoints.h"
 #include "ctl/output/atomic_file.h"
 #include "ctl/output/failure.h"
@@ -13,23 +14,10 @@
 namespace ctl {
 namespace {
 
-// The manifest's revision follows the file header, the chunk header, the cluster ID, the index and the term
-// (docs/internals/format-snapshot.md).
-constexpr std::size_t kSnapshotRevisionOffset = 32 + 16 + 3 * 8;
-constexpr std::size_t kSnapshotStartBytes = kSnapshotRevisionOffset + 8;
-
-// 0 unless `start` begins a snapshot of Conclave.
-std::uint64_t snapshot_revision(std::string_view start) {
-  if (start.size() < kSnapshotStartBytes || !start.starts_with("CNCLSNAP")) return 0;
-  std::uint64_t revision = 0;
-  for (std::size_t i = kSnapshotStartBytes; i-- > kSnapshotRevisionOffset;)
-    revision = revision << 8 | static_cast<unsigned char>(start[i]);
-  return revision;
-}
-
 // A scheduled save must not replace the last good backup after the cluster has lost its data.
 void keep_newer_snapshot(const AtomicFile& file, std::uint64_t revision) {
-  const std::uint64_t previous = snapshot_revision(file.previous_start(kSnapshotStartBytes));
+  const auto start = backup::SnapshotStart::parse(file.previous_start(backup::SnapshotStart::kBytes));
+  const std::uint64_t previous = start ? start->revision : 0;
   if (previous > revision) {
     file.keep_previous("the store is at revision " + std::to_string(revision) + ", but the file had revision " +
                        std::to_string(previous));

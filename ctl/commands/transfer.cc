@@ -6,6 +6,7 @@
 
 #include "conclave/lease.h"
 #include "conclave/range_pager.h"
+#include "ctl/backup/job_record.h"
 #include "ctl/cli/context.h"
 #include "ctl/output/atomic_file.h"
 #include "ctl/output/failure.h"
@@ -90,11 +91,12 @@ void run_export(Context& context, const Arguments& arguments) {
   Progress progress("Exporting", "keys");
   while (true) {
     for (conclave::KeyValue& kv : page.kvs) {
+      if (backup::is_job_record(kv)) continue;  // valid only in this cluster
+      ++keys;
       const auto [ttl, is_new] = ttls.try_emplace(kv.lease);
       if (is_new) ttl->second = remaining_ttl(context.client(), kv.lease);
       emit(export_key_line({.kv = std::move(kv), .ttl = ttl->second}));
     }
-    keys += page.kvs.size();
     if (shows_progress) progress.update(keys, total);
     if (pager.done()) break;
     page = next_export_page(pager, limit);

@@ -118,6 +118,10 @@ Findings check_backup_jobs(const Survey& survey) {
         job;
     if (last.value == 0) {
       findings.push_back({Severity::kWarning, "job " + job + " has completed no backup", advice});
+    } else if (is_overdue(-age, intervals[job])) {
+      findings.push_back({Severity::kWarning,
+                          "job " + job + ": the last backup is dated " + age_text(-age) + " in the future",
+                          "Correct the clock of the job's machine, and run the job again."});
     } else if (is_overdue(age, intervals[job])) {
       findings.push_back({Severity::kWarning, state + "; one is due every " + age_text(intervals[job]), advice});
     } else {

@@ -20,6 +20,7 @@ enum class Exit : std::uint8_t {
   kInterrupted = 5,
   kIo = 6,
   kMayHaveHappened = 7,
+  kFailedAfterBackup = 8,
   kLockBusy = 121,  // far from the codes that a child command is likely to use
   kLockLost = 122,
   kBadArguments = 128,
@@ -39,6 +40,7 @@ inline constexpr ExitMeaning kExitMeanings[] = {
     {Exit::kInterrupted, "A signal interrupted the command, or the server ended a watch."},
     {Exit::kIo, "A local file or stream could not be read or written."},
     {Exit::kMayHaveHappened, "A change was sent but not confirmed. Check the state before repeating it."},
+    {Exit::kFailedAfterBackup, "A backup was saved, but recording it or deleting old ones failed. Do not repeat it."},
     {Exit::kLockBusy, "The lock was not acquired within --wait."},
     {Exit::kLockLost, "The lock or leadership was lost."},
     {Exit::kBadArguments, "The command line is wrong."},

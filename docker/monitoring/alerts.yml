@@ -149,7 +149,7 @@ groups:
       # The members report the job's last success, so this also fires when the job no longer runs.
       - alert: ConclaveBackupJobOverdue
         expr: >-
-          time() - max by (job, name) (conclave_backup_job_last_success_timestamp_seconds)
+          abs(time() - max by (job, name) (conclave_backup_job_last_success_timestamp_seconds))
           > 2 * max by (job, name) (conclave_backup_job_interval_seconds)
         for: 30m
         labels: {severity: warning}
@@ -160,6 +160,17 @@ groups:
           action: >-
             Check that conclavectl backup run is scheduled, and read its log. If the job is retired, delete the key
             __backups/{{ $labels.name }}.
+
+      # A job that has never reached the cluster has no record there, and neither has one whose cluster lost its data.
+      - alert: ConclaveNoBackups
+        expr: >-
+          group by (job) (conclave_store_wal_bytes) unless group by (job) (conclave_backup_job_interval_seconds)
+          unless group by (job) (conclave_backup_interval_seconds)
+        for: 25h
+        labels: {severity: warning}
+        annotations:
+          summary: No backup job or member of {{ $labels.job }} reports backups.
+          action: Read the backup job's log, or set up a job; see docs/operate/backup.md.
 
       - alert: ConclaveCertificateExpiring
         expr: conclave_tls_expiry_timestamp_seconds - time() < 14 * 86400

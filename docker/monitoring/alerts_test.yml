@@ -216,6 +216,19 @@ tests:
         eval_time: 50m
         exp_samples: [{labels: '{name="bad"}', value: 1}]
 
+  - name: ConclaveNoBackups
+    interval: 4m
+    input_series:
+      - {series: 'conclave_store_wal_bytes{job="conclave-bad"}', values: 1x400}
+      - {series: 'conclave_store_wal_bytes{job="conclave-job"}', values: 1x400}
+      - {series: 'conclave_store_wal_bytes{job="conclave-member"}', values: 1x400}
+      - {series: 'conclave_backup_job_interval_seconds{job="conclave-job"}', values: 60x400}
+      - {series: 'conclave_backup_interval_seconds{job="conclave-member"}', values: 60x400}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ConclaveNoBackups", alertstate="firing"})
+        eval_time: 26h
+        exp_samples: [{labels: '{job="conclave-bad"}', value: 1}]
+
   - name: ConclaveCertificateExpiring
     interval: 1m
     input_series:

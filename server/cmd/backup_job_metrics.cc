@@ -32,9 +32,11 @@ std::vector<metrics::Sample> sample_backup_jobs(member::Member& member, int64_t 
   for (const auto& record : response.kvs()) {
     const std::string name = record.key().substr(request.key().size());
     std::istringstream fields(record.value().substr(0, 100));
+    std::string magic;
     int format = 0;
     BackupJobState state;
-    if (fields >> format >> state.last_success >> state.interval && is_backup_job_name(name))
+    fields >> magic >> format >> state.last_success >> state.interval;
+    if (fields && magic == "conclave-backup-job" && is_backup_job_name(name))
       samples.push_back({{{"name", name}}, static_cast<double>(state.*field)});
   }
   return samples;

@@ -14,11 +14,23 @@ namespace {
 constexpr std::string_view kPrefixes[] = {"ETCD_", "CONCLAVE_"};  // the later one wins
 
 // Variables with our prefix that are the SDK's, the tests' or an application's, not the server's.
-constexpr std::string_view kNotTheServers[] = {
-    "CONCLAVE_ENDPOINTS",  "CONCLAVE_USER",          "CONCLAVE_PASSWORD_FILE", "CONCLAVE_CA_FILE",
-    "CONCLAVE_KEY_PREFIX", "CONCLAVE_BIN",           "CONCLAVE_CONFORMANCE",   "CONCLAVE_FOLLOW_MEMBERS",
-    "CONCLAVE_SDK_QUIET",  "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE",  "CONCLAVE_DEBUG",
-    "CONCLAVE_PROXY"};
+constexpr std::string_view kNotTheServers[] = {"CONCLAVE_BACKUP_LOCATION",
+                                               "CONCLAVE_BACKUP_IDENTITY_FILE",
+                                               "CONCLAVE_BACKUP_RECIPIENT",
+                                               "CONCLAVE_BACKUP_S3_ADDRESSING",
+                                               "CONCLAVE_ENDPOINTS",
+                                               "CONCLAVE_USER",
+                                               "CONCLAVE_PASSWORD_FILE",
+                                               "CONCLAVE_CA_FILE",
+                                               "CONCLAVE_KEY_PREFIX",
+                                               "CONCLAVE_BIN",
+                                               "CONCLAVE_CONFORMANCE",
+                                               "CONCLAVE_FOLLOW_MEMBERS",
+                                               "CONCLAVE_SDK_QUIET",
+                                               "CONCLAVE_SDK_CERT_FILE",
+                                               "CONCLAVE_SDK_KEY_FILE",
+                                               "CONCLAVE_DEBUG",
+                                               "CONCLAVE_PROXY"};
 
 struct Given {
   const Flag* flag = nullptr;

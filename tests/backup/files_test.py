@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 from backup_case import BackupCase, flipped
+from ctl_harness import SERVER
 from terminal import Terminal
 
 GOLDEN = Path(__file__).resolve().parents[1] / "golden" / "backup-job-1"
@@ -21,7 +22,8 @@ class Files(BackupCase):
         subprocess.run(["sha256sum", "--quiet", "-c", f"{path}.sha256"], cwd=path.parent, check=True)
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         self.assertEqual(self.fetch(name).read_bytes(), path.read_bytes())
-        self.assertRegex(self.ctl("get", "__backups/default", "--print-value-only"), rf"^1 \d{{10}} 86400 1\n\n{name[-13:-5]}\n\n$")
+        self.assertRegex(self.ctl("get", "__backups/default", "--print-value-only"),
+                         rf"^conclave-backup-job 1 \d{{10}} 86400 1 2 -\n\n{name[-13:-5]}:{path.stat().st_size}\n\n$")
 
     def test_a_terminal_shows_progress(self):
         self.environment["TERM"] = "xterm"
@@ -37,6 +39,8 @@ class Files(BackupCase):
         keys = [self.new_key(), self.new_key()]
         name = self.save("--recipient", f" {keys[0][0]}, {keys[1][0].upper()}\r\n")
         self.assertNotIn(b"orderpaid", (self.location / name).read_bytes())
+        status = subprocess.run([SERVER, "snapshot", "status", self.location / name], capture_output=True, check=False)
+        self.assertIn(b"is encrypted", status.stderr)
         for _, identity in keys:
             plain = subprocess.check_output(["age", "-d", "-i", identity, self.location / name])
             self.assertIn(b"orderpaid", plain)
@@ -96,10 +100,14 @@ class Files(BackupCase):
                 (4, '"gs:" is not supported', "--location", "gs://bucket"),
                 (4, '"s3:" is not supported', "--location", "s3:/bucket"),
                 (128, "--s3-endpoint", "--location", "s3://host:9000/bucket"),
+                (128, "ambiguous", "--location", "bucket/prefix", "--s3-endpoint", "http://127.0.0.1:1"),
+                (128, "ambiguous", "--location", "~/backups"),
                 (128, "no S3 credentials", "--location", "s3://bucket")):
             error = self.ctl.fails(code, "backup", "run", *options)
             self.assertIn(message, error)
             self.assertNotIn(secret, error)
+        self.assertNotIn(secret, self.fetch_error(128, "file.age", "--identity", secret))
+        self.assertIn("RECIPIENTS is ignored", self.client(CONCLAVE_BACKUP_RECIPIENTS=public).fails(128, "backup", "run", "--job=/"))
         self.assertIn("No such file or directory", self.ctl.fails(6, "backup", "list"))
         self.assertEqual(self.ctl("get", "--prefix", "__"), "")
 
@@ -111,9 +119,11 @@ class Files(BackupCase):
         for name in self.names():
             self.assertIn(b"orderpaid", self.fetch(name, "--identity", self.location / "test.key").read_bytes())
         record = (GOLDEN / "record.txt").read_text()
-        self.ctl("put", "__backups/default", record)
+        for _ in range(4):  # the version in the record
+            self.ctl("put", "__backups/default", record)
         name = self.save()
-        self.assertEqual(self.ctl("get", "__backups/default", "--print-value-only").split()[2:], [*record.split()[2:], name[-13:-5]])
+        self.assertEqual(self.ctl("get", "__backups/default", "--print-value-only").split()[3:],
+                         ["43200", "1", "6", "-", *record.split()[7:], f"{name[-13:-5]}:{(self.location / name).stat().st_size}"])
 
 
 if __name__ == "__main__":

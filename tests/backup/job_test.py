@@ -30,6 +30,12 @@ class Retention(BackupCase):
             (self.location / (name + suffix)).rename(self.location / (renamed + suffix))
         return renamed
 
+    def register(self, count):
+        lease = self.ctl("lease", "grant", 600).split()[1]
+        for number in range(count):
+            self.ctl("put", f"/services/{number}", "up", "--lease", lease)
+        return lease
+
     def assert_survive(self, names):
         for _ in range(10):  # passes the revisions of the lost data
             self.ctl("put", "new", "data")
@@ -64,7 +70,28 @@ class Retention(BackupCase):
             self.ctl("put", f"order/{number}", "paid")
         names = [self.save(), self.save()]
         self.ctl("del", "--prefix", "order")
+        self.register(5)
         self.assert_survive(names)
+
+    def test_leased_keys_that_expire_are_no_data_loss(self):
+        lease = self.register(20)
+        self.save()
+        self.ctl("lease", "revoke", lease)
+        self.assertEqual([self.save("--keep", 1)], self.names())
+
+    def test_a_copied_record(self):
+        names = [self.save(), self.save()]
+        record, export = self.ctl("get", "__backups/default", "--print-value-only"), self.ctl("export")
+        self.ctl("del", "--prefix", "")
+        self.assertEqual(self.ctl("import", stdin=export), "Imported 1 keys\n")
+        self.ctl("put", "__backups/default", record)
+        self.assert_survive(names)
+
+    def test_a_truncated_backup_displaces_no_good_one(self):
+        good = self.save()
+        (self.location / self.save()).write_bytes(b"x")
+        self.save("--keep", 2)
+        self.fetch(good)
 
     def test_a_rolled_back_data_directory(self):
         self.save()
@@ -98,7 +125,8 @@ class Retention(BackupCase):
     def test_a_foreign_value_in_the_record_is_left_alone(self):
         self.save()
         self.ctl("put", "__backups/default", "mine")
-        self.assertIn("is not a job record", self.ctl.run("backup", "run", "--keep", 1).stderr)
+        job = self.ctl.start(self, "backup", "run", "--keep=1", "--interval=1h")
+        read_until(job.stderr.fileno(), b"is not a job record")
         self.assertEqual((len(self.names()), self.ctl("get", "__backups/default", "--print-value-only")), (2, "mine\n"))
 
 
@@ -124,7 +152,7 @@ class Sources(BackupCase):
 
     def test_a_full_cluster_is_backed_up(self):
         states.exhaust_quota(self.start_member(*states.QUOTA_FLAGS))
-        self.assertRegex(self.ctl.run("backup", "run").stderr, "not recorded .* database space exceeded")
+        self.assertRegex(self.ctl.fails(8, "backup", "run"), "not recorded .* database space exceeded")
         self.fetch(*self.names())
 
     def test_authentication(self):
@@ -140,13 +168,19 @@ class Schedule(BackupCase):
     def findings(self):
         return [f"{one['result']}: {one['finding']}" for one in self.ctl.json("doctor") if one["check"] == "backups"]
 
-    def test_a_restart_repeats_no_recent_backup(self):
+    def test_a_restart_repeats_a_recent_backup_only_for_a_new_key(self):
         self.start_member()
-        for _ in range(2):
-            job = self.ctl.start(self, "backup", "run", "--interval", "1h")
+        first, second = self.new_key()[0], self.new_key()[0]
+        for key, count in ((first, 1), (first, 1), (second, 2)):
+            job = self.ctl.start(self, "backup", "run", "--interval", "1h", "--recipient", key)
             read_until(job.stderr.fileno(), b"The next backup is due")
             job.send_signal(signal.SIGTERM)
-            self.assertEqual((job.wait(TIMEOUT), len(self.names())), (0, 1))
+            self.assertEqual((job.wait(TIMEOUT), len(self.names())), (0, count))
+
+    def test_a_time_in_the_future_is_reported(self):
+        self.start_member()
+        self.ctl("put", "__backups/early", f"conclave-backup-job 1 {int(time.time()) + 864000} 86400 0 1 -")
+        self.assertEqual(self.findings(), ["warning: job early: the last backup is dated 10 days in the future"])
 
     def test_a_job_outlasts_failures_and_is_missed_when_it_stops(self):
         member = self.start_member()

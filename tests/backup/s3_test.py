@@ -1,4 +1,5 @@
 """Backups in MinIO and SeaweedFS, directly and through a proxy that injects faults."""
+import functools
 import random
 import re
 import signal
@@ -173,15 +174,32 @@ class OnMinio(AnyServer, BackupCase):
                 ("set --s3-region eu-west-1", "list", "GET", lambda e: e.refuse(400, "Malformed", "<Region>eu-west-1</Region>")),
                 ("continuation token", "list", "GET", lambda e: e.respond(200, endless)),
                 ("does not list it", "run --keep=1", "PUT", lambda e: (e.read(), e.respond(200, b""))),
-                ("was saved, but retention failed", "run --keep=1", "DELETE", lambda e: e.refuse(403, "AccessDenied"))):
+                ("requests of 8 MiB", "run --keep=1", "PUT", lambda e: e.refuse(413, ""))):
             self.assertIn(message, self.ctl.fails(1, "backup", *command.split(), self.fault(pattern, action)))
         self.fetch(good)
 
     def test_a_cluster_that_is_emptied_during_the_upload_keeps_its_backups(self):
         self.start_member()
         empty = self.fault("PUT", lambda exchange: (self.ctl("del", "--prefix", ""), exchange.relay()))
-        names = [self.save(), self.save("--keep=1", empty), self.save("--keep=1")]
-        self.assertEqual(self.names(), names)
+        self.save()
+        self.assertIn("lost data meanwhile", self.ctl.fails(8, "backup", "run", "--keep=1", empty))
+        self.save("--keep=1")
+        self.assertEqual(len(self.names()), 3)
+
+    def test_a_refused_deletion_or_checksum_file_does_not_stop_retention(self):
+        self.start_member()
+        refuse = functools.partial(Exchange.refuse, status=403, code="AccessDenied")
+        held, _ = self.save(), self.save(self.fault("PUT .*sha256", refuse))
+        self.assertIn("retention failed", self.ctl.fails(8, "backup", "run", "--keep=1", self.fault("DELETE", refuse)))
+        self.assertEqual(self.names()[:-1], [held])
+
+    def test_an_upload_outlasts_a_member_restart_and_an_empty_credentials_file(self):
+        member, path = self.start_member(), self.scratch / "credentials"
+        path.write_text(f"aws_access_key_id: {ACCESS_KEY} # comment\naws_secret_access_key={SECRET_KEY}")
+        restart = threading.Timer(4, member.start)
+        fault = self.fault("PUT", lambda exchange: (path.write_text(""), member.kill(), restart.start(), exchange.relay()))
+        self.addCleanup(restart.join)
+        self.fetch(self.save("--command-timeout=3s", "--s3-credentials", path, fault))
 
     def test_a_private_ca(self):
         authority = Authority(self.scratch)

@@ -53,7 +53,7 @@ class Scraped(unittest.TestCase):
             config = config.replace(target, address)
         config = config.replace("gateway:8500", f"127.0.0.1:{reserve_port()}")
         cls.enterClassContext(cls.cluster)
-        cls.cluster.leader().put("__backups/default", "1 0 86400 0\n\n\n", timeout=15)
+        cls.cluster.leader().put("__backups/default", "conclave-backup-job 1 0 86400 0 1 -\n\n\n", timeout=15)
 
         folder = Path(cls.cluster.folder)
         (folder / "prometheus.yml").write_text(config)

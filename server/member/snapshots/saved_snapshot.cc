@@ -46,6 +46,7 @@ std::string explain_missing_trailer(std::string_view head) {
       {0, "BZh", "is compressed with bzip2; decompress it with bunzip2"},
       {0, "\x04\x22\x4d\x18", "is compressed with lz4; decompress it with unlz4"},
       {0, "PK\x03\x04", "is a compressed zip archive; extract the snapshot with unzip"},
+      {0, "age-encryption.org/", "is encrypted; decrypt it with conclavectl backup fetch or age --decrypt"},
       {257, "ustar", "is a tar archive; extract the snapshot with tar -x"}};
   for (const auto& [offset, magic, advice] : kContainers) {
     if (head.size() > offset && head.substr(offset).starts_with(magic)) return std::string("the file ") + advice;
