@@ -112,3 +112,6 @@
 {{- if ne $current $layout }}
   {{- fail (printf "the cluster has %q, but the values ask for %q. Install or upgrade with its current values, then follow \"Change the member count\" or \"Switch peer TLS\" in docs/operate/kubernetes.md" $current $layout) }}
 {{- end }}
+
+{{- /* Last, because waiting for the members resolves none of the errors above. */}}
+{{- include "conclave.checkRollout" . }}

@@ -4,6 +4,7 @@ Refuses a rolling update that would stop a second member. Renders nothing.
 The controller of a Parallel StatefulSet replaces the pod with the highest number first, whatever the state of the
 others. That is safe if all the others are ready, and does no harm if no pod is ready.
 */}}
+{{- define "conclave.checkRollout" }}
 {{- $name := include "conclave.name" . }}
 {{- $changes := ne (include "conclave.updateStrategy" .) "OnDelete" }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
@@ -40,4 +41,5 @@ others. That is safe if all the others are ready, and does no harm if no pod is 
   {{- if and $anyReady $others }}
     {{- fail (printf "this upgrade would restart another member while these are not ready: %s. Wait for them. If the upgrade is their repair, follow \"Update one member at a time\" in docs/operate/kubernetes.md" (join ", " $others)) }}
   {{- end }}
+{{- end }}
 {{- end }}
