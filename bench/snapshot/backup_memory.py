@@ -13,7 +13,6 @@ import time
 from pathlib import Path
 
 from s3_servers import Minio
-
 from server import Server, b64
 
 MEMORY_MB_MAX = 200

@@ -8,7 +8,6 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from ctl_harness import SERVER, Ctl
-
 from server import Server
 
 

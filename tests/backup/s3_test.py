@@ -15,7 +15,6 @@ from certificates import Authority
 from ctl_harness import SERVER, TIMEOUT, read_until
 from s3_proxy import Exchange, proxy
 from s3_servers import ACCESS_KEY, SECRET_KEY, Minio, Seaweed
-
 from server import Server, b64
 
 SECOND_PART, COMPLETION = r"PUT .*partNumber=2", r"POST .*uploadId"

@@ -57,6 +57,8 @@ class Scripts(unittest.TestCase):
         self.recover(f"restore {self.backup}", "m0 holds data")
         names = self.recover("set-aside").split()
         self.assertEqual(self.recover("set-aside").split(), names)
+        self.shell("cp -r m1/lost+found/*/. m1")  # put back by hand
+        self.assertEqual(len(self.recover("set-aside").split()), 4)
         self.recover("restore missing.snap", "missing.snap")
         with self.assertRaisesRegex(AssertionError, "(?s)server exited.*restore"):
             self.first.start()

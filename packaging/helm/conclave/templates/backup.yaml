@@ -15,6 +15,10 @@ spec:
       labels: {app.kubernetes.io/name: {{ $name }}}
     spec:
       backoffLimit: 6
+      {{- if semverCompare ">=1.26-0" .Capabilities.KubeVersion.Version }}
+      podFailurePolicy:  # After exit code 8, the backup exists. Repeats would displace older ones.
+        rules: [{action: FailJob, onExitCodes: {containerName: backup, operator: In, values: [8]}}]
+      {{- end }}
       activeDeadlineSeconds: {{ $job.deadlineSeconds | default 21600 | int }}  # A stuck pod would block all later backups.
       template:
         metadata:
