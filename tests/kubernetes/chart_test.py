@@ -138,6 +138,11 @@ class Chart(unittest.TestCase):
         self.assertEqual(objects["PodDisruptionBudget", "conclave-gateway"]["spec"],
                          {"maxUnavailable": "50%", "selector": {"matchLabels": {LABEL: "conclave-gateway"}}})
 
+    def test_a_saved_backup_is_not_repeated(self):
+        (job,) = self.render("--set", S3, "--show-only", "templates/backup.yaml")
+        (rule,) = job["spec"]["jobTemplate"]["spec"]["podFailurePolicy"]["rules"]
+        self.assertEqual((rule["action"], rule["onExitCodes"]["values"]), ("FailJob", [8]))
+
     def test_network_policies(self):
         def sources(*options):
             found = {}
