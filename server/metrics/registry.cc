@@ -129,6 +129,7 @@ std::string Registry::text() const {
       (asked.is_counter ? metric.counter.value : metric.gauge.value) = sample.value;
     }
   }
+  std::erase_if(families, [](const auto& family) { return family.metric.empty(); });
   std::sort(families.begin(), families.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   return prometheus::TextSerializer().Serialize(families);
 }
