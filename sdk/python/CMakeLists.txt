@@ -8,7 +8,8 @@ set(CONCLAVE_PYTHON_NOTICES "" CACHE FILEPATH "Third-party licence notices to in
 
 find_package(Python REQUIRED COMPONENTS Interpreter)
 add_custom_target(python_package
-  COMMAND Python::Interpreter -B ${PROJECT_SOURCE_DIR}/native/generate_ffi.py ${PROJECT_BINARY_DIR}/_ffi.py)
+  COMMAND Python::Interpreter -B ${PROJECT_SOURCE_DIR}/native/generate_ffi.py ${PROJECT_BINARY_DIR}/_ffi.py
+          ${SKBUILD_PROJECT_VERSION})
 if(NOT CONCLAVE_PYTHON_LIBRARY)
   set(CMAKE_UNITY_BUILD ON)
   add_subdirectory(${top} conclave)

@@ -1,7 +1,7 @@
-# The library that the Python package loads: the C SDK and the callback relay. It is installed only into a wheel.
-add_library(conclave_python MODULE relay.cc $<TARGET_OBJECTS:conclave_c_objects>)
+# The library that the Python package loads: the C SDK, and callbacks for it. It is installed only into a wheel.
+add_library(conclave_python MODULE call.cc relay.cc results.cc $<TARGET_OBJECTS:conclave_c_objects>)
 conclave_sdk_target(conclave_python)
-target_include_directories(conclave_python PRIVATE ../../c/include)
+target_include_directories(conclave_python PRIVATE ../../c/include ../../cpp/src)
 target_compile_features(conclave_python PRIVATE cxx_std_20)
 target_link_libraries(conclave_python PRIVATE conclave_sdk)
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)

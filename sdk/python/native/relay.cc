@@ -1,59 +1,35 @@
 #include "relay.h"
 
-#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
+#include <charconv>
+#include <chrono>
+#include <condition_variable>
+#include <utility>
 
+#include "completion.h"
 #include "conclave/text.h"
+#include "runtime/guarded.h"
+
+using conclave::internal::AnnotatedMutex;
+using conclave::internal::MutexGuard;
+using conclave::python::Rows;
+using conclave::python::view;
 
 namespace {
 
-constexpr std::size_t kLogLineMax = CONCLAVE_RELAY_PACKET - 64;
+constexpr std::size_t kLogBytesMax = 1 << 20;
 
 struct Response {
-  int status;
+  int status;  // CONCLAVE_HEALTH_CRITICAL also rejects a configuration
   std::string reason;
 };
 
-int socket_of(void* user) { return static_cast<int>(reinterpret_cast<std::intptr_t>(user)); }
-
-std::string with_length(std::string_view bytes) {
-  const std::uint64_t size = bytes.size();
-  return std::string(reinterpret_cast<const char*>(&size), sizeof size).append(bytes);
-}
-
-bool send_request(int socket, const std::vector<std::string_view>& strings) {
-  std::string list;
-  for (const std::string_view string : strings) list += with_length(string);
-  const std::string request = with_length(list);
-  for (std::string_view rest = request; !rest.empty();) {
-    const std::string_view packet = rest.substr(0, CONCLAVE_RELAY_PACKET);
-    if (::send(socket, packet.data(), packet.size(), MSG_NOSIGNAL) >= 0) {
-      rest.remove_prefix(packet.size());
-    } else if (errno != EINTR) {
-      return false;
-    }
-  }
-  return true;
-}
-
-// Once the socket is shut down, the status is one that rejects a configuration and fails a health check.
-Response exchange(int socket, const std::vector<std::string_view>& strings) {
-  std::array<char, CONCLAVE_RELAY_PACKET> packet{};
-  ssize_t size = 0;
-  if (send_request(socket, strings)) {
-    do {
-      size = ::recv(socket, packet.data(), packet.size(), 0);
-    } while (size < 0 && errno == EINTR);
-  }
-  if (size <= 0) return {CONCLAVE_HEALTH_CRITICAL, "the program is shutting down"};
-  return {packet[0], std::string(packet.begin() + 1, packet.begin() + size)};
+Rows request_of(std::int64_t kind) {
+  Rows rows;
+  rows.add({kind});
+  return rows;
 }
 
 int status_of(const Response& response, char* reason, std::size_t reason_size) {
@@ -62,27 +38,116 @@ int status_of(const Response& response, char* reason, std::size_t reason_size) {
   return response.status;
 }
 
+conclave_relay& relay_of(void* user) { return *static_cast<conclave_relay*>(user); }
+
 }  // namespace
 
+struct conclave_relay {
+  explicit conclave_relay(std::int64_t timeout_ms) : timeout(timeout_ms) {}
+
+  void deliver() CONCLAVE_REQUIRES(mutex) {
+    if (receiver == nullptr || (request.size() == 0 && !stopped)) return;
+    if (const auto lines = std::exchange(dropped, 0))
+      request.add({CONCLAVE_LOG_WARNING}, {}, "dropped " + std::to_string(lines) + " log lines: the handlers are slow");
+    conclave::python::complete(std::exchange(receiver, nullptr), nullptr, std::exchange(request, {}));
+  }
+
+  Response exchange(Rows rows) CONCLAVE_EXCLUDES(mutex) {
+    const MutexGuard lock(mutex);
+    while (busy && !stopped) changed.wait(mutex);
+    if (!stopped && !unanswered) {
+      busy = unanswered = true;
+      request = std::move(rows);
+      deliver();
+      const auto deadline = std::chrono::steady_clock::now() + timeout;
+      while (unanswered && !stopped && changed.wait_until(mutex, deadline) == std::cv_status::no_timeout) {
+      }
+      busy = false;
+      changed.notify_all();
+    }
+    if (stopped) return {CONCLAVE_HEALTH_CRITICAL, "the program is shutting down"};
+    if (!unanswered) return response;
+    std::array<char, 32> seconds{};
+    std::to_chars(&seconds.front(), &seconds.back(), std::chrono::duration<double>(timeout).count());
+    return {CONCLAVE_HEALTH_CRITICAL, std::string("the health check has not returned within ") + seconds.data() + " s"};
+  }
+
+  const std::chrono::milliseconds timeout;
+  const pid_t process = ::getpid();
+  AnnotatedMutex mutex;
+  std::condition_variable_any changed;
+  Rows request CONCLAVE_GUARDED_BY(mutex);  // that Python has not received
+  Response response CONCLAVE_GUARDED_BY(mutex){};
+  void* receiver CONCLAVE_GUARDED_BY(mutex) = nullptr;
+  std::size_t dropped CONCLAVE_GUARDED_BY(mutex) = 0;
+  bool busy CONCLAVE_GUARDED_BY(mutex) = false;  // a thread waits for a response
+  bool unanswered CONCLAVE_GUARDED_BY(mutex) = false;
+  bool stopped CONCLAVE_GUARDED_BY(mutex) = false;
+};
+
+conclave_relay* conclave_relay_new(int64_t timeout_ms) { return new conclave_relay(timeout_ms); }
+
+void conclave_relay_free(conclave_relay* relay) {
+  if (relay->process == ::getpid()) delete relay;
+}
+
+void conclave_relay_stop(conclave_relay* relay) {
+  if (relay->process != ::getpid()) return;
+  const MutexGuard lock(relay->mutex);
+  relay->stopped = true;
+  if (relay->unanswered) relay->request = {};
+  relay->deliver();
+  relay->changed.notify_all();
+}
+
+void conclave_relay_receive(conclave_relay* relay, conclave_call* call) {
+  if (relay->process != ::getpid()) return conclave_call_notify(call->user);
+  const MutexGuard lock(relay->mutex);
+  relay->receiver = call->user;
+  relay->deliver();
+}
+
+void conclave_relay_respond(conclave_relay* relay, int status, conclave_str reason) {
+  if (relay->process != ::getpid()) return;
+  const MutexGuard lock(relay->mutex);
+  relay->response = {status, std::string(view(reason))};
+  relay->unanswered = false;
+  relay->changed.notify_all();
+}
+
 void conclave_relay_log(conclave_log_level level, conclave_str line, void* user) {
-  send_request(socket_of(user), {std::to_string(level), conclave::truncate_utf8({line.data, line.size}, kLogLineMax)});
+  conclave_relay& relay = relay_of(user);
+  const MutexGuard lock(relay.mutex);
+  if (relay.request.size() < kLogBytesMax) {
+    relay.request.add({level}, {}, view(line));
+  } else {
+    ++relay.dropped;
+  }
+  relay.deliver();
+}
+
+void conclave_relay_instances(const conclave_instances* /*now*/, void* user) {
+  conclave_relay& relay = relay_of(user);
+  const MutexGuard lock(relay.mutex);
+  relay.request = request_of(CONCLAVE_RELAY_CHANGED);
+  relay.deliver();
 }
 
 int conclave_relay_validate(const conclave_config_set* set, char* reason, size_t reason_size, void* user) {
-  const std::string revision = std::to_string(conclave_config_set_revision(set));
-  std::vector<std::string_view> strings{revision};
+  Rows rows = request_of(CONCLAVE_RELAY_VALIDATE);
   for (std::size_t i = 0; i < conclave_config_set_size(set); ++i) {
     const conclave_pair& pair = *conclave_config_set_at(set, i);
-    strings.emplace_back(pair.key.data, pair.key.size);
-    strings.emplace_back(pair.value.data, pair.value.size);
+    rows.add({}, view(pair.key), view(pair.value));
   }
-  return status_of(exchange(socket_of(user), strings), reason, reason_size);
+  return status_of(relay_of(user).exchange(std::move(rows)), reason, reason_size);
 }
 
 void conclave_relay_changed(const conclave_config_set* /*before*/, const conclave_config_set* /*now*/, void* user) {
-  exchange(socket_of(user), {});
+  relay_of(user).exchange(request_of(CONCLAVE_RELAY_CHANGED));
 }
 
+void conclave_relay_opened(conclave_relay* relay) { relay->exchange(request_of(CONCLAVE_RELAY_OPENED)); }
+
 conclave_health conclave_relay_check(char* reason, size_t reason_size, void* user) {
-  return status_of(exchange(socket_of(user), {}), reason, reason_size);
+  return status_of(relay_of(user).exchange(request_of(0)), reason, reason_size);
 }

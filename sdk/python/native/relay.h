@@ -1,28 +1,41 @@
-// C SDK callbacks that forward their arguments to a Python thread (conclave_sdk/_relay.py).
-//
-// Python code must not run on the SDK's threads: the interpreter ends such threads when it exits, which aborts the
-// process, and a callback that never returns would block the SDK's shutdown.
-//
-// `user` is the descriptor of a SOCK_SEQPACKET socket. A request is a length-prefixed list of length-prefixed strings,
-// in packets of at most CONCLAVE_RELAY_PACKET bytes; lengths are native uint64_t. A response is one packet: a status
-// byte and a reason. Shutting the socket down ends the wait for a response.
+// C SDK callbacks that forward their arguments to a Python thread (conclave_sdk/_relay.py); call.h gives the reason.
+// Their `user` is a relay. Comments give the rows (rows.h) of each request.
 #pragma once
 
+#include "call.h"
 #include "conclave_c/config.h"
-
-#define CONCLAVE_RELAY_PACKET 4096
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-// Sends the level and the line in a single packet, so that clients can share a socket. Expects no response.
+typedef struct conclave_relay conclave_relay;
+
+enum { CONCLAVE_RELAY_VALIDATE = 1, CONCLAVE_RELAY_CHANGED = 2, CONCLAVE_RELAY_OPENED = 3 };
+
+// Returns a relay whose callbacks wait that long for a response. The caller frees it after the handle that uses it.
+CONCLAVE_API conclave_relay* conclave_relay_new(int64_t timeout_ms);
+CONCLAVE_API void conclave_relay_free(conclave_relay* relay);
+// Makes current and future callbacks fail at once.
+CONCLAVE_API void conclave_relay_stop(conclave_relay* relay);
+// Completes the call with the next request, or without rows once the relay is stopped. One call at a time.
+CONCLAVE_API void conclave_relay_receive(conclave_relay* relay, conclave_call* call);
+// Responds to the request that was received last.
+CONCLAVE_API void conclave_relay_respond(conclave_relay* relay, int status, conclave_str reason);
+
+// The next two wait for no response.
+// (level) with the line as its value. Lines accumulate up to a limit; further ones are counted in a warning.
 CONCLAVE_API void conclave_relay_log(conclave_log_level level, conclave_str line, void* user);
-// Sends the revision, then the names and values in turn.
+// (CONCLAVE_RELAY_CHANGED), once for all changes since the last request.
+CONCLAVE_API void conclave_relay_instances(const conclave_instances* now, void* user);
+
+// (CONCLAVE_RELAY_VALIDATE), then the names and values.
 CONCLAVE_API int conclave_relay_validate(const conclave_config_set* set, char* reason, size_t reason_size, void* user);
-// Sends an empty list, once the change has been accepted.
+// (CONCLAVE_RELAY_CHANGED).
 CONCLAVE_API void conclave_relay_changed(const conclave_config_set* before, const conclave_config_set* now, void* user);
-// Sends an empty list.
+// (CONCLAVE_RELAY_OPENED). Python calls it when conclave_config_open has returned.
+CONCLAVE_API void conclave_relay_opened(conclave_relay* relay);
+// One empty row. After the timeout, this and later checks are critical until Python has responded.
 CONCLAVE_API conclave_health conclave_relay_check(char* reason, size_t reason_size, void* user);
 
 #ifdef __cplusplus

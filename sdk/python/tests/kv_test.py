@@ -68,6 +68,11 @@ def test_a_transaction_runs_one_branch(client):
     (lambda c: c.register("s", "0.0.0.0", 80), Error, "address"),
     (lambda c: c.config("p/", parse=None), TypeError, "parse"),
     (lambda c: c.put("k", "v", ttl=1.5), ValueError, "ttl must be a positive, whole"),
+    (lambda c: c.put("k", "v", ttl=1, lease=7), ValueError, "ttl and lease"),
+    (lambda c: c.commit(Put("k", "v", lease="7")), TypeError, "lease must be"),
+    (lambda c: c.mutex(["a", "b"]), TypeError, "name must be"),
+    (lambda c: c.semaphore("s", 0), ValueError, "limit"),
+    (lambda c: next(c.pages("k", size=0)), ValueError, "size"),
     (lambda c: Client(session_ttl=0), ValueError, "session_ttl"),
     (lambda c: Client([]), ValueError, "endpoints is empty"),
     (lambda c: Client("ftp://host"), Error, "ftp"),
@@ -118,3 +123,20 @@ def test_logs_go_to_logging_as_text(client, caplog, capfd):
     record = eventually(lambda: next((r for r in caplog.records if '"100%s/"' in r.getMessage()), None), 30, "a line")
     assert (record.name, record.levelno) == ("conclave_sdk", logging.WARNING)
     assert capfd.readouterr().err == ""
+
+
+@pytest.mark.parametrize("key_prefix", [None, "team/"])
+@pytest.mark.parametrize("prefix", [b"a/", b"a\xff", b"\xff", b""])
+def test_pages_come_from_one_revision(other, key_prefix, prefix):
+    with Client(key_prefix=key_prefix, timeout=30) as client:
+        assert list(client.pages(prefix)) == [[]]
+        other.put("z", "")
+        revision = client.commit(Put("b", ""), *(Put(prefix + bytes([n]), "") for n in (1, 2, 128, 254, 255))).revision
+        expected, seen = client.get_prefix(prefix), []
+        for page in client.pages(prefix, size=2):
+            assert len(page) <= 2 and page.revision == revision == expected.revision
+            seen += page
+            assert page.more == (seen != expected)
+            page.clear()
+            client.delete(expected[-1].key)
+        assert seen == expected and len(seen) >= 5

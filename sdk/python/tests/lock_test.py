@@ -138,7 +138,8 @@ def test_the_first_lock_waits_through_an_outage(server):
 
 
 def test_a_dropped_lock_is_released_with_a_warning(client, caplog):
-    client.lock("locks/a")
+    with pytest.warns(RuntimeWarning):
+        client.lock("locks/a")
     eventually(lambda: contenders(client) == 0, 30, "the lock is released")
     assert "use a `with` block" in caplog.text
 

@@ -153,19 +153,6 @@ def test_a_signal_handler_may_close_the_client(script, other):
         assert finishes(process)[0] == "Closed\n"
 
 
-def test_green_threads_are_refused(script):
-    process = script("""
-        import _thread
-        _thread.start_new_thread = lambda function, arguments: None  # as gevent.monkey.patch_all() does
-        for use in (Client, lambda: client.config("p/", parse=dict)):
-            try:
-                use()
-            except Error as error:
-                print(error.message)
-        """)
-    assert finishes(process)[0].count("gevent and eventlet are not supported") == 2
-
-
 def test_everything_raises_after_close(client):
     config, watch, lock = client.config("p/", parse=dict), client.watch("k"), client.lock("a")
     registration, found, view = client.register("s", "127.0.0.1", 1), client.discover("s"), client.observe("e")

@@ -1,6 +1,7 @@
 """Registration and discovery."""
 import gc
 import math
+import queue
 import re
 import threading
 
@@ -114,3 +115,19 @@ def test_starting_during_an_outage(client, server, tmp_path):
         server.start()
         eventually(lambda: [i.id for i in orders.instances] == ["patient"], 60, "only the waiting registration")
         assert "not registered yet" in kept.value.message
+
+
+def test_a_callback_gets_each_list_without_a_reference_to_the_view(client, other, caplog):
+    lists = queue.Queue()
+
+    def changed(instances):
+        lists.put([instance.id for instance in instances])
+        raise KeyError
+
+    client.discover("orders", on_change=changed)
+    gc.collect()
+    assert lists.get(timeout=30) == []
+    other.register("orders", "127.0.0.1", 1, id="one")
+    assert lists.get(timeout=30) == ["one"] and "on_change raised" in caplog.text
+    client.close()
+    eventually(lambda: "conclave-discovery" not in [t.name for t in threading.enumerate()], 30, "its thread ends")

@@ -64,7 +64,7 @@ def test_cancelled_readers_lose_no_event(client):
             for number in range(100):
                 reader = asyncio.ensure_future(anext(watch))
                 await asyncio.sleep(0)
-                client.put("k", str(number))  # the reader's thread races with the cancellation
+                client.put("k", str(number))  # the event races with the cancellation
                 reader.cancel()
                 with contextlib.suppress(asyncio.CancelledError):
                     seen.append(int((await reader).kv.value))
@@ -76,3 +76,11 @@ def test_cancelled_readers_lose_no_event(client):
             assert seen == list(range(100))
 
     asyncio.run(main())
+
+
+def test_a_backlog_of_many_reads_arrives_whole(client):
+    first = client.put("k/0", "")
+    for start in range(1, 3001, 100):
+        client.commit(*(Put(f"k/{n}", "x" * 100) for n in range(start, start + 100)))
+    with client.watch("k/", prefix=True, start_revision=first) as watch:
+        assert [watch.next(30).kv.key for _ in range(3001)] == [f"k/{n}" for n in range(3001)]

@@ -1,175 +1,175 @@
-"""Makes blocking C calls interruptible.
-
-Python runs signal handlers only between bytecodes of the main thread. That thread and asyncio tasks therefore start a
-thread for the call, wait for it in Python, and request the call's stop if they are interrupted.
-"""
-import _thread
+"""Native calls, and how threads and event loops wait for them. native/call.h has the other half."""
 import asyncio
-import math
+import functools
+import os
+import struct
 import threading
-import time
-import traceback
-from _thread import allocate_lock, get_ident, start_new_thread  # the originals, even after a later monkey patch
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
-from types import BuiltinFunctionType
-from typing import Generic, TypeVar
+import weakref
+from _thread import get_ident, start_new_thread  # the originals, even after a later monkey patch
+from collections.abc import Callable, Generator, Iterator
+from typing import Any, TypeAlias
 
-from ._native import lib, owned
-from .errors import Code, DeadlineExceeded, Error, Outcome
+from ._durations import FOREVER, Deadline, milliseconds
+from ._native import Pointer, error_of, ffi, invoke, keeping, lib, owned, to_bytes
+from .errors import Code, Error
 
-T = TypeVar("T")
+Rows: TypeAlias = Iterator[tuple[int, ...]]  # see native/rows.h
 
-FOREVER = 1e9  # seconds
-
-
-def require_real_threads() -> None:
-    if not isinstance(_thread.start_new_thread, BuiltinFunctionType):
-        raise Error("gevent and eventlet are not supported: the SDK needs real threads", Code.UNIMPLEMENTED,
-                    Outcome.NEVER_WORKS)
+_ROW = struct.Struct("=7q")
+_SIGNAL_CHECK = 0.2  # seconds; a signal that arrives on another thread does not wake the main thread
+_MAILBOX_BATCH = 256
 
 
-def milliseconds(seconds: float | None) -> int:
-    """In the C SDK, -1 selects the default."""
-    if seconds is None:
-        return -1
-    if math.isnan(seconds):
-        raise ValueError("a duration must not be NaN")
-    return math.ceil(min(max(seconds, 0), FOREVER) * 1000)
-
-
-def ttl_of(seconds: float, name: str) -> int:
-    if not isinstance(seconds, int | float) or seconds < 1 or seconds % 1:
-        raise ValueError(f"{name} must be a positive, whole number of seconds")
-    return int(seconds)
-
-
-def seconds(staleness_ms: int) -> float:
-    """In the C SDK, INT64_MAX means infinity."""
-    return math.inf if staleness_ms == 2**63 - 1 else staleness_ms / 1000
+@functools.cache
+def _callback_for(function: Any) -> Any:
+    """The function of native/results.h that has the type of this function's `done`."""
+    callbacks = (getattr(lib, name) for name in dir(lib) if name.startswith("conclave_store_"))
+    return next(callback for callback in callbacks if ffi.typeof(callback) is ffi.typeof(function).args[-3])
 
 
 class Call:
-    """The deadline and the stop request that the steps of one operation share."""
+    """A result that any number of threads and tasks can wait for. Dropping it cancels the call, and frees the result."""
 
-    def __init__(self, timeout: float | None) -> None:
-        self.stop = owned("stop", lib.conclave_stop_new())
-        self._deadline = None if timeout is None else time.monotonic() + milliseconds(timeout) / 1000
+    __slots__ = ("state",)
+
+    def __init__(self) -> None:
+        self.state = ffi.gc(lib.conclave_call_new(), lib.conclave_call_free)
+
+    def start(self, function: Any, *arguments: Any) -> "Call":
+        """Calls a function of conclave_c/nonblocking.h. The last argument is its timeout or its options."""
+        if isinstance(arguments[-1], int):
+            arguments += (self.state.stop,)
+        else:
+            arguments[-1].stop = self.state.stop
+        invoke(function, *arguments, _callback_for(function), self.state.user)
+        return self
+
+    def notify(self) -> None:
+        """Completes a call that only signals an event."""
+        lib.conclave_call_notify(self.state.user)
 
     @property
-    def timeout_ms(self) -> int:
-        return milliseconds(None if self._deadline is None else self._deadline - time.monotonic())
+    def done(self) -> bool:
+        return bool(lib.conclave_call_wait(self.state, 0))
 
-    def with_timeout(self, timeout: float) -> "Call":
-        step = Call(timeout)
-        step.stop = self.stop
-        return step
+    @property
+    def failed(self) -> bool:
+        return self.done and bool(self.state.error.code)
 
-    @contextmanager
-    def holding(self, mutex: threading.Lock, purpose: str) -> Iterator[None]:
-        while not mutex.acquire(timeout=0.05):
-            if lib.conclave_stop_requested(self.stop):
-                raise Error("stopped by the caller", Code.CANCELLED)
-            if self.timeout_ms == 0:
-                raise DeadlineExceeded(f"timed out waiting for {purpose}", Code.DEADLINE_EXCEEDED)
+    def check(self) -> "Call":
+        if self.state.error.code:
+            raise error_of(self.state.error)
+        return self
+
+    def handle(self) -> Pointer:
+        """The result's handle, which may be NULL. It is freed with the last reference to it and to the call."""
+        return keeping(self.state.handle, self.state)
+
+    def rows(self) -> tuple[Rows, bytes]:
+        return _ROW.iter_unpack(to_bytes(self.state.table)), to_bytes(self.state.bytes)
+
+    def numbers(self) -> tuple[int, ...]:
+        """Those of the first row."""
+        return _ROW.unpack_from(to_bytes(self.state.table))[3:]
+
+
+def on_thread(work: Callable[[], object]) -> Call | None:
+    """For closing a client or a Config, which block in C. Returns None if no thread can be started."""
+    call = Call()
+
+    def run() -> None:
         try:
-            yield
+            work()
         finally:
-            mutex.release()
+            call.notify()
 
-
-def _attempt(work: Callable[[Call], T], call: Call) -> T:
-    """Clears the variables in the traceback of a failure: they would keep handles, and so locks and records, alive."""
     try:
-        return work(call)
-    except Error as error:
-        cause: BaseException | None = error
-        while isinstance(cause, Error):
-            traceback.clear_frames(cause.__traceback__)
-            cause = cause.__context__
-        raise
+        start_new_thread(run, ())  # KeyboardInterrupt can corrupt a threading.Thread
+    except RuntimeError:  # the process is out of threads, or Python 3.12 is exiting
+        return None
+    return call
 
 
-class Task(Generic[T]):
-    """Runs `work` on a new thread. It avoids threading's Thread and Condition, which KeyboardInterrupt can corrupt."""
+class Wait:
+    """What an operation awaits (see _operations.py). The result is whether the call is complete."""
 
-    def __init__(self, work: Callable[[Call], T], timeout: float | None, discard: Callable[[T], object] | None) -> None:
-        self._work, self._call, self._discard = work, Call(timeout), discard
-        self._results: list[T] = []
-        self._error: BaseException | None = None
-        self._abandoned = False
+    __slots__ = ("_interruption", "call", "timeout")
 
-    def start(self, on_done: Callable[[], object]) -> bool:
-        """Returns False if the process is out of threads, or if Python 3.12 is exiting."""
+    def __init__(self, call: Call, timeout: float | None = None) -> None:
+        self.call, self.timeout = call, timeout
+        self._interruption: BaseException | None = None
+
+    def __await__(self) -> Generator["Wait", None, bool]:
         try:
-            start_new_thread(self._complete, (on_done,))
-        except RuntimeError:
-            return False
-        return True
+            yield self
+            if self._interruption is not None:
+                raise self._interruption
+            return self.timeout is None or self.call.done
+        finally:
+            del self.call, self._interruption  # a traceback may keep this object
 
-    def result(self) -> T:
-        if self._error is not None:
-            raise self._error
-        return self._results[0]
-
-    def abandon(self) -> None:
-        """Stops the call. If it succeeds all the same, `discard` gets the result."""
-        self._abandoned = True
-        lib.conclave_stop_request(self._call.stop)
-        self._discard_result()
-
-    def _complete(self, on_done: Callable[[], object]) -> None:
+    def block(self) -> None:
+        """Waits on this thread, without the GIL."""
         try:
-            self._results.append(_attempt(self._work, self._call))
-        except BaseException as error:  # noqa: BLE001 (result() raises it)
-            self._error = error
-        on_done()
-        if self._abandoned:
-            self._discard_result()
+            deadline = Deadline(self.timeout)
+            step = _SIGNAL_CHECK if get_ident() == threading.main_thread().ident else FOREVER
+            while (left := deadline.left) != 0:
+                if lib.conclave_call_wait(self.call.state, milliseconds(min(left or step, step))):
+                    return
+        except BaseException as error:  # noqa: BLE001 (__await__ raises it)
+            self._interruption = error
 
-    def _discard_result(self) -> None:
+    async def suspend(self) -> None:
+        """Waits in the running event loop. The tasks that wait for one call continue in the order of arrival."""
+        loop = asyncio.get_running_loop()
+        mailbox = _mailboxes.get((os.getpid(), id(loop))) or _Mailbox(loop)
+        future, call_id = loop.create_future(), self.call.state.id
+        timer = None if self.timeout is None else loop.call_later(milliseconds(self.timeout) / 1000, _wake, future)
+        waiters = mailbox.waiters.setdefault(call_id, {})
+        waiters[future] = None
         try:
-            result = self._results.pop()  # only one of the two threads gets it
-        except IndexError:
-            return
-        if self._discard:
-            self._discard(result)
+            lib.conclave_mailbox_subscribe(mailbox.pointer, self.call.state)
+            await future
+        except asyncio.CancelledError as error:
+            self._interruption = error
+        finally:
+            del waiters[future]
+            if not waiters:
+                del mailbox.waiters[call_id]
+            if timer:
+                timer.cancel()
 
 
-def latch() -> threading.Lock:
-    """A lock to wait for, which another thread releases."""
-    lock = allocate_lock()
-    lock.acquire()
-    return lock
+def _wake(future: "asyncio.Future[None]") -> None:
+    if not future.done():
+        future.set_result(None)
 
 
-def run(work: Callable[[Call], T], timeout: float | None, discard: Callable[[T], object] | None = None) -> T:
-    if get_ident() == threading.main_thread().ident:
-        task, done = Task(work, timeout, discard), latch()
+class _Mailbox:
+    """Wakes the tasks of one event loop, which keeps it until the loop is closed."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        if not (pointer := lib.conclave_mailbox_new()):
+            raise Error(f"cannot create a descriptor for the event loop: {os.strerror(ffi.errno)}",
+                        Code.RESOURCE_EXHAUSTED)
+        self.pointer = owned("mailbox", pointer)
+        self.waiters: dict[int, dict[asyncio.Future[None], None]] = {}  # ordered sets, by the ID of the call
+        self._loop = loop  # so that no other loop gets its id()
+        self._ids = ffi.new("uint64_t[]", _MAILBOX_BATCH)
+        loop.add_reader(lib.conclave_mailbox_descriptor(pointer), self._deliver)
+        _mailboxes[os.getpid(), id(loop)] = self
+
+    def _deliver(self) -> None:
         try:
-            if task.start(done.release):
-                done.acquire()
-                return task.result()
-        except BaseException:
-            task.abandon()
+            self._wake_all(lib.conclave_mailbox_take(self.pointer, self._ids, _MAILBOX_BATCH))
+        except BaseException:  # from a signal handler; the loop may run again
+            self._wake_all(_MAILBOX_BATCH)  # older IDs also belong to complete calls
             raise
-    return _attempt(work, Call(timeout))
+
+    def _wake_all(self, count: int) -> None:
+        for call_id in ffi.unpack(self._ids, count):
+            for future in self.waiters.get(call_id, ()):
+                _wake(future)
 
 
-async def run_async(work: Callable[[Call], T], timeout: float | None,
-                    discard: Callable[[T], object] | None = None) -> T:
-    """Uses no executor, because waiting calls could occupy all of its threads."""
-    loop, task, done = asyncio.get_running_loop(), Task(work, timeout, discard), asyncio.Event()
-
-    def wake() -> None:
-        with suppress(RuntimeError):  # the loop is closed
-            loop.call_soon_threadsafe(done.set)
-
-    try:
-        if not task.start(wake):
-            raise Error("cannot start a thread for the call", Code.RESOURCE_EXHAUSTED)
-        await done.wait()
-        return task.result()
-    except BaseException:
-        task.abandon()
-        raise
+_mailboxes: "weakref.WeakValueDictionary[tuple[int, int], _Mailbox]" = weakref.WeakValueDictionary()

@@ -1,16 +1,19 @@
 """What locks and leaderships have in common."""
 import functools
-import weakref
+import sys
 from _thread import allocate_lock
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, ClassVar, Generic, ParamSpec, TypeVar
 
-from ._calls import Call, run, run_async
-from ._native import Pointer, invoke, lib, to_str
-from ._relay import logger
-from ._resource import Resource
-from .errors import Closed, Code, Error, LockLost, Outcome
-from .kv import Compare, Operation, TxnResult, submit, transaction
+from ._calls import Call, Wait
+from ._durations import Deadline, milliseconds, wait_limit
+from ._native import Pointer, lib, to_str
+from ._operations import awaitable, blocking
+from ._reports import Caller, logger
+from ._resource import AsyncResource, Resource
+from .connection import Connection
+from .errors import Closed, Code, Error, LockHeld, LockLost, Outcome
+from .transactions import Compare, Operation, TxnResult, submit
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -26,15 +29,13 @@ class Hold(Resource):
     _KIND: ClassVar[str]  # as in conclave_<kind>_commit
     _END: ClassVar[str]  # the verb of the function that releases it
 
-    def __init__(self, pointer: Pointer, client: Resource) -> None:
-        self.token = self._function("token")(pointer)
-        self.key = to_str(self._function("key")(pointer))
+    def __init__(self, pointer: Pointer, client: Connection, name: Any) -> None:
+        self._identify(pointer, name)
+        self._client, self._caller = client, Caller()
         self._ended = False  # by the program itself
         self._entry = allocate_lock()  # taken by the first `with`, and never released
-        self._dropped = weakref.finalize(self, logger.warning, "%s was released because the program no longer refers "
-                                         "to it; use a `with` block", self.key)
-        self._dropped.atexit = False
-        super().__init__(pointer, client)
+        self._over: list[Call] = []  # the first one wakes wait_lost
+        super().__init__(pointer, client, name)
 
     @property
     def held(self) -> bool:
@@ -42,14 +43,24 @@ class Hold(Resource):
         pointer = self._pointer
         return pointer is not None and self._is_open() and bool(self._function("held")(pointer))
 
-    def commit(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
-               timeout: float | None = None) -> TxnResult:
+    @blocking
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Returns True as soon as it is no longer held, for any reason, and False if it is still held after `timeout`."""
+        if not self._over and (pointer := self._pointer) and self._is_open():
+            self._over.append(over := Call())
+            if self._over[0] is over:
+                self._function("on_lost")(pointer, lib.conclave_call_notify, over.state.user)
+        pointer = None  # would delay a release
+        return not self.held or await Wait(self._over[0], wait_limit(timeout)) or not self.held
+
+    @blocking
+    async def commit(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
+                     timeout: float | None = None) -> TxnResult:
         """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise.
 
         If no member responds in time, raises Error with the outcome MAY_HAVE_HAPPENED.
         """
-        txn = transaction(when, then, otherwise)
-        return run(lambda call: self._commit(txn, call), timeout)
+        return await submit(self._client, self, self._function("commit_start"), when, then, otherwise, timeout)
 
     def close(self) -> None:
         """Releases it, and raises LockLost if it was lost before. In an outage, it continues in the background."""
@@ -63,28 +74,27 @@ class Hold(Resource):
                    "the client for each `with` block, and do not nest blocks of the same name",
                    Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        try:
-            run(lambda call: self._end(call, failing=kind is not None), None)
-        finally:
-            self._release()  # also if interrupted before the call has started
+    def __del__(self) -> None:
+        # Ctrl-C and cancellation drop results on purpose.
+        if self._pointer is not None and self._is_open() and isinstance(sys.exc_info()[1], Exception | None):
+            self._release()
+            problem = "was released because the program no longer refers to it; use a `with` block"
+            logger.warning("%s %s", self.key, problem)
+            self._caller.warn(f"the {type(self).__name__} acquired here {problem}")
+
+    def _identify(self, pointer: Pointer, name: Any) -> None:
+        self.token, self.key = self._function("token")(pointer), to_str(self._function("key")(pointer))
+
+    def _describe(self) -> str:
+        return f"{'held' if self.held else 'lost'} token={self.token}"
 
     def _function(self, verb: str) -> Any:
         return getattr(lib, f"conclave_{self._KIND}_{verb}")
 
-    def _fenced(self, action: Callable[[], T]) -> T:
-        try:
-            return action()
-        except Error as error:
-            if error.code == Code.ABORTED:
-                raise LockLost(error.message, error.code, error.outcome) from None
-            raise
+    def _explain(self, error: Error) -> Error:
+        return LockLost(error.message, error.code, error.outcome) if error.code == Code.ABORTED else error
 
-    def _commit(self, txn: Pointer, call: Call, verb: str = "commit") -> TxnResult:
-        return self._fenced(lambda: submit(self._function(verb), self._use(), txn, call))
-
-    def _end(self, call: Call, failing: bool = False) -> None:
-        """`failing`: another exception is propagating, and must not be replaced."""
+    async def _end(self, failing: bool) -> None:
         if self._ended:
             return
         self._ended = True
@@ -92,7 +102,7 @@ class Hold(Resource):
             if not self._is_open():
                 raise LockLost(f"{self.key} is not held: its client was closed, or belongs to the parent process",
                                Code.ABORTED)
-            self._fenced(lambda: invoke(self._function(self._END), self._use(), call.timeout_ms))
+            await self._call(self._function(f"{self._END}_start"), -1)
         except Error as error:
             if isinstance(error, LockLost) and not failing:
                 raise
@@ -101,40 +111,42 @@ class Hold(Resource):
             self._release()
 
     def _release(self) -> None:
-        self._dropped.detach()
         super()._release()
+        for over in self._over:
+            over.notify()
 
 
-class AsyncHold(Generic[H]):
+async def acquire(client: Connection, kind: type[H], name: object, recipe: str, arguments: tuple[object, ...],
+                  timeout: float | None) -> H:
+    """`recipe` is the name of the C function, with {} where its variant that does not wait has `try_`."""
+    waits = timeout != 0
+    deadline = Deadline(wait_limit(timeout)) if waits else client._deadline(None)
+    function = getattr(lib, f"conclave_{recipe.format('' if waits else 'try_')}_start")
+    session = await client._session.use(client, deadline)
+    call = Call().start(function, session, *arguments, milliseconds(deadline.left))
+    await Wait(call)
+    if not client._check(call).state.handle:
+        raise LockHeld(f"{name} is held or awaited by another caller", Code.DEADLINE_EXCEEDED)
+    return kind(call.handle(), client, name)
+
+
+class AsyncHold(AsyncResource[H]):
     """A Hold for `async with`."""
 
     token: int  #: the fencing token
     key: str  #: the key that represents it in the cluster
 
-    def __init__(self, hold: H) -> None:
-        self._hold = hold
-        self.token, self.key = hold.token, hold.key
+    def __init__(self, inner: H) -> None:
+        super().__init__(inner)
+        self.token, self.key = inner.token, inner.key
 
     @property
     def held(self) -> bool:
         """False once it is lost or released."""
-        return self._hold.held
+        return self._inner.held
 
-    async def commit(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
-                     timeout: float | None = None) -> TxnResult:
-        """Like Client.commit, but applied exactly once and only while this is held. Raises LockLost otherwise.
-
-        If no member responds in time, raises Error with the outcome MAY_HAVE_HAPPENED.
-        """
-        txn = transaction(when, then, otherwise)
-        return await run_async(lambda call: self._hold._commit(txn, call), timeout)
-
-    async def __aenter__(self: A) -> A:  # noqa: PYI019 (typing.Self needs Python 3.11)
-        self._hold.__enter__()
-        return self
-
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await run_async(lambda call: self._hold._end(call, failing=kind is not None), None)
+    wait_lost = awaitable(Hold.wait_lost)
+    commit = awaitable(Hold.commit)
 
 
 class Acquisition(Generic[A]):

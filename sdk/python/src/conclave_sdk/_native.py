@@ -1,4 +1,5 @@
 """Loads the native library, and converts arguments and errors."""
+import functools
 import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -16,7 +17,7 @@ File: TypeAlias = str | os.PathLike[str]
 
 def encode(value: Data, name: str) -> bytes:
     if isinstance(value, str):
-        return value.encode(errors="surrogateescape")
+        return value.encode("utf-8", "surrogateescape")
     if not isinstance(value, bytes):
         raise TypeError(f"{name} must be str or bytes, not {type(value).__name__}")
     return value
@@ -39,35 +40,45 @@ def c_array(items: Iterable[str] | Mapping[str, str], name: str) -> tuple[Pointe
     else:
         kind = "str"
         elements = [c_str(item, f"an item of {name}") for item in items]
-    return _keeping(ffi.new(f"conclave_{kind}[]", elements), elements), len(elements)
+    return keeping(ffi.new(f"conclave_{kind}[]", elements), elements), len(elements)
 
 
-def _keeping(pointer: Pointer, referents: object) -> Pointer:
+def keeping(pointer: Pointer, referents: object) -> Pointer:
     """A copy of the pointer that keeps the referents alive."""
     return ffi.gc(pointer, [referents].append)  # a destructor in Python could swallow a KeyboardInterrupt
 
 
 def to_bytes(value: Pointer) -> bytes:
-    return bytes(ffi.unpack(value.data, value.size)) if value.size else b""
+    data: bytes = ffi.unpack(value.data, value.size) if value.size else b""
+    return data
 
 
 def to_str(value: Pointer) -> str:
     return to_bytes(value).decode(errors="surrogateescape")
 
 
+@functools.cache
+def _layout(kind: str) -> tuple[Any, Pointer, set[str], set[str]]:
+    """The pointer type, the defaults, the string fields and the array fields of a conclave_<kind>_options."""
+    defaults = ffi.new(f"conclave_{kind}_options *")
+    getattr(lib, f"conclave_{kind}_options_init")(defaults, ffi.sizeof(defaults[0]))
+    fields = dict(ffi.typeof(defaults[0]).fields)
+    return (ffi.typeof(defaults), defaults[0], {name for name in fields if fields[name].type.kind == "struct"},
+            {name for name in fields if f"{name}_count" in fields})
+
+
 def options(kind: str, **fields: Any) -> Pointer:
     """A conclave_<kind>_options. A field that is omitted or None has the C SDK's default."""
-    struct = ffi.new(f"conclave_{kind}_options *")
-    getattr(lib, f"conclave_{kind}_options_init")(struct, ffi.sizeof(struct[0]))
-    referents = []
+    pointer_type, defaults, strings, arrays = _layout(kind)
+    struct, referents = ffi.new(pointer_type, defaults), []
     for name, value in fields.items():
         if value is None:
             continue
-        if hasattr(struct, f"{name}_count"):
+        if name in strings:
+            value = c_str(os.fspath(value) if hasattr(value, "__fspath__") else value, name)
+        elif name in arrays:
             value, count = c_array(value, name)
             setattr(struct, f"{name}_count", count)
-        elif hasattr(getattr(struct, name), "size"):
-            value = c_str(os.fspath(value) if isinstance(value, os.PathLike) else value, name)
         try:
             setattr(struct, name, value)
         except TypeError:
@@ -75,15 +86,19 @@ def options(kind: str, **fields: Any) -> Pointer:
         except OverflowError:
             raise ValueError(f"{name} is out of range") from None
         referents.append(value)
-    return _keeping(struct, referents)
+    return keeping(struct, referents)
+
+
+def error_of(error: Pointer) -> Error:
+    kind = DeadlineExceeded if error.code == Code.DEADLINE_EXCEEDED else Error
+    return kind(ffi.string(error.message).decode(errors="replace"), Code(error.code), Outcome(error.outcome))
 
 
 def invoke(function: Any, *arguments: Any) -> None:
     """Calls a function whose last parameter is a conclave_error, without the GIL."""
     error = ffi.new("conclave_error *")
     if function(*arguments, error):
-        kind = DeadlineExceeded if error.code == Code.DEADLINE_EXCEEDED else Error
-        raise kind(ffi.string(error.message).decode(errors="replace"), Code(error.code), Outcome(error.outcome))
+        raise error_of(error)
 
 
 def create(kind: str, function: Any, *arguments: Any, needs: object = None) -> Pointer:
@@ -96,4 +111,4 @@ def create(kind: str, function: Any, *arguments: Any, needs: object = None) -> P
 def owned(kind: str, pointer: Pointer, needs: object = None) -> Pointer:
     """Frees the handle with its last reference, so never while a call is using it. `needs` lives until then."""
     free = getattr(lib, f"conclave_{'pick' if kind == 'pick_result' else kind}_free")
-    return ffi.gc(_keeping(pointer, needs) if needs else pointer, free)
+    return ffi.gc(keeping(pointer, needs) if needs else pointer, free)

@@ -1,112 +1,120 @@
-"""Runs the C SDK's callbacks on Python threads. native/relay.h explains why, and has the protocol."""
+"""Runs the C SDK's callbacks on Python threads. native/relay.h has the requests."""
+import asyncio
 import inspect
 import logging
 import os
-import socket
-import struct
+import sys
 import threading
 import traceback
 from collections.abc import Callable
-from pathlib import Path
+from typing import Any
 
-from ._calls import require_real_threads
-from ._native import Pointer, create, ffi, lib
-from ._resource import Resource
+from ._calls import Call, Wait
+from ._durations import FOREVER, milliseconds
+from ._native import Pointer, c_str, create, ffi, lib, owned
+from ._operations import run
+from ._reports import logger
+from .errors import Code, Error, Outcome
 
-logger = logging.getLogger("conclave_sdk")
-
-_LENGTH = struct.Struct("=Q")
 Response = tuple[int, str]  # a status and a reason
 
 
-def check_callback(callback: object, name: str) -> None:
-    if not callable(callback):
-        raise TypeError(f"{name} must be a function, not {type(callback).__name__}")
-    if inspect.iscoroutinefunction(callback):
+def require_real_threads() -> None:
+    for module, question, subject in (("gevent.monkey", "is_module_patched", "threading"),
+                                      ("eventlet.patcher", "is_monkey_patched", "thread")):
+        if (is_patched := getattr(sys.modules.get(module), question, None)) and is_patched(subject):
+            raise Error("gevent and eventlet are not supported: the SDK needs real threads", Code.UNIMPLEMENTED,
+                        Outcome.NEVER_WORKS)
+
+
+def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = None) -> Callable[..., Any]:
+    """A function for a relay's thread. With `awaits`, the running loop awaits its result, for at most `timeout`."""
+    if not callable(function):
+        raise TypeError(f"{name} must be a function, not {type(function).__name__}")
+    if not awaits and inspect.iscoroutinefunction(function):
         raise TypeError(f"{name} must be a plain function, because it runs on a thread without an event loop")
+    loop, loop_thread = asyncio.get_running_loop() if awaits else None, threading.current_thread()
+
+    def call(*arguments: object) -> Any:
+        result = function(*arguments)
+        if not loop or not inspect.isawaitable(result):
+            return result
+        future = asyncio.run_coroutine_threadsafe(asyncio.wait_for(result, timeout), loop)
+        if threading.current_thread() is not loop_thread:
+            return future.result()
+        future.add_done_callback(lambda done: notify(name, type(done).result, done))  # waiting would deadlock
+        return None
+
+    return call
 
 
-def type_and_place(error: BaseException) -> str:
-    """Describes an exception from a callback, and the callback's line, without the message, which may quote secrets."""
-    for frame, line in traceback.walk_tb(error.__traceback__):
-        if not frame.f_globals.get("__name__", "").startswith("conclave_sdk."):
-            return f"{type(error).__name__} in {Path(frame.f_code.co_filename).name}, line {line}"
-    return type(error).__name__
+def notify(name: str, callback: Callable[..., object] | None, argument: object) -> None:
+    try:
+        if callback is not None:
+            callback(argument)
+    except BaseException:  # noqa: BLE001 (logged)
+        logger.exception("%s raised an exception", name)
 
 
 class Relay:
-    """A daemon thread that passes each request to `handle`."""
+    """The callbacks of one C handle. They wait for at most `timeout` seconds, without needing the GIL."""
 
-    def __init__(self, name: str, handle: Callable[[list[bytes]], Response | None]) -> None:
+    def __init__(self, timeout: float = FOREVER) -> None:
         require_real_threads()
-        self._pid = os.getpid()
-        self._ours, self._theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-        for end in (self._ours, self._theirs):
-            end.setblocking(True)  # whatever socket.setdefaulttimeout() says
-        self.user = ffi.cast("void *", self._theirs.fileno())
-        self.thread = threading.Thread(target=self._serve, args=(handle,), name=f"conclave-{name}", daemon=True)
+        self.pointer = owned("relay", lib.conclave_relay_new(milliseconds(timeout)))
+
+    def create(self, kind: str, function: Pointer, client: Pointer, settings: Pointer) -> Pointer:
+        """Opens a C handle whose callbacks come here."""
+        settings.user = self.pointer
+        return create(kind, function, client, settings, needs=self.pointer)
+
+    def start(self, name: str, work: Callable[..., None], *arguments: object) -> None:
+        self.thread = threading.Thread(target=work, args=arguments, name=f"conclave-{name}", daemon=True)
         self.thread.start()
 
-    def create(self, kind: str, function: Pointer, client: Resource, settings: Pointer) -> Pointer:
-        """Opens a C handle whose callbacks come here, and which keeps the sockets open until it is freed."""
-        settings.user = self.user
+    def serve(self, handle: Callable[[Call], Response | None]) -> None:
         try:
-            return create(kind, function, client._use(), settings, needs=self)
-        except BaseException:
-            self.stop()
-            raise
-
-    def stop(self) -> None:
-        """Makes current and future callbacks return at once. The thread ends after the requests already sent."""
-        if self._pid == os.getpid():  # a forked child shares the socket with its parent
-            self._theirs.shutdown(socket.SHUT_RDWR)
-
-    def __del__(self) -> None:
-        for name in ("_ours", "_theirs"):
-            if end := getattr(self, name, None):
-                end.close()
-
-    def _receive(self) -> list[bytes] | None:
-        data = bytearray()
-        while not data or len(data) < _LENGTH.size + _LENGTH.unpack_from(data)[0]:
-            if not (packet := self._ours.recv(lib.CONCLAVE_RELAY_PACKET)):
-                return None
-            data += packet
-        strings, end = [], _LENGTH.size
-        while end < len(data):
-            begin = end + _LENGTH.size
-            end = begin + _LENGTH.unpack_from(data, end)[0]
-            strings.append(bytes(data[begin:end]))
-        return strings
-
-    def _serve(self, handle: Callable[[list[bytes]], Response | None]) -> None:
-        try:
-            while (request := self._receive()) is not None:
-                if response := handle(request):
-                    packet = bytes([response[0]]) + response[1].encode(errors="replace")
-                    self._ours.send(packet[:lib.CONCLAVE_RELAY_PACKET], socket.MSG_NOSIGNAL)
-        except ConnectionError:  # stopped during `handle`
-            pass
+            while request := run(self.receive):
+                self.respond(handle(request))
         finally:
             self.stop()
 
+    async def receive(self) -> Call | None:
+        """Returns None once the relay is stopped."""
+        request = Call()
+        lib.conclave_relay_receive(self.pointer, request.state)
+        await Wait(request)
+        return request if request.state.table.size else None
 
-def _log(request: list[bytes]) -> None:
-    level = (logging.INFO, logging.WARNING, logging.ERROR)[int(request[0])]
-    try:
-        logger.log(level, "%s", request[1].decode(errors="replace"))
-    except Exception:  # noqa: BLE001 (a failing handler must not end all logging)
-        traceback.print_exc()
+    def respond(self, response: Response | None) -> None:
+        status, reason = response or (0, "")
+        lib.conclave_relay_respond(self.pointer, status, c_str(reason.encode(errors="replace"), "reason"))
+
+    def stop(self) -> None:
+        """Makes current and future callbacks return at once, and ends `serve`."""
+        lib.conclave_relay_stop(self.pointer)
+
+
+def _log(request: Call) -> None:
+    rows, data = request.rows()
+    for _, begin, end, level, *_ in rows:
+        try:
+            logger.log((logging.INFO, logging.WARNING, logging.ERROR)[level], "%s",
+                       data[begin:end].decode(errors="replace"))
+        except Exception:  # noqa: BLE001 (a failing handler must not end all logging)
+            traceback.print_exc()
 
 
 _log_relays: dict[int, Relay] = {}
 
 
 def log_relay() -> Relay:
-    """One per process, and never closed, because a client may still log shortly after it has been freed."""
+    """One per process, and never freed, because a client may still log shortly after it has been freed."""
     pid = os.getpid()
     if pid not in _log_relays:
-        relay = Relay("log", _log)
+        relay = Relay()
+        ffi.gc(relay.pointer, None)
+        relay.start("log", relay.serve, _log)
         if _log_relays.setdefault(pid, relay) is not relay:
             relay.stop()
     return _log_relays[pid]

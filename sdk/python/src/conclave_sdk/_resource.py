@@ -1,15 +1,18 @@
-"""The lifetime of the objects that own a C handle."""
+"""The lifetime of the objects that own a C handle, and of their asyncio forms."""
 import os
 import weakref
 from collections.abc import Callable
-from typing import NoReturn, TypeVar
+from types import GenericAlias
+from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar
 
-from ._calls import Call, run, run_async
-from ._native import Pointer
+from ._calls import Call, Wait
+from ._native import Pointer, error_of
+from ._operations import Pending, described_as, operation_of, run, run_async
 from .errors import Closed, Code, Error, Outcome
 
-T = TypeVar("T")
+P = ParamSpec("P")
 R = TypeVar("R", bound="Resource")
+A = TypeVar("A", bound="AsyncResource[Any]")
 
 # Objects that work in the background stay open even if the program drops its references to them.
 _kept: set["Resource"] = set()
@@ -19,34 +22,48 @@ class Resource:
     """A context manager that owns a C handle. Closing it closes its children."""
 
     _pointer: Pointer = None
+    _name: object = None  # for repr()
 
-    def __init__(self, pointer: Pointer, parent: "Resource | None", *, keep: bool = False) -> None:
-        self._pid = os.getpid()
-        self._parent = parent
-        self._children: weakref.WeakValueDictionary[int, Resource] = weakref.WeakValueDictionary()
+    def __init__(self, pointer: Pointer, parent: "Resource | None", name: object, *, keep: bool = False) -> None:
+        self._pid, self._parent, self._name = os.getpid(), parent, name
         self._pointer = pointer
         if keep:
             _kept.add(self)
-        if parent:
+        if parent is None:
+            self._children: weakref.WeakValueDictionary[int, Resource] = weakref.WeakValueDictionary()
+        else:
             parent._children[id(self)] = self
             if parent._pointer is None:  # another thread has closed it meanwhile
                 self._release()
-                parent._refuse()
+                raise parent._closed()
 
     def close(self) -> None:
         """Does nothing if the object is closed already, or was inherited through fork()."""
-        if self._is_open():
-            self._release()
+        self.__exit__(None)
 
     def __enter__(self: R) -> R:  # noqa: PYI019 (typing.Self needs Python 3.11)
         self._use()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        self.close()
+        try:
+            run(self._end, kind is not None)
+        finally:
+            if self._is_open():  # interrupted before the operation began
+                self._release()
+
+    def __repr__(self) -> str:
+        try:
+            state = self._describe() if self._is_open() else "closed"
+        except Closed:
+            state = "closed"
+        return f"<{type(self).__name__} {self._name!r} {state}>"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(f"{type(self).__name__} cannot be copied or pickled; open a Client in each process")
+
+    def _describe(self) -> str:
+        return "open"
 
     def _is_open(self) -> bool:
         return self._pointer is not None and self._pid == os.getpid()
@@ -55,34 +72,81 @@ class Resource:
         """The handle, which stays allocated for as long as the caller refers to it."""
         pointer = self._pointer
         if pointer is None or self._pid != os.getpid():
-            self._refuse()
+            raise self._closed()
         return pointer
 
-    def _run(self, work: Callable[[Call], T], timeout: float | None,
-             discard: Callable[[T], object] | None = None) -> T:
-        """Like run, but raises Closed if closing this object ends the call."""
-        return run(lambda call: self._guard(work, call), timeout, discard)
+    async def _call(self, function: Any, *arguments: Any) -> Call:
+        """Runs a function of conclave_c/nonblocking.h on the handle."""
+        call = Call().start(function, self._use(), *arguments)
+        await Wait(call)
+        return self._check(call)
 
-    async def _run_async(self, work: Callable[[Call], T], timeout: float | None,
-                         discard: Callable[[T], object] | None = None) -> T:
-        return await run_async(lambda call: self._guard(work, call), timeout, discard)
+    def _check(self, call: Call) -> Call:
+        if call.state.error.code:
+            raise self._explain(error_of(call.state.error))
+        return call
 
-    def _guard(self, work: Callable[[Call], T], call: Call) -> T:
-        try:
-            return work(call)
-        except Error as error:
-            if self._pointer is None:
-                self._refuse(error.outcome)
-            raise
+    def _explain(self, error: Error) -> Error:
+        """The exception for a failed call."""
+        return self._closed(error.outcome) if self._pointer is None else error
 
-    def _refuse(self, outcome: Outcome = Outcome.NOTHING_HAPPENED) -> NoReturn:
-        problem = "is closed" if self._pid == os.getpid() else "was opened before fork(); open a Client in each process"
-        raise Closed(f"the {type(self).__name__} {problem}", Code.FAILED_PRECONDITION, outcome) from None
+    def _closed(self, outcome: Outcome = Outcome.NOTHING_HAPPENED) -> Closed:
+        problem = "is closed" if self._pid == os.getpid() else "was used before fork(); open a Client in each process"
+        return Closed(f"the {type(self).__name__} {problem}", Code.FAILED_PRECONDITION, outcome)
+
+    async def _end(self, failing: bool) -> None:
+        """Closes the object. `failing`: another exception is propagating, and must not be replaced."""
+        if self._is_open():
+            self._release()
 
     def _release(self) -> None:
         """Ends the object without waiting for the cluster."""
         self._pointer = None
         _kept.discard(self)
-        for reference in self._children.valuerefs():
+        for reference in self._children.valuerefs() if self._parent is None else ():
             if child := reference():
                 child._release()
+
+
+class AsyncResource(Generic[R]):
+    """The asyncio form of a Resource."""
+
+    def __init__(self, inner: R) -> None:
+        self._inner = inner
+
+    async def close(self) -> None:
+        """Ends it, as leaving its `async with` block does."""
+        await self.__aexit__(None)
+
+    async def __aenter__(self: A) -> A:  # noqa: PYI019 (typing.Self needs Python 3.11)
+        self._inner.__enter__()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await run_async(self._inner._end, kind is not None)
+
+    def __repr__(self) -> str:
+        return f"<Async{repr(self._inner)[1:]}"
+
+
+class Opening(Pending[A]):
+    """A coroutine that opens an object. `await` returns the object, and `async with` also closes it."""
+
+    async def __aenter__(self) -> A:
+        self._opened = await self
+        return await self._opened.__aenter__()
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._opened.__aexit__(kind)
+
+
+def opening(original: Callable[Concatenate[Any, P], R], kind: Callable[[R], A]) -> Callable[Concatenate[Any, P], Opening[A]]:
+    """Like `awaitable`, for a method that returns a Resource."""
+    async def opened(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> A:
+        return kind(await run_async(operation_of(original), self._inner, *args, **kwargs))
+
+    def method(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Opening[A]:
+        return Opening(opened(self, *args, **kwargs))
+
+    opened.__qualname__ = f"AsyncClient.{original.__name__}"  # for "coroutine ... was never awaited"
+    return described_as(original, method, GenericAlias(Opening, kind))

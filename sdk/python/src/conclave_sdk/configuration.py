@@ -1,17 +1,23 @@
 """Configuration that is reloaded when it changes."""
+import signal
+import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
-from ._calls import Call, Task, latch, seconds
-from ._native import File, Pointer, ffi, lib, options
-from ._relay import Relay, Response, check_callback, logger, type_and_place
-from ._resource import Resource
+from ._calls import Call, Wait, on_thread
+from ._durations import milliseconds, seconds
+from ._native import File, Pointer, ffi, lib, options, owned
+from ._operations import blocking
+from ._relay import Relay, Response, callback_of, notify
+from ._reports import type_and_place
+from ._resource import AsyncResource, Resource
 from .connection import Connection
 from .errors import Code, Error
 
 T = TypeVar("T")
-U = TypeVar("U")
+
+_CLOSE_TIMEOUT = 1  # seconds that closing waits for a running callback
 
 
 @dataclass(frozen=True)
@@ -31,12 +37,10 @@ def _reason(error: BaseException, with_message: bool) -> str:
     return f'{reason}: "{error}'.encode(errors="replace")[:254].decode(errors="ignore") + '"'
 
 
-def _notify(name: str, callback: Callable[[U], object] | None, argument: U) -> None:
-    try:
-        if callback is not None:
-            callback(argument)
-    except BaseException:  # noqa: BLE001 (logged)
-        logger.exception("%s raised an exception", name)
+def _comes_from_signal(error: BaseException) -> bool:
+    handlers = [getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals()]
+    return isinstance(error, KeyboardInterrupt) or any(
+        frame.f_code in handlers for frame, _ in traceback.walk_tb(error.__traceback__))
 
 
 @dataclass
@@ -50,27 +54,85 @@ class _Parser(Generic[T]):
     value: T = field(init=False)
     failure: BaseException | None = None
 
-    def __call__(self, request: list[bytes]) -> Response:
-        if not request:
-            _notify("on_change", self.on_change, self.value)
-            return 0, ""
-        values = {name.decode(errors="surrogateescape"): value.decode("utf-8-sig", "surrogateescape")
-                  for name, value in zip(request[1::2], request[2::2], strict=True)}
+    def __call__(self, request: Call) -> Response | None:
+        if request.numbers()[0] == lib.CONCLAVE_RELAY_CHANGED:
+            notify("on_change", self.on_change, self.value)
+            return None
+        if rejection := self.validate(request):
+            notify("on_rejected", self.on_rejected, self.failure)
+        return rejection
+
+    def validate(self, request: Call) -> Response | None:
+        (_, *rows), data = request.rows()
+        values = {data[begin:middle].decode(errors="surrogateescape"):
+                  data[middle:end].decode("utf-8-sig", "surrogateescape") for begin, middle, end, *_ in rows}
         try:
             self.value = self.parse(values)
-            return 0, ""
         except BaseException as error:  # noqa: BLE001 (even sys.exit() only rejects the set)
             self.failure = error
-        _notify("on_rejected", self.on_rejected, self.failure)
-        return 1, _reason(self.failure, self.report_messages)
+            return 1, _reason(error, self.report_messages)
+        return None
+
+
+class _Opener(Generic[T]):
+    """Opens a Config on the thread that will run its callbacks. Until then, the caller runs them.
+
+    The caller may hold a lock that `parse` needs, such as that of the module that it is importing.
+    """
+
+    def __init__(self, client: Connection, parser: _Parser[T]) -> None:
+        self._client, self._parser, self._relay = client, parser, Relay()
+        self._stop = owned("stop", lib.conclave_stop_new())
+        self._result: Pointer = None  # a handle or an Error
+        self._missed: Call | None = None  # a change that was accepted before the thread took over
+
+    async def open(self, prefix: str, settings: Pointer) -> "Config[T]":
+        settings.stop = self._stop
+        try:
+            self._relay.start("config", self._run, settings)
+            while (request := await self._relay.receive()) and request.numbers()[0] != lib.CONCLAVE_RELAY_OPENED:
+                self._relay.respond(self._handle(request))
+            if isinstance(error := self._result, Error):
+                cause = self._parser.failure if error.code == Code.INVALID_ARGUMENT else None
+                raise self._client._explain(error) from cause
+            opened = Config(self._result, self._client, prefix, self._relay, self._parser)
+            self._result = None
+            self._relay.respond(None)
+            return opened
+        except BaseException:
+            lib.conclave_stop_request(self._stop)  # first, so that the C SDK reports no rejection
+            self._relay.stop()
+            raise
+
+    def _handle(self, request: Call) -> Response | None:
+        if request.numbers()[0] == lib.CONCLAVE_RELAY_CHANGED:
+            self._missed = request
+            return None
+        if (rejection := self._parser.validate(request)) and (failure := self._parser.failure) is not None:
+            if _comes_from_signal(failure):
+                raise failure
+            notify("on_rejected", self._parser.on_rejected, failure)
+        return rejection
+
+    def _run(self, settings: Pointer) -> None:
+        try:
+            self._result = self._relay.create("config", lib.conclave_config_open, self._client._use(), settings)
+        except Error as error:
+            self._result = error.with_traceback(None)
+        lib.conclave_relay_opened(self._relay.pointer)
+        self._result = None  # if the caller has given up
+        if self._missed and not lib.conclave_stop_requested(self._stop):
+            self._parser(self._missed)
+        self._relay.serve(self._parser)
 
 
 class Config(Resource, Generic[T]):
     """Follows the keys below a prefix until it or its client is closed."""
 
-    def __init__(self, pointer: Pointer, client: Connection, relay: Relay, parser: _Parser[T]) -> None:
+    def __init__(self, pointer: Pointer, client: Connection, prefix: str, relay: Relay, parser: _Parser[T]) -> None:
         self._relay, self._parser = relay, parser
-        super().__init__(pointer, client, keep=True)
+        self._freeing: Call | None = None
+        super().__init__(pointer, client, prefix, keep=True)
 
     @property
     def value(self) -> T:
@@ -90,47 +152,76 @@ class Config(Resource, Generic[T]):
         """For how many seconds it has been unable to follow the cluster."""
         return seconds(lib.conclave_config_staleness_ms(self._use()))
 
+    def _describe(self) -> str:
+        return f"release={self.release.number} staleness={self.staleness:g}"  # the value may hold secrets
+
+    async def _end(self, failing: bool) -> None:
+        if self._is_open():
+            self._release()
+            if self._freeing:
+                await Wait(self._freeing, _CLOSE_TIMEOUT)
+
     def _release(self) -> None:
         # Freeing ends the adoption report, then waits for a running callback. Stopping the relay before that would
         # report an interrupted `parse` as a rejection, and so abort a canary.
-        freed = latch()
-        if Task(lambda _: Resource._release(self), None, None).start(freed.release):
-            freed.acquire(timeout=1)
-        self._relay.stop()
+        handles = [self._pointer]
+        if handles[0] is None:
+            return
         super()._release()
+        self._parser.on_change = self._parser.on_rejected = None
+
+        def free() -> None:
+            handles.clear()
+            self._relay.stop()
+
+        self._freeing = on_thread(free)
+        if not self._freeing:
+            self._relay.stop()
 
 
-def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]], T],
-           on_change: Callable[[T], object] | None = None, on_rejected: Callable[[BaseException], object] | None = None,
-           cache_file: File | None = None, adoption: bool = True, id: str | None = None,
-           labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
-           timeout: float | None = None) -> Config[T]:
+class AsyncConfig(AsyncResource[Config[T]]):
+    """A Config for `async with`."""
+
+    @property
+    def value(self) -> T:
+        """What `parse` returned for the newest set that it accepted."""
+        return self._inner.value
+
+    @property
+    def release(self) -> Release:
+        """The release that the current values belong to."""
+        return self._inner.release
+
+    @property
+    def staleness(self) -> float:
+        """For how many seconds it has been unable to follow the cluster."""
+        return self._inner.staleness
+
+
+@blocking
+async def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]], T],
+                 on_change: Callable[[T], object] | None = None, on_rejected: Callable[[BaseException], object] | None = None,
+                 cache_file: File | None = None, adoption: bool = True, id: str | None = None,
+                 labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
+                 timeout: float | None = None) -> Config[T]:
     """Returns once `parse` has accepted a set, from the cluster or from `cache_file`.
 
     `parse` gets all values below the prefix, by the rest of their keys. An exception rejects them, keeps the last good
-    value and is passed to `on_rejected`. The callbacks run on one separate thread. If the cluster comes back empty, the
-    values stay unless `allow_empty` is set.
+    value and is passed to `on_rejected`. Until this call returns, they run on the calling thread, and afterwards on
+    the Config's own thread. If the cluster comes back empty, the values stay unless `allow_empty` is set.
 
     With `adoption`, the program reports which release it runs or why it rejected one, and takes part in the canaries
     that select its `id` or `labels`. The report has an exception's type and place. `report_messages` adds its message,
     which the cluster then keeps in the release history, so set it only if no message can quote a secret.
     """
-    check_callback(parse, "parse")
-    for name, callback in (("on_change", on_change), ("on_rejected", on_rejected)):
-        if callback is not None:
-            check_callback(callback, name)
+    parser = _Parser(callback_of(parse, "parse", awaits=False),
+                     None if on_change is None else callback_of(on_change, "on_change", client._awaits),
+                     None if on_rejected is None else callback_of(on_rejected, "on_rejected", client._awaits),
+                     report_messages)
     if isinstance(prefix, str) and prefix[-1:].isalnum():
         prefix += "/"  # as publishers do, so that config/orders excludes config/orders-eu
-
-    def work(call: Call) -> Config[T]:
-        settings = options("config", prefix=prefix, cache_file=cache_file, adoption=adoption, instance_id=id,
-                           labels=labels, allow_empty=allow_empty, timeout_ms=call.timeout_ms, stop=call.stop,
-                           validate=lib.conclave_relay_validate, on_change=lib.conclave_relay_changed)
-        parser = _Parser(parse, on_change, on_rejected, report_messages)
-        relay = Relay("config", parser)
-        try:
-            return Config(relay.create("config", lib.conclave_config_open, client, settings), client, relay, parser)
-        except Error as error:
-            raise error from parser.failure if error.code == Code.INVALID_ARGUMENT else None
-
-    return client._run(work, timeout, Config.close)
+    client._use()
+    return await _Opener(client, parser).open(prefix, options(
+        "config", prefix=prefix, cache_file=cache_file, adoption=adoption, instance_id=id, labels=labels,
+        allow_empty=allow_empty, timeout_ms=milliseconds(timeout), validate=lib.conclave_relay_validate,
+        on_change=lib.conclave_relay_changed))

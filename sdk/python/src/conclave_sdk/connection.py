@@ -1,21 +1,57 @@
-"""The connection to a cluster, and the session that its locks share."""
+"""The connection to a cluster."""
 import atexit
+import os
 import threading
 import weakref
 from collections.abc import Iterable
+from pathlib import Path
+from typing import Any, TypeVar
 
-from ._calls import FOREVER, Call, milliseconds, require_real_threads, run, ttl_of
+from ._calls import Call, Wait, on_thread
+from ._durations import Deadline, milliseconds, ttl_of
 from ._native import File, Pointer, create, invoke, lib, options
-from ._relay import flush_log, log_relay, logger
+from ._operations import blocking, operation_of
+from ._relay import flush_log, log_relay, require_real_threads
+from ._reports import Caller, logger
 from ._resource import Resource
+from ._session import Session
 from .errors import Error
 
+C = TypeVar("C", bound="Connection")
+
 _EXIT_TIMEOUT = 2  # seconds that the interpreter's exit waits for each client
+_CALLBACK_THREADS = 64  # the C SDK starts them only while callbacks are slow
 _connections: "weakref.WeakValueDictionary[int, Connection]" = weakref.WeakValueDictionary()
+_reopening: "dict[int, threading.RLock]" = {}  # by process
+
+
+def _with_environment(**given: Any) -> dict[str, Any]:
+    """The options for the C SDK, independent of later changes to the environment and the working directory."""
+    call = Call()
+    lib.conclave_read_environment(call.state)
+    rows, data = call.check().rows()
+    for begin, middle, end, *_ in rows:
+        name, value = data[begin:middle].decode(), data[middle:end].decode(errors="surrogateescape")
+        if not name:
+            logger.warning("%s", value)
+        elif value and not given[name] and not (name == "password_file" and given["password"]):
+            if given[name] in ("", b""):
+                variable = f"CONCLAVE_SDK_{name.upper()}"
+                variable = variable if os.environ.get(variable) else f"CONCLAVE_{name.upper()}"
+                Caller().warn(f'{name}="" has no effect: the client uses {value!r} from {variable}; unset that '
+                              "variable, or pass None to accept it")
+            given[name] = value
+    for name, value in given.items():
+        if name.endswith("_file") and value and isinstance(value, str | os.PathLike):
+            given[name] = Path(value).absolute()
+    given["user_name"], given["follow_members"] = given.pop("user"), bool(given["follow_members"])
+    return given
 
 
 class Connection(Resource):
     """The base class of Client."""
+
+    _awaits = False  # whether it belongs to an AsyncClient, whose callbacks may be coroutine functions
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, key_prefix: str | None = None,
                  timeout: float = 5, session_ttl: int = 10, ca_file: File | None = None, cert_file: File | None = None,
@@ -23,59 +59,90 @@ class Connection(Resource):
                  password: str | None = None, password_file: File | None = None, follow_members: bool = False) -> None:
         """Returns at once, even if the cluster is down. Environment variables supply the omitted options.
 
-        `timeout` is the default of all calls except those that wait for a lock, an election or an event. The locks of
-        a crashed process are released after `session_ttl` seconds.
+        `timeout` is the default of all calls except those that wait for a lock, an election, an item or an event. The
+        locks of a crashed process are released after `session_ttl` seconds.
         """
-        require_real_threads()
         if timeout <= 0:
             raise ValueError("timeout must be positive")
         if endpoints is not None and not isinstance(endpoints, str):
             endpoints = ",".join(endpoints)
         if endpoints == "":
             raise ValueError("endpoints is empty; omit it to use CONCLAVE_ENDPOINTS")
-        self._timeout_ms = milliseconds(timeout)
-        self._session_ttl = ttl_of(session_ttl, "session_ttl")
-        self._session: Pointer = None
-        self._session_mutex = threading.Lock()
-        super().__init__(create("client", lib.conclave_client_open, options(
-            "client", endpoints=endpoints, key_prefix=key_prefix, call_timeout_ms=self._timeout_ms, ca_file=ca_file,
-            cert_file=cert_file, key_file=key_file, server_name=server_name, user_name=user, password=password,
-            password_file=password_file, follow_members=follow_members, use_environment=True,
-            log=lib.conclave_relay_log, user=log_relay().user)), None)
+        self._timeout, self._session_ttl = timeout, ttl_of(session_ttl, "session_ttl")
+        self._session = Session(self._session_ttl)
+        given = _with_environment(endpoints=endpoints, key_prefix=key_prefix, ca_file=ca_file, cert_file=cert_file,
+                                  key_file=key_file, server_name=server_name, user=user, password=password,
+                                  password_file=password_file, follow_members=follow_members)
+        # Kept until the first use, for a forked child.
+        self._saved: Pointer = options("client", call_timeout_ms=milliseconds(timeout), inline_done=True,
+                                       callback_threads=_CALLBACK_THREADS, log=lib.conclave_relay_log, **given)
+        super().__init__(self._open(), None, given["endpoints"])
         _connections[id(self)] = self
 
-    def close(self, timeout: float | None = None) -> None:
+    @blocking
+    async def close(self, timeout: float | None = None) -> None:
         """Closes everything that was made from the client, and waits until the cluster has released it.
 
         Without a confirmation, it logs a warning; the locks and registrations then expire.
         """
-        pointer = self._pointer  # first, because another thread may be closing it too
+        handles = [self._pointer, self._session]  # first, because another thread may be closing it too
+        timeout_ms, self._saved = milliseconds(timeout), None
         if not self._is_open():
             return
         self._release()
-        try:
-            run(lambda call: invoke(lib.conclave_client_close, pointer, call.timeout_ms), timeout)
-        except Error as error:
-            logger.warning("%s", error.message)
-        self._session = None
+        self._session = Session(self._session_ttl)
 
-    def _use_session(self, call: Call, wait: bool = True) -> Pointer:
-        """Opens the session on first use, with `wait` by default without a limit. It replaces a lost lease itself."""
-        client = self._use()
-        if call.timeout_ms < 0:
-            call = call.with_timeout(FOREVER if wait else self._timeout_ms / 1000)
-        with call.holding(self._session_mutex, "a session"):
-            session = self._session or create("session", lib.conclave_session_open, client, options(
-                "session", timeout_ms=call.timeout_ms, stop=call.stop, ttl_s=self._session_ttl, reopen=True))
-            self._session = session
-        return session
+        def finish() -> None:
+            try:
+                invoke(lib.conclave_client_close, handles[0], timeout_ms)
+            except Error as error:
+                logger.warning("%s", error.message)
+            handles.clear()  # freeing can block too
 
-    def _wait_ready(self, function: Pointer, child: Resource, call: Call) -> None:
-        """Calls a _wait_ready function, which has no default timeout, and closes the child if that fails."""
-        timeout_ms = call.timeout_ms
+        if closing := on_thread(finish):
+            await Wait(closing)
+        else:
+            finish()
+
+    def __enter__(self: C) -> C:  # noqa: PYI019 (typing.Self needs Python 3.11)
+        return super().__enter__() if self._saved is None else self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self.close()
+
+    async def _end(self, failing: bool) -> None:
+        await operation_of(Connection.close)(self)
+
+    def _open(self) -> Pointer:
+        require_real_threads()
+        self._saved.user = log_relay().pointer
+        return create("client", lib.conclave_client_open, self._saved)
+
+    def _use(self) -> Pointer:
+        if self._saved is not None:
+            with _reopening.setdefault(os.getpid(), threading.RLock()):
+                if self._saved is not None and self._pid != os.getpid():
+                    self._pointer, self._pid = self._open(), os.getpid()
+                self._saved = None
+        return Resource._use(self)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._name!r} unused>" if self._saved is not None else super().__repr__()
+
+    def _describe(self) -> str:
+        return "connected" if self._is_connected() else "connecting"
+
+    def _is_connected(self) -> bool:
+        return lib.conclave_client_state(self._use()) in (lib.CONCLAVE_CONNECTED, lib.CONCLAVE_DEGRADED)
+
+    def _deadline(self, timeout: float | None) -> Deadline:
+        return Deadline(self._timeout if timeout is None else timeout)
+
+    async def _wait_ready(self, function: Pointer, child: Resource, timeout: float | None) -> None:
+        """Calls a _wait_ready_start function, which has no default timeout, and closes the child if that fails."""
         try:
-            invoke(function, child._use(), self._timeout_ms if timeout_ms < 0 else timeout_ms)
-        except Error:
+            await child._call(function, milliseconds(self._deadline(timeout).left))
+        except BaseException:
             child._release()
             raise
 

@@ -1,10 +1,11 @@
 """Leader election."""
 from dataclasses import dataclass
 
-from ._calls import Call, run, run_async
-from ._hold import Acquisition, AsyncHold, Hold
-from ._native import Data, c_str, create, invoke, lib, options, owned, to_str
-from ._resource import Resource
+from ._durations import milliseconds
+from ._hold import Acquisition, AsyncHold, Hold, acquire
+from ._native import Data, c_str, create, lib, options, owned, to_str
+from ._operations import awaitable, blocking, operation_of, run_async
+from ._resource import AsyncResource, Resource
 from .connection import Connection
 
 
@@ -13,25 +14,24 @@ class Leadership(Hold):
 
     _KIND, _END = "leadership", "resign"
 
-    def proclaim(self, value: Data, *, timeout: float | None = None) -> None:
+    @blocking
+    async def proclaim(self, value: Data, *, timeout: float | None = None) -> None:
         """Changes the value that observers see."""
-        run(lambda call: self._proclaim(value, call), timeout)
+        await self._call(lib.conclave_leadership_proclaim_start, c_str(value, "value"), milliseconds(timeout))
 
     def resign(self) -> None:
         """The same as close."""
         self.close()
 
-    def _proclaim(self, value: Data, call: Call) -> None:
-        self._fenced(lambda: invoke(lib.conclave_leadership_proclaim, self._use(), c_str(value, "value"),
-                                    call.timeout_ms))
-
 
 class AsyncLeadership(AsyncHold[Leadership]):
     """A Leadership whose calls do not block the event loop."""
 
-    async def proclaim(self, value: Data, *, timeout: float | None = None) -> None:
-        """Changes the value that observers see."""
-        await run_async(lambda call: self._hold._proclaim(value, call), timeout)
+    proclaim = awaitable(Leadership.proclaim)
+
+    async def resign(self) -> None:
+        """The same as close."""
+        await self.close()
 
 
 @dataclass(frozen=True)
@@ -51,33 +51,42 @@ class LeaderView(Resource):
         leader = owned("leader", lib.conclave_leader_view_leader(self._use()))
         return Leader(to_str(lib.conclave_leader_value(leader)), lib.conclave_leader_token(leader)) if leader else None
 
-
-def _campaign(client: Connection, name: str, value: Data, call: Call) -> Leadership:
-    return Leadership(create("leadership", lib.conclave_election_campaign, client._use_session(call),
-                             c_str(name, "name"), c_str(value, "value"), call.timeout_ms, call.stop), client)
+    def _describe(self) -> str:
+        return f"leader={self.leader}"
 
 
-def campaign(client: Connection, name: str, value: Data, *, timeout: float | None = None) -> Leadership:
-    """Waits until elected, by default without a limit. Observers see `value`."""
-    return client._run(lambda call: _campaign(client, name, value, call), timeout, Leadership._release)
+class AsyncLeaderView(AsyncResource[LeaderView]):
+    """A LeaderView for `async with`."""
+
+    @property
+    def leader(self) -> Leader | None:
+        """The last known leader, or None if there is none."""
+        return self._inner.leader
+
+
+@blocking
+async def campaign(client: Connection, name: str, value: Data, *, timeout: float | None = None) -> Leadership:
+    """Waits until elected, without a limit if `timeout` is None or -1. Observers see `value`.
+
+    With a timeout of 0, it raises LockHeld if there is a leader or another candidate.
+    """
+    arguments = c_str(name, "name"), c_str(value, "value")
+    return await acquire(client, Leadership, name, "election_{}campaign", arguments, timeout)
 
 
 def campaign_async(client: Connection, name: str, value: Data, *,
                    timeout: float | None = None) -> Acquisition[AsyncLeadership]:
     """Like campaign, for `async with`. A cancelled task leaves the election."""
-    async def acquire() -> AsyncLeadership:
-        return AsyncLeadership(await client._run_async(lambda call: _campaign(client, name, value, call), timeout,
-                                                       Leadership._release))
+    async def take() -> AsyncLeadership:
+        return AsyncLeadership(await run_async(operation_of(campaign), client, name, value, timeout=timeout))
 
-    return Acquisition(name, acquire)
+    return Acquisition(name, take)
 
 
-def observe(client: Connection, name: str, *, timeout: float | None = None) -> LeaderView:
+@blocking
+async def observe(client: Connection, name: str, *, timeout: float | None = None) -> LeaderView:
     """Returns once the view knows whether there is a leader."""
-    def work(call: Call) -> LeaderView:
-        settings = options("leader_view", election=name)
-        view = LeaderView(create("leader_view", lib.conclave_leader_view_open, client._use(), settings), client)
-        client._wait_ready(lib.conclave_leader_view_wait_ready, view, call)
-        return view
-
-    return client._run(work, timeout, LeaderView.close)
+    settings = options("leader_view", election=name)
+    view = LeaderView(create("leader_view", lib.conclave_leader_view_open, client._use(), settings), client, name)
+    await client._wait_ready(lib.conclave_leader_view_wait_ready_start, view, timeout)
+    return view

@@ -1,4 +1,5 @@
 """The exceptions that report failed calls. Invalid Python arguments raise TypeError or ValueError instead."""
+import queue
 from enum import IntEnum
 
 
@@ -45,12 +46,23 @@ class Error(Exception):
     def __str__(self) -> str:
         return f"{self.message} [{self.code.name}, {self.outcome.name}]"
 
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}({self.message!r}, Code.{self.code.name}, Outcome.{self.outcome.name})"
+
     def __reduce__(self) -> tuple[object, ...]:
         return type(self), (self.message, self.code, self.outcome)
 
 
 class DeadlineExceeded(Error, TimeoutError):
     """The timeout has passed."""
+
+
+class LockHeld(DeadlineExceeded):
+    """With a timeout of 0: the cluster has responded that another caller holds or awaits the lock or leadership."""
+
+
+class QueueEmpty(DeadlineExceeded, queue.Empty):
+    """A queue had no item within the timeout."""
 
 
 class LockLost(Error):

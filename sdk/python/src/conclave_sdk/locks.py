@@ -1,32 +1,31 @@
-"""Distributed locks. They exclude those of the C and C++ SDKs, of conclavectl and of etcd's Go client."""
+"""Held locks. They exclude those of the C and C++ SDKs, of conclavectl and of etcd's Go client."""
 from collections.abc import Iterable
+from typing import Any
 
-from ._calls import Call, run, run_async
-from ._hold import Acquisition, AsyncHold, Hold
-from ._native import Pointer, c_str, create, lib
+from ._hold import Acquisition, AsyncHold, Hold, acquire
+from ._native import Pointer, c_str, lib
+from ._operations import awaitable, blocking, operation_of, run_async
 from .connection import Connection
-from .errors import Code, DeadlineExceeded, Error, Outcome
-from .kv import Compare, Operation, TxnResult, transaction
+from .errors import Error, Outcome
+from .transactions import Compare, Operation, TxnResult, submit
 
 
 class Lock(Hold):
-    """A held lock. `token` is its fencing token, which increases with each holder of the name."""
+    """A held lock. `token` is its fencing token, which increases with each holder of the name.
 
+    For a Mutex of several names, `token` belongs to the first name, and `key` only lists the names.
+    """
+
+    tokens: dict[str, int]  #: the fencing token of each name
     _KIND, _END = "lock", "unlock"
 
-    def commit_and_unlock(self, *then: Operation, when: Iterable[Compare] = (), otherwise: Iterable[Operation] = (),
-                          timeout: float | None = None) -> TxnResult:
+    @blocking
+    async def commit_and_unlock(self, *then: Operation, when: Iterable[Compare] = (),
+                                otherwise: Iterable[Operation] = (), timeout: float | None = None) -> TxnResult:
         """Commits and releases the lock in one transaction, even if the conditions are false."""
-        txn = transaction(when, then, otherwise)
-        return run(lambda call: self._commit_and_unlock(txn, call), timeout)
-
-    def unlock(self) -> None:
-        """The same as close."""
-        self.close()
-
-    def _commit_and_unlock(self, txn: Pointer, call: Call) -> TxnResult:
+        function = self._function("commit_and_unlock_start")
         try:
-            result = self._commit(txn, call, "commit_and_unlock")
+            result = await submit(self._client, self, function, when, then, otherwise, timeout)
         except Error as error:
             if error.outcome == Outcome.MAY_HAVE_HAPPENED:
                 self._forget()
@@ -34,43 +33,57 @@ class Lock(Hold):
         self._forget()
         return result
 
+    def unlock(self) -> None:
+        """The same as close."""
+        self.close()
+
+    def _identify(self, pointer: Pointer, name: Any) -> None:
+        super()._identify(pointer, name)
+        self.tokens = {name: self.token}
+
     def _forget(self) -> None:
         self._ended = True
         self._release()
 
 
+class MultiLock(Lock):
+    """The Lock of several names."""
+
+    _KIND = "multi_lock"
+
+    def _identify(self, pointer: Pointer, name: Any) -> None:
+        self.tokens = {each: lib.conclave_multi_lock_token(pointer, c_str(each, "name")) for each in name}
+        self.token, self.key = self.tokens[name[0]], ", ".join(map(str, name))
+
+
 class AsyncLock(AsyncHold[Lock]):
     """A Lock whose calls do not block the event loop."""
 
-    async def commit_and_unlock(self, *then: Operation, when: Iterable[Compare] = (),
-                                otherwise: Iterable[Operation] = (), timeout: float | None = None) -> TxnResult:
-        """Commits and releases the lock in one transaction, even if the conditions are false."""
-        txn = transaction(when, then, otherwise)
-        return await run_async(lambda call: self._hold._commit_and_unlock(txn, call), timeout)
+    @property
+    def tokens(self) -> dict[str, int]:
+        """The fencing token of each name."""
+        return self._inner.tokens
+
+    commit_and_unlock = awaitable(Lock.commit_and_unlock)
+
+    async def unlock(self) -> None:
+        """The same as close."""
+        await self.close()
 
 
-def _acquire(client: Connection, name: str, call: Call, wait: bool) -> Lock:
-    function = lib.conclave_mutex_lock if wait else lib.conclave_mutex_try_lock
-    session = client._use_session(call, wait)
-    pointer = create("lock", function, session, c_str(name, "name"), call.timeout_ms, call.stop)
-    if not pointer:
-        raise DeadlineExceeded(f"{name} is held or awaited by another caller", Code.DEADLINE_EXCEEDED)
-    return Lock(pointer, client)
+@blocking
+async def lock(client: Connection, name: str, *, timeout: float | None = None) -> Lock:
+    """Waits for the lock in arrival order, without a limit if `timeout` is None or -1. It is not reentrant.
 
-
-def lock(client: Connection, name: str, *, timeout: float | None = None) -> Lock:
-    """Waits for the lock, by default without a limit, in arrival order. It is not reentrant.
-
-    The result is the held lock, not a reusable mutex: call this again for each `with` block. With a timeout of 0, it
-    takes the lock only if it is free.
+    The result is the held lock, and serves one `with` block; `mutex` returns a reusable object. With a timeout of 0,
+    it raises LockHeld unless the lock is free.
     """
-    return client._run(lambda call: _acquire(client, name, call, timeout != 0), timeout or None, Lock._release)
+    return await acquire(client, Lock, name, "mutex_{}lock", (c_str(name, "name"),), timeout)
 
 
 def lock_async(client: Connection, name: str, *, timeout: float | None = None) -> Acquisition[AsyncLock]:
     """Like lock, for `async with`. A cancelled task leaves the queue."""
-    async def acquire() -> AsyncLock:
-        return AsyncLock(await client._run_async(lambda call: _acquire(client, name, call, timeout != 0),
-                                                 timeout or None, Lock._release))
+    async def take() -> AsyncLock:
+        return AsyncLock(await run_async(operation_of(lock), client, name, timeout=timeout))
 
-    return Acquisition(name, acquire)
+    return Acquisition(name, take)

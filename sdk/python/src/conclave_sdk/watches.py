@@ -1,16 +1,18 @@
 """Watches as iterators."""
 import threading
 from collections import deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
-from ._calls import Call
-from ._native import Data, Pointer, create, encode, lib, options, to_str
-from ._resource import Resource
+from ._calls import Call, Wait
+from ._durations import Deadline
+from ._keys import KeyValue, key_value
+from ._native import Data, Pointer, create, encode, lib, options
+from ._operations import awaitable, blocking, operation_of, run_async
+from ._resource import AsyncResource, Resource
 from .connection import Connection
-from .errors import Code, Error, WatchGap
-from .kv import KeyValue, key_value
+from .errors import Code, DeadlineExceeded, Error, WatchGap
 
 
 @dataclass(frozen=True)
@@ -23,21 +25,45 @@ class Event:
     synthetic: bool  #: found by `relist` after a gap
 
 
+def _events(call: Call, relist: bool) -> Iterator[Event | WatchGap]:
+    rows, data = call.rows()
+    for row in rows:
+        _, begin, end, gap, deleted, synthetic, has_previous = row
+        if not gap:
+            kv = key_value(next(rows), data)
+            yield Event(kv, bool(deleted), key_value(next(rows), data) if has_previous else None, bool(synthetic))
+        elif not relist:
+            yield WatchGap(f"missed the events between revisions {row[4]} and {row[5]}: "
+                           f"{data[begin:end].decode(errors='replace')}; read the keys again", Code.OUT_OF_RANGE)
+
+
 class Watch(Resource):
     """Yields each change once and in order, to `for` or `async for`. Closing it or its client ends the loop."""
 
-    def __init__(self, pointer: Pointer, client: Connection, relist: bool) -> None:
-        self._relist = relist
-        self._reader = threading.Lock()
-        # The rest of one revision. The fetching thread fills it, so an interrupted reader loses nothing.
+    def __init__(self, pointer: Pointer, client: Connection, key: Data, relist: bool) -> None:
+        self._client, self._relist = client, relist
+        self._mutex = threading.Lock()
+        # All readers wait for the same call, so an interrupted reader loses nothing.
+        self._reading = Call()
         self._fetched: deque[Event | WatchGap] = deque()
-        super().__init__(pointer, client)
+        super().__init__(pointer, client, key)
 
-    def next(self, timeout: float | None = None) -> Event:
+    @blocking
+    async def next(self, timeout: float | None = None) -> Event:
         """Waits for the next event. The watch continues after DeadlineExceeded and WatchGap."""
-        while not (event := self._take()):
-            self._run(self._fetch, timeout)
-        return event
+        deadline = Deadline(timeout)
+        while True:
+            call = self._reading  # first, because another reader may fetch events meanwhile
+            if event := self._take():
+                return event
+            lib.conclave_read_watch(call.state, self._use())
+            if not await Wait(call, deadline.left):
+                cause = "" if self._client._is_connected() else ": no member is responding"
+                raise DeadlineExceeded(f"timed out waiting for watch events{cause}", Code.DEADLINE_EXCEEDED)
+            with self._mutex:
+                if self._reading is call:
+                    self._fetched, self._reading = deque(_events(call, self._relist)), Call()
+            self._check(call)
 
     def __iter__(self) -> "Watch":
         self._use()
@@ -45,7 +71,7 @@ class Watch(Resource):
 
     def __next__(self) -> Event:
         try:
-            return self.next()
+            return self._take() or self.next()
         except Error:
             if self._pointer is None:
                 raise StopIteration from None
@@ -56,13 +82,13 @@ class Watch(Resource):
 
     async def __anext__(self) -> Event:
         try:
-            while not (event := self._take()):
-                await self._run_async(self._fetch, None)
+            if event := self._take():
+                return event
+            return await run_async(operation_of(Watch.next), self)
         except Error:
             if self._pointer is None:
                 raise StopAsyncIteration from None
             raise
-        return event
 
     def _take(self) -> Event | None:
         self._use()
@@ -74,20 +100,6 @@ class Watch(Resource):
             raise item
         return item
 
-    def _fetch(self, call: Call) -> None:
-        with call.holding(self._reader, "an event"):
-            if self._fetched:
-                return
-            batch = create("watch_batch", lib.conclave_watch_next, self._use(), call.timeout_ms, call.stop)
-            if (gap := lib.conclave_watch_batch_gap(batch)) and not self._relist:
-                self._fetched.append(WatchGap(f"missed the events between revisions {gap.after} and {gap.resume}: "
-                                              f"{to_str(gap.reason)}; read the keys again", Code.OUT_OF_RANGE))
-            for i in range(lib.conclave_watch_batch_size(batch)):
-                event = lib.conclave_watch_batch_at(batch, i)
-                previous = key_value(event.previous) if event.previous else None
-                self._fetched.append(Event(key_value(event.kv), event.type == lib.CONCLAVE_EVENT_DELETE, previous,
-                                           bool(event.synthetic)))
-
     def _release(self) -> None:
         pointer = self._pointer
         super()._release()
@@ -95,25 +107,31 @@ class Watch(Resource):
             lib.conclave_watch_close(pointer)  # wakes the reader
 
 
-def _opener(client: Connection, key: Data, prefix: bool, start: int, prev_kv: bool,
-            relist: bool) -> Callable[[Call], Watch]:
-    def work(call: Call) -> Watch:
-        settings = options("watch", key=encode(key, "key"), prefix=prefix, prev_kv=prev_kv, relist=relist,
-                           **{"from": start})
-        opened = Watch(create("watch", lib.conclave_watch_open, client._use(), settings), client, relist)
-        client._wait_ready(lib.conclave_watch_wait_ready, opened, call)
-        return opened
+class AsyncWatch(AsyncResource[Watch]):
+    """A Watch for `async for`. A cancelled reader loses no event."""
 
-    return work
+    next = awaitable(Watch.next)
+
+    def __aiter__(self) -> "AsyncWatch":
+        self._inner._use()
+        return self
+
+    async def __anext__(self) -> Event:
+        return await self._inner.__anext__()
 
 
-def watch(client: Connection, key: Data, *, prefix: bool = False, start_revision: int = 0, prev_kv: bool = False,
-          relist: bool = False, timeout: float | None = None) -> Watch:
+@blocking
+async def watch(client: Connection, key: Data, *, prefix: bool = False, start_revision: int = 0, prev_kv: bool = False,
+                relist: bool = False, timeout: float | None = None) -> Watch:
     """Returns once a member has accepted the watch, so it sees all later changes.
 
     With `relist`, a gap yields the differences as synthetic events instead of raising WatchGap.
     """
-    return client._run(_opener(client, key, prefix, start_revision, prev_kv, relist), timeout, Watch.close)
+    settings = options("watch", key=encode(key, "key"), prefix=prefix, prev_kv=prev_kv, relist=relist,
+                       **{"from": start_revision})
+    opened = Watch(create("watch", lib.conclave_watch_open, client._use(), settings), client, key, relist)
+    await client._wait_ready(lib.conclave_watch_wait_ready_start, opened, timeout)
+    return opened
 
 
 @asynccontextmanager
@@ -121,6 +139,6 @@ async def watch_async(client: Connection, key: Data, *, prefix: bool = False, st
                       prev_kv: bool = False, relist: bool = False,
                       timeout: float | None = None) -> AsyncIterator[Watch]:
     """Like watch, for `async with`."""
-    work = _opener(client, key, prefix, start_revision, prev_kv, relist)
-    with await client._run_async(work, timeout, Watch.close) as opened:
+    with await run_async(operation_of(watch), client, key, prefix=prefix, start_revision=start_revision,
+                         prev_kv=prev_kv, relist=relist, timeout=timeout) as opened:
         yield opened

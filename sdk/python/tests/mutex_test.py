@@ -1,0 +1,170 @@
+"""Reusable locks, and waiting for a loss."""
+import asyncio
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+
+import pytest
+from conclave_sdk import AsyncClient, Client, Error, LockHeld, LockLost, Put
+
+from cluster import eventually
+
+
+def on_another_thread(function, *arguments):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(function, *arguments).result()
+
+
+def test_threads_share_a_mutex_in_all_three_forms(client):
+    mutex = client.mutex("locks/a")
+
+    def increment():
+        mutex.current.commit(Put("count", str(int(client.get("count").value) + 1)))
+
+    def in_block():
+        with mutex as lock:
+            assert lock is mutex.current
+            increment()
+
+    def explicit():
+        assert mutex.acquire() is True
+        increment()
+        mutex.release()
+
+    client.put("count", "0")
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(lambda form: form(), [in_block, explicit, mutex(increment)] * 15))
+    assert client.get("count").text == "45" and client.get_prefix("locks/") == []
+
+
+def test_tasks_share_a_mutex_in_all_three_forms(other):
+    client = AsyncClient(timeout=30)
+    mutex = client.mutex("locks/a")
+
+    async def increment():
+        await mutex.current.commit_and_unlock(Put("count", str(int((await client.get("count")).value) + 1)))
+
+    async def in_block():
+        async with mutex:
+            await increment()
+
+    async def explicit():
+        assert await asyncio.wait_for(mutex.acquire(), 60) is True
+        await increment()
+        await asyncio.shield(mutex.release())
+
+    async def main():
+        async with client:
+            await asyncio.gather(*(form() for form in [in_block, explicit, mutex(increment)] * 15))
+
+    other.put("count", "0")
+    asyncio.run(main())
+    assert other.get("count").text == "45"
+
+
+def test_acquire_is_false_for_a_held_lock_and_raises_in_an_outage(client, other, server):
+    mutex = client.mutex("a")
+    with other.mutex("a"), client.mutex("b"):
+        assert [mutex.acquire(blocking=False), mutex.acquire(timeout=0), mutex.acquire(timeout=0.1)] == [False] * 3
+        with pytest.raises(LockHeld), client.mutex("a", timeout=0):
+            pass
+    server.kill()
+    with Client(timeout=0.2) as late:
+        for options in ({"blocking": False}, {"timeout": 0.2}):
+            with pytest.raises(Error, match="refused"):
+                late.mutex("a").acquire(**options)
+    server.start()
+
+
+def test_misuse_is_refused_and_keeps_the_lock(client):
+    mutex = client.mutex("a")
+    mutex.acquire()
+    with pytest.raises(RuntimeError, match="no successful acquire"):
+        on_another_thread(mutex.release)
+    assert mutex.current.held
+    mutex.release()
+    with mutex as lock:
+        with pytest.raises(RuntimeError, match="not reentrant"):
+            mutex(print)()
+        assert lock.held
+    with pytest.raises(TypeError, match="coroutine or generator"):
+        mutex(asyncio.sleep)
+
+
+def test_the_holder_of_a_lost_lock_does_not_release_its_successor(client, ctl):
+    mutex = client.mutex("a")
+    with ThreadPoolExecutor(1) as successor:
+        with pytest.raises(LockLost), mutex as lock:
+            ctl("lease", "revoke", format(client.get(lock.key).lease, "x"))
+            assert lock.wait_lost(30)
+            assert successor.submit(mutex.acquire, timeout=30).result()
+        assert successor.submit(lambda: mutex.current.commit(Put("k", "v"))).result()
+        successor.submit(mutex.release).result()
+
+
+def test_a_block_may_end_on_another_thread(client):
+    semaphore = client.semaphore("s", 3)
+
+    def dependency():  # as FastAPI runs one
+        with semaphore as permit:
+            yield permit
+
+    blocks = [dependency() for _ in range(3)]
+    permits = [next(block) for block in blocks]
+    on_another_thread(next, blocks[1], None)
+    assert [permit.held for permit in permits] == [True, False, True]
+    stack = ExitStack()
+    permits.append(stack.enter_context(semaphore))
+    on_another_thread(stack.close)
+    assert [permit.held for permit in permits] == [True, False, True, False]
+
+
+def test_several_names_are_taken_together_in_any_order(client, other):
+    def transfer(mutex):
+        with mutex as lock:
+            lock.commit_and_unlock(Put("count", str(int(client.get("count").value) + 1)))
+
+    client.put("count", "0")
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(transfer, [client.mutex("a", "b", timeout=60), other.mutex("b", "a", timeout=60)] * 10))
+    assert client.get("count").text == "20"
+    with client.mutex("b", "a") as lock:
+        assert lock.tokens == {name: client.get_prefix(name + "/")[0].create_revision for name in "ab"}
+        assert lock.token == lock.tokens["b"] and not other.mutex("c", "a").acquire(blocking=False)
+
+
+def test_readers_and_permits_are_shared(client, other):
+    mine, theirs = client.rwlock("rw"), other.rwlock("rw", timeout=0)
+    with mine.read, theirs.read:
+        assert not theirs.write.acquire()
+    with mine.write:
+        assert not theirs.read.acquire()
+    with client.semaphore("s", 2), other.semaphore("s", 2, timeout=0):
+        assert not client.semaphore("s", 2).acquire(blocking=False)
+        with pytest.raises(Error, match="limit"):
+            other.semaphore("s", 3).acquire()
+
+
+@pytest.mark.parametrize("take", [lambda c: c.mutex("a"), lambda c: c.mutex("b", "a"), lambda c: c.campaign("a", "me")])
+@pytest.mark.parametrize("cause", ["deleted", "client closed"])
+def test_waiters_learn_of_a_loss(client, other, take, cause):
+    with ThreadPoolExecutor() as pool, pytest.raises(LockLost), take(client) as hold:
+        waiters = [pool.submit(hold.wait_lost) for _ in range(3)]
+        assert hold.wait_lost(0.1) is False and not any(waiter.done() for waiter in waiters)
+        other.delete("a/", prefix=True) if cause == "deleted" else client.close()
+        assert [waiter.result(30) for waiter in waiters] == [True] * 3
+
+
+def test_a_release_ends_the_wait_for_a_loss(client):
+    with ThreadPoolExecutor() as pool:
+        with client.lock("a") as lock:
+            waiter = pool.submit(lock.wait_lost, 60)
+            time.sleep(0.05)
+        assert waiter.result(30) and lock.wait_lost()
+
+
+def test_a_dropped_mutex_warns_at_its_acquire(client):
+    with pytest.warns(RuntimeWarning, match="no longer refers") as caught:
+        client.mutex("a").acquire()
+    assert caught[0].filename == __file__
+    eventually(lambda: client.get_prefix("a/") == [], 30, "the release")
