@@ -23,7 +23,7 @@ autodoc_preserve_defaults = True
 autodoc_default_options = {
     "members": True,
     "undoc-members": True,
-    "inherited-members": "int,BaseException,OSError,Enum",  # members of these bases are left out
+    "inherited-members": "int,list,BaseException,OSError,Enum",  # members of these bases are left out
     "special-members": "__enter__,__aenter__,__iter__,__aiter__",
 }
 toc_object_entries_show_parents = "hide"
@@ -38,8 +38,7 @@ html_theme_options = {"page_width": "1200px", "sidebar_width": "280px", "font_fa
 PUBLIC_TYPES = {
     r"~?(conclave_sdk\.\w+|collections\.abc|typing)\.(?=[A-Z])": "",
     r"Put \| Delete \| Get": "Operation",
-    r"\bIterator\[": "ContextManager[",
-    r"\b(AsyncIterator|Acquisition)\[": "AsyncContextManager[",
+    r"\b(AsyncIterator(?=\[Watch)|Acquisition)\[": "AsyncContextManager[",
 }
 
 
@@ -52,9 +51,11 @@ def public_types(text: str | None) -> str | None:
 def public_signature(_app: Any, what: str, name: str, member: Any, _options: Any, parameters: str | None,
                      result: str | None) -> tuple[str | None, str | None]:
     """Hides the constructors that only the SDK calls, and the private types."""
-    if what in ("class", "exception") and member is not conclave_sdk.Client and not dataclasses.is_dataclass(member):
+    clients = conclave_sdk.Client, conclave_sdk.AsyncClient
+    if what in ("class", "exception") and member not in clients and not dataclasses.is_dataclass(member):
         return "", None
-    return public_types(parameters), "Self" if name.endswith("enter__") else public_types(result)
+    returns_self = name.endswith("enter__") and re.search(r"\b[A-Z]$", result or "")
+    return public_types(parameters), "Self" if returns_self else public_types(result)
 
 
 def setup(app: Any) -> None:
