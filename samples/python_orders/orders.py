@@ -14,6 +14,10 @@ import conclave_sdk
 from fastapi import FastAPI, Request
 from fastapi.responses import JSONResponse
 
+# Neither line sends a request, so gunicorn may import this module before it forks (--preload).
+client = conclave_sdk.AsyncClient()
+order_queue = client.mutex("locks/order-queue", timeout=30)
+
 
 @dataclass(frozen=True)
 class Settings:
@@ -31,12 +35,12 @@ def load_settings(values: dict[str, str]) -> Settings:
 async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     """Runs in each worker, after gunicorn's fork."""
     zone = os.environ.get("ZONE", "default")
-    with conclave_sdk.Client() as client:
+    async with client:
         # The errors of load_settings quote no secrets, so publishers may see them.
-        config = client.config("config/python-orders/", parse=load_settings, labels={"zone": zone},
-                               report_messages=True)
-        with client.register("orders", "127.0.0.1", int(os.environ.get("PORT", "8000")), zone=zone):
-            yield {"client": client, "config": config}
+        config = await client.config("config/python-orders/", parse=load_settings, labels={"zone": zone},
+                                     report_messages=True)
+        async with client.register("orders", "127.0.0.1", int(os.environ.get("PORT", "8000")), zone=zone):
+            yield {"config": config}
 
 
 app = FastAPI(lifespan=lifespan)
@@ -48,16 +52,15 @@ def unavailable(_: Request, error: conclave_sdk.Error) -> JSONResponse:
 
 
 @app.get("/settings")
-def settings(request: Request) -> dict[str, int | bool]:
-    config: conclave_sdk.Config[Settings] = request.state.config
+async def settings(request: Request) -> dict[str, int | bool]:
+    config: conclave_sdk.AsyncConfig[Settings] = request.state.config
     return {"worker": os.getpid(), "work_ms": config.value.work_ms, "canary": config.release.canary}
 
 
 @app.post("/orders/next")
 async def process_next_order(request: Request) -> dict[str, int]:
-    client: conclave_sdk.Client = request.state.client
-    async with client.lock_async("locks/order-queue", timeout=30) as lock:
-        last = await asyncio.to_thread(client.get, "orders/processed")
+    async with order_queue as lock:
+        last = await client.get("orders/processed")
         order = int(last.value) + 1 if last else 1
         await asyncio.sleep(request.state.config.value.work_ms / 1000)
         # Applied only if the lock is still held, and exactly once even if the leader fails.
