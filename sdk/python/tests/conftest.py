@@ -66,3 +66,16 @@ def script(server: Server) -> Iterator[Callable[[str], Process]]:
     for process in started:
         with process:
             process.kill()
+
+
+@pytest.fixture
+def run_python(server: Server, tmp_path: Path) -> Callable[[str], subprocess.CompletedProcess[str]]:
+    """Runs code as main.py in tmp_path, without a prelude and with the default warning filters. It must succeed."""
+    def run(code: str) -> subprocess.CompletedProcess[str]:
+        (tmp_path / "main.py").write_text(textwrap.dedent(code))
+        done = subprocess.run([sys.executable, "-u", "main.py"], cwd=tmp_path, capture_output=True, text=True,
+                              env={**os.environ, "PYTHONWARNINGS": "", "PYTHONDEVMODE": ""}, timeout=120, check=False)
+        assert done.returncode == 0, done.stderr
+        return done
+
+    return run
