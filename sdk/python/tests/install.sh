@@ -1,11 +1,11 @@
 #!/bin/sh
 # Installs the package and the tests' requirements into a virtual environment.
-#   install.sh PYTHON ENVIRONMENT BUILD_DIR   from the wheel of that build
+#   install.sh PYTHON ENVIRONMENT DIRECTORY   from the wheel in that directory
 #   install.sh PYTHON ENVIRONMENT --git       from the git URL of this checkout's HEAD, compiling the SDK
 set -eu
 python=$1 environment=$2 source=$3
 here=$(cd "$(dirname "$0")" && pwd)
-install() { "$environment/bin/python" -m pip install --quiet --disable-pip-version-check --no-input "$@"; }
+install() { "$environment/bin/python" -m pip install --quiet --disable-pip-version-check --no-input --no-compile "$@"; }
 
 if ! cmp -s "$here/requirements.txt" "$environment/requirements.txt"; then
   "$python" -m venv --clear "$environment"
@@ -16,8 +16,5 @@ fi
 if [ "$source" = --git ]; then
   install --no-cache-dir "git+file://$(cd "$here/../../.." && pwd)#subdirectory=sdk/python"
 else
-  wheels=$(mktemp -d)
-  trap 'rm -rf "$wheels"' EXIT
-  "$here/../build-wheel" "$source" "$wheels"
-  install "$wheels"/*.whl
+  install "$source"/*.whl
 fi
