@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "conclave/config.h"
+#include "conclave/watch.h"
 #include "config/adoption_reporter.h"
 #include "config/config_values.h"
 #include "runtime/guarded.h"
@@ -116,6 +117,41 @@ class ConfigAdoption : public ::testing::Test {
   ReleaseWriter releases{client, kPrefix};
   const std::string cache = ::testing::TempDir() + "conclave-adoption-" + internal::random_hex(16);
 };
+
+TEST_F(ConfigAdoption, AValidationThatIsInterruptedByStoppingOpenIsNoRejection) {
+  const LogCounter logged("is not usable");
+  ClientOptions options = server.options();
+  options.log = logged.sink();
+  Watch reported = Watch::open(client, {.key = releases.keys().instance(""), .prefix = true}).or_throw();
+  reported.wait_ready().or_throw();
+  for (const std::string offered : {"one", "canary"}) {
+    if (offered == "canary") releases.start_canary(mode(offered));
+    const std::stop_source stop;
+    std::vector<std::string> validated;
+    const auto interrupted = [&](const std::string& value) -> Status {
+      validated.push_back(value);
+      stop.request_stop();
+      return fail(Code::kInvalidArgument, "interrupted");
+    };
+    const auto opened = Reloader::open(Client::open(options).or_throw(),
+                                       {.prefix = kPrefix,
+                                        .bind = bind_mode,
+                                        .validate = interrupted,
+                                        .on_rejected = [](Revision, const Error& why) { ADD_FAILURE() << why.message; },
+                                        .call = {.timeout = 30s, .stop = stop.get_token()},
+                                        .adoption = AdoptionOptions{.id = offered}});
+    ASSERT_FALSE(opened);
+    EXPECT_EQ(opened.error().code, Code::kCancelled);
+    EXPECT_THAT(validated, ElementsAre(offered));
+  }
+  EXPECT_EQ(logged.count(), 0);
+  const Revision end = client.put(releases.keys().instance("end"), "").or_throw().revision;
+  for (Revision seen{}; seen < end;) {
+    const WatchBatch batch = reported.next({.timeout = 30s}).or_throw();
+    for (const Event& event : batch.events) EXPECT_THAT(event.kv.value, ::testing::Not(HasSubstr("interrupted")));
+    seen = batch.revision;
+  }
+}
 
 TEST_F(ConfigAdoption, ReportsReleasesRejectionsAndDrift) {
   const Instance a(client, {.id = "a", .labels = {{"zone", "x"}}});

@@ -128,7 +128,7 @@ Status Reloader::Impl::open() {
     if (core().closed()) return fail(core().why_closed());
     if (recheck_due) {
       if (const std::optional<Status> built = recheck(); built && *built) break;
-      if (BootClock::now() < until) continue;
+      if (BootClock::now() < until || hooks_.call.stop.stop_requested()) continue;
     }
     if (has_news) {
       const std::optional<Status> built = apply();
@@ -249,6 +249,8 @@ std::optional<Status> Reloader::Impl::apply_view(const ConfigView& view, bool ag
   const auto content_before = applier_->content();
   const auto choice = applier_->apply(view, again);
   if (!choice) return std::nullopt;
+  // Stopping open() may have interrupted `validate`. Reporting that as a rejection would abort a canary.
+  if (!before && hooks_.call.stop.stop_requested()) return std::nullopt;
   std::exception_ptr thrown;
   const auto notify = [&](const auto& callback) {
     try {

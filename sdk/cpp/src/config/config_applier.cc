@@ -45,6 +45,7 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
       refused_live_.reset();
       return choice;
     }
+    if (!running_ && hooks_.call.stop.stop_requested()) return std::nullopt;  // open() was stopped
   }
 
   const std::string digest = releases::digest_of(view.live.values);
