@@ -146,6 +146,9 @@ TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
     while (budget.take(conclave::internal::BootClock::now())) {
     }
     sim.network.lose_next_read();
+    EXPECT_TRUE(client.get("key", {.call = {.timeout = 15s}}));
+    sim.network.lose_next_read();
+    sim.network.lose_next_read();  // its first copy; the second needs the budget
     EXPECT_TRUE(client.get("key", {.call = {.timeout = 10min}}));
   });
 }

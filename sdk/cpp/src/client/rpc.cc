@@ -20,6 +20,7 @@ constexpr std::chrono::milliseconds kTooLate{5};         // less than this left:
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::chrono::seconds kHedgeAfter{1};
 constexpr int kHedgesMax = 3;
+constexpr std::chrono::seconds kBudgetWaitMax{10};
 constexpr std::chrono::microseconds kUploadTimePerByte{10};  // on a slow link
 constexpr int kSizeAllowanceDivisor = 25;                    // of the call's timeout
 
@@ -194,7 +195,9 @@ void Call::hedge(std::unique_lock<std::mutex>& lock) {
     // Only another request can tell the outcome of an identified write, so it always gets one copy.
     const bool owed = request_.method.optional && hedges_ == 1;
     if (request_.effect == Effect::kOnce || (!owed && exchange_->responding())) return;
-    if (!owed && exchange_->sent() && !take_retry(BootClock::now())) {
+    // The budget may take a minute to refill, which is too long to wait on a connection that may be dead.
+    const bool overdue = hedges_ == 1 && BootClock::now() - sent_at_ >= kBudgetWaitMax;
+    if (!owed && !overdue && exchange_->sent() && !take_retry(BootClock::now())) {
       --hedges_;
       // A write that fails is abandoned, which yields its outcome and adds less load than a copy.
       if (request_.method.optional &&
