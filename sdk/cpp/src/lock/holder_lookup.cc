@@ -57,6 +57,10 @@ class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
   }
 
   Task<void> warn() {
+    // Thousands of callers may wait for one name. One of them warns in each interval.
+    const std::optional<Turn> turn = session_->wait_warnings().try_enter(spec_.name);
+    if (!turn) co_return;
+    core().loop().at(after(core().tuning().long_wait), [turn] {});
     co_await read(after(core().call_timeout()));
     if (ended_.stop_requested()) co_return;
     const std::optional<KeyValue> holder = oldest();

@@ -65,6 +65,20 @@ TEST_F(LockDiagnostics, LongWaitWarnsOnceAndNamesTheHolder) {
   EXPECT_EQ(own_session_.count(), 0);
 }
 
+TEST_F(LockDiagnostics, WaitersForOneNameWarnOncePerInterval) {
+  const auto held = Mutex(other_, "a").lock().or_throw();
+  const auto began = std::chrono::steady_clock::now();
+  for (int i = 0; i < 500; ++i) (void)lock_async(Mutex(session_, "a"));
+  ASSERT_TRUE(eventually([&] { return warnings_.count() > 0; }));
+  std::this_thread::sleep_for(4 * kLongWait);
+  const int warned = warnings_.count();
+  EXPECT_LE(warned, (std::chrono::steady_clock::now() - began) / kLongWait);
+  EXPECT_TRUE(eventually([&] {
+    (void)lock_async(Mutex(session_, "a"));
+    return warnings_.count() > warned;
+  }));
+}
+
 TEST_F(LockDiagnostics, WarningSaysThatTheSessionWaitsForItself) {
   const auto held = MultiMutex(session_, {"a", "b"}).lock().or_throw();
   const auto waiting = lock_async(Mutex(session_, "b"));

@@ -37,6 +37,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
 
   Core& core() { return *core_; }
   LocalQueue& queue() { return queue_; }
+  LocalQueue& wait_warnings() { return wait_warnings_; }  // has the names with a recent warning about a long wait
   KeyAuditSlot& key_audit() { return key_audit_; }
   SpareMarkers& spare_markers() { return spare_markers_; }
   std::uint64_t next_key_number() { return ++last_key_number_; }  // for keys that belong to one hold
@@ -78,6 +79,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const std::uint64_t epoch_;  // of the history in which the lease was granted
   const Listener listener_;
   LocalQueue queue_;
+  LocalQueue wait_warnings_;
   std::atomic<std::uint64_t> last_key_number_{0};
   KeyAuditSlot key_audit_;
   SpareMarkers spare_markers_{lease_};
