@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "binding.h"
+#include "conclave/nonblocking.h"
 #include "handles.h"
 
 using namespace conclave::c;
@@ -18,40 +19,37 @@ static_assert(static_cast<int>(conclave::ConnectionState::kServingFromCache) == 
 
 constexpr std::int64_t kThreadsMax = 64;
 
-conclave::Result<ClientOptions> options_from(const conclave_client_options* given) {
-  if (given == nullptr) return ClientOptions::from_environment();
-  auto read = options_of<conclave_client_options>(given, CONCLAVE_CLIENT_OPTIONS_INIT, "conclave_client_options");
-  if (!read) return conclave::fail(std::move(read.error()));
-  if (read->callback_threads < 1 || read->callback_threads > kThreadsMax)
+conclave::Result<ClientOptions> options_from(const conclave_client_options& given) {
+  if (given.callback_threads < 1 || given.callback_threads > kThreadsMax)
     return conclave::fail(conclave::Code::kInvalidArgument, "callback_threads: must be 1 to 64");
-  auto base = read->use_environment != 0 ? ClientOptions::from_environment() : ClientOptions{.endpoints = {""}};
+  auto base = given.use_environment != 0 ? ClientOptions::from_environment() : ClientOptions{.endpoints = {""}};
   if (!base) return base;
   ClientOptions options = std::move(*base);
   const auto take = [](std::string& option, conclave_str value) {
     if (value.size != 0) option = text(value);
   };
-  if (read->endpoints.size != 0) options.endpoints = {text(read->endpoints)};  // open() splits the list
-  take(options.key_prefix, read->key_prefix);
-  if (read->call_timeout_ms != -1) options.call_timeout = std::chrono::milliseconds(read->call_timeout_ms);
-  options.callback_threads = static_cast<int>(read->callback_threads);
-  take(options.tls.ca_file, read->ca_file);
-  take(options.tls.cert_file, read->cert_file);
-  take(options.tls.key_file, read->key_file);
-  take(options.tls.server_name, read->server_name);
-  take(options.user, read->user_name);
-  take(options.password, read->password);
+  if (given.endpoints.size != 0) options.endpoints = {text(given.endpoints)};  // open() splits the list
+  take(options.key_prefix, given.key_prefix);
+  if (given.call_timeout_ms != -1) options.call_timeout = std::chrono::milliseconds(given.call_timeout_ms);
+  options.callback_threads = static_cast<int>(given.callback_threads);
+  take(options.tls.ca_file, given.ca_file);
+  take(options.tls.cert_file, given.cert_file);
+  take(options.tls.key_file, given.key_file);
+  take(options.tls.server_name, given.server_name);
+  take(options.user, given.user_name);
+  take(options.password, given.password);
   if (!options.password.empty()) options.password_file.clear();
-  take(options.password_file, read->password_file);
-  options.follow_members = options.follow_members || read->follow_members != 0;
-  options.quiet = options.quiet || read->quiet != 0;
-  if (read->on_state != nullptr) {
-    options.on_state = [on_state = read->on_state, user = read->user](conclave::ConnectionState state,
+  take(options.password_file, given.password_file);
+  options.follow_members = options.follow_members || given.follow_members != 0;
+  options.quiet = options.quiet || given.quiet != 0;
+  if (given.on_state != nullptr) {
+    options.on_state = [on_state = given.on_state, user = given.user](conclave::ConnectionState state,
                                                                       const std::string& why) {
       on_state(static_cast<conclave_connection_state>(state), borrow(std::string_view(why)), user);
     };
   }
-  if (read->log != nullptr) {
-    options.log = [log = read->log, user = read->user](const conclave::LogLine& line) {
+  if (given.log != nullptr) {
+    options.log = [log = given.log, user = given.user](const conclave::LogLine& line) {
       log(static_cast<conclave_log_level>(line.level), borrow(std::string_view(line.text)), user);
     };
   }
@@ -65,10 +63,13 @@ conclave_code conclave_client_open(const conclave_client_options* options, concl
   if (client != nullptr) *client = nullptr;
   return guarded(error, [&]() -> Status {
     if (auto given = need({{"client", client}}); !given) return given;
-    auto read = options_from(options);
+    auto read = options_of<conclave_client_options>(options, CONCLAVE_CLIENT_OPTIONS_INIT, "conclave_client_options");
     if (!read) return conclave::fail(std::move(read.error()));
-    auto opened = Client::open(std::move(*read));
+    auto wanted = options != nullptr ? options_from(*read) : ClientOptions::from_environment();
+    if (!wanted) return conclave::fail(std::move(wanted.error()));
+    auto opened = Client::open(std::move(*wanted));
     if (!opened) return conclave::fail(std::move(opened.error()));
+    if (read->inline_done != 0) conclave::nonblocking::complete_inline(*opened);
     *client = new conclave_client{std::move(*opened)};
     return {};
   });

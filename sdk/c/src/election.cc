@@ -164,6 +164,15 @@ conclave_code conclave_election_campaign_start(conclave_session* session, concla
   });
 }
 
+conclave_code conclave_election_try_campaign_start(conclave_session* session, conclave_str name, conclave_str value,
+                                                   int64_t timeout_ms, conclave_stop* stop,
+                                                   conclave_leadership_done done, void* user, conclave_error* error) {
+  return start({{"session", session}}, done, error, [&] {
+    conclave::nonblocking::try_campaign(conclave::Election(session->session, text(name)), text(value),
+                                        call_of(timeout_ms, stop), handler(done, user, new_leadership));
+  });
+}
+
 conclave_code conclave_leadership_proclaim_start(conclave_leadership* leadership, conclave_str value,
                                                  int64_t timeout_ms, conclave_stop* stop, conclave_done done,
                                                  void* user, conclave_error* error) {

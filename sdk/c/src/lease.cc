@@ -3,6 +3,7 @@
 #include "binding.h"
 #include "conclave/lease.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -13,6 +14,17 @@ namespace {
 
 void set_output(int64_t* output, int64_t value) {
   if (output != nullptr) *output = value;
+}
+
+// Returns a handler that passes the fields of `as_lease(value)` to `done`.
+template <class AsLease>
+auto lease_handler(conclave_lease_done done, void* user, AsLease as_lease) {
+  return [done, user, as_lease](const auto& result) -> void {
+    conclave_error error;
+    result ? succeeded(&error) : failed(result.error(), &error);
+    const conclave::Lease lease = result ? as_lease(*result) : conclave::Lease();
+    done(number(lease.id), lease.ttl.count(), &error, user);
+  };
 }
 
 }  // namespace
@@ -85,5 +97,43 @@ conclave_code conclave_put_with_ttl(conclave_client* client, conclave_str key, c
       *result = result_of(conclave::PutResult{.revision = stored->revision, .previous = std::move(stored->previous)})
                     .release();
     return {};
+  });
+}
+
+conclave_code conclave_lease_grant_start(conclave_client* client, int64_t ttl_s, int64_t timeout_ms,
+                                         conclave_stop* stop, conclave_lease_done done, void* user,
+                                         conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::grant_lease(client->client, std::chrono::seconds(ttl_s), call_of(timeout_ms, stop),
+                                       lease_handler(done, user, std::identity()));
+  });
+}
+
+conclave_code conclave_lease_keep_alive_start(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                              conclave_stop* stop, conclave_lease_done done, void* user,
+                                              conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    const auto granted = [lease](std::chrono::seconds ttl) { return conclave::Lease{LeaseId{lease}, ttl}; };
+    conclave::nonblocking::keep_lease_alive(client->client, LeaseId{lease}, call_of(timeout_ms, stop),
+                                            lease_handler(done, user, granted));
+  });
+}
+
+conclave_code conclave_lease_time_to_live_start(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                                conclave_stop* stop, conclave_lease_done done, void* user,
+                                                conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    const auto remaining = [lease](const conclave::LeaseInfo& info) {
+      return conclave::Lease{LeaseId{lease}, info.remaining};
+    };
+    conclave::nonblocking::lease_time_to_live(client->client, LeaseId{lease}, {.call = call_of(timeout_ms, stop)},
+                                              lease_handler(done, user, remaining));
+  });
+}
+
+conclave_code conclave_lease_revoke_start(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                          conclave_stop* stop, conclave_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&] {
+    conclave::nonblocking::revoke_lease(client->client, LeaseId{lease}, call_of(timeout_ms, stop), handler(done, user));
   });
 }

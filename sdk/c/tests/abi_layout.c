@@ -9,7 +9,7 @@
 SIZE_IS(conclave_error, 512);
 SIZE_IS(conclave_str, 16);
 SIZE_IS(conclave_pair, 32);
-SIZE_IS(conclave_client_options, 216);
+SIZE_IS(conclave_client_options, 224);
 SIZE_IS(conclave_get_options, 40);
 SIZE_IS(conclave_range_options, 96);
 SIZE_IS(conclave_put_options, 48);
@@ -50,6 +50,7 @@ LIES_AT(conclave_pick_options, filter_tags, 72);
 LIES_AT(conclave_session_options, reopen, 48);
 // The same for release 0.3.
 LIES_AT(conclave_client_options, on_state, 192);
+LIES_AT(conclave_client_options, inline_done, 216);
 LIES_AT(conclave_config_options, allow_empty, 136);
 #endif
 

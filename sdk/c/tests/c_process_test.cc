@@ -55,8 +55,9 @@ INSTANTIATE_TEST_SUITE_P(
                       "leadership_is_lost", "filter_update_and_list", "follows_members", "environment_with_callbacks",
                       "default_options", "plain_leases", "session_reopens", "async_mutex_and_contenders",
                       "async_shared_mutex_and_semaphore", "multi_mutex_excludes", "multi_mutex_is_lost",
-                      "start_keys_and_watch", "start_locks", "start_election", "start_queues_and_barriers",
-                      "start_registration", "start_completes_when_the_client_ends"),
+                      "start_keys_and_watch", "start_locks", "start_election", "start_leases", "start_try_campaign",
+                      "start_inline", "start_queues_and_barriers", "start_registration",
+                      "start_completes_when_the_client_ends"),
     [](const auto& info) { return std::string(info.param); });
 
 TEST(CScenarios, ConfigurationTakesACanaryAndReports) {

@@ -1,4 +1,7 @@
 // The *_start functions of conclave_c/nonblocking.h.
+#include <pthread.h>
+#include <stddef.h>
+
 #include "scenarios.h"
 
 // Receives the results of calls, one call at a time.
@@ -8,6 +11,8 @@ typedef struct {  // NOLINT(readability-identifier-naming): C naming convention.
   conclave_error error;
   void* handle;
   int64_t value;
+  int64_t lease;
+  pthread_t thread;
 } call;
 
 static call new_call(void) {
@@ -21,6 +26,7 @@ static void complete(void* handle, const conclave_error* error, void* user) {
   call* self = user;
   self->handle = handle;
   self->error = *error;
+  self->thread = pthread_self();
   told_say(self->completions, told_times(self->completions) + 1);
 }
 
@@ -28,6 +34,10 @@ static void on_done(const conclave_error* error, void* user) { complete(NULL, er
 static void on_count(int64_t value, const conclave_error* error, void* user) {
   ((call*)user)->value = value;
   complete(NULL, error, user);
+}
+static void on_lease(int64_t lease, int64_t ttl_s, const conclave_error* error, void* user) {
+  ((call*)user)->lease = lease;
+  on_count(ttl_s, error, user);
 }
 #define CALLBACK(type)                                                                      \
   static void on_##type(conclave_##type* handle, const conclave_error* error, void* user) { \
@@ -211,6 +221,104 @@ void start_election(const char* endpoint) {
   conclave_session_free(session);
   conclave_client_free(client);
   free_call(&pending);
+}
+
+void start_leases(const char* endpoint) {
+  call pending = new_call();
+  conclave_client* client = client_of(endpoint);
+  EXPECT(CONCLAVE_INVALID_ARGUMENT, lease_grant, client, 0, -1, NULL, on_lease);
+  RUN(lease_grant, client, 600, -1, NULL, on_lease);
+  const int64_t lease = pending.lease;
+  CHECK(lease != 0 && pending.value == 600);
+  RUN(lease_time_to_live, client, lease, -1, NULL, on_lease);
+  CHECK(pending.lease == lease && pending.value > 500 && pending.value < 600);
+  conclave_stop* stop = conclave_stop_new();
+  conclave_stop_request(stop);
+  EXPECT(CONCLAVE_CANCELLED, lease_revoke, client, lease, -1, stop, on_done);
+  RUN(lease_keep_alive, client, lease, -1, NULL, on_lease);
+  CHECK(pending.lease == lease && pending.value == 600);
+
+  RUN(lease_revoke, client, lease, -1, NULL, on_done);
+  EXPECT(CONCLAVE_NOT_FOUND, lease_revoke, client, lease, -1, NULL, on_done);
+  EXPECT(CONCLAVE_NOT_FOUND, lease_keep_alive, client, lease, -1, NULL, on_lease);
+  EXPECT(CONCLAVE_NOT_FOUND, lease_time_to_live, client, lease, -1, NULL, on_lease);
+  CHECK(pending.lease == 0 && pending.value == 0);
+  CHECK(conclave_lease_grant_start(NULL, 60, -1, NULL, on_lease, &pending, NULL) == CONCLAVE_INVALID_ARGUMENT);
+
+  conclave_stop_free(stop);
+  conclave_client_free(client);
+  free_call(&pending);
+}
+
+void start_try_campaign(const char* endpoint) {
+  conclave_error error;
+  call pending = new_call();
+  conclave_client* client = client_of(endpoint);
+  conclave_session* session = RUN(session_open, client, NULL, on_session);
+  conclave_session* rival = RUN(session_open, client, NULL, on_session);
+  const conclave_str name = CONCLAVE_STR("e");
+  conclave_leadership* term = RUN(election_try_campaign, session, name, CONCLAVE_STR("a"), -1, NULL, on_leadership);
+  CHECK(conclave_leadership_held(term));
+  CHECK(RUN(election_try_campaign, session, name, CONCLAVE_STR("b"), -1, NULL, on_leadership) == NULL);
+  CHECK(RUN(election_try_campaign, rival, name, CONCLAVE_STR("c"), -1, NULL, on_leadership) == NULL);
+  conclave_leadership_free(term);
+  term = RUN(election_try_campaign, rival, name, CONCLAVE_STR("d"), -1, NULL, on_leadership);
+  conclave_leader* leader = NULL;
+  OK(conclave_election_leader(session, name, -1, NULL, &leader, &error));
+  CHECK(same(conclave_leader_value(leader), "d") && conclave_leader_token(leader) == conclave_leadership_token(term));
+
+  conclave_leader_free(leader);
+  conclave_leadership_free(term);
+  conclave_session_free(rival);
+  conclave_session_free(session);
+  conclave_client_free(client);
+  free_call(&pending);
+}
+
+static void consume_item(conclave_item* item, const conclave_error* error, void* user) {
+  check_item(item, "v");
+  on_done(error, user);
+}
+
+static void consume_batch(conclave_watch_batch* batch, const conclave_error* error, void* user) {
+  CHECK(same(conclave_watch_batch_at(batch, 0)->kv->value, "v"));
+  conclave_watch_batch_free(batch);
+  on_done(error, user);
+}
+
+void start_inline(const char* endpoint) {
+  conclave_error error;
+  const conclave_str name = CONCLAVE_STR("k");
+  for (int has_field = 0; has_field < 2; ++has_field) {
+    call pending = new_call();
+    conclave_client* client = NULL;
+    conclave_client_options options = CONCLAVE_CLIENT_OPTIONS_INIT;
+    options.endpoints = conclave_str_of(endpoint);
+    options.inline_done = 1;
+    if (!has_field) options.struct_size = offsetof(conclave_client_options, inline_done);
+    OK(conclave_client_open(&options, &client, &error));
+
+    conclave_get_options stopped = CONCLAVE_GET_OPTIONS_INIT;
+    stopped.stop = conclave_stop_new();
+    conclave_stop_request(stopped.stop);
+    EXPECT(CONCLAVE_CANCELLED, get, client, name, &stopped, on_kv_result);
+    CHECK((pthread_equal(pending.thread, pthread_self()) != 0) == has_field);
+
+    conclave_watch* watch = NULL;
+    conclave_watch_options watched = CONCLAVE_WATCH_OPTIONS_INIT;
+    watched.key = name;
+    OK(conclave_watch_open(client, &watched, &watch, &error));
+    RUN(watch_wait_ready, watch, -1, NULL, on_done);
+    OK(conclave_put(client, name, CONCLAVE_STR("v"), NULL, NULL, &error));
+    RUN(watch_next, watch, -1, NULL, consume_batch);
+    RUN(queue_push, client, name, CONCLAVE_STR("v"), -1, NULL, on_done);
+    RUN(queue_pop, client, name, -1, NULL, consume_item);
+
+    conclave_stop_free(stopped.stop);
+    conclave_watch_free(watch);
+    conclave_client_free(client);
+    free_call(&pending);
+  }
 }
 
 void start_queues_and_barriers(const char* endpoint) {

@@ -32,7 +32,9 @@ constexpr std::array kCommonSituations{
     "run with etcd's features", "run without faults", "session lost", "uncertain write was applied",
     "uncertain write was not applied", "watch batch", "write succeeded despite a lost message",
     "call after an upgrade", "call before an upgrade", "client forgotten", "done: del", "done: txn",
-    "fault: clients evicted", "response checked", "stored response repeated", "write abandoned"};
+    "fault: clients evicted", "response checked", "stored response repeated", "write abandoned",
+    "done: grant_lease", "done: keep_lease_alive", "done: lease_time_to_live", "done: revoke_lease",
+    "done: try_campaign"};
 constexpr std::array kRareSituations{
     "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",

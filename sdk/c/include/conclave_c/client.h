@@ -27,7 +27,7 @@ typedef struct conclave_client_options {
   conclave_str endpoints;    // comma-separated: "http://a:2379,http://b:2379"; at least one
   conclave_str key_prefix;   // put before every key and name; taken off again in answers
   int64_t call_timeout_ms;   // of calls with timeout -1; -1: 5 s
-  int64_t callback_threads;  // 1 to 64
+  int64_t callback_threads;  // 1 to 64; those beyond two start on demand
   void (*log)(conclave_log_level level, conclave_str line, void* user);  // on a callback thread, one line at a time
   void* user;
   // TLS. The files are PEM, and are reloaded when they change. With any of these set, "host:port" means https.
@@ -44,11 +44,12 @@ typedef struct conclave_client_options {
   void (*on_state)(conclave_connection_state state, conclave_str why, void* user);
   int64_t quiet;            // not 0: without `log`, do not write warnings to stderr
   int64_t use_environment;  // not 0: the environment supplies the fields that are empty or 0 here
+  int64_t inline_done;      // not 0: the `done` of *_start calls bypasses the callback threads; see nonblocking.h
 } conclave_client_options;
 #define CONCLAVE_CLIENT_OPTIONS_INIT                                                                           \
   {                                                                                                            \
     sizeof(conclave_client_options), {NULL, 0}, {NULL, 0}, -1, 2, NULL, NULL, {NULL, 0}, {NULL, 0}, {NULL, 0}, \
-        {NULL, 0}, {NULL, 0}, {NULL, 0}, {NULL, 0}, 0, NULL, 0, 0                                              \
+        {NULL, 0}, {NULL, 0}, {NULL, 0}, {NULL, 0}, 0, NULL, 0, 0, 0                                           \
   }
 
 // Checks the options and returns at once; members that do not answer are no error here. CONCLAVE_INVALID_ARGUMENT: no

@@ -20,6 +20,13 @@
 // - A client has at most 65,536 pending calls, and a session at most 4,096 pending acquisitions. Further calls complete
 //   with CONCLAVE_RESOURCE_EXHAUSTED.
 // - Calls that are pending at the same time may be applied in any order. Waiters for one lock keep their order.
+//
+// The client option `inline_done` is for language bindings whose `done` only copies the result and wakes an event loop.
+// `done` then runs on the thread that completes the call: the timer thread, a transport thread, or the caller's, inside
+// the call, conclave_stop_request or conclave_client_close. Callbacks may run concurrently, and with signals blocked.
+// They must not block, but may read and free the handle that they get. If that is the client's last handle, the client
+// ends on another thread, so its `log` and `on_state` may still run afterwards. The drain of a registration with `idle`
+// still completes on a callback thread.
 #ifndef CONCLAVE_C_NONBLOCKING_H
 #define CONCLAVE_C_NONBLOCKING_H
 
@@ -27,6 +34,7 @@
 #include "conclave_c/barrier.h"
 #include "conclave_c/discovery.h"
 #include "conclave_c/election.h"
+#include "conclave_c/lease.h"
 #include "conclave_c/multi_mutex.h"
 #include "conclave_c/queue.h"
 #include "conclave_c/registry.h"
@@ -38,6 +46,8 @@ extern "C" {
 
 // Completes a call that has no result. async.h declares the callbacks for keys, transactions and locks.
 typedef void (*conclave_done)(const conclave_error* error, void* user);
+// Receives a lease's ID and a time in seconds. Both are 0 after an error.
+typedef void (*conclave_lease_done)(int64_t lease, int64_t ttl_s, const conclave_error* error, void* user);
 // Receives a session, to be freed with conclave_session_free.
 typedef void (*conclave_session_done)(conclave_session* session, const conclave_error* error, void* user);
 // Receives several locks, to be freed with conclave_multi_lock_free.
@@ -72,6 +82,23 @@ CONCLAVE_API conclave_code conclave_delete_start(conclave_client* client, concla
 CONCLAVE_API conclave_code conclave_commit_start(conclave_client* client, const conclave_txn* txn, int64_t timeout_ms,
                                                  conclave_stop* stop, conclave_txn_done done, void* user,
                                                  conclave_error* error);
+
+// Creates a lease that nothing keeps alive. `done` gets the granted TTL.
+CONCLAVE_API conclave_code conclave_lease_grant_start(conclave_client* client, int64_t ttl_s, int64_t timeout_ms,
+                                                      conclave_stop* stop, conclave_lease_done done, void* user,
+                                                      conclave_error* error);
+// Restarts the lease's TTL once. `done` gets the granted TTL, or CONCLAVE_NOT_FOUND.
+CONCLAVE_API conclave_code conclave_lease_keep_alive_start(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                                           conclave_stop* stop, conclave_lease_done done, void* user,
+                                                           conclave_error* error);
+// Looks up a lease. `done` gets its remaining time, rounded down, or CONCLAVE_NOT_FOUND.
+CONCLAVE_API conclave_code conclave_lease_time_to_live_start(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                                             conclave_stop* stop, conclave_lease_done done, void* user,
+                                                             conclave_error* error);
+// Deletes the lease and its keys. `done` gets CONCLAVE_NOT_FOUND if the lease does not exist.
+CONCLAVE_API conclave_code conclave_lease_revoke_start(conclave_client* client, int64_t lease, int64_t timeout_ms,
+                                                       conclave_stop* stop, conclave_done done, void* user,
+                                                       conclave_error* error);
 
 // Obtains a lease. Like the session itself, this call keeps the client running after conclave_client_free.
 CONCLAVE_API conclave_code conclave_session_open_start(conclave_client* client, const conclave_session_options* options,
@@ -163,6 +190,12 @@ CONCLAVE_API conclave_code conclave_election_campaign_start(conclave_session* se
                                                             conclave_str value, int64_t timeout_ms, conclave_stop* stop,
                                                             conclave_leadership_done done, void* user,
                                                             conclave_error* error);
+// Becomes the leader if there is no leader or candidate. Otherwise `done` gets NULL and no error. It has no blocking
+// form; timeouts and errors are those of conclave_mutex_try_lock.
+CONCLAVE_API conclave_code conclave_election_try_campaign_start(conclave_session* session, conclave_str name,
+                                                                conclave_str value, int64_t timeout_ms,
+                                                                conclave_stop* stop, conclave_leadership_done done,
+                                                                void* user, conclave_error* error);
 // Replaces the leader's value.
 CONCLAVE_API conclave_code conclave_leadership_proclaim_start(conclave_leadership* leadership, conclave_str value,
                                                               int64_t timeout_ms, conclave_stop* stop,

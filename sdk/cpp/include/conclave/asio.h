@@ -409,6 +409,17 @@ inline constexpr auto commit = Overloads{Form<TxnResult(const Client&, const Txn
                                          Form<TxnResult(const MultiLock&, Txn)>(nonblocking::commit),
                                          Form<TxnResult(const Leadership&, Txn)>(nonblocking::commit)};
 
+// Creates a lease that nothing keeps alive. The first duration is its TTL.
+inline constexpr auto grant_lease = Form<Lease(const Client&, std::chrono::seconds)>(nonblocking::grant_lease);
+// Restarts the lease's TTL once. Completes with that TTL, or with kNotFound.
+inline constexpr auto keep_lease_alive =
+    Form<std::chrono::seconds(const Client&, LeaseId)>(nonblocking::keep_lease_alive);
+// Reads the lease's remaining time. Completes with kNotFound if the lease does not exist.
+inline constexpr auto lease_time_to_live =
+    Form<LeaseInfo(const Client&, LeaseId), const LeaseInfoOptions&>(nonblocking::lease_time_to_live);
+// Deletes the lease and its keys. Completes with kNotFound if the lease does not exist.
+inline constexpr auto revoke_lease = Form<void(const Client&, LeaseId)>(nonblocking::revoke_lease);
+
 // Obtains a lease. The handler owns the session. A duration is the timeout of this call, not the TTL.
 inline constexpr auto open_session = Form<Session(const Client&), SessionOptions>(nonblocking::open_session);
 // Ends a session at once, and completes when the cluster has revoked its lease.
@@ -439,6 +450,9 @@ inline constexpr auto unlock =
 
 // Waits to be elected with a value. The handler owns the leadership, and resigns in the background by dropping it.
 inline constexpr auto campaign = Form<Leadership(const Election&, std::string)>(nonblocking::campaign);
+// Becomes the leader if the election has no leader or candidate. The handler owns the leadership, or gets nothing.
+inline constexpr auto try_campaign =
+    Form<std::optional<Leadership>(const Election&, std::string)>(nonblocking::try_campaign);
 // Replaces the leader's value.
 inline constexpr auto proclaim = Form<void(Leadership&, std::string)>(nonblocking::proclaim);
 // Ends the term. Completes with kAborted if it was lost before.

@@ -19,6 +19,7 @@
 //   Election keep their order.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -35,6 +36,7 @@
 #include "conclave/election.h"
 #include "conclave/informer.h"
 #include "conclave/leader_view.h"
+#include "conclave/lease.h"
 #include "conclave/multi_mutex.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"
@@ -49,6 +51,15 @@ namespace conclave {
 inline namespace v1 {
 namespace nonblocking {
 
+// For language bindings whose handlers only copy the result and wake an event loop. From now on, the client runs `done`
+// on the thread that completes the call: the timer thread, a transport thread, or the caller's, inside the call, a stop
+// request or close(). Handlers may then run concurrently, and with signals blocked.
+//
+// Such a handler must not block. It may read and destroy its result. If that is the client's last object, the client
+// ends on another thread, so its `log`, `on_state` and `on_call` may still run afterwards. A drain with `idle` still
+// completes on a callback thread.
+void complete_inline(const Client& client);
+
 // Reads one key. `done` gets nothing if it does not exist.
 void get(const Client& client, std::string_view key, const GetOptions& options,
          Completion<std::optional<KeyValue>> done);
@@ -61,6 +72,17 @@ void put(const Client& client, std::string_view key, std::string_view value, con
 void del(const Client& client, std::string_view key, const DeleteOptions& options, Completion<DeleteResult> done);
 // Runs a transaction.
 void commit(const Client& client, const Txn& txn, const CallOptions& call, Completion<TxnResult> done);
+
+// Creates a lease that nothing keeps alive.
+void grant_lease(const Client& client, std::chrono::seconds ttl, const CallOptions& call, Completion<Lease> done);
+// Restarts the lease's TTL once. `done` gets that TTL, or kNotFound.
+void keep_lease_alive(const Client& client, LeaseId lease, const CallOptions& call,
+                      Completion<std::chrono::seconds> done);
+// Reads the lease's remaining time. `done` gets kNotFound if the lease does not exist.
+void lease_time_to_live(const Client& client, LeaseId lease, const LeaseInfoOptions& options,
+                        Completion<LeaseInfo> done);
+// Deletes the lease and its keys. `done` gets kNotFound if the lease does not exist.
+void revoke_lease(const Client& client, LeaseId lease, const CallOptions& call, Completion<void> done);
 
 // Obtains a lease, as Session::open does. `done` owns the session.
 void open_session(const Client& client, SessionOptions options, Completion<Session> done);
@@ -96,6 +118,10 @@ void unlock(MultiLock& lock, const CallOptions& call, Completion<void> done);
 
 // Waits to be elected. `done` owns the leadership, and resigns in the background by dropping it.
 void campaign(const Election& election, std::string value, const CallOptions& call, Completion<Leadership> done);
+// Becomes the leader if the election has no leader or candidate. `done` owns the leadership, or gets nothing. It has no
+// blocking form; timeouts and errors are those of Mutex::try_lock.
+void try_campaign(const Election& election, std::string value, const CallOptions& call,
+                  Completion<std::optional<Leadership>> done);
 // Replaces the leader's value.
 void proclaim(Leadership& leadership, std::string value, const CallOptions& call, Completion<void> done);
 // Ends the term. `done` gets kAborted if it was lost before.

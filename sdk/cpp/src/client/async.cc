@@ -97,6 +97,8 @@ KvCall<TxnResult> commit_call(const Client& client, const Txn& txn, const CallOp
 
 }  // namespace
 
+void nonblocking::complete_inline(const Client& client) { Access::core(client).completions().enable_bypass(); }
+
 std::future<Result<std::optional<KeyValue>>> get_async(const Client& client, std::string_view key, GetOptions options) {
   return get_call(client, key, options).into_future();
 }

@@ -314,13 +314,18 @@ class Endings {
 
 }  // namespace
 
+// The shutdown waits for responses, which a transport thread delivers, and for the call of an inline handler.
 Handle::~Handle() {
-  if (on_transport_thread()) {
+  if (on_transport_thread() || HandlerQueue::in_bypass()) {
     static Endings endings;
-    try {  // elsewhere: it waits for answers, which come by this thread
+    try {
       endings.add(core_);
       return;
-    } catch (const std::system_error&) {  // no more threads: then here, and without those answers
+    } catch (const std::system_error&) {  // no more threads: the client ends without those responses
+      if (HandlerQueue::in_bypass()) {
+        core_->completions().push([core = core_] { core->shut_down(); });
+        return;
+      }
     }
   }
   core_->shut_down();

@@ -138,7 +138,7 @@ Status Registration::drain(DrainOptions options) { return block(impl_->core(), i
 
 // The task ends on the timer thread, which must not destroy the application's function. The handler therefore owns it.
 void nonblocking::drain(Registration& registration, DrainOptions options, Completion<void> done) {
-  const auto idle = std::make_shared<std::function<bool()>>(std::exchange(options.idle, nullptr));
+  auto idle = std::make_shared<std::function<bool()>>(std::exchange(options.idle, nullptr));
   if (*idle) {
     options.idle = [weak = std::weak_ptr(idle)] {
       const auto function = weak.lock();
@@ -146,9 +146,16 @@ void nonblocking::drain(Registration& registration, DrainOptions options, Comple
     };
   }
   const auto& impl = internal::Access::impl(registration);
-  start(
-      impl.core(), impl.drain(std::move(options)),
-      Completion<void>([idle, done = std::move(done)](Status status) mutable { std::move(done)(std::move(status)); }));
+  // `idle` may still be running on the queue, and must not outlast `done`.
+  auto after_idle = [idle = std::move(idle), &queue = impl.core().completions(),
+                     owned = std::make_shared<Completion<void>>(std::move(done))](Status status) mutable {
+    const bool must_queue = *idle && internal::HandlerQueue::in_bypass();
+    auto finish = [idle = std::move(idle), owned = std::move(owned), status = std::move(status)] {
+      std::move (*owned)(status);
+    };
+    must_queue ? queue.push(std::move(finish)) : finish();
+  };
+  start(impl.core(), impl.drain(std::move(options)), Completion<void>(std::move(after_idle)));
 }
 
 Status Registration::close(CallOptions call) {

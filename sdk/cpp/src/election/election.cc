@@ -64,6 +64,12 @@ void nonblocking::campaign(const Election& election, std::string value, const Ca
         std::move(done));
 }
 
+void nonblocking::try_campaign(const Election& election, std::string value, const CallOptions& call,
+                               Completion<std::optional<Leadership>> done) {
+  start(Access::impl(election).core(), Access::impl(election).try_acquire<Leadership>(call, std::move(value)),
+        std::move(done));
+}
+
 Result<std::optional<Leader>> Election::leader(CallOptions call) const {
   auto keys = impl_->read_queue(call, 1);
   if (!keys) return fail(std::move(keys.error()));

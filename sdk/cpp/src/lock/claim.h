@@ -39,8 +39,9 @@ class Claim {
     return as<Held, Held>(handle_, holds(Mode::kWait, Limit::of(call), std::move(value)));
   }
   template <class Held>
-  Task<Result<std::optional<Held>>> try_acquire(const CallOptions& call) const {
-    return as<std::optional<Held>, Held>(handle_, holds(Mode::kTry, Limit(call, core().call_timeout()), {}));
+  Task<Result<std::optional<Held>>> try_acquire(const CallOptions& call, std::string value = {}) const {
+    return as<std::optional<Held>, Held>(handle_,
+                                         holds(Mode::kTry, Limit(call, core().call_timeout()), std::move(value)));
   }
 
   // These two block, and need a single name. The keys of the queue are oldest first, and read after this client's

@@ -7,6 +7,10 @@
 
 namespace conclave::inline v1::internal {
 
+namespace {
+thread_local int bypassing_handlers = 0;
+}
+
 void HandlerQueue::push(std::function<void()> handler) {
   {
     const MutexGuard lock(mutex_);
@@ -19,6 +23,20 @@ void HandlerQueue::push(std::function<void()> handler) {
   }
   run_all();
 }
+
+void HandlerQueue::dispatch(std::function<void()> handler) {
+  if (!bypass_) return push(std::move(handler));
+  ++bypassing_handlers;
+  try {
+    handler();
+  } catch (...) {
+    push([thrown = std::current_exception()] { std::rethrow_exception(thrown); });  // the pool logs and counts it
+  }
+  handler = nullptr;  // it may own the client's last object
+  --bypassing_handlers;
+}
+
+bool HandlerQueue::in_bypass() { return bypassing_handlers > 0; }
 
 void HandlerQueue::discard() {
   std::deque<std::function<void()>> dropped;

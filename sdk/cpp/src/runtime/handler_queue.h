@@ -1,6 +1,7 @@
 // Passes the results of asynchronous calls to a callback thread, one at a time and in order.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -18,6 +19,12 @@ class HandlerQueue : public std::enable_shared_from_this<HandlerQueue> {
 
   void push(std::function<void()> handler) CONCLAVE_EXCLUDES(mutex_);
 
+  // Pushes `handler`. After enable_bypass(), runs it inside this call instead, regardless of other handlers.
+  void dispatch(std::function<void()> handler) CONCLAVE_EXCLUDES(mutex_);
+  void enable_bypass() { bypass_ = true; }
+  // Whether the caller is a handler that has bypassed any queue. It must not wait for the SDK's threads or calls.
+  static bool in_bypass();
+
   // Call at most one of these two.
   // Destroys the waiting handlers and all later ones. Waits for a running handler, except from inside it.
   void discard() CONCLAVE_EXCLUDES(mutex_);
@@ -34,6 +41,7 @@ class HandlerQueue : public std::enable_shared_from_this<HandlerQueue> {
   std::function<void()> take() CONCLAVE_EXCLUDES(mutex_);  // null if none waits or one is running
 
   const std::unique_ptr<CallbackQueue> queue_;
+  std::atomic<bool> bypass_{false};
   AnnotatedMutex mutex_;
   std::deque<std::function<void()>> waiting_ CONCLAVE_GUARDED_BY(mutex_);
   Mode mode_ CONCLAVE_GUARDED_BY(mutex_) = Mode::kCallbackThread;

@@ -59,6 +59,8 @@ class Session::Impl {
   }
   ~Impl() {
     core().forget_close(closer_);
+    // An inline handler must not start an on_state for which it would then wait on the timer thread.
+    if (internal::HandlerQueue::in_bypass()) source->end_callbacks();
     if (!orphaned_)
       source->stop_reopening()->lose("the session was closed: its last copy was destroyed", true, LogLevel::kInfo);
     source->end_callbacks();

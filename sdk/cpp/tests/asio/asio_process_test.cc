@@ -213,6 +213,7 @@ TEST_F(Asio, SessionsLocksAndElections) {
 
   const conclave::Election election{session, "e"};
   auto term = run<conclave::Leadership>(ops::campaign, election, "first").or_throw();
+  EXPECT_FALSE(run<std::optional<conclave::Leadership>>(ops::try_campaign, election, "rival").or_throw());
   EXPECT_TRUE(run<void>(ops::proclaim, term, "second"));
   EXPECT_EQ(election.leader().or_throw().value().value, "second");
   EXPECT_TRUE(run<void>(ops::resign, term));
@@ -220,6 +221,16 @@ TEST_F(Asio, SessionsLocksAndElections) {
 
   EXPECT_TRUE(run<void>(ops::close, session));
   EXPECT_FALSE(permit.held());
+}
+
+TEST_F(Asio, Leases) {
+  const conclave::LeaseId lease = run<conclave::Lease>(ops::grant_lease, client_, 60s, 20s).or_throw().id;
+  ASSERT_TRUE(client_.put("k", "v", {.lease = lease}));
+  EXPECT_EQ(run<std::chrono::seconds>(ops::keep_lease_alive, client_, lease).or_throw(), 60s);
+  const conclave::LeaseInfoOptions with_keys{.keys = true};
+  EXPECT_EQ(run<conclave::LeaseInfo>(ops::lease_time_to_live, client_, lease, with_keys).or_throw().keys.at(0), "k");
+  EXPECT_TRUE(run<void>(ops::revoke_lease, client_, lease));
+  EXPECT_FALSE(client_.get("k").or_throw());
 }
 
 TEST_F(Asio, QueuesCountersAndBarriers) {

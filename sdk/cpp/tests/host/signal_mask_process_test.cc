@@ -18,6 +18,7 @@
 
 #include "conclave/conclave.h"
 #include "runtime/guarded.h"
+#include "runtime/signal_mask.h"
 #include "runtime/wait_for_stop.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -178,6 +179,23 @@ void crash_in_a_callback() {
 TEST(SignalMask, AFaultInACallbackRunsTheCrashHandler) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(crash_in_a_callback(), ::testing::ExitedWithCode(42), "");
+}
+
+TEST(SignalMaskOfPool, AddedThreadHasTheMaskOfThePoolsCreator) {
+  const ThisThreadBlocks creator({SIGUSR1});
+  std::atomic<int> running{0};
+  const auto pool = internal::start_thread_pool("test", 3);
+  const ThisThreadBlocks poster({SIGUSR2});
+  for (int i = 1; i <= 3; ++i) {
+    pool->post([&] {
+      EXPECT_NE(blocked_in("/proc/thread-self") & bits_of({SIGTERM}), 0);
+      const internal::ApplicationSignals signals;
+      EXPECT_EQ(blocked_in("/proc/thread-self"), bits_of({SIGUSR1}));
+      ++running;
+      eventually([&] { return running == 3; }, 20s);
+    });
+    EXPECT_TRUE(eventually([&] { return running == i; }));
+  }
 }
 
 }  // namespace

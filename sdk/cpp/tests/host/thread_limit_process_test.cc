@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "conclave/conclave.h"
+#include "conclave/nonblocking.h"
 #include "conclave/testing.h"
 #include "runtime/wait_for_stop.h"
 #include "support/test_server.h"
@@ -139,6 +140,66 @@ TEST_F(ThreadLimitWithClient, ABlockedLostThreadGetsItsReliefLater) {
   firing.fire(later);
   EXPECT_TRUE(eventually([&] { return later.stop_requested(); }));
   EXPECT_TRUE(delayed.stop_requested());
+}
+
+// Work that occupies a thread of the pool until this object is destroyed.
+struct BlockedPool {
+  explicit BlockedPool(int limit) : pool(internal::start_thread_pool("test", limit)) {}
+  ~BlockedPool() { release.request_stop(); }
+  void post(int count) {
+    for (int i = 0; i < count; ++i) {
+      pool->post([this] {
+        ++running;
+        internal::wait_for_stop(release.get_token());
+      });
+    }
+  }
+  bool reaches(int count, std::chrono::milliseconds limit = 10s) const {
+    return eventually([&] { return running >= count; }, limit);
+  }
+
+  std::stop_source release;
+  std::atomic<int> running{0};
+  const std::unique_ptr<internal::Executor> pool;
+};
+
+TEST(ThreadLimit, PoolStartsTwoThreadsAndGrowsOnDemandUpToItsLimit) {
+  const FreeThreads counted(100);
+  BlockedPool blocked(8);
+  blocked.post(2);
+  EXPECT_TRUE(blocked.reaches(2));
+  EXPECT_EQ(threads_left, 98);
+  blocked.post(7);
+  EXPECT_TRUE(blocked.reaches(8));
+  EXPECT_FALSE(blocked.reaches(9, 100ms));
+}
+
+TEST(ThreadLimit, PoolThatCannotGrowKeepsItsWorkAndGrowsLater) {
+  BlockedPool blocked(4);
+  blocked.post(2);
+  EXPECT_TRUE(blocked.reaches(2));
+  {
+    const FreeThreads limit(0);
+    blocked.post(1);
+  }
+  EXPECT_FALSE(blocked.reaches(3, 50ms));
+  blocked.post(1);
+  EXPECT_TRUE(blocked.reaches(4));
+}
+
+TEST(ThreadLimit, InlineHandlerEndsItsClientWithoutANewThread) {
+  testing::TestServer server;
+  std::optional<Client> client = server.client();
+  const std::weak_ptr<internal::Core> core = internal::Access::handle(*client)->core();
+  nonblocking::complete_inline(*client);
+  server.pause();
+  const std::stop_source stop;
+  nonblocking::get(*client, "k", {.call = {.stop = stop.get_token()}}, [&client](const auto& /*result*/) {
+    const FreeThreads limit(0);
+    client.reset();
+  });
+  stop.request_stop();
+  EXPECT_TRUE(eventually([&] { return core.expired(); }));
 }
 
 TEST(ThreadLimit, ShutdownSignalThrowsAndLeavesTheHandlersAlone) {

@@ -27,26 +27,47 @@ class ElectionWorkload : public HoldWorkload {
  private:
   Task take_turn(App& app, const conclave::Session& session) override {
     const conclave::Election election(session, name_);
+    if (sim_.dice.one_in(4)) {
+      co_await try_to_lead(app, election);
+      co_return;
+    }
     Call<Leadership> campaign(app, "campaign");
     campaigns_.push_back(&campaign.record());
     nonblocking::campaign(election, campaign.id(), campaign.options(), campaign.done());
     auto leadership = co_await campaign;
+    if (leadership) co_await lead(app, *leadership, campaign.record());
+  }
+
+  Task try_to_lead(App& app, const conclave::Election& election) {
+    Call<std::optional<Leadership>> call(app, "try_campaign");
+    nonblocking::try_campaign(election, call.id(), call.options(), call.done());
+    campaigns_.push_back(&call.record());
+    auto leadership = co_await call;
     if (!leadership) co_return;
-    const Claim claim{.queue = name_ + "/", .token = number(leadership->token())};
-    const Holding holding(ledger_, app, *leadership, campaign.record(), std::vector<Claim>(1, claim));
-    check_value(campaign.record(), claim);
+    if (*leadership) {
+      co_await lead(app, **leadership, call.record());
+    } else if (tasks_per_app_ == 1) {  // the history does not show the queue inside a session
+      const Claim claim{.queue = name_ + "/"};
+      ledger_.refused(app, call.record(), std::vector<Claim>(1, claim));
+    }
+  }
+
+  Task lead(App& app, Leadership& leadership, const CallRecord& campaign) {
+    const Claim claim{.queue = name_ + "/", .token = number(leadership.token())};
+    const Holding holding(ledger_, app, leadership, campaign, std::vector<Claim>(1, claim));
+    check_value(campaign, claim);
 
     for (std::uint64_t rounds = sim_.dice.below(3); rounds > 0; --rounds) {
       Call<void> call(app, "proclaim");
       proclamations_.push_back(&call.record());
-      nonblocking::proclaim(*leadership, call.id(), call.options(), call.done());
+      nonblocking::proclaim(leadership, call.id(), call.options(), call.done());
       (void)co_await call;
     }
-    co_await work_under(app, *leadership, holding.hold);
+    co_await work_under(app, leadership, holding.hold);
     if (sim_.dice.one_in(3)) co_return;  // the destructor resigns
     holding.hold.held = nullptr;
     Call<void> call(app, "resign");
-    nonblocking::resign(*leadership, call.options(), call.done());
+    nonblocking::resign(leadership, call.options(), call.done());
     const auto resigned = co_await call;
     if (resigned) ledger_.released(call.record(), holding.hold);
   }

@@ -1,4 +1,4 @@
-// Counter, and plain reads and writes in bursts that the client combines into batches.
+// Counter, plain leases, and reads and writes in bursts that the client combines into batches.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -77,7 +77,10 @@ class KeysWorkload final : public Workload {
  public:
   explicit KeysWorkload(Simulation& sim) : sim_(sim) {}
 
-  void start(App& app) override { app.spawn(send_bursts(app)); }
+  void start(App& app) override {
+    app.spawn(send_bursts(app));
+    app.spawn(use_leases(app));
+  }
 
   void check() override {
     for (const CallRecord* put : puts_)
@@ -97,6 +100,46 @@ class KeysWorkload final : public Workload {
         }
       }
       co_await app.sleep_up_to(4s);
+    }
+  }
+
+  // The history has no leases, so a key stands for each.
+  Task use_leases(App& app) {
+    constexpr std::chrono::seconds kTtl{5};
+    while (sim_.loading) {
+      co_await app.sleep_up_to(4s);
+      Call<conclave::Lease> grant(app, "grant_lease");
+      nonblocking::grant_lease(app.client(), kTtl, grant.options(), grant.done());
+      const auto lease = co_await grant;
+      if (!lease) continue;
+      if (lease->ttl != kTtl) sim_.journal.violation(grant.record().describe() + " returned a wrong TTL");
+
+      const std::string key = "leased/" + grant.id();
+      Call<conclave::PutResult> attach(app, "put");
+      if (!attach.record().identified) attach.record().has_reason_to_wait = [this] { return !sim_.plan.reliable(); };
+      nonblocking::put(app.client(), key, "", {.lease = lease->id, .call = attach.options()}, attach.done());
+      const auto attached = co_await attach;
+      if (!attached) continue;
+
+      Call<std::chrono::seconds> renew(app, "keep_lease_alive");
+      nonblocking::keep_lease_alive(app.client(), lease->id, renew.options(), renew.done());
+      const auto renewed = co_await renew;
+      if (renewed && *renewed != kTtl) sim_.journal.violation(renew.record().describe() + " returned a wrong TTL");
+
+      Call<conclave::LeaseInfo> read(app, "lease_time_to_live");
+      nonblocking::lease_time_to_live(app.client(), lease->id, {.keys = true, .call = read.options()}, read.done());
+      const auto info = co_await read;
+      const bool restored = read.record().ended.history != grant.record().began.history;
+      if (info && !restored && (info->ttl != kTtl || info->keys != std::vector<std::string>(1, key)))
+        sim_.journal.violation(read.record().describe() + " described another lease");
+
+      Call<void> revoke(app, "revoke_lease");
+      nonblocking::revoke_lease(app.client(), lease->id, revoke.options(), revoke.done());
+      const auto revoked = co_await revoke;
+      const auto is_gone = [&key](const History& history, std::int64_t at) { return history.find(key, at) == nullptr; };
+      if ((revoked || revoked.error().code == conclave::Code::kNotFound) &&
+          !sim_.sometime_during(revoke.record(), is_gone))
+        sim_.journal.violation(revoke.record().describe() + " left the lease's key");
     }
   }
 

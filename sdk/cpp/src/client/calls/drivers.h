@@ -44,7 +44,7 @@ class PendingResult {
 
   void complete(Result<T> result) {
     delivery_->result.emplace(std::move(result));
-    core_->completions().push([delivery = std::move(delivery_)] {
+    core_->completions().dispatch([delivery = std::move(delivery_)] {
       delivery->slot = nullptr;
       std::move(delivery->done)(std::move(*delivery->result));  // NOLINT(bugprone-unchecked-optional-access)
     });
