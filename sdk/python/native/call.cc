@@ -49,8 +49,11 @@ struct Registry {
 };
 
 Registry* registry = new Registry;
-// A child gets its own, because one of the parent's threads may have held the mutex.
-[[maybe_unused]] const int kForkHandler = ::pthread_atfork(nullptr, nullptr, [] { registry = new Registry; });
+int process_id = ::getpid();
+[[maybe_unused]] const int kForkHandler = ::pthread_atfork(nullptr, nullptr, [] {
+  registry = new Registry;  // one of the parent's threads may have held the mutex
+  process_id = ::getpid();
+});
 std::atomic<std::uint64_t> last_id;
 
 enum Stage : std::uint8_t { kPending, kAwaited, kComplete };
@@ -97,6 +100,8 @@ void conclave::python::complete(void* user, const conclave_error* error, Rows ro
 }
 
 bool conclave::python::claim(conclave_call* call) { return !state_of(call).claimed.exchange(true); }
+
+const int* conclave_process_id() { return &process_id; }
 
 conclave_call* conclave_call_new() {
   const auto call = std::make_shared<Call>();

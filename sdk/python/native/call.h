@@ -13,6 +13,9 @@
 extern "C" {
 #endif
 
+// Points to the ID of this process, also after a fork. Reading it is much faster than getpid().
+CONCLAVE_API const int* conclave_process_id(void);
+
 // The fields after `stop` may be read once the call is complete.
 // NOLINTNEXTLINE(readability-identifier-naming): C naming convention.
 typedef struct conclave_call {

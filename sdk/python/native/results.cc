@@ -72,7 +72,11 @@ void conclave_store_item(conclave_item* item, const conclave_error* error, void*
 }
 
 void conclave_store_keys(conclave_kv_result* result, const conclave_error* error, void* user) {
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; const conclave_key_value* kv = conclave_kv_result_at(result, i); ++i)
+    bytes += kv->key.size + kv->value.size;
   Rows rows;
+  rows.bytes.reserve(bytes);
   add_keys(rows, result);
   complete(user, error, std::move(rows));
   conclave_kv_result_free(result);

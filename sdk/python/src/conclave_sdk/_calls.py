@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator, Iterator
 from typing import Any, TypeAlias
 
 from ._durations import FOREVER, Deadline, milliseconds
-from ._native import Pointer, error_of, ffi, invoke, keeping, lib, owned, to_bytes
+from ._native import Pointer, error_of, ffi, invoke, keeping, lib, owned, process_id, to_bytes
 from .errors import Code, Error
 
 Rows: TypeAlias = Iterator[tuple[int, ...]]  # see native/rows.h
@@ -122,7 +122,7 @@ class Wait:
     async def suspend(self) -> None:
         """Waits in the running event loop. The tasks that wait for one call continue in the order of arrival."""
         loop = asyncio.get_running_loop()
-        mailbox = _mailboxes.get((os.getpid(), id(loop))) or _Mailbox(loop)
+        mailbox = _mailboxes.get((process_id[0], id(loop))) or _Mailbox(loop)
         future, call_id = loop.create_future(), self.call.state.id
         timer = None if self.timeout is None else loop.call_later(milliseconds(self.timeout) / 1000, _wake, future)
         waiters = mailbox.waiters.setdefault(call_id, {})
@@ -157,7 +157,7 @@ class _Mailbox:
         self._loop = loop  # so that no other loop gets its id()
         self._ids = ffi.new("uint64_t[]", _MAILBOX_BATCH)
         loop.add_reader(lib.conclave_mailbox_descriptor(pointer), self._deliver)
-        _mailboxes[os.getpid(), id(loop)] = self
+        _mailboxes[process_id[0], id(loop)] = self
 
     def _deliver(self) -> None:
         try:

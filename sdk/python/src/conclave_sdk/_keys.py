@@ -1,6 +1,8 @@
 """Keys as results."""
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice
+from typing import Any
 
 from ._calls import Rows
 
@@ -29,17 +31,27 @@ class KeyValues(list[KeyValue]):
     more: bool  #: whether the prefix has further keys
 
 
-def key_value(row: tuple[int, ...], data: bytes) -> KeyValue:
-    kv = object.__new__(KeyValue)  # the constructor of a frozen dataclass would double the time
-    fields = kv.__dict__
-    fields["key"], fields["value"] = data[row[0]:row[1]].decode("utf-8", "surrogateescape"), data[row[1]:row[2]]
-    _, _, _, fields["create_revision"], fields["mod_revision"], fields["version"], fields["lease"] = row
-    return kv
+class _Fields:
+    """Becomes a KeyValue once it is filled, which is twice as fast as the constructor of a frozen dataclass."""
+
+
+def decode_keys(rows: Iterable[tuple[int, ...]], data: bytes) -> Iterator[KeyValue]:
+    """Takes one row for each key that it yields."""
+    for begin, middle, end, create_revision, mod_revision, version, lease in rows:
+        kv: Any = _Fields()
+        kv.key = data[begin:middle].decode("utf-8", "surrogateescape")
+        kv.value = data[middle:end]
+        kv.create_revision = create_revision
+        kv.mod_revision = mod_revision
+        kv.version = version
+        kv.lease = lease
+        kv.__class__ = KeyValue
+        yield kv
 
 
 def key_values(rows: Rows, data: bytes) -> KeyValues:
     """Takes the rows of one conclave_kv_result."""
     _, _, _, revision, _, more, size = next(rows)
-    keys = KeyValues([key_value(row, data) for row in islice(rows, size)])
+    keys = KeyValues(decode_keys(islice(rows, size), data))
     keys.revision, keys.more = revision, bool(more)
     return keys

@@ -9,6 +9,7 @@ from ._ffi import ffi as ffi  # noqa: PLC0414 (mypy requires this form for a re-
 from .errors import Code, DeadlineExceeded, Error, Outcome
 
 lib = ffi.dlopen(str(Path(__file__).with_name("libconclave_python.so")))
+process_id = lib.conclave_process_id()  # process_id[0] is os.getpid(), without a system call
 
 Pointer: TypeAlias = Any
 Data: TypeAlias = str | bytes

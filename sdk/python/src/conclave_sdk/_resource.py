@@ -1,12 +1,11 @@
 """The lifetime of the objects that own a C handle, and of their asyncio forms."""
-import os
 import weakref
 from collections.abc import Callable
 from types import GenericAlias
 from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar
 
 from ._calls import Call, Wait
-from ._native import Pointer, error_of
+from ._native import Pointer, error_of, process_id
 from ._operations import Pending, described_as, operation_of, run, run_async
 from .errors import Closed, Code, Error, Outcome
 
@@ -25,14 +24,14 @@ class Resource:
     _name: object = None  # for repr()
 
     def __init__(self, pointer: Pointer, parent: "Resource | None", name: object, *, keep: bool = False) -> None:
-        self._pid, self._parent, self._name = os.getpid(), parent, name
+        self._pid, self._parent, self._name = process_id[0], parent, name
         self._pointer = pointer
         if keep:
             _kept.add(self)
         if parent is None:
-            self._children: weakref.WeakValueDictionary[int, Resource] = weakref.WeakValueDictionary()
+            self._children: set[weakref.ref[Resource]] = set()  # Ctrl-C can interrupt the code of a WeakSet
         else:
-            parent._children[id(self)] = self
+            parent._children.add(weakref.ref(self, parent._children.discard))
             if parent._pointer is None:  # another thread has closed it meanwhile
                 self._release()
                 raise parent._closed()
@@ -66,12 +65,12 @@ class Resource:
         return "open"
 
     def _is_open(self) -> bool:
-        return self._pointer is not None and self._pid == os.getpid()
+        return self._pointer is not None and self._pid == process_id[0]
 
     def _use(self) -> Pointer:
         """The handle, which stays allocated for as long as the caller refers to it."""
         pointer = self._pointer
-        if pointer is None or self._pid != os.getpid():
+        if pointer is None or self._pid != process_id[0]:
             raise self._closed()
         return pointer
 
@@ -91,7 +90,7 @@ class Resource:
         return self._closed(error.outcome) if self._pointer is None else error
 
     def _closed(self, outcome: Outcome = Outcome.NOTHING_HAPPENED) -> Closed:
-        problem = "is closed" if self._pid == os.getpid() else "was used before fork(); open a Client in each process"
+        problem = "is closed" if self._pid == process_id[0] else "was used before fork(); open a Client in each process"
         return Closed(f"the {type(self).__name__} {problem}", Code.FAILED_PRECONDITION, outcome)
 
     async def _end(self, failing: bool) -> None:
@@ -103,7 +102,7 @@ class Resource:
         """Ends the object without waiting for the cluster."""
         self._pointer = None
         _kept.discard(self)
-        for reference in self._children.valuerefs() if self._parent is None else ():
+        for reference in list(self._children) if self._parent is None else ():
             if child := reference():
                 child._release()
 

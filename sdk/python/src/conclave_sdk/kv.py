@@ -2,7 +2,7 @@
 from collections.abc import AsyncIterator, Iterable, Iterator
 
 from ._durations import milliseconds
-from ._keys import KeyValue, KeyValues, key_value, key_values
+from ._keys import KeyValue, KeyValues, decode_keys, key_values
 from ._native import Data, c_str, encode, lib, options
 from ._operations import blocking, run, run_async
 from .connection import Connection
@@ -18,8 +18,8 @@ async def get(client: Connection, key: Data, *, revision: int = 0, timeout: floa
     """Returns None if the key does not exist."""
     settings = options("get", timeout_ms=milliseconds(timeout), revision=revision)
     rows, data = (await client._call(lib.conclave_get_start, c_str(key, "key"), settings)).rows()
-    _, *found = rows
-    return key_value(found[0], data) if found else None
+    next(rows)
+    return next(decode_keys(rows, data), None)
 
 
 async def _read(client: Connection, revision: int, timeout: float | None, **fields: object) -> KeyValues:

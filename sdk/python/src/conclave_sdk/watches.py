@@ -4,12 +4,13 @@ from collections import deque
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
+from typing import Any
 
 from ._calls import Call, Wait
 from ._durations import Deadline
-from ._keys import KeyValue, key_value
+from ._keys import KeyValue, decode_keys
 from ._native import Data, Pointer, create, encode, lib, options
-from ._operations import awaitable, blocking, operation_of, run_async
+from ._operations import Steps, awaitable, blocking, operation_of, run_async
 from ._resource import AsyncResource, Resource
 from .connection import Connection
 from .errors import Code, DeadlineExceeded, Error, WatchGap
@@ -25,13 +26,23 @@ class Event:
     synthetic: bool  #: found by `relist` after a gap
 
 
+class _Fields:
+    """Becomes an Event, as in _keys.py."""
+
+
 def _events(call: Call, relist: bool) -> Iterator[Event | WatchGap]:
     rows, data = call.rows()
+    keys = decode_keys(rows, data)
     for row in rows:
         _, begin, end, gap, deleted, synthetic, has_previous = row
         if not gap:
-            kv = key_value(next(rows), data)
-            yield Event(kv, bool(deleted), key_value(next(rows), data) if has_previous else None, bool(synthetic))
+            event: Any = _Fields()
+            event.kv = next(keys)
+            event.deleted = deleted != 0
+            event.previous = next(keys) if has_previous else None
+            event.synthetic = synthetic != 0
+            event.__class__ = Event
+            yield event
         elif not relist:
             yield WatchGap(f"missed the events between revisions {row[4]} and {row[5]}: "
                            f"{data[begin:end].decode(errors='replace')}; read the keys again", Code.OUT_OF_RANGE)
@@ -116,8 +127,8 @@ class AsyncWatch(AsyncResource[Watch]):
         self._inner._use()
         return self
 
-    async def __anext__(self) -> Event:
-        return await self._inner.__anext__()
+    def __anext__(self) -> Steps[Event]:
+        return self._inner.__anext__()
 
 
 @blocking
