@@ -27,7 +27,7 @@ struct KvCall {
   Core& core;
   Result<Request> request;
   CallOptions options;
-  std::function<Result<T>(const Json&, const KeySpace&)> decode;
+  std::function<Result<T>(Json&, const KeySpace&)> decode;  // may move from the response
 
   // `done` must not block.
   void start(Callback<T> done) && {
@@ -61,8 +61,8 @@ struct KvCall {
   }
 };
 
-Result<std::optional<KeyValue>> decode_get(const Json& response, const KeySpace& keys) {
-  auto found = internal::decode_range(response, keys);
+Result<std::optional<KeyValue>> decode_get(Json& response, const KeySpace& keys) {
+  auto found = internal::take_range(response, keys);
   if (found.kvs.empty()) return std::optional<KeyValue>();
   return std::optional<KeyValue>(std::move(found.kvs.front()));
 }
@@ -75,7 +75,7 @@ KvCall<std::optional<KeyValue>> get_call(const Client& client, std::string_view 
 
 KvCall<RangeResult> range_call(const Client& client, const RangeOptions& options) {
   Core& core = Access::core(client);
-  return {core, range_request(core.keys(), options), options.call, internal::decode_range};
+  return {core, range_request(core.keys(), options), options.call, internal::take_range};
 }
 
 KvCall<PutResult> put_call(const Client& client, std::string_view key, std::string_view value,

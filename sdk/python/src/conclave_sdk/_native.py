@@ -77,17 +77,18 @@ def options(kind: str, **fields: Any) -> Pointer:
             continue
         if name in strings:
             value = c_str(os.fspath(value) if hasattr(value, "__fspath__") else value, name)
+            referents.append(value)
         elif name in arrays:
             value, count = c_array(value, name)
             setattr(struct, f"{name}_count", count)
+            referents.append(value)
         try:
             setattr(struct, name, value)
         except TypeError:
             raise TypeError(f"{name} cannot be of type {type(fields[name]).__name__}") from None
         except OverflowError:
             raise ValueError(f"{name} is out of range") from None
-        referents.append(value)
-    return keeping(struct, referents)
+    return keeping(struct, referents) if referents else struct
 
 
 def error_of(error: Pointer) -> Error:
