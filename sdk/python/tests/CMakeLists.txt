@@ -23,7 +23,7 @@ conclave_long_test(long_python_from_git ${CMAKE_COMMAND} -E env ${environment} s
 
 # The same wheel on the oldest and the newest supported Python. CI runs the files that depend most on the interpreter.
 find_program(MICROMAMBA micromamba)
-set(selection callback lock_timeout monkey_patch pick preload waiters warnings)
+set(selection callback lock_timeout monkey_patch mutex pick preload waiters warnings)
 list(TRANSFORM selection REPLACE .+ ${here}/\\0_test.py)
 foreach(version 3.10 3.15)
   set(name python_${version})

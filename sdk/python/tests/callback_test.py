@@ -85,3 +85,35 @@ def test_health_checks_reuse_one_thread(client):
 
     client.register("orders", "127.0.0.1", 1, check=check, check_interval=0.01)
     assert len({threads.get(timeout=30) for _ in range(10)}) == 1
+
+
+@pytest.mark.parametrize("handler", ["stop", "functools.partial(stop, 1)"])
+@pytest.mark.parametrize("options", ["parse=terminate", "parse=lambda _: 1 / 0, on_rejected=terminate"])
+def test_a_signal_during_the_first_callbacks_ends_the_program(script, handler, options):
+    process = script(f"""
+        import functools
+        def stop(*_):
+            signal.signal(signal.SIGTERM, signal.SIG_IGN)
+            sys.exit(7)
+        signal.signal(signal.SIGTERM, {handler})
+        terminate = lambda _: signal.raise_signal(signal.SIGTERM)
+        client.config("app/", {options})
+        """)
+    assert "not usable" not in process.communicate(timeout=60)[1] and process.returncode == 7
+
+
+def test_a_config_outlives_the_loop_of_its_callback(script):
+    process = script("""
+        import asyncio
+        loop, called = asyncio.new_event_loop(), threading.Event()
+        config = loop.run_until_complete(AsyncClient(timeout=30).config(
+            "app/", parse=dict, on_change=lambda _: called.set() or asyncio.sleep(600)))
+        client.put("app/k", "1")
+        called.wait()
+        loop.run_until_complete(asyncio.sleep(0.1))
+        loop.close()
+        client.put("app/k", "2")
+        while config.value != {"k": "2"}:
+            time.sleep(0.01)
+        """)
+    assert "on_change raised" in process.communicate(timeout=60)[1] and process.returncode == 0

@@ -2,7 +2,7 @@
 import asyncio
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import AsyncExitStack, ExitStack, contextmanager
 
 import pytest
 from conclave_sdk import AsyncClient, Client, Error, LockHeld, LockLost, Put
@@ -87,8 +87,9 @@ def test_misuse_is_refused_and_keeps_the_lock(client):
         with pytest.raises(RuntimeError, match="not reentrant"):
             mutex(print)()
         assert lock.held
-    with pytest.raises(TypeError, match="coroutine or generator"):
-        mutex(asyncio.sleep)
+    for function in (asyncio.sleep, contextmanager(lambda: (yield)), lambda: asyncio.sleep(0)):
+        with pytest.raises(TypeError, match="coroutine or generator"):
+            mutex(function)()
 
 
 def test_the_holder_of_a_lost_lock_does_not_release_its_successor(client, ctl):
@@ -102,21 +103,56 @@ def test_the_holder_of_a_lost_lock_does_not_release_its_successor(client, ctl):
         successor.submit(mutex.release).result()
 
 
-def test_a_block_may_end_on_another_thread(client):
+@pytest.mark.parametrize("form", ["with", "ExitStack"])
+def test_a_block_may_end_on_the_thread_of_another_block(client, form):
     semaphore = client.semaphore("s", 3)
 
     def dependency():  # as FastAPI runs one
-        with semaphore as permit:
-            yield permit
+        with semaphore if form == "with" else ExitStack() as entered:
+            yield entered if form == "with" else entered.enter_context(semaphore)
 
     blocks = [dependency() for _ in range(3)]
-    permits = [next(block) for block in blocks]
-    on_another_thread(next, blocks[1], None)
+    permits = [next(blocks[0]), on_another_thread(next, blocks[1]), next(blocks[2])]
+    next(blocks[1], None)
     assert [permit.held for permit in permits] == [True, False, True]
-    stack = ExitStack()
-    permits.append(stack.enter_context(semaphore))
-    on_another_thread(stack.close)
-    assert [permit.held for permit in permits] == [True, False, True, False]
+    on_another_thread(next, blocks[2], None)
+    assert [permit.held for permit in permits] == [True, False, False]
+
+
+def test_an_asyncio_block_may_end_in_another_task(server):
+    async def main():
+        async with AsyncClient(timeout=30) as client, AsyncExitStack() as first, AsyncExitStack() as second:
+            semaphore = client.semaphore("s", 2)
+            permits = [await asyncio.create_task(first.enter_async_context(semaphore)),
+                       await second.enter_async_context(semaphore)]
+            await first.aclose()
+            assert [permit.held for permit in permits] == [False, True]
+
+    asyncio.run(main())
+
+
+def test_a_wrapper_may_call_the_special_methods(client):
+    mutex = client.mutex("a")
+    mutex.__enter__()
+    assert mutex.current.held
+    mutex.__exit__(None, None, None)
+    assert client.get_prefix("a/") == []
+
+
+def test_ctrl_c_on_entry_to_exit_does_not_keep_the_lock(run_python):
+    assert run_python("""
+        import sys
+        from conclave_sdk import Client
+        def interrupt(*_):
+            raise KeyboardInterrupt
+        mutex = Client().mutex("a")
+        try:
+            with mutex:
+                sys.settrace(interrupt)
+        except KeyboardInterrupt:
+            pass
+        print(mutex.acquire(timeout=30))
+        """).stdout == "True\n"
 
 
 def test_several_names_are_taken_together_in_any_order(client, other):

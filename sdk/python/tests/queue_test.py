@@ -58,3 +58,28 @@ def test_timeouts_at_any_moment_lose_no_item(other):
         return list(map(int, seen))
 
     assert asyncio.run(main()) == list(range(60)) and other.get_prefix("jobs/") == []
+
+
+def test_ctrl_c_at_any_line_after_the_request_loses_no_item(run_python):
+    assert run_python("""
+        import itertools, sys
+        from conclave_sdk import Client
+        jobs = Client(timeout=30).queue("jobs")
+        for line in itertools.count():
+            lines = []
+            def trace(frame, event, _):
+                if event == "line" and (lines or frame.f_code.co_name == "__await__"):
+                    lines.append(frame.f_lineno)
+                    if len(lines) > line:
+                        raise KeyboardInterrupt
+                return trace
+            jobs.put(str(line))
+            try:
+                sys.settrace(trace)
+                jobs.get()
+                sys.settrace(None)
+                break
+            except KeyboardInterrupt:
+                assert int(jobs.get(timeout=0)) == line
+        print(line > 10)
+        """).stdout == "True\n"

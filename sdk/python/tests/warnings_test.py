@@ -79,3 +79,11 @@ def test_an_empty_option_is_silent_if_its_variable_is_empty_or_unset(server, mon
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         Client(key_prefix="", user="").close()
+
+
+def test_a_lock_that_cleanup_code_drops_warns(client):
+    try:
+        raise SystemExit
+    except SystemExit:
+        with pytest.warns(RuntimeWarning, match="no longer refers"):
+            client.lock("a")

@@ -119,10 +119,9 @@ class Wait:
         except BaseException as error:  # noqa: BLE001 (__await__ raises it)
             self._interruption = error
 
-    async def suspend(self) -> None:
+    async def suspend(self, mailbox: "Mailbox") -> None:
         """Waits in the running event loop. The tasks that wait for one call continue in the order of arrival."""
-        loop = asyncio.get_running_loop()
-        mailbox = _mailboxes.get((process_id[0], id(loop))) or _Mailbox(loop)
+        loop = mailbox.loop
         future, call_id = loop.create_future(), self.call.state.id
         timer = None if self.timeout is None else loop.call_later(milliseconds(self.timeout) / 1000, _wake, future)
         waiters = mailbox.waiters.setdefault(call_id, {})
@@ -145,7 +144,7 @@ def _wake(future: "asyncio.Future[None]") -> None:
         future.set_result(None)
 
 
-class _Mailbox:
+class Mailbox:
     """Wakes the tasks of one event loop, which keeps it until the loop is closed."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -154,10 +153,15 @@ class _Mailbox:
                         Code.RESOURCE_EXHAUSTED)
         self.pointer = owned("mailbox", pointer)
         self.waiters: dict[int, dict[asyncio.Future[None], None]] = {}  # ordered sets, by the ID of the call
-        self._loop = loop  # so that no other loop gets its id()
+        self.loop = loop
         self._ids = ffi.new("uint64_t[]", _MAILBOX_BATCH)
         loop.add_reader(lib.conclave_mailbox_descriptor(pointer), self._deliver)
         _mailboxes[process_id[0], id(loop)] = self
+
+    @staticmethod
+    def of_running_loop() -> "Mailbox":
+        loop = asyncio.get_running_loop()
+        return _mailboxes.get((process_id[0], id(loop))) or Mailbox(loop)
 
     def _deliver(self) -> None:
         try:
@@ -172,4 +176,4 @@ class _Mailbox:
                 _wake(future)
 
 
-_mailboxes: "weakref.WeakValueDictionary[tuple[int, int], _Mailbox]" = weakref.WeakValueDictionary()
+_mailboxes: "weakref.WeakValueDictionary[tuple[int, int], Mailbox]" = weakref.WeakValueDictionary()

@@ -32,6 +32,7 @@ class Hold(Resource):
     def __init__(self, pointer: Pointer, client: Connection, name: Any) -> None:
         self._identify(pointer, name)
         self._client, self._caller = client, Caller()
+        self._handling = id(sys.exc_info()[1])
         self._ended = False  # by the program itself
         self._entry = allocate_lock()  # taken by the first `with`, and never released
         self._over: list[Call] = []  # the first one wakes wait_lost
@@ -75,8 +76,10 @@ class Hold(Resource):
                    Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
 
     def __del__(self) -> None:
-        # Ctrl-C and cancellation drop results on purpose.
-        if self._pointer is not None and self._is_open() and isinstance(sys.exc_info()[1], Exception | None):
+        if self._pointer is None or not self._is_open():
+            return
+        # A new Ctrl-C or cancellation drops results on purpose.
+        if isinstance(error := sys.exc_info()[1], Exception | None) or id(error) == self._handling:
             self._release()
             problem = "was released because the program no longer refers to it; use a `with` block"
             logger.warning("%s %s", self.key, problem)

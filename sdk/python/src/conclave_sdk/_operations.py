@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine, Generator
 from contextlib import suppress
 from typing import Any, Concatenate, NoReturn, ParamSpec, TypeAlias, TypeVar
 
-from ._calls import Wait
+from ._calls import Mailbox, Wait
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -27,9 +27,10 @@ def _abandon(waits: Generator[Wait, None, None], result: list[T], error: BaseExc
     waits.close()
     result.clear()
     for frame, _ in traceback.walk_tb(error.__traceback__):
-        with suppress(RuntimeError):  # it is still running
-            frame.clear()
-            len(frame.f_locals)  # updates the copy that a debugger makes before Python 3.13
+        if frame.f_globals.get("__name__", "").startswith("conclave_sdk."):
+            with suppress(RuntimeError):  # it is still running
+                frame.clear()
+                len(frame.f_locals)  # updates the copy that a debugger makes before Python 3.13
 
 
 def run(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
@@ -47,9 +48,10 @@ def run(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) 
 async def run_async(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
     result: list[T] = []
     waits = _waits(operation, args, kwargs, result)
+    mailbox = Mailbox.of_running_loop()  # can fail, so before anything is sent
     try:
         for wait in waits:
-            await wait.suspend()
+            await wait.suspend(mailbox)
         return result.pop()
     except BaseException as error:
         _abandon(waits, result, error)

@@ -1,5 +1,6 @@
 """Runs the C SDK's callbacks on Python threads. native/relay.h has the requests."""
 import asyncio
+import concurrent.futures
 import inspect
 import logging
 import os
@@ -7,6 +8,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from ._calls import Call, Wait
@@ -41,6 +43,11 @@ def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = 
             return result
         future = asyncio.run_coroutine_threadsafe(asyncio.wait_for(result, timeout), loop)
         if threading.current_thread() is not loop_thread:
+            while not future.done():
+                if loop.is_closed():
+                    raise RuntimeError(f"the event loop that runs {name} is closed")
+                with suppress(concurrent.futures.TimeoutError):
+                    future.exception(timeout=1)
             return future.result()
         future.add_done_callback(lambda done: notify(name, type(done).result, done))  # waiting would deadlock
         return None
@@ -52,7 +59,9 @@ def notify(name: str, callback: Callable[..., object] | None, argument: object) 
     try:
         if callback is not None:
             callback(argument)
-    except BaseException:  # noqa: BLE001 (logged)
+    except BaseException as error:
+        if not isinstance(error, Exception) and threading.current_thread() is threading.main_thread():
+            raise  # such as Ctrl-C
         logger.exception("%s raised an exception", name)
 
 

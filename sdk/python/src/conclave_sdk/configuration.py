@@ -3,7 +3,7 @@ import signal
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ._calls import Call, Wait, on_thread
 from ._durations import milliseconds, seconds
@@ -37,10 +37,13 @@ def _reason(error: BaseException, with_message: bool) -> str:
     return f'{reason}: "{error}'.encode(errors="replace")[:254].decode(errors="ignore") + '"'
 
 
-def _comes_from_signal(error: BaseException) -> bool:
-    handlers = [getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals()]
-    return isinstance(error, KeyboardInterrupt) or any(
-        frame.f_code in handlers for frame, _ in traceback.walk_tb(error.__traceback__))
+def _signal_handlers() -> set[object]:
+    """The code objects of the current handlers."""
+    codes: set[object] = set()
+    for handler in filter(callable, map(signal.getsignal, signal.valid_signals())):
+        function: Any = getattr(handler, "func", handler)  # of a functools.partial
+        codes.add(getattr(function, "__code__", None) or getattr(function.__call__, "__code__", None))
+    return codes
 
 
 @dataclass
@@ -108,8 +111,10 @@ class _Opener(Generic[T]):
         if request.numbers()[0] == lib.CONCLAVE_RELAY_CHANGED:
             self._missed = request
             return None
+        handlers = _signal_handlers()  # their exceptions interrupt the call, and reject nothing
         if (rejection := self._parser.validate(request)) and (failure := self._parser.failure) is not None:
-            if _comes_from_signal(failure):
+            if isinstance(failure, KeyboardInterrupt) or any(
+                    frame.f_code in handlers for frame, _ in traceback.walk_tb(failure.__traceback__)):
                 raise failure
             notify("on_rejected", self._parser.on_rejected, failure)
         return rejection

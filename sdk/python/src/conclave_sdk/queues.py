@@ -3,19 +3,64 @@ import asyncio
 from contextlib import suppress
 
 from ._calls import Call, Wait
-from ._durations import milliseconds, wait_limit
+from ._durations import Deadline, milliseconds, wait_limit
 from ._native import Data, c_str, lib
-from ._operations import awaitable, blocking
+from ._operations import awaitable, blocking, run, run_async
 from ._reports import logger
 from .connection import Connection
 from .errors import Code, DeadlineExceeded, Error, Outcome, QueueEmpty
 
+_STOP_TIMEOUT = 3  # seconds; a stopped pop ends within 2 s, unless the interruption kept it from starting
 
-async def _despite_cancellation(call: Call) -> Call:
-    while not call.done:
+
+async def _despite_cancellation(call: Call, timeout: float | None) -> bool:
+    deadline = Deadline(timeout)
+    while not call.done and deadline.left != 0:
         with suppress(asyncio.CancelledError):  # the caller raises the first one
-            await Wait(call)
-    return call.check()
+            await Wait(call, deadline.left)
+    return call.done
+
+
+class _Pop:
+    """One call of `get`, which can be undone until its item has reached the caller."""
+
+    def __init__(self, queue: "WorkQueue", timeout: float | None) -> None:
+        self._queue, self._client, self._call = queue, queue._client, Call()
+        self._waits, self._timeout_ms = timeout != 0, milliseconds(wait_limit(timeout) or None)
+        self._may_have_item = False
+
+    async def take(self) -> bytes:
+        function = lib.conclave_queue_pop_start if self._waits else lib.conclave_queue_try_pop_start
+        arguments = self._client._use(), self._queue._c_name, self._timeout_ms
+        self._may_have_item = True
+        await Wait(self._call.start(function, *arguments))
+        if self._call.state.table.size:
+            return self._call.rows()[1]
+        self._may_have_item = False
+        try:
+            self._client._check(self._call)
+        except DeadlineExceeded as error:
+            if not (self._waits and error.outcome == Outcome.NOTHING_HAPPENED and self._client._is_connected()):
+                raise
+        raise QueueEmpty(f"{self._queue._name} has no item", Code.DEADLINE_EXCEEDED)
+
+    async def undo(self) -> None:
+        state = self._call.state
+        lib.conclave_stop_request(state.stop)
+        try:
+            if not self._may_have_item or not await _despite_cancellation(self._call, _STOP_TIMEOUT):
+                return
+            if state.error.outcome == Outcome.MAY_HAVE_HAPPENED:
+                self._call.check()
+            if state.table.size:
+                push = Call().start(lib.conclave_queue_push_start, self._client._use(), self._queue._c_name,
+                                    state.bytes, -1)
+                await _despite_cancellation(push, None)
+                push.check()
+        except BaseException as error:
+            logger.error("%s: an interrupted get() may have lost an item: %r", self._queue._name, error)
+            if not isinstance(error, Error):
+                raise
 
 
 class WorkQueue:
@@ -30,42 +75,20 @@ class WorkQueue:
         await self._client._call(lib.conclave_queue_push_start, self._c_name, c_str(value, "value"),
                                  milliseconds(timeout))
 
-    @blocking
-    async def get(self, *, timeout: float | None = None) -> bytes:
+    def get(self, *, timeout: float | None = None) -> bytes:
         """Removes and returns the first item. Waits without a limit by default, and raises QueueEmpty after `timeout`.
 
         If it is cancelled or interrupted after it has taken an item, it puts the item back at the end of the queue.
         """
-        function = lib.conclave_queue_try_pop_start if timeout == 0 else lib.conclave_queue_pop_start
-        call = Call().start(function, self._client._use(), self._c_name, milliseconds(wait_limit(timeout) or None))
+        pop = _Pop(self, timeout)
         try:
-            await Wait(call)
-        except GeneratorExit:
-            raise
+            return run(pop.take)
         except BaseException:
-            await self._undo(call)
+            run(pop.undo)
             raise
-        try:
-            self._client._check(call)
-        except DeadlineExceeded as error:
-            if timeout == 0 or error.outcome != Outcome.NOTHING_HAPPENED or not self._client._is_connected():
-                raise
-        if not call.state.table.size:
-            raise QueueEmpty(f"{self._name} has no item", Code.DEADLINE_EXCEEDED)
-        return call.rows()[1]
 
     def __repr__(self) -> str:
         return f"<WorkQueue {self._name!r}>"
-
-    async def _undo(self, pop: Call) -> None:
-        lib.conclave_stop_request(pop.state.stop)
-        try:
-            if (await _despite_cancellation(pop)).state.table.size:
-                await _despite_cancellation(Call().start(lib.conclave_queue_push_start, self._client._use(),
-                                                         self._c_name, pop.state.bytes, -1))
-        except Error as error:
-            if pop.state.table.size or error.outcome == Outcome.MAY_HAVE_HAPPENED:
-                logger.error("%s: an interrupted get() may have lost an item: %s", self._name, error)
 
 
 class AsyncWorkQueue:
@@ -75,7 +98,18 @@ class AsyncWorkQueue:
         self._inner = inner
 
     put = awaitable(WorkQueue.put)
-    get = awaitable(WorkQueue.get)
+
+    async def get(self, *, timeout: float | None = None) -> bytes:
+        """Like WorkQueue.get."""
+        pop = _Pop(self._inner, timeout)
+        try:
+            return await run_async(pop.take)
+        except asyncio.CancelledError:
+            await run_async(pop.undo)
+            raise
+        except BaseException:  # such as the end of a task whose loop was closed
+            run(pop.undo)
+            raise
 
     def __repr__(self) -> str:
         return f"<AsyncWorkQueue {self._inner._name!r}>"
