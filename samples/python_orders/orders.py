@@ -14,10 +14,6 @@ import conclave_sdk
 from fastapi import FastAPI, Request
 from fastapi.responses import JSONResponse
 
-# Neither line sends a request, so gunicorn may import this module before it forks (--preload).
-client = conclave_sdk.AsyncClient()
-order_queue = client.mutex("locks/order-queue", timeout=30)
-
 
 @dataclass(frozen=True)
 class Settings:
@@ -35,12 +31,12 @@ def load_settings(values: dict[str, str]) -> Settings:
 async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     """Runs in each worker, after gunicorn's fork."""
     zone = os.environ.get("ZONE", "default")
-    async with client:
+    async with conclave_sdk.AsyncClient() as client:
         # The errors of load_settings quote no secrets, so publishers may see them.
         config = await client.config("config/python-orders/", parse=load_settings, labels={"zone": zone},
                                      report_messages=True)
         async with client.register("orders", "127.0.0.1", int(os.environ.get("PORT", "8000")), zone=zone):
-            yield {"config": config}
+            yield {"client": client, "config": config}
 
 
 app = FastAPI(lifespan=lifespan)
@@ -59,7 +55,8 @@ async def settings(request: Request) -> dict[str, int | bool]:
 
 @app.post("/orders/next")
 async def process_next_order(request: Request) -> dict[str, int]:
-    async with order_queue as lock:
+    client: conclave_sdk.AsyncClient = request.state.client
+    async with client.mutex("locks/order-queue", timeout=30) as lock:
         last = await client.get("orders/processed")
         order = int(last.value) + 1 if last else 1
         await asyncio.sleep(request.state.config.value.work_ms / 1000)

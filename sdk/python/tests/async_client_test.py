@@ -137,3 +137,15 @@ def test_a_blocking_call_does_not_wait_for_a_task_of_its_own_thread(client):
             assert await opens_the_session > lock.token
 
     asyncio.run(main())
+
+
+def test_a_cancelled_release_continues(run):
+    @run
+    async def _(client):
+        mutex = client.mutex("a")
+        await mutex.acquire()
+        releasing = asyncio.ensure_future(mutex.release())
+        assert releasing.cancel() and await mutex.acquire(timeout=30)
+        await mutex.release()
+        with pytest.raises(TypeError, match="coroutine function"):
+            mutex(lambda: None)

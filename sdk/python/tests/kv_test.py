@@ -71,6 +71,7 @@ def test_a_transaction_runs_one_branch(client):
     (lambda c: c.put("k", "v", ttl=1, lease=7), ValueError, "ttl and lease"),
     (lambda c: c.commit(Put("k", "v", lease="7")), TypeError, "lease must be"),
     (lambda c: c.mutex(["a", "b"]), TypeError, "name must be"),
+    (lambda c: c.mutex("a", ""), ValueError, "is empty"),
     (lambda c: c.semaphore("s", 0), ValueError, "limit"),
     (lambda c: next(c.pages("k", size=0)), ValueError, "size"),
     (lambda c: Client(session_ttl=0), ValueError, "session_ttl"),

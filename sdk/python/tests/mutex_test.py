@@ -51,7 +51,7 @@ def test_tasks_share_a_mutex_in_all_three_forms(other):
     async def explicit():
         assert await asyncio.wait_for(mutex.acquire(), 60) is True
         await increment()
-        await asyncio.shield(mutex.release())
+        await mutex.release()
 
     async def main():
         async with client:

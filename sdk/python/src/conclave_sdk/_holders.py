@@ -69,6 +69,8 @@ class Holders:
 
     def __init__(self, client: Connection, name: object, recipe: str, arguments: tuple[object, ...],
                  timeout: float | None, *, exclusive: bool = True) -> None:
+        if not all(name if isinstance(name, tuple) else [name]):
+            raise ValueError("the name of a lock is empty")
         self._take = functools.partial(acquire, client, MultiLock if isinstance(name, tuple) else Lock, name, recipe,
                                        arguments)
         self._client, self._name, self._timeout, self._exclusive = client, name, timeout, exclusive
@@ -82,7 +84,7 @@ class Holders:
     async def take(self, owner: object, timeout: float | None = None) -> Lock:
         timeout = self._timeout if timeout is None else timeout
         if self._exclusive and wait_limit(timeout) is None and any(
-                statement.owner is owner and not lock._ended and statement.encloses_caller()
+                statement.owner is owner and lock._is_open() and statement.encloses_caller()
                 for statement, lock in self._blocks()):
             raise RuntimeError(f"{self._name!r} is not reentrant, and an enclosing `with` block holds it")
         return await self._take(timeout)

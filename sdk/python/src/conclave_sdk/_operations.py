@@ -87,8 +87,10 @@ def described_as(original: Callable[..., Any], method: F, returns: object = None
     """Like functools.wraps, but tools cannot unwrap the method and mistake it for the other kind of function."""
     signature = inspect.signature(original)
     del functools.update_wrapper(method, original).__wrapped__
-    vars(method)["__signature__"] = signature.replace(return_annotation=returns or signature.return_annotation)
-    method.__annotations__ = {**original.__annotations__, "return": returns or signature.return_annotation}
+    (first, *others), returns = signature.parameters.values(), returns or signature.return_annotation
+    vars(method)["__signature__"] = inspect.Signature([inspect.Parameter("self", first.kind), *others],
+                                                      return_annotation=returns)
+    method.__annotations__ = {**original.__annotations__, "return": returns}
     return method
 
 

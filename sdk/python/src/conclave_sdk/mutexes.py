@@ -33,7 +33,10 @@ class Mutex:
 
     @property
     def current(self) -> Lock:
-        """The Lock that this thread has acquired. Raises RuntimeError if there is none."""
+        """The Lock that this thread has acquired. Raises RuntimeError if there is none.
+
+        In a generator that may continue on another thread, use the result of its `with` statement instead.
+        """
         return self._holders.current(threading.current_thread())
 
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
@@ -95,9 +98,9 @@ class AsyncMutex:
 
         return Pending(acquire(asyncio.current_task()))
 
-    def release(self) -> Steps[None]:
-        """Like Mutex.release, for the calling task. Unlike that of asyncio.Lock, it must be awaited."""
-        return AsyncLock(self._holders.pop(asyncio.current_task())).close()
+    def release(self) -> Awaitable[None]:
+        """Like Mutex.release, for the calling task. It continues even if the result is cancelled or not awaited."""
+        return asyncio.shield(AsyncLock(self._holders.pop(asyncio.current_task())).close())
 
     async def __aenter__(self) -> AsyncLock:
         owner = asyncio.current_task()
@@ -108,6 +111,9 @@ class AsyncMutex:
         await AsyncLock(self._holders.pop(asyncio.current_task(), statement)).__aexit__(kind)
 
     def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Steps[T]]:
+        if not any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function)))):
+            raise TypeError("an AsyncMutex can only decorate a coroutine function")
+
         @functools.wraps(function)
         async def holding(*args: P.args, **kwargs: P.kwargs) -> T:
             async with self:
