@@ -43,7 +43,7 @@ CONCLAVE_API conclave_code conclave_commit_async(conclave_client* client, const 
                                                  conclave_error* error);
 
 // Locks, with the order, timeouts and errors of the blocking calls. `done` runs like the callbacks above, even after
-// the session is freed. It owns `lock`, which is NULL after an error. A session has at most 4,096 pending acquisitions.
+// the session is freed. It owns `lock`, which is NULL after an error. A session admits 32,768 pending acquisitions.
 typedef void (*conclave_lock_done)(conclave_lock* lock, const conclave_error* error, void* user);
 CONCLAVE_API conclave_code conclave_mutex_lock_async(conclave_session* session, conclave_str name, int64_t timeout_ms,
                                                      conclave_stop* stop, conclave_lock_done done, void* user,

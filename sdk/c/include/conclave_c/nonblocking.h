@@ -17,7 +17,7 @@
 //   runs inside the call.
 // - Arguments are copied, and handles may be freed while a call is pending; `done` still runs. Freeing a lock,
 //   leadership or presence releases it after its pending calls. Freeing a session, watch or view ends its waits.
-// - A client has at most 65,536 pending calls, and a session at most 4,096 pending acquisitions. Further calls complete
+// - A client has at most 65,536 pending calls, and a session 32,768 pending acquisitions. Further calls complete
 //   with CONCLAVE_RESOURCE_EXHAUSTED.
 // - Calls that are pending at the same time may be applied in any order. Waiters for one lock keep their order.
 //

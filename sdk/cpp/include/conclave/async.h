@@ -46,7 +46,7 @@ void commit_async(const Client& client, const Txn& txn, CallOptions call, Callba
 
 // Locks, with the order, options and errors of the blocking calls. `call.stop` cancels the wait; discarding the future
 // does not, but the lock is then released as soon as it is granted. The Mutex, SharedMutex or Semaphore need not
-// outlive the call. A session has at most 4,096 pending acquisitions; more fail with kResourceExhausted.
+// outlive the call. A session has at most 32,768 pending acquisitions; more fail with kResourceExhausted.
 std::future<Result<Lock>> lock_async(const Mutex& mutex, CallOptions call = {});
 std::future<Result<Lock>> lock_async(const SharedMutex& mutex, CallOptions call = {});
 std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, CallOptions call = {});

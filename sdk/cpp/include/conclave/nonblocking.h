@@ -13,7 +13,7 @@
 //   Presence releases it after its pending calls. Destroying a Session, Watch, view or Candidate ends its waits, and
 //   destroying a Registration ends the grace period of its drain.
 // - An exception from `done` is logged, and its result is destroyed.
-// - A client has at most 65,536 pending calls, and a session at most 4,096 pending acquisitions. Further calls complete
+// - A client has at most 65,536 pending calls, and a session 32,768 pending acquisitions. Further calls complete
 //   with kResourceExhausted.
 // - Calls that are pending at the same time may be applied in any order. Those of one session for one Mutex or
 //   Election keep their order.

@@ -18,7 +18,7 @@
 
 namespace conclave::inline v1::internal {
 
-constexpr std::size_t kAsyncAcquisitionsMax = 4096;  // pending per Session
+constexpr std::size_t kAsyncAcquisitionsMax = 32768;  // per Session; leaves half of a client's calls to the holders
 
 // Returns a live session, waiting for the replacement of a lost one.
 Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& source, const LockSpec& spec, Limit limit);

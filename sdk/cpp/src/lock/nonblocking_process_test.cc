@@ -256,7 +256,7 @@ TEST_F(Nonblocking, ClosingTheClientCompletesThePendingCloseOfASession) {
 }
 
 TEST_F(Nonblocking, SessionRefusesAcquisitionsBeyondItsLimit) {
-  constexpr int kLimit = 4096;
+  constexpr int kLimit = 32768;
   std::stop_source stop;
   std::atomic<int> cancelled{0};
   const Mutex mutex{session_, "held"};
