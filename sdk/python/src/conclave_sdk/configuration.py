@@ -205,14 +205,15 @@ class AsyncConfig(AsyncResource[Config[T]]):
 
 @blocking
 async def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]], T],
-                 on_change: Callable[[T], object] | None = None, on_rejected: Callable[[BaseException], object] | None = None,
+                 on_change: Callable[[T], object] | None = None,
+                 on_rejected: Callable[[BaseException], object] | None = None,
                  cache_file: File | None = None, adoption: bool = True, id: str | None = None,
                  labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
                  timeout: float | None = None) -> Config[T]:
     """Returns once `parse` has accepted a set, from the cluster or from `cache_file`.
 
     `parse` gets all values below the prefix, by the rest of their keys. An exception rejects them, keeps the last good
-    value and is passed to `on_rejected`. Until this call returns, they run on the calling thread, and afterwards on
+    value and is passed to `on_rejected`. Callbacks run on the calling thread until this call returns, and then on
     the Config's own thread. If the cluster comes back empty, the values stay unless `allow_empty` is set.
 
     With `adoption`, the program reports which release it runs or why it rejected one, and takes part in the canaries
