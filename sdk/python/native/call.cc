@@ -50,7 +50,7 @@ struct Registry {
 
 Registry* registry = new Registry;
 int process_id = ::getpid();
-[[maybe_unused]] const int kForkHandler = ::pthread_atfork(nullptr, nullptr, [] {
+[[maybe_unused]] const int fork_handler = ::pthread_atfork(nullptr, nullptr, [] {
   registry = new Registry;  // one of the parent's threads may have held the mutex
   process_id = ::getpid();
 });
