@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "conclave/async.h"
 #include "conclave/nonblocking.h"
 #include "support/test_fork.h"
 #include "support/test_server.h"
@@ -263,6 +264,8 @@ TEST_F(Nonblocking, SessionRefusesAcquisitionsBeyondItsLimit) {
   for (int i = 0; i < kLimit; ++i) {
     nonblocking::lock(mutex, {.stop = stop.get_token()},
                       [&](const Result<Lock>& lock) { cancelled += !lock && lock.error().code == Code::kCancelled; });
+    // Lets the client catch up, so that the wait below does not include starting all of them.
+    if (i % 1024 == 0) lock_async(Mutex(session_, "free")).get().or_throw().unlock().or_throw();
   }
   nonblocking::lock(mutex, {.stop = stop.get_token()}, probes_[0].handler());
   EXPECT_TRUE(probes_[0].completes());
