@@ -219,3 +219,21 @@ def test_an_asyncio_leader_proclaims(client):
             assert term.held and client.observe("leader").leader == Leader("uno", term.token)
 
     asyncio.run(main())
+
+
+def test_cancelled_acquisitions_log_nothing(client, caplog):
+    async def hold(name):
+        async with client.lock_async(name):
+            await asyncio.Future()
+
+    async def main():
+        for round_ in range(300):
+            tasks = [asyncio.create_task(hold(f"locks/{number}")) for number in range(30)]
+            await asyncio.sleep(round_ % 5 / 1000)
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+
+    asyncio.run(main())
+    eventually(lambda: not client.get_prefix("locks/"), 30, "all keys are removed")
+    assert "existed after its release" not in caplog.text

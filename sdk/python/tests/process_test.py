@@ -1,5 +1,4 @@
 """Signals, the GIL, fork() and the interpreter's exit."""
-import re
 import signal
 
 import pytest
@@ -66,9 +65,7 @@ def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(scr
                 client.lock("a", timeout=30).unlock()
         print(line > 10, lock.held)
         """)
-    output, errors = finishes(process)
-    # An acquisition that is interrupted in flight may cause this log line (docs/reference/sdk-locks.md).
-    assert (output, re.sub(r"a/\w+: deleted the key, which existed after its release\n", "", errors)) == ("True True\n", "")
+    assert finishes(process) == ("True True\n", "")
 
 
 def test_heartbeats_continue_while_the_gil_is_held(script):

@@ -89,8 +89,9 @@ Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldK
       value_(std::move(value)) {}
 
 Hold::~Hold() {
+  const auto removing = !removed_ && may_be_created() ? KeyAudit::of(*session_).removing(name_.key) : nullptr;
   if (began_at_) KeyAudit::of(*session_).release(name_.key, unanswered_);
-  if (!removed_ && may_be_created()) remove_in_background(session_, lock_key(), std::move(turn_));
+  if (!removed_ && may_be_created()) remove_in_background(session_, lock_key(), std::move(turn_), removing);
 }
 
 Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::string(name_of(kind_)) + what); }

@@ -56,6 +56,21 @@ void KeyAudit::release(const std::string& key, bool may_appear) {
     session->core().loop().post(weak_call(session.get(), [this](SessionCore& owner) { hurry(owner); }));
 }
 
+std::shared_ptr<void> KeyAudit::removing(const std::string& key) {
+  const MutexGuard lock(mutex_);
+  return {nullptr, [this, weak = session_, entry = removing_.insert(key)](std::nullptr_t) {
+            const auto owner = weak.lock();  // keeps this object alive
+            if (!owner) return;
+            const MutexGuard erasing(mutex_);
+            removing_.erase(entry);
+          }};
+}
+
+bool KeyAudit::is_being_removed(const std::string& key) {
+  const MutexGuard lock(mutex_);
+  return removing_.contains(key);
+}
+
 // A round that is due after the shortest pause is not postponed.
 void KeyAudit::hurry(SessionCore& session) {
   const bool due_soon = std::exchange(pause_, kAuditPauseMin) <= 2 * kAuditPauseMin;
@@ -134,8 +149,8 @@ void KeyAudit::remove(SessionCore& session, const KeyValue& kv) {
   txn.when(compare::create_revision(kv.key) == number(kv.create_revision))
       .then(op::del(kv.key), op::del(marker_key(kv.key)));
   send(session, txn_request(session.core().keys(), txn, Effect::kIdempotent),
-       [this, key = kv.key](SessionCore& owner, const Result<Reply>& reply) {
-         if (reply && reply->json["succeeded"].boolean())
+       [this, key = kv.key, stray = !is_being_removed(kv.key)](SessionCore& owner, const Result<Reply>& reply) {
+         if (stray && reply && reply->json["succeeded"].boolean())
            owner.core().log(LogLevel::kWarning, key + ": deleted the key, which existed after its release");
          check_next(owner);
        });

@@ -32,6 +32,8 @@ class KeyAudit {
   void created(const std::string& key, std::int64_t revision);
   // `may_appear`: a request that creates the key got no response.
   void release(const std::string& key, bool may_appear);
+  // Call before release(). Until the result is destroyed, the key is expected to exist, so deleting it logs nothing.
+  std::shared_ptr<void> removing(const std::string& key);
 
  private:
   struct Entry {
@@ -50,6 +52,7 @@ class KeyAudit {
   std::string stem(const std::string& key) const;  // without "-N"; empty unless the key is named after the lease
   std::int64_t revision_of(const std::string& key);
   void report_vanished(const std::string& key, std::int64_t revision);
+  bool is_being_removed(const std::string& key);
   bool was_released(const KeyValue& kv);
 
   const std::weak_ptr<SessionCore> session_;
@@ -64,6 +67,7 @@ class KeyAudit {
 
   AnnotatedMutex mutex_;
   std::map<std::string, Entry> in_use_ CONCLAVE_GUARDED_BY(mutex_);
+  std::multiset<std::string> removing_ CONCLAVE_GUARDED_BY(mutex_);
   std::deque<std::string> stems_ CONCLAVE_GUARDED_BY(mutex_);     // of keys without an owner value, oldest first
   std::deque<std::string> expected_ CONCLAVE_GUARDED_BY(mutex_);  // may appear; read if the keys cannot be listed
 };

@@ -13,6 +13,7 @@ struct Obligations {
   std::shared_ptr<void> busy;
   std::shared_ptr<void> pending;
   Turn turn;
+  std::shared_ptr<void> kept;
 };
 
 // If the session is lost, the key is deleted with its lease. KeyAudit deletes a key that may not be read now, or that
@@ -53,9 +54,10 @@ Txn key_removal(const LockKey& key) {
   return txn;
 }
 
-void remove_in_background(const std::shared_ptr<SessionCore>& session, LockKey key, Turn turn) {
+void remove_in_background(const std::shared_ptr<SessionCore>& session, LockKey key, Turn turn,
+                          std::shared_ptr<void> kept) {
   Core& core = session->core();
-  Obligations obligations{core.busy(), core.releases().begin(key.name), std::move(turn)};
+  Obligations obligations{core.busy(), core.releases().begin(key.name), std::move(turn), std::move(kept)};
   core.spawn(remove_key(session, std::move(key), std::move(obligations)));
 }
 

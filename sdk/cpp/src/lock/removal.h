@@ -23,7 +23,8 @@ struct LockKey {
 Txn key_removal(const LockKey& key);
 
 // Repeats key_removal() until it is certain or the session is over, then gives up `turn`. An unknown create revision is
-// read first.
-void remove_in_background(const std::shared_ptr<SessionCore>& session, LockKey key, Turn turn);
+// read first. `kept` lives as long as `turn`.
+void remove_in_background(const std::shared_ptr<SessionCore>& session, LockKey key, Turn turn,
+                          std::shared_ptr<void> kept = nullptr);
 
 }  // namespace conclave::inline v1::internal
