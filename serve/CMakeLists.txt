@@ -1,8 +1,8 @@
-# Listening sockets and the HTTP server that the console and the gateway share.
+# Listening sockets, the HTTP server and host name lookups for the console, the gateway and the probes.
 find_package(absl REQUIRED)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 
-add_library(conclave_serve STATIC certificate.cc http_server.cc listener.cc)
+add_library(conclave_serve STATIC certificate.cc http_server.cc listener.cc resolver.cc)
 target_link_libraries(conclave_serve PUBLIC conclave_options
   PRIVATE absl::strings absl::synchronization absl::time PkgConfig::GNUTLS PkgConfig::MICROHTTPD)

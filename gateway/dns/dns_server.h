@@ -20,6 +20,8 @@ struct DnsOptions {
   // Both are called for each query, and do not block.
   std::function<std::shared_ptr<const Catalog>()> catalog = nullptr;  // null gives SERVFAIL
   std::function<bool()> refused = nullptr;                            // true gives REFUSED
+  // Receives warnings, on any thread.
+  std::function<void(const std::string&)> log = nullptr;
 };
 
 // Serves queries from construction to destruction.
