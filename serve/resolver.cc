@@ -18,10 +18,11 @@ Resolver::Result system_lookup(const std::string& host) {
   if (host.find('\0') != std::string::npos) return {.error = EAI_NONAME};
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = AI_CANONNAME;
   addrinfo* list = nullptr;
   if (const int error = ::getaddrinfo(host.c_str(), nullptr, &hints, &list)) return {.error = error};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(list, ::freeaddrinfo);
-  Resolver::Result result;
+  Resolver::Result result{.canonical_name = list->ai_canonname != nullptr ? list->ai_canonname : host};
   for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
     std::array<char, NI_MAXHOST> text{};
     if (::getnameinfo(entry->ai_addr, entry->ai_addrlen, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST) == 0 &&

@@ -15,6 +15,7 @@ class Resolver {
   struct Result {
     std::vector<std::string> addresses = {};  // distinct IPv4 and IPv6 addresses, in the system's order of preference
     int error = 0;                            // an EAI_* code if there are no addresses
+    std::string canonical_name = {};          // after search domains and aliases
   };
   using Callback = std::function<void(const Result&)>;
   using Lookup = std::function<Result(const std::string& host)>;

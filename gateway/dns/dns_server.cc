@@ -1,5 +1,6 @@
 #include "gateway/dns/dns_server.h"
 
+#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
@@ -17,12 +18,13 @@ namespace gateway {
 class DnsServer::Impl {
  public:
   explicit Impl(DnsOptions options)
-      : address_(options.listen), udp_handler_(options), tcp_handler_(std::move(options)) {
+      : address_(options.listen), hosts_(options), udp_handler_(options, hosts_), tcp_handler_(options, hosts_) {
     if (stop_.get() < 0) throw std::system_error(errno, std::generic_category(), "cannot start the DNS server");
     open_sockets();
     dns::enable_packet_info(udp_.get());
-    udp_thread_ = start(dns::serve_udp, udp_.get(), udp_handler_);
-    tcp_thread_ = start(dns::serve_tcp, tcp_.get(), tcp_handler_);
+    udp_thread_ = start([this] { dns::serve_udp(udp_.get(), stop_.get(), udp_handler_); });
+    tcp_thread_ = start([this] { dns::serve_tcp(tcp_.get(), stop_.get(), tcp_handler_); });
+    check_thread_ = start([this, options = std::move(options)] { check_services(options); });
   }
 
   const serve::Address& address() const { return address_; }
@@ -51,14 +53,29 @@ class DnsServer::Impl {
     }
   }
 
-  std::jthread start(void (*loop)(int, int, dns::Handler&), int socket, dns::Handler& handler) const {
-    return std::jthread([loop, socket, &handler, stop = stop_.get()](const std::stop_token& token) {
+  // No query can carry an invalid name, so the services that have changed are checked every second.
+  void check_services(const DnsOptions& options) const {
+    dns::Warnings warnings(options);
+    const std::string domain = dns::normalize_domain(options.domain);
+    Index checked = 0;
+    for (pollfd stop{stop_.get(), POLLIN, 0}; ::poll(&stop, 1, 1000) <= 0;) {
+      const std::shared_ptr<const Catalog> catalog = options.catalog();
+      if (!catalog) continue;
+      for (const Service& service : catalog->services())
+        if (service.index > checked) dns::check_names(service, domain, warnings);
+      checked = catalog->index();
+    }
+  }
+
+  std::jthread start(std::function<void()> loop) const {
+    return std::jthread([loop = std::move(loop), stop = stop_.get()](const std::stop_token& token) {
       const std::stop_callback wake(token, [stop] { ::eventfd_write(stop, 1); });
-      loop(socket, stop, handler);
+      loop();
     });
   }
 
   serve::Address address_;
+  dns::HostCache hosts_;
   dns::Handler udp_handler_;
   dns::Handler tcp_handler_;
   dns::Descriptor udp_;
@@ -66,6 +83,7 @@ class DnsServer::Impl {
   dns::Descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
   std::jthread udp_thread_;
   std::jthread tcp_thread_;
+  std::jthread check_thread_;
 };
 
 DnsServer::DnsServer(DnsOptions options) : impl_(std::make_unique<Impl>(std::move(options))) {}

@@ -14,7 +14,6 @@ namespace {
 
 using Section = ResponseWriter::Section;
 
-constexpr std::size_t kMaxDomainLength = 200;  // leaves room for the SRV target of an IPv6 address
 constexpr std::size_t kSrvFieldsSize = 6;
 
 bool remove_suffix(std::string_view& name, std::string_view suffix) {
@@ -24,10 +23,10 @@ bool remove_suffix(std::string_view& name, std::string_view suffix) {
 }
 
 // The target for an IP address is HEX.addr.DOMAIN, which every gateway resolves, even after the instance has left.
-void encode_srv(const Endpoint& endpoint, const std::string& encoded_domain, std::string& data) {
+void encode_srv(const Endpoint& endpoint, int weight, const std::string& encoded_domain, std::string& data) {
   data.resize(kSrvFieldsSize);
   ldns_write_uint16(&data[0], 1);  // the priority
-  ldns_write_uint16(&data[2], endpoint.srv_weight);
+  ldns_write_uint16(&data[2], weight);
   ldns_write_uint16(&data[4], endpoint.port);
   if (endpoint.type == LDNS_RR_TYPE_CNAME) {
     data += endpoint.host;
@@ -37,32 +36,37 @@ void encode_srv(const Endpoint& endpoint, const std::string& encoded_domain, std
   data.append(absl::BytesToHexString(endpoint.host)).append("\4addr").append(encoded_domain);
 }
 
-}  // namespace
-
-Handler::Handler(DnsOptions options) : options_(std::move(options)), writer_(options_.ttl.count()) {
-  std::string domain = absl::AsciiStrToLower(absl::StripAsciiWhitespace(options_.domain));
-  if (domain.starts_with('.')) domain.erase(0, 1);
-  const auto encoded = encode_host_name(domain);
-  if (!encoded || domain.size() > kMaxDomainLength)
-    throw std::invalid_argument(
-        "invalid DNS domain \"" + options_.domain +
-        "\": expected dot-separated labels of 1 to 63 letters, digits, '-' or '_', and at most " +
-        std::to_string(kMaxDomainLength) + " characters");
-  if (options_.ttl.count() < 0 || options_.ttl.count() > INT32_MAX)
-    throw std::invalid_argument("invalid DNS TTL: expected 0 to " + std::to_string(INT32_MAX) + " seconds");
-  if (domain.ends_with('.')) domain.pop_back();
-  domain_ = "." + domain;
-  encoded_domain_ = *encoded;
+// nginx needs small weights: each unit costs 160 hash points, and one request to recover from a failure. HAProxy needs
+// large ones. Both query the same name, but nginx never uses EDNS and HAProxy always does, with the largest buffer if
+// it follows the manual. Other EDNS queries may be forwarded for either, and get the least that HAProxy can tell apart.
+int srv_weight(const Endpoint& endpoint, const Pool& pool, const Query& query) {
+  if (query.udp_limit == kMaxUdpResponse) return endpoint.haproxy_weight;
+  if (!query.edns || pool.largest_reduced_weight == 1) return endpoint.reduced_weight;
+  return endpoint.reduced_weight * std::min(kHaproxyWeightUnit, UINT16_MAX / pool.largest_reduced_weight);
 }
 
-std::string_view Handler::respond(std::string_view packet, Transport transport) {
+}  // namespace
+
+Handler::Handler(DnsOptions options, HostCache& hosts)
+    : options_(std::move(options)),
+      domain_(normalize_domain(options_.domain)),
+      encoded_domain_(encode_host_name(domain_.substr(1)).value_or("")),
+      names_(hosts),
+      writer_(options_.ttl.count()) {
+  if (options_.ttl.count() < 0 || options_.ttl.count() > INT32_MAX)
+    throw std::invalid_argument("invalid DNS TTL: expected 0 to " + std::to_string(INT32_MAX) + " seconds");
+}
+
+std::string_view Handler::respond(std::string_view packet, Transport transport, bool may_wait) {
+  waiting_ = false;
   const std::optional<Query> query = parse_query(packet);
   if (!query) {
     ++dropped_;
     return {};
   }
   writer_.start(*query, transport == Transport::kUdp ? query->udp_limit : LDNS_MAX_PACKETLEN);
-  const Rcode rcode = query->error == Rcode::kNoError ? resolve(*query) : query->error;
+  const Rcode rcode = query->error == Rcode::kNoError ? resolve(*query, may_wait) : query->error;
+  if (waiting_) return {};
   ++responses_[static_cast<std::size_t>(rcode)];
   return writer_.finish(*query, rcode);
 }
@@ -76,21 +80,29 @@ void Handler::add_counts(std::map<std::string, std::uint64_t>& by_result) const 
   by_result["dropped"] += dropped_;
 }
 
-Rcode Handler::resolve(const Query& query) {
+Rcode Handler::resolve(const Query& query, bool may_wait) {
   std::string_view name = query.name;
   if (!remove_suffix(name, domain_)) return Rcode::kRefused;
   const std::shared_ptr<const Catalog> catalog = options_.catalog();
   if (!catalog) return Rcode::kServFail;
   if (options_.refused()) return Rcode::kRefused;
 
-  const bool any = query.type == LDNS_RR_TYPE_ANY;  // gets one type of record, as RFC 8482 allows
-  const ldns_rr_type type = any ? LDNS_RR_TYPE_A : query.type;
+  const ldns_rr_type type = query.type;
   Rcode rcode = Rcode::kNxDomain;
-  if (name.empty() || name == ".service" || name == ".addr") {
+  if (name.empty() || name == ".service" || name == ".addr" || name == ".ns") {
     rcode = Rcode::kNoError;
-    if (name.empty() && (any || type == LDNS_RR_TYPE_SOA)) add_soa(Section::kAnswer, query, *catalog);
+    if (name.empty() && (type == LDNS_RR_TYPE_ANY || type == LDNS_RR_TYPE_SOA))
+      add_soa(Section::kAnswer, query, *catalog);
+    if (name.empty() && type == LDNS_RR_TYPE_NS)
+      writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, type, "\2ns" + encoded_domain_);
+    if (name == ".ns") add_own_address(type);
   } else if (remove_suffix(name, ".service")) {
-    rcode = answer_service(*catalog, name.substr(1), type);
+    if (const Pool* pool = names_.find(*catalog, std::string(name.substr(1)), type)) {
+      waiting_ = may_wait && pool->waiting;
+      if (waiting_ || pool->failed) return Rcode::kServFail;
+      rcode = Rcode::kNoError;
+      add_records(*pool, query);
+    }
   } else if (remove_suffix(name, ".addr")) {
     rcode = answer_address(name.substr(1), type);
   }
@@ -98,41 +110,43 @@ Rcode Handler::resolve(const Query& query) {
   return rcode;
 }
 
-Rcode Handler::answer_service(const Catalog& catalog, std::string_view name, ldns_rr_type type) {
-  const Pool* pool = names_.find(catalog, std::string(name), type);
-  if (pool == nullptr) return Rcode::kNxDomain;
-  if (type == LDNS_RR_TYPE_SRV) {
-    add_srv_records(*pool);
-    return Rcode::kNoError;
-  }
-  for (std::size_t i = 0, first = pick_first(*pool); i < pool->endpoints.size(); ++i) {
-    const Endpoint& endpoint = pool->endpoints[(first + i) % pool->endpoints.size()];
+void Handler::add_records(const Pool& pool, const Query& query) {
+  if (pool.type == LDNS_RR_TYPE_SRV) return add_srv_records(pool, query);
+  for (std::size_t i = 0, first = pick_first(pool); i < pool.endpoints.size(); ++i) {
+    const Endpoint& endpoint = pool.endpoints[(first + i) % pool.endpoints.size()];
     if (!writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, endpoint.type, endpoint.host)) break;
-    if (endpoint.type == LDNS_RR_TYPE_CNAME) break;  // a name has at most one
   }
-  return Rcode::kNoError;
+}
+
+void Handler::add_own_address(ldns_rr_type type) {
+  const std::optional<Endpoint> own = endpoint_of(options_.listen.host);
+  if (!own || own->type == LDNS_RR_TYPE_CNAME || own->host == std::string(own->host.size(), '\0')) return;
+  if (type == own->type || type == LDNS_RR_TYPE_ANY)
+    writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, own->type, own->host);
 }
 
 Rcode Handler::answer_address(std::string_view hex, ldns_rr_type type) {
   const bool ipv4 = hex.size() == 2 * sizeof(in_addr);
   if ((!ipv4 && hex.size() != 2 * sizeof(in6_addr)) || !std::ranges::all_of(hex, absl::ascii_isxdigit))
     return Rcode::kNxDomain;
-  if (type != (ipv4 ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA)) return Rcode::kNoError;
+  const ldns_rr_type family = ipv4 ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA;
+  if (type != family && type != LDNS_RR_TYPE_ANY) return Rcode::kNoError;
   std::string address;
   for (std::size_t i = 0; i < hex.size(); i += 2)
     address += static_cast<char>(ldns_hexdigit_to_int(hex[i]) * 16 + ldns_hexdigit_to_int(hex[i + 1]));
-  writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, type, address);
+  writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, family, address);
   return Rcode::kNoError;
 }
 
 // Addresses get only the space that the answers leave, because a client can query a target but not a missing answer.
-void Handler::add_srv_records(const Pool& pool) {
+void Handler::add_srv_records(const Pool& pool, const Query& query) {
+  if (!query.edns && pool.largest_reduced_weight > 1) writer_.forbid_caching();  // a cache could pass them to HAProxy
   absl::flat_hash_map<std::pair<std::string_view, ldns_rr_type>, std::size_t> target_offsets;
   target_offsets.reserve(std::min<std::size_t>(pool.endpoints.size(), 32));
   std::string data;
   for (std::size_t i = 0, first = pick_first(pool); i < pool.endpoints.size(); ++i) {
     const Endpoint& endpoint = pool.endpoints[(first + i) % pool.endpoints.size()];
-    encode_srv(endpoint, encoded_domain_, data);
+    encode_srv(endpoint, srv_weight(endpoint, pool, query), encoded_domain_, data);
     if (!writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, LDNS_RR_TYPE_SRV, data)) break;
     if (endpoint.type != LDNS_RR_TYPE_CNAME)
       target_offsets.try_emplace({endpoint.host, endpoint.type}, writer_.size() - data.size() + kSrvFieldsSize);

@@ -20,17 +20,20 @@ enum class Transport : std::uint8_t { kUdp, kTcp };
 // For one thread; only add_counts() may be called from others.
 class Handler {
  public:
-  explicit Handler(DnsOptions options);  // throws std::invalid_argument for a bad domain or TTL
+  Handler(DnsOptions options, HostCache& hosts);  // throws std::invalid_argument for a bad domain or TTL
 
   // The response is valid until the next call. It is empty if the packet is dropped.
-  std::string_view respond(std::string_view packet, Transport transport);
+  // With `may_wait`, it is also empty if the query needs a lookup in flight. waiting() is then true: call again later.
+  std::string_view respond(std::string_view packet, Transport transport, bool may_wait = false);
+  bool waiting() const { return waiting_; }
   void add_counts(std::map<std::string, std::uint64_t>& by_result) const;
 
  private:
-  Rcode resolve(const Query& query);
-  Rcode answer_service(const Catalog& catalog, std::string_view name, ldns_rr_type type);
+  Rcode resolve(const Query& query, bool may_wait);
   Rcode answer_address(std::string_view hex, ldns_rr_type type);
-  void add_srv_records(const Pool& pool);
+  void add_records(const Pool& pool, const Query& query);
+  void add_srv_records(const Pool& pool, const Query& query);
+  void add_own_address(ldns_rr_type type);
   void add_soa(ResponseWriter::Section section, const Query& query, const Catalog& catalog);
   std::size_t pick_first(const Pool& pool);
 
@@ -39,6 +42,7 @@ class Handler {
   std::string encoded_domain_;
   ServiceNames names_;
   ResponseWriter writer_;
+  bool waiting_ = false;
   std::mt19937_64 random_;
   std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(Rcode::kBadVers) + 1> responses_{};  // by Rcode
   std::atomic<std::uint64_t> dropped_ = 0;

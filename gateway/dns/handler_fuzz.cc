@@ -1,4 +1,6 @@
 // The input is a DNS packet. It is sent over both transports, and ldns parses the responses.
+#include <netdb.h>
+
 #include <cstdio>
 #include <cstdlib>
 #include <set>
@@ -30,12 +32,13 @@ std::shared_ptr<const Catalog> sample_catalog() {
 }
 
 void check_answers(const ldns_pkt* response, const Query& query) {
-  const ldns_rdf* name = ldns_rr_owner(ldns_rr_list_rr(ldns_pkt_question(response), 0));
+  const ldns_rr* question = ldns_rr_list_rr(ldns_pkt_question(response), 0);
   std::set<std::string_view> hosts;
   for (std::size_t i = 0; i < ldns_pkt_ancount(response); ++i) {
     const ldns_rr* record = ldns_rr_list_rr(ldns_pkt_answer(response), i);
     const ldns_rdf* last = ldns_rr_rdf(record, ldns_rr_rd_count(record) - 1);
-    require(ldns_rdf_compare(ldns_rr_owner(record), name) == 0, "answers have the name of the question");
+    require(ldns_rdf_compare(ldns_rr_owner(record), ldns_rr_owner(question)) == 0,
+            "answers have the name of the question");
     require(hosts.emplace(reinterpret_cast<const char*>(ldns_rdf_data(last)), ldns_rdf_size(last)).second,
             "answers are distinct");
   }
@@ -62,7 +65,11 @@ Packet checked_response(Handler& handler, std::string_view input, const Query& q
 
 void check_packet(std::string_view input) {
   static const auto catalog = sample_catalog();
-  static Handler handler({.domain = "conclave", .catalog = [] { return catalog; }, .refused = [] { return false; }});
+  // Lookups fail, so that responses do not depend on when they finish.
+  static HostCache hosts({.domain = "conclave"},
+                         [](const std::string&) { return serve::Resolver::Result{.error = EAI_AGAIN}; });
+  static Handler handler({.domain = "conclave", .catalog = [] { return catalog; }, .refused = [] { return false; }},
+                         hosts);
   const std::optional<Query> query = parse_query(input);
   if (!query) return require(handler.respond(input, Transport::kUdp).empty(), "garbage is dropped");
   const Packet udp = checked_response(handler, input, *query, Transport::kUdp);

@@ -2,21 +2,25 @@
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
+#include <absl/synchronization/notification.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <netdb.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <set>
 #include <stdexcept>
+#include <thread>
 #include <vector>
 
 namespace gateway::dns {
 namespace {
 
+using namespace std::chrono_literals;
 using conclave::Instance;
-using ::testing::AnyOf;
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
@@ -60,6 +64,32 @@ std::vector<Instance> many_instances(int count) {
   return instances;
 }
 
+bool eventually(const std::function<bool()>& condition) {
+  for (const auto deadline = Clock::now() + 30s; Clock::now() < deadline; std::this_thread::sleep_for(1ms))
+    if (condition()) return true;
+  return false;
+}
+
+// Replaces the system's resolver. The lookup of "slow" blocks until it is released.
+struct FakeHosts {
+  void set(const std::string& name, serve::Resolver::Result result) {
+    const absl::MutexLock lock(&mutex);
+    results[name] = std::move(result);
+  }
+
+  serve::Resolver::Result lookup(const std::string& name) {
+    ++lookups;
+    if (name == "slow") released.WaitForNotification();
+    const absl::MutexLock lock(&mutex);
+    return results.contains(name) ? results[name] : serve::Resolver::Result{.error = EAI_NONAME};
+  }
+
+  std::atomic<int> lookups = 0;
+  absl::Notification released;
+  absl::Mutex mutex;
+  std::map<std::string, serve::Resolver::Result> results ABSL_GUARDED_BY(mutex);
+};
+
 class DnsHandler : public ::testing::Test {
  protected:
   DnsOptions options(std::string domain, std::int64_t ttl = 7) {
@@ -79,7 +109,11 @@ class DnsHandler : public ::testing::Test {
   }
 
   Packet send(const std::string& query, Transport transport = Transport::kUdp) {
-    const std::string_view bytes = handler->respond(query, transport);
+    std::string_view bytes;
+    EXPECT_TRUE(eventually([&] {
+      bytes = handler->respond(query, transport, true);
+      return !handler->waiting();
+    }));
     ldns_pkt* packet = nullptr;
     if (ldns_wire2pkt(&packet, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()) != LDNS_STATUS_OK)
       throw std::runtime_error("no valid response");
@@ -87,8 +121,8 @@ class DnsHandler : public ::testing::Test {
   }
 
   // The answers for NAME.conclave, each as "TYPE DATA".
-  Strings answers(const std::string& name, const char* type = "A") {
-    Strings records = records_of(ldns_pkt_answer(send(encode_query(name + ".conclave", type)).get()));
+  Strings answers(const std::string& name, const char* type = "A", std::uint16_t edns_size = 8192) {
+    Strings records = records_of(ldns_pkt_answer(send(encode_query(name + ".conclave", type, edns_size)).get()));
     const std::string start = name + ".conclave. 7 IN ";
     for (std::string& record : records) {
       EXPECT_THAT(record, StartsWith(start));
@@ -114,7 +148,10 @@ class DnsHandler : public ::testing::Test {
   conclave::CatalogSnapshot snapshot{.revision = conclave::Revision{42}};
   std::shared_ptr<const Catalog> catalog = std::make_shared<Catalog>(snapshot, nullptr);
   bool refused = false;
-  std::unique_ptr<Handler> handler = std::make_unique<Handler>(options("conclave"));
+  std::shared_ptr<FakeHosts> fake = std::make_shared<FakeHosts>();
+  serve::Resolver::Lookup lookup = [state = fake](const std::string& name) { return state->lookup(name); };
+  HostCache hosts{options("conclave"), lookup};
+  std::unique_ptr<Handler> handler = std::make_unique<Handler>(options("conclave"), hosts);
 };
 
 TEST_F(DnsHandler, ListsEachUsableAddressOnce) {
@@ -141,7 +178,7 @@ TEST_F(DnsHandler, SrvTargetsAreAttachedAndResolve) {
     EXPECT_THAT(answers(name, "SRV"),
                 UnorderedElementsAre("SRV 1 25600 1 0a000001.addr.conclave.", "SRV 1 25600 2 0a000001.addr.conclave.",
                                      "SRV 1 2560 3 " + ipv6 + ".conclave."));
-    EXPECT_THAT(records_of(ldns_pkt_additional(send(encode_query(name + ".conclave", "SRV")).get())),
+    EXPECT_THAT(records_of(ldns_pkt_additional(send(encode_query(name + ".conclave", "SRV", 1232)).get())),
                 UnorderedElementsAre("0a000001.addr.conclave. 7 IN A 10.0.0.1", ipv6 + ".conclave. 7 IN AAAA fd00::1"));
   }
   EXPECT_THAT(answers("0A000001.addr"), ElementsAre("A 10.0.0.1"));
@@ -169,15 +206,116 @@ TEST_F(DnsHandler, DrawsTheFirstRecordByWeight) {
   EXPECT_NEAR(first["A 10.0.0.3"], 600, 50);
 }
 
-TEST_F(DnsHandler, HostNamesAreAliasesOnlyWithoutAddresses) {
-  set("db", {{.address = "A.example"}, {.address = "b.example."}, {.address = "fe80::1%eth0"}, {.address = "a..b"}});
-  EXPECT_THAT(answers("db.service", "SRV"),
-              UnorderedElementsAre("SRV 1 25600 0 a.example.", "SRV 1 25600 0 b.example."));
-  for (const char* type : {"A", "AAAA", "CNAME"})
-    EXPECT_THAT(answers("db.service", type), ElementsAre(AnyOf("CNAME a.example.", "CNAME b.example.")));
-  set("db", {{.address = "a.example"}, {.address = "10.0.0.1"}});
-  EXPECT_THAT(answers("db.service"), ElementsAre("A 10.0.0.1"));
-  for (const char* type : {"AAAA", "CNAME"}) expect_no_records("db.service", type, LDNS_RCODE_NOERROR);
+TEST_F(DnsHandler, SrvWeightsAreAsSmallAsTheClientAllows) {
+  using Weights = std::vector<int>;
+  struct Case {
+    Weights registered, without_edns, with_edns;
+    std::uint32_t ttl_without_edns = 0;
+  };
+  for (const Case& each : std::vector<Case>{{{100, 100}, {1, 1}, {1, 1}, 7},
+                                            {{300, 100}, {3, 1}, {768, 256}},
+                                            {{65535, 32767}, {100, 50}, {25600, 12800}},
+                                            {{500, 1}, {500, 1}, {65500, 131}},
+                                            {{65535, 1}, {1000, 1}, {65000, 65}}}) {
+    set("web", {{.address = "::1", .port = 0, .weight = each.registered[0]},
+                {.address = "::1", .port = 1, .weight = each.registered[1]}});
+    for (const int edns_size : {0, 512, 1232}) {
+      const Packet response = send(encode_query("_web._tcp.service.conclave", "SRV", edns_size));
+      Weights weights(2);
+      for (std::size_t i = 0; i < ldns_pkt_ancount(response.get()); ++i) {
+        const ldns_rr* record = ldns_rr_list_rr(ldns_pkt_answer(response.get()), i);
+        weights.at(ldns_rdf2native_int16(ldns_rr_rdf(record, 2))) = ldns_rdf2native_int16(ldns_rr_rdf(record, 1));
+        EXPECT_EQ(ldns_rr_ttl(record), edns_size == 0 ? each.ttl_without_edns : 7);
+      }
+      EXPECT_EQ(weights, edns_size == 0 ? each.without_edns : each.with_edns);
+    }
+  }
+}
+
+TEST_F(DnsHandler, HostNamesBecomeAddresses) {
+  fake->set("a.example", {{"::1", "10.0.0.3", "10.0.0.2"}});
+  set("db", {{.address = "a.example"},
+             {.address = "10.0.0.1"},
+             {.address = "Unknown.example."},
+             {.address = "fe80::1%eth0"},
+             {.address = "a..b"},
+             {.address = "drained", .draining = true}});
+  EXPECT_THAT(answers("db.service"), UnorderedElementsAre("A 10.0.0.1", "A 10.0.0.2", "A 10.0.0.3"));
+  EXPECT_THAT(answers("db.service", "AAAA"), ElementsAre("AAAA ::1"));
+  EXPECT_THAT(answers("db.service", "SRV", 1232),
+              UnorderedElementsAre("SRV 1 1 0 0a000001.addr.conclave.", "SRV 1 1 0 0a000002.addr.conclave.",
+                                   "SRV 1 1 0 unknown.example."));
+  expect_no_records("db.service", "CNAME", LDNS_RCODE_NOERROR);
+  EXPECT_EQ(fake->lookups, 2);
+}
+
+TEST_F(DnsHandler, DoesNotLookUpNamesInItsOwnDomain) {
+  set("db", {{.address = "db.service.conclave"}, {.address = "DB.service.Conclave."}});
+  expect_no_records("db.service", "A", LDNS_RCODE_NOERROR);
+  EXPECT_THAT(answers("db.service", "SRV", 0), ElementsAre("SRV 1 1 0 db.service.conclave."));
+  EXPECT_EQ(fake->lookups, 0);
+}
+
+TEST_F(DnsHandler, ALateLookupAffectsOnlyItsInstance) {
+  fake->set("slow", {{"10.0.0.2"}});
+  fake->set("fast", {{"10.0.0.1"}});
+  set("db", {{.address = "slow"}});
+  set("mixed", {{.address = "slow"}, {.address = "fast"}});
+  const std::string query = encode_query("db.service.conclave", "A");
+  EXPECT_THAT(handler->respond(query, Transport::kUdp, true), IsEmpty());
+  EXPECT_TRUE(handler->waiting());
+  EXPECT_FALSE(handler->respond(query, Transport::kUdp, false).empty());
+  EXPECT_THAT(answers("mixed.service"), ElementsAre("A 10.0.0.1"));
+  expect_no_records("mixed.service", "AAAA", LDNS_RCODE_NOERROR);
+  EXPECT_EQ(status(query), "SERVFAIL");
+  fake->released.Notify();
+  EXPECT_TRUE(eventually([&] { return answers("db.service") == Strings{"A 10.0.0.2"}; }));
+  EXPECT_EQ(fake->lookups, 2);
+}
+
+TEST_F(DnsHandler, CachedHostsFollowChangesAndOutlastResolverFailures) {
+  const auto refresh = [&](serve::Resolver::Result result, Clock::duration later = 1min) {
+    fake->set("a", std::move(result));
+    const auto now = Clock::now();
+    EXPECT_GT(hosts.find("a", now + later).wait_until, now + later);
+    EXPECT_TRUE(eventually([&] { return hosts.find("a", now).wait_until < now; }));
+    return hosts.find("a", now).addresses;
+  };
+  EXPECT_THAT(refresh({{"10.0.0.1"}}), ElementsAre("10.0.0.1"));
+  EXPECT_THAT(refresh({{"10.0.0.2"}}), ElementsAre("10.0.0.2"));
+  EXPECT_THAT(refresh({.error = EAI_AGAIN}), ElementsAre("10.0.0.2"));
+  EXPECT_THAT(refresh({.error = EAI_NONAME}), IsEmpty());
+  EXPECT_THAT(refresh({Strings(100, "10.0.0.1")}), SizeIs(16));
+  EXPECT_THAT(refresh({.error = EAI_AGAIN}, 1h), IsEmpty()) << "an unused name is evicted";
+}
+
+TEST_F(DnsHandler, TheResolverSharesBoundsAndAbandonsLookups) {
+  const auto captured = std::make_shared<int>();
+  {
+    serve::Resolver resolver(4, lookup);
+    const auto done = [captured](const serve::Resolver::Result&) { ADD_FAILURE(); };
+    for (int i = 0; i < serve::Resolver::kMaxPending; ++i) ASSERT_TRUE(resolver.resolve("slow", done));
+    EXPECT_FALSE(resolver.resolve("other", done));
+    EXPECT_TRUE(eventually([&] { return fake->lookups > 0; }));
+  }
+  EXPECT_EQ(captured.use_count(), 1);
+  EXPECT_EQ(fake->lookups, 1);
+  fake->released.Notify();
+}
+
+TEST_F(DnsHandler, WarningsAreDistinctAndBounded) {
+  Strings lines;
+  Warnings warnings({.log = [&](const std::string& line) { lines.push_back(line); }});
+  set("a..b", {{.address = "::1", .tags = {"x"}}});
+  set(std::string(63, 'b'), {{.address = "::1"}});
+  set("web", {{.address = "x.conclave", .tags = {"v1.2", "rule=Host(`a`)", "urlprefix-/", "new\nline", "x."}}});
+  for (int round = 0; round < 2; ++round)
+    for (const Service& service : catalog->services()) check_names(service, ".conclave", warnings);
+  EXPECT_THAT(lines, ElementsAre(HasSubstr("\"a..b.service"), HasSubstr("b._tcp"), HasSubstr("new\\nline.web"),
+                                 HasSubstr("x..web"), HasSubstr("within --domain")));
+  for (int i = 0; i < 200; ++i) warnings.add(std::to_string(i));
+  ASSERT_THAT(lines, SizeIs(100));
+  EXPECT_THAT(lines.back(), HasSubstr("suppressing"));
 }
 
 TEST_F(DnsHandler, NamesAndTagsMayHaveDotsUnderscoresAndAnyCase) {
@@ -284,12 +422,12 @@ TEST_F(DnsHandler, DropsResponsesAndGarbage) {
 }
 
 TEST_F(DnsHandler, NormalizesAndValidatesItsOptions) {
-  handler = std::make_unique<Handler>(options(" .EU.Conclave. "));
+  handler = std::make_unique<Handler>(options(" .EU.Conclave. "), hosts);
   EXPECT_THAT(answers("eu", "SOA"), ElementsAre(StartsWith("SOA ns.eu.conclave. ")));
   for (const std::string& domain :
        Strings{"", ".", "..", "a..b", "a b", "a..", std::string(64, 'a'), absl::StrJoin(Strings(101, "a"), ".")})
-    EXPECT_THROW(Handler{options(domain)}, std::invalid_argument) << domain;
-  EXPECT_THROW(Handler{options("conclave", INT32_MAX + 1LL)}, std::invalid_argument);
+    EXPECT_THROW(Handler(options(domain), hosts), std::invalid_argument) << domain;
+  EXPECT_THROW(Handler(options("conclave", INT32_MAX + 1LL), hosts), std::invalid_argument);
 }
 
 }  // namespace

@@ -1,16 +1,19 @@
 #include "gateway/dns/message.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <netinet/in.h>
 
 #include <algorithm>
 #include <cstring>
 #include <new>
+#include <stdexcept>
 
 namespace gateway::dns {
 namespace {
 
 constexpr std::string_view kOptStart{"\0\0\x29", 3};  // the root name and the type OPT
+constexpr std::size_t kMaxDomainLength = 200;         // leaves room for the SRV target of an IPv6 address
 constexpr std::size_t kOptSize = 11;
 constexpr std::size_t kTypeAndClassSize = 4;
 constexpr std::size_t kRecordFieldsSize = 10;
@@ -57,7 +60,11 @@ Rcode read_edns(std::string_view packet, Query& query) {
 
 std::optional<Query> parse_query(std::string_view packet) {
   const auto* header = reinterpret_cast<const std::uint8_t*>(packet.data());
-  if (packet.size() < LDNS_HEADER_SIZE || LDNS_QR_WIRE(header) != 0 || LDNS_QDCOUNT(header) != 1) return std::nullopt;
+  if (packet.size() < LDNS_HEADER_SIZE || LDNS_QR_WIRE(header) != 0) return std::nullopt;
+  if (LDNS_QDCOUNT(header) != 1) {
+    if (LDNS_OPCODE_WIRE(header) != LDNS_PACKET_QUERY) return std::nullopt;
+    return Query{.echo = packet.substr(0, LDNS_HEADER_SIZE), .error = Rcode::kFormErr};
+  }
   std::size_t position = LDNS_HEADER_SIZE;
   const Record question = read_record(packet, position, LDNS_SECTION_QUESTION);
   if (!question) return std::nullopt;
@@ -76,6 +83,23 @@ std::optional<Query> parse_query(std::string_view packet) {
            query.type == LDNS_RR_TYPE_IXFR)
     query.error = Rcode::kRefused;
   return query;
+}
+
+std::string normalize_domain(const std::string& option) {
+  std::string domain = absl::AsciiStrToLower(absl::StripAsciiWhitespace(option));
+  if (domain.starts_with('.')) domain.erase(0, 1);
+  if (!encode_host_name(domain) || domain.size() > kMaxDomainLength)
+    throw std::invalid_argument(
+        "invalid DNS domain \"" + option +
+        "\": expected dot-separated labels of 1 to 63 letters, digits, '-' or '_', and at most " +
+        std::to_string(kMaxDomainLength) + " characters");
+  if (domain.ends_with('.')) domain.pop_back();
+  return "." + domain;
+}
+
+bool in_domain(std::string_view host, std::string_view domain) {
+  if (host.ends_with('.')) host.remove_suffix(1);
+  return absl::EndsWithIgnoreCase({host.data(), host.size()}, {domain.data(), domain.size()});
 }
 
 std::optional<std::string> encode_host_name(const std::string& name) {
@@ -104,12 +128,14 @@ ResponseWriter::ResponseWriter(std::uint32_t ttl)
 
 void ResponseWriter::start(const Query& query, std::size_t limit) {
   limit_ = limit - (query.edns ? kOptSize : 0);
+  cacheable_ = true;
   ldns_buffer_clear(buffer_.get());
   ldns_buffer_write(buffer_.get(), query.echo.data(), query.echo.size());
   std::uint8_t* header = ldns_buffer_begin(buffer_.get());
   header[2] &= LDNS_OPCODE_MASK | LDNS_RD_MASK;
   header[3] &= LDNS_CD_MASK;
   LDNS_QR_SET(header);
+  ldns_write_uint16(header + LDNS_QDCOUNT_OFF, query.echo.size() > LDNS_HEADER_SIZE ? 1 : 0);
   std::fill(header + LDNS_ANCOUNT_OFF, header + LDNS_HEADER_SIZE, 0);
 }
 
@@ -129,7 +155,7 @@ bool ResponseWriter::add(Section section, std::size_t owner, ldns_rr_type type, 
     ldns_buffer_write(out, name, name_size);
   ldns_buffer_write_u16(out, type);
   ldns_buffer_write_u16(out, LDNS_RR_CLASS_IN);
-  ldns_buffer_write_u32(out, ttl_);
+  ldns_buffer_write_u32(out, cacheable_ ? ttl_ : 0);
   ldns_buffer_write_u16(out, data.size());
   ldns_buffer_write(out, data.data(), data.size());
   count_record(section);

@@ -26,7 +26,9 @@ struct Query {
   Rcode error = Rcode::kNoError;  // set if the query is invalid or unsupported, whatever its name
 };
 
-std::optional<Query> parse_query(std::string_view packet);  // nothing for a response, or without one readable question
+std::optional<Query> parse_query(std::string_view packet);  // nothing for a response or an unreadable question
+std::string normalize_domain(const std::string& option);    // to the form of Query::name; throws std::invalid_argument
+bool in_domain(std::string_view host, std::string_view domain);        // `domain` is normalized
 std::optional<std::string> encode_host_name(const std::string& name);  // in lower case; nothing if it is invalid
 std::string encode_soa(const std::string& encoded_domain, std::uint32_t serial, std::uint32_t ttl);
 
@@ -43,6 +45,7 @@ class ResponseWriter {
   explicit ResponseWriter(std::uint32_t ttl);
 
   void start(const Query& query, std::size_t limit);
+  void forbid_caching() { cacheable_ = false; }  // for the remaining records of this response
   // `owner` is the offset of an uncompressed name in this response. Returns false if the record does not fit.
   bool add(Section section, std::size_t owner, ldns_rr_type type, std::string_view data);
   std::size_t size() const { return ldns_buffer_position(buffer_.get()); }
@@ -53,6 +56,7 @@ class ResponseWriter {
 
   std::unique_ptr<ldns_buffer, decltype(&ldns_buffer_free)> buffer_;
   std::uint32_t ttl_;
+  bool cacheable_ = true;
   std::size_t limit_ = 0;
 };
 

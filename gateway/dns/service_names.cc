@@ -17,6 +17,29 @@ constexpr std::size_t kMaxCachedItems = 1'000'000;  // endpoints and tags, of ab
 constexpr std::size_t kItemsPerContainer = 8;
 constexpr std::string_view kTcpSuffix = "._tcp";
 
+// Reduced weights are rounded to a maximum of 100, or up to 1,000 if the smallest share needs that.
+void set_srv_weights(Pool& pool, const std::vector<std::uint64_t>& weights) {
+  if (weights.empty()) return;
+  const auto [smallest, largest] = std::ranges::minmax(weights);
+  std::uint64_t divisor = 0;
+  for (const std::uint64_t weight : weights) divisor = std::gcd(divisor, weight);
+  const std::uint64_t reduced = std::min(largest / divisor, std::clamp<std::uint64_t>(largest / smallest, 100, 1000));
+  const std::uint64_t scaled = std::min<std::uint64_t>(largest * kHaproxyWeightUnit, UINT16_MAX);
+  pool.largest_reduced_weight = static_cast<int>(reduced);
+  for (std::size_t i = 0; i < weights.size(); ++i) {
+    pool.endpoints[i].reduced_weight = std::max<std::uint64_t>(1, (weights[i] * reduced + largest / 2) / largest);
+    pool.endpoints[i].haproxy_weight = std::max<std::uint64_t>(1, weights[i] * scaled / largest);
+  }
+}
+
+void insert_parents(absl::flat_hash_set<std::string>& names, const std::string& name) {
+  if (name.size() > LDNS_MAX_DOMAINLEN) return;
+  for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1))
+    names.insert(absl::AsciiStrToLower(name.substr(dot + 1)));
+}
+
+}  // namespace
+
 std::optional<Endpoint> endpoint_of(const std::string& address) {
   std::array<char, LDNS_IP6ADDRLEN> ip{};
   if (::inet_pton(AF_INET, address.c_str(), ip.data()) == 1)
@@ -27,53 +50,51 @@ std::optional<Endpoint> endpoint_of(const std::string& address) {
   return std::nullopt;
 }
 
-// HAProxy divides SRV weights by 256, so they are multiplied by that, or by as much as fits in 16 bits.
-void set_srv_weights(std::vector<Endpoint>& endpoints, const std::vector<std::uint64_t>& weights) {
-  if (weights.empty()) return;
-  const std::uint64_t largest = std::ranges::max(weights);
-  const std::uint64_t scaled = std::min<std::uint64_t>(largest * 256, UINT16_MAX);
-  for (std::size_t i = 0; i < weights.size(); ++i)
-    endpoints[i].srv_weight = std::max<std::uint64_t>(1, weights[i] * scaled / largest);
+// A host name becomes its addresses. A CNAME could not coexist with other records, and dnsmasq does not follow one.
+std::vector<Endpoint> ServiceNames::endpoints_of(const std::string& address, Clock::time_point now, Pool& pool) {
+  const std::optional<Endpoint> endpoint = endpoint_of(address);
+  if (!endpoint) return {};
+  if (endpoint->type != LDNS_RR_TYPE_CNAME) return {*endpoint};
+  const HostCache::Host host = hosts_.find(address, now);
+  pool.waiting |= now < host.wait_until;
+  pool.failed |= !host.known;
+  pool.expiry = now + (pool.waiting ? kLookupPollInterval : std::chrono::seconds(1));
+  std::vector<Endpoint> resolved;
+  for (const std::string& ip : host.addresses)
+    if (auto found = endpoint_of(ip)) resolved.push_back(std::move(*found));
+  if (resolved.empty()) return {*endpoint};
+  if (pool.type == LDNS_RR_TYPE_SRV) resolved.resize(1);  // more records would multiply the instance's share
+  return resolved;
 }
 
-Pool build_pool(const Service& service, const std::string& tag, ldns_rr_type type) {
-  std::vector<Endpoint> endpoints;
+Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ldns_rr_type type) {
+  const Clock::time_point start = Clock::now();
+  Pool pool{.type = type};
   std::vector<std::uint64_t> weights;
   absl::flat_hash_map<std::tuple<std::string, ldns_rr_type, std::uint16_t>, std::size_t> positions;
   bool has_ip_address = false;
   for (const conclave::Instance& instance : service.list->instances) {
     if (!instance.usable() || (!tag.empty() && !instance.has_tag(tag))) continue;
-    std::optional<Endpoint> endpoint = endpoint_of(instance.address);
-    if (!endpoint) continue;
-    has_ip_address |= endpoint->type != LDNS_RR_TYPE_CNAME;
-    if (type == LDNS_RR_TYPE_SRV)
-      endpoint->port = instance.port;
-    else if (endpoint->type != type)
-      continue;
-    const auto [position, added] =
-        positions.try_emplace({endpoint->host, endpoint->type, endpoint->port}, endpoints.size());
-    if (added) {
-      endpoints.push_back(std::move(*endpoint));
-      weights.push_back(0);
+    std::vector<Endpoint> endpoints = endpoints_of(instance.address, start, pool);
+    has_ip_address |= !endpoints.empty() && endpoints[0].type != LDNS_RR_TYPE_CNAME;
+    if (type != LDNS_RR_TYPE_SRV) std::erase_if(endpoints, [&](const Endpoint& each) { return each.type != type; });
+    for (Endpoint& endpoint : endpoints) {
+      if (type == LDNS_RR_TYPE_SRV) endpoint.port = instance.port;
+      const auto [position, added] =
+          positions.try_emplace({endpoint.host, endpoint.type, endpoint.port}, weights.size());
+      if (added) {
+        pool.endpoints.push_back(std::move(endpoint));
+        weights.push_back(0);
+      }
+      weights[position->second] += std::max<std::uint64_t>(1, instance.weight / endpoints.size());
     }
-    weights[position->second] += instance.weight;
   }
-  // A name cannot have both addresses and a CNAME.
-  if (type == LDNS_RR_TYPE_CNAME && has_ip_address) return {};
-  if ((type == LDNS_RR_TYPE_A || type == LDNS_RR_TYPE_AAAA) && !has_ip_address)
-    return build_pool(service, tag, LDNS_RR_TYPE_CNAME);
-  set_srv_weights(endpoints, weights);
-  std::partial_sum(weights.begin(), weights.end(), weights.begin());
-  return {std::move(endpoints), std::move(weights)};
+  pool.failed &= !has_ip_address;
+  set_srv_weights(pool, weights);
+  std::partial_sum(weights.begin(), weights.end(), std::back_inserter(pool.cumulative_weights));
+  if (pool.expiry) *pool.expiry += 10 * (Clock::now() - start);  // limits the time spent on rebuilding a large pool
+  return pool;
 }
-
-void insert_parents(absl::flat_hash_set<std::string>& names, const std::string& name) {
-  if (name.size() > LDNS_MAX_DOMAINLEN) return;
-  for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1))
-    names.insert(absl::AsciiStrToLower(name.substr(dot + 1)));
-}
-
-}  // namespace
 
 const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, ldns_rr_type type) {
   if (cached_items_ > kMaxCachedItems) {
@@ -88,7 +109,7 @@ const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, 
   // SERVFAIL, and keep its servers.
   if (const Service* service = below_tcp && stem.starts_with('_') ? catalog.find(stem.substr(1)) : nullptr) {
     const Pool& pool = pool_of(*service, "", LDNS_RR_TYPE_SRV);
-    if (!pool.endpoints.empty()) return type == LDNS_RR_TYPE_SRV ? &pool : &empty_;
+    if (!pool.endpoints.empty()) return type == LDNS_RR_TYPE_SRV || type == LDNS_RR_TYPE_ANY ? &pool : &empty_;
   }
 
   // Any dot can separate the tag from the service. The longest service name that has the tag wins.
@@ -111,11 +132,14 @@ ServiceNames::Entry& ServiceNames::entry_of(const Service& service) {
 }
 
 const Pool& ServiceNames::pool_of(const Service& service, const std::string& tag, ldns_rr_type type) {
-  if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_SRV && type != LDNS_RR_TYPE_CNAME)
-    return empty_;
+  if (type == LDNS_RR_TYPE_ANY) {  // gets one type of record, as RFC 8482 allows
+    const Pool& ipv4 = pool_of(service, tag, LDNS_RR_TYPE_A);
+    return ipv4.endpoints.empty() && !ipv4.waiting ? pool_of(service, tag, LDNS_RR_TYPE_AAAA) : ipv4;
+  }
+  if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_SRV) return empty_;
   const auto [found, added] = entry_of(service).pools.try_emplace({tag, type});
   Pool& pool = found->second;
-  if (added) {
+  if (added || (pool.expiry && Clock::now() >= *pool.expiry)) {
     pool = build_pool(service, tag, type);
     cached_items_ += kItemsPerContainer + pool.endpoints.size();
   }

@@ -11,26 +11,40 @@
 #include <utility>
 #include <vector>
 
+#include "gateway/dns/host_cache.h"
 #include "gateway/dns/ldns_library.h"
 #include "gateway/view/catalog.h"
 
 namespace gateway::dns {
 
+constexpr int kHaproxyWeightUnit = 256;  // HAProxy divides SRV weights by this, rounding up
+
 struct Endpoint {
   std::string host = {};  // the data of a record of `type`
-  ldns_rr_type type{};    // A or AAAA, or CNAME for a host name
+  ldns_rr_type type{};    // A or AAAA, or CNAME for an SRV target that does not resolve
   std::uint16_t port = 0;
-  std::uint16_t srv_weight = 0;
+  std::uint16_t reduced_weight = 0;  // in lowest terms
+  std::uint16_t haproxy_weight = 0;
 };
+
+std::optional<Endpoint> endpoint_of(const std::string& address);  // nothing unless it is an IP address or a host name
 
 // Distinct endpoints. Instances that share one add up their weights.
 struct Pool {
   std::vector<Endpoint> endpoints = {};
   std::vector<std::uint64_t> cumulative_weights = {};
+  ldns_rr_type type{};
+  int largest_reduced_weight = 1;
+  // These apply if an instance has a host name.
+  bool waiting = false;  // for a lookup
+  bool failed = false;   // no instance has an IP address, and a lookup is late or has failed
+  std::optional<Clock::time_point> expiry = std::nullopt;
 };
 
 class ServiceNames {
  public:
+  explicit ServiceNames(HostCache& hosts) : hosts_(hosts) {}
+
   // `name` is NAME, TAG.NAME or _NAME._tcp, in lower case. Returns null if neither it nor a name below it exists.
   // The result is valid until the next call.
   const Pool* find(const Catalog& catalog, const std::string& name, ldns_rr_type type);
@@ -47,11 +61,14 @@ class ServiceNames {
     absl::flat_hash_map<std::pair<std::string, ldns_rr_type>, Pool> pools;  // by tag and query type
   };
 
+  std::vector<Endpoint> endpoints_of(const std::string& address, Clock::time_point now, Pool& pool);
+  Pool build_pool(const Service& service, const std::string& tag, ldns_rr_type type);
   Entry& entry_of(const Service& service);
   const Pool& pool_of(const Service& service, const std::string& tag, ldns_rr_type type);
   const Tags& tags_of(const Service& service);
   const NameSet& parents_of_services(const Catalog& catalog);
 
+  HostCache& hosts_;
   absl::flat_hash_map<std::string, Entry> entries_;  // by service
   std::size_t cached_items_ = 0;                     // added since entries_ was last cleared
   NameSet parents_;

@@ -16,8 +16,6 @@
 namespace gateway::dns {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
 constexpr std::size_t kMaxConnections = 512;
 constexpr std::chrono::seconds kIdleTimeout{10};  // between complete queries
 constexpr int kTickMilliseconds = 500;
@@ -33,7 +31,10 @@ class Connection {
     ::setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &kSendBufferSize, sizeof kSendBufferSize);
   }
 
-  pollfd interest() const { return {socket_.get(), static_cast<short>(output_.empty() ? POLLIN : POLLOUT), 0}; }
+  pollfd interest() const {
+    return {waiting_ ? -1 : socket_.get(), static_cast<short>(output_.empty() ? POLLIN : POLLOUT), 0};
+  }
+  bool waiting() const { return waiting_; }  // for a lookup; advance() then repeats the query
   Clock::time_point deadline() const { return deadline_; }
   bool advance(Handler& handler) { return output_.empty() ? receive(handler) : send(); }  // false: close it
 
@@ -49,10 +50,14 @@ class Connection {
       if (count <= 0) return count < 0 && errno == EAGAIN;
       received_ += count;
     }
-    const std::string_view response = handler.respond({&input_[kLengthSize], received_ - kLengthSize}, Transport::kTcp);
-    if (response.empty()) return false;
+    const Clock::time_point now = Clock::now();
+    if (!waiting_) deadline_ = now + kIdleTimeout;
+    const bool may_wait = now < deadline_ - kIdleTimeout + kMaxLookupWait;
+    const std::string_view response =
+        handler.respond({&input_[kLengthSize], received_ - kLengthSize}, Transport::kTcp, may_wait);
+    waiting_ = handler.waiting();
+    if (response.empty()) return waiting_;
     received_ = 0;
-    deadline_ = Clock::now() + kIdleTimeout;
     output_.assign(kLengthSize, '\0').append(response);
     ldns_write_uint16(output_.data(), response.size());
     return send();
@@ -69,6 +74,7 @@ class Connection {
   Clock::time_point deadline_ = Clock::now() + kIdleTimeout;
   std::array<char, kLengthSize + kMaxQuerySize> input_{};
   std::size_t received_ = 0;
+  bool waiting_ = false;
   std::string output_;
 };
 
@@ -91,12 +97,15 @@ void serve_tcp(int listener, int stop, Handler& handler) {
   while (true) {
     events = {{stop, POLLIN, 0}, {accepting ? listener : -1, POLLIN, 0}};
     for (const Connection& connection : connections) events.push_back(connection.interest());
-    ::poll(events.data(), events.size(), accepting && connections.empty() ? -1 : kTickMilliseconds);
+    const int tick =
+        std::ranges::any_of(connections, &Connection::waiting) ? int{kLookupPollInterval.count()} : kTickMilliseconds;
+    ::poll(events.data(), events.size(), accepting && connections.empty() ? -1 : tick);
     if (events[0].revents != 0) return;
     const Clock::time_point now = Clock::now();
     auto event = events.begin() + 2;
     for (auto connection = connections.begin(); connection != connections.end(); ++event) {
-      const bool keep = (event->revents == 0 || connection->advance(handler)) && now < connection->deadline();
+      const bool idle = event->revents == 0 && !connection->waiting();
+      const bool keep = (idle || connection->advance(handler)) && now < connection->deadline();
       connection = keep ? std::next(connection) : connections.erase(connection);
     }
     accepting = events[1].revents == 0 || accept_connection(listener, connections);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <list>
 #include <system_error>
 #include <vector>
 
@@ -14,6 +15,7 @@ namespace gateway::dns {
 namespace {
 
 constexpr int kBatchSize = 32;
+constexpr std::size_t kMaxWaitingQueries = 256;
 
 // Holds a query, and then its response.
 struct Datagram {
@@ -45,14 +47,36 @@ void clear_interface(msghdr& header) {
     info->ipi6_ifindex = 0;
 }
 
-void serve_batch(int socket, Handler& handler, std::vector<Datagram>& datagrams) {
+// A query that waits for the lookup of a host name.
+struct WaitingQuery {
+  Datagram datagram;
+  mmsghdr received;  // only its lengths are valid
+  Clock::time_point deadline;
+
+  bool try_respond(int socket, Handler& handler) {
+    const std::string_view response =
+        handler.respond({datagram.bytes.data(), received.msg_len}, Transport::kUdp, Clock::now() < deadline);
+    if (handler.waiting()) return false;
+    msghdr header = datagram.receive_header();
+    header.msg_namelen = received.msg_hdr.msg_namelen;
+    header.msg_controllen = received.msg_hdr.msg_controllen;
+    datagram.buffer.iov_len = response.copy(datagram.bytes.data(), datagram.bytes.size());
+    clear_interface(header);
+    ::sendmsg(socket, &header, 0);
+    return true;
+  }
+};
+
+void serve_batch(int socket, Handler& handler, std::vector<Datagram>& datagrams, std::list<WaitingQuery>& waiting) {
   std::array<mmsghdr, kBatchSize> messages{};
   for (int i = 0; i < kBatchSize; ++i) messages[i].msg_hdr = datagrams[i].receive_header();
   const int received = ::recvmmsg(socket, messages.data(), kBatchSize, 0, nullptr);
   int responses = 0;
   for (int i = 0; i < received; ++i) {
     Datagram& datagram = datagrams[i];
-    const std::string_view response = handler.respond({datagram.bytes.data(), messages[i].msg_len}, Transport::kUdp);
+    const std::string_view response = handler.respond({datagram.bytes.data(), messages[i].msg_len}, Transport::kUdp,
+                                                      waiting.size() < kMaxWaitingQueries);
+    if (handler.waiting()) waiting.push_back({datagram, messages[i], Clock::now() + kMaxLookupWait});
     if (response.empty()) continue;
     datagram.buffer.iov_len = response.copy(datagram.bytes.data(), datagram.bytes.size());
     clear_interface(messages[i].msg_hdr);
@@ -75,8 +99,15 @@ void enable_packet_info(int socket) {
 void serve_udp(int socket, int stop, Handler& handler) {
   std::vector<Datagram> datagrams(kBatchSize);
   std::array<pollfd, 2> events{{{stop, POLLIN, 0}, {socket, POLLIN, 0}}};
-  while (events[0].revents == 0)
-    if (::poll(events.data(), events.size(), -1) > 0) serve_batch(socket, handler, datagrams);
+  std::list<WaitingQuery> waiting;
+  Clock::time_point next_attempt;
+  while (events[0].revents == 0) {
+    if (::poll(events.data(), events.size(), waiting.empty() ? -1 : int{kLookupPollInterval.count()}) > 0)
+      serve_batch(socket, handler, datagrams, waiting);
+    if (waiting.empty() || Clock::now() < next_attempt) continue;
+    waiting.remove_if([&](WaitingQuery& query) { return query.try_respond(socket, handler); });
+    next_attempt = Clock::now() + kLookupPollInterval;
+  }
 }
 
 }  // namespace gateway::dns

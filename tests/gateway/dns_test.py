@@ -41,6 +41,9 @@ class Dns(ClusterTest):
         super().setUpClass()
         register(cls.members[0], "web", "a", "192.0.2.1", tags=["v1.2"])
         register(cls.members[0], "web", "b", "192.0.2.2", weight=10)
+        register(cls.members[0], "six", "a", "fd00::1", tags=["t" * 64])
+        register(cls.members[0], "named", "a", "localhost")
+        register(cls.members[0], "a..b", "a", "192.0.2.1")
         for number in range(LARGE_SIZE):
             register(cls.members[0], "large", number, f"192.0.2.{number}")
         cls.gateway = cls.enterClassContext(Gateway(cls.ctl))
@@ -52,12 +55,46 @@ class Dns(ClusterTest):
         return connection
 
     def test_every_form_of_name_resolves_over_every_transport(self):
-        for option in ("+edns", "+noedns", "+tcp"):
+        for option, weight in (("+edns", 256), ("+noedns", 1), ("+tcp", 256), ("+bufsize=8192", 2560)):
             self.assertEqual(answers(self.gateway, option, WEB.upper()), ["192.0.2.1", "192.0.2.2"])
             self.assertEqual(answers(self.gateway, option, f"v1.2.{WEB}"), ["192.0.2.1"])
             self.assertEqual(answers(self.gateway, option, "_web._tcp.service.conclave", "SRV"),
-                             ["1 2560 80 c0000202.addr.conclave.", "1 25600 80 c0000201.addr.conclave."])
+                             [f"1 {weight} 80 c0000202.addr.conclave.", f"1 {10 * weight} 80 c0000201.addr.conclave."])
             self.assertEqual(answers(self.gateway, option, "c0000202.addr.conclave"), ["192.0.2.2"])
+
+    def test_the_first_query_for_a_host_name_waits_for_its_address(self):
+        for option in ("+notcp", "+tcp"):
+            with Gateway(self.ctl, "--dns-listen=0.0.0.0:0") as gateway:
+                self.assertEqual(answers(gateway, option, "-b", "127.0.0.1", "named.service.conclave", server="127.0.0.2"), ["127.0.0.1"])
+
+    def test_the_apex_has_a_name_server(self):
+        self.assertEqual(answers(self.gateway, "conclave", "NS"), ["ns.conclave."])
+        self.assertEqual(answers(self.gateway, "ns.conclave"), ["127.0.0.1"])
+        with Gateway(self.ctl, "--dns-listen=0.0.0.0:0") as gateway:
+            self.assertRegex(dig(gateway, "ns.conclave"), r"NOERROR.*\n.*ANSWER: 0")
+
+    def test_any_returns_a_type_that_the_name_has(self):
+        target = f"fd{1:030}.addr.conclave."
+        for name in ("six.service.conclave", target):
+            self.assertEqual(answers(self.gateway, name, "ANY"), ["fd00::1"])
+        self.assertEqual(answers(self.gateway, "_six._tcp.service.conclave", "ANY"), [f"1 1 80 {target}"])
+
+    def test_a_question_count_other_than_one_gets_formerr(self):
+        udp, tcp, question = self.connect(socket.SOCK_DGRAM), self.connect(), srv_query(0)[12:]
+        for count, questions in ((0, 0), (0, 1), (2, 1), (2, 2), (65535, 0)):
+            for connection, wrap in ((udp, bytes), (tcp, framed)):
+                connection.send(wrap(struct.pack(">6H", 7, 0, count, 0, 0, 0) + question * questions))
+                self.assertEqual(connection.recv(512), wrap(struct.pack(">6H", 7, 0x8001, 0, 0, 0, 0)))
+
+    def test_names_that_dns_cannot_carry_get_a_warning(self):
+        def warned(name):
+            eventually(lambda: f'"{name}.service.conclave" is not a valid DNS name' in self.gateway.log(), TIMEOUT, name)
+
+        warned("a..b")
+        warned("t" * 64 + ".six")
+        register(self.members[0], "s" * 64, "a", "192.0.2.1")
+        warned("s" * 64)
+        self.assertEqual(self.gateway.log().count("valid DNS name"), 3)
 
     def test_statuses(self):
         self.assertRegex(dig(self.gateway, WEB, "AAAA"), r"NOERROR.*\n.*qr aa rd; .*ANSWER: 0, AUTHORITY: 1")

@@ -1,5 +1,5 @@
 # Unmodified third-party programs as the gateway's clients, configured with the snippets of docs/use/gateway.md.
-# The long tests need micromamba and Maven, and install their programs into this build directory.
+# Tests that need micromamba or Maven install their programs into this build directory.
 set_property(DIRECTORY PROPERTY LABELS clients)
 list(APPEND environment TEST_GO=${PROJECT_BINARY_DIR}/tests/clients/go/consumers TEST_WORK=${CMAKE_CURRENT_BINARY_DIR})
 find_program(GO go PATHS /usr/local/go/bin)
@@ -27,6 +27,14 @@ endfunction()
 consumer_test(lookup)
 consumer_test(go_client NEEDS_GO)
 consumer_test(balancers NEEDS_GO ${CONCLAVE_EXCLUSIVE})
+find_program(MICROMAMBA micromamba)
+if(MICROMAMBA)
+  consumer_test(dns_clients SKIP_RETURN_CODE 77
+    ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${PROJECT_SOURCE_DIR}/tests/network)
+  set_property(TEST gateway_consumers_dns_clients APPEND PROPERTY LABELS network)
+else()
+  conclave_skip_tests("micromamba is not installed" gateway_consumers_dns_clients SCRIPTS dns_clients_test.py)
+endif()
 consumer_test(conda LONG NEEDS_GO)
 consumer_test(comparison LONG)
 list(APPEND environment TEST_SAMPLE=$<TARGET_FILE:service_registry>)

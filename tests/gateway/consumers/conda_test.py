@@ -11,19 +11,16 @@ from rolling_deployment import DRAIN_LIMIT, DeploymentTest
 
 
 class Balancers(DeploymentTest):
-    def srv_nginx(self, gateway):
-        return self.nginx(conda("nginx"), "location / { proxy_pass http://web; }", snippet("upstream", gateway))
-
     def test_instances_on_one_host(self):
         gateway = self.enterContext(Gateway(self.ctl))
-        consumers = {"nginx": self.srv_nginx(gateway), "traefik": self.traefik(gateway), "haproxy": self.haproxy(gateway)}
+        consumers = {"nginx": self.srv_nginx(snippet("upstream", gateway)), "traefik": self.traefik(gateway), "haproxy": self.haproxy(gateway)}
         addresses = [f"127.0.0.1:{reserve_port()}" for _ in range(6)]
         self.deploy(consumers, addresses[:3], addresses[3:])
 
     def test_proxies_follow_a_gateway_that_has_returned_errors(self):
         address, listen = f"127.0.0.1:{reserve_port()}", f"--dns-listen=127.0.0.1:{reserve_port()}"
         with Gateway(self.ctl, listen) as gateway:
-            consumers = {"nginx": self.srv_nginx(gateway), "haproxy": self.haproxy(gateway)}
+            consumers = {"nginx": self.srv_nginx(snippet("upstream", gateway)), "haproxy": self.haproxy(gateway)}
             instance = self.instance(address)
             for port in consumers.values():
                 eventually(lambda port=port: fetch(port), TIMEOUT, "an instance")
@@ -42,6 +39,9 @@ class Prometheus(ProgramTest):
         self.assertEqual({consul["__address__"], http["__address__"]}, {f"127.0.0.1:{self.members[0].port}"})
         self.assertEqual([consul[f"__meta_consul_{name}"] for name in ("service", "dc", "health", "service_metadata_zone")],
                          ["web", "dc1", "passing", "east"])
+
+    def test_a_crash_raises_an_alert_in_both_jobs(self):
+        self.check_crash_alert(conda("prometheus"), 2)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Debian's dig and Prometheus find an instance."""
+"""Debian's dig and Prometheus find an instance, and Prometheus reports its crash."""
 import subprocess
 import unittest
 
@@ -16,6 +16,9 @@ class Lookup(ProgramTest):
         first_job = snippet("scrape_configs", gateway).rsplit("- job_name", 1)[0]
         [labels] = self.prometheus(installed("prometheus"), first_job, 1)
         self.assertEqual((labels["__address__"], labels["__meta_conclave_zone"]), (f"127.0.0.1:{port}", "east"))
+
+    def test_a_crash_raises_an_alert(self):
+        self.check_crash_alert(installed("prometheus"), 1)
 
 
 if __name__ == "__main__":

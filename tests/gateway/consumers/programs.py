@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -16,7 +17,8 @@ from gateway_harness import Gateway
 from ports import reserve_port
 
 ROOT = Path(__file__).resolve().parents[3]
-SECTION = (ROOT / "docs/use/gateway.md").read_text().split("\n## Consumers\n")[1].split("\n## ")[0]
+PAGE = (ROOT / "docs/use/gateway.md").read_text()
+SECTION = "".join(PAGE.split(f"\n## {title}\n")[1].split("\n## ")[0] for title in ("Consumers", "DNS"))
 CONDA_VERSIONS = {"consul": "1.7.3", "nginx": "1.31.1", "prometheus": "2.34.0", "traefik": "3.7.1"}
 
 
@@ -98,11 +100,15 @@ class ProgramTest(ClusterTest):
                    consul.get("/v1/catalog/node/node").json["Node"]["TaggedAddresses"], TIMEOUT, "a ready Consul")
         return consul
 
+    def start_prometheus(self, program: str, settings: str) -> int:
+        port = reserve_port()
+        self.start(program, f"--web.listen-address=127.0.0.1:{port}", "--storage.tsdb.path=data", "--log.level=warn", "--config.file",
+                   self.write("prometheus.yaml", "global: {scrape_interval: 1s, evaluation_interval: 1s}\n" + settings))
+        return port
+
     def prometheus(self, program: str, settings: str, jobs: int) -> list[dict[str, str]]:
         """Waits until each job has scraped one target, and returns the discovered labels in the order of job names."""
-        port = reserve_port()
-        self.start(program, f"--web.listen-address=127.0.0.1:{port}", "--storage.tsdb.path=data", "--log.level=warn",
-                   "--config.file", self.write("prometheus.yaml", "global: {scrape_interval: 1s}\n" + settings))
+        port = self.start_prometheus(program, settings)
 
         def scraped() -> list[dict[str, str]]:
             targets = json.loads(fetch(port, "/api/v1/targets"))["data"]["activeTargets"]
@@ -110,6 +116,32 @@ class ProgramTest(ClusterTest):
             return sorted((target["discoveredLabels"] for target in targets), key=lambda labels: labels["job"])
 
         return eventually(scraped, TIMEOUT, "scraped targets")
+
+    def check_crash_alert(self, program: str, jobs: int) -> None:
+        """An instance with a TTL check crashes under the first `jobs` of the manual's Prometheus jobs."""
+        gateway, port = self.enterContext(Gateway(self.ctl)), reserve_port()
+        self.write("metrics", "")
+        instance = self.start(sys.executable, "-m", "http.server", "--bind=127.0.0.1", port)
+        definition = {"Name": "crashing", "Address": "127.0.0.1", "Port": port, "Check": {"TTL": "2s", "Status": "passing"}}
+        self.assertEqual(gateway.put("/v1/agent/service/register", definition).status, 200)
+        # Longer than the TTL, the refresh interval and the 5 s by which Prometheus delays changes of targets.
+        self.write("rules.yaml", "groups: [{name: test, rules: [{alert: Down, expr: up == 0, for: 12s}]}]")
+        settings = "- job_name".join(snippet("scrape_configs", gateway).split("- job_name")[:jobs + 1])
+        settings = settings.replace("web", "crashing").replace("[{", "[{refresh_interval: 1s, ")
+        prometheus = self.start_prometheus(program, "rule_files: [rules.yaml]\n" + settings)
+
+        def states(route: str, items: str, field: str) -> list[str]:
+            return [item[field] for item in json.loads(fetch(prometheus, f"/api/v1/{route}"))["data"][items]]
+
+        targets = ("targets", "activeTargets", "health")
+        eventually(lambda: gateway.put("/v1/agent/check/pass/service:crashing").status == 200 and
+                   states(*targets) == ["up"] * jobs, TIMEOUT, "scraped targets")
+        instance.kill()
+        eventually(lambda: states("alerts", "alerts", "state") == ["firing"] * jobs, TIMEOUT, "the alert")
+        self.assertEqual(self.ctl("get", "--prefix", "/services/crashing/"), "")
+        self.assertEqual(states(*targets), ["down"] * jobs)
+        self.assertEqual(gateway.put("/v1/agent/service/deregister/crashing").status, 200)
+        eventually(lambda: not states(*targets), TIMEOUT, "no targets")
 
     def gateway_with_instance(self) -> Gateway:
         """The instance of "web" is a member, because that has metrics."""
@@ -141,13 +173,16 @@ class ProgramTest(ClusterTest):
         paths = "".join(f"{kind}_temp_path {self.directory}/{kind};"
                         for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         self.start(program, "-e", "stderr", "-c", self.write("nginx.conf", f"""
-            daemon off; master_process off; {user} pid {self.directory}/nginx.pid; error_log stderr; events {{}}
+            daemon off; master_process off; {user} pid {self.directory}/nginx-{port}.pid; error_log stderr; events {{}}
             http {{
               access_log off; proxy_next_upstream off; {paths}
               {upstream}
               server {{ listen 127.0.0.1:{port}; {location} }}
             }}"""))
         return port
+
+    def srv_nginx(self, upstream: str) -> int:
+        return self.nginx(conda("nginx"), "location / { proxy_pass http://web; }", upstream)
 
     def traefik(self, gateway: Gateway) -> int:
         """Traefik retries only with a middleware. It gets the default certificate that the manual recommends."""
