@@ -26,7 +26,7 @@ namespace {
 
 using conclave::RegistrationState;
 
-constexpr int kLookEveryMs = 10;  // a view makes a new list every 50 ms at most, so none is overlooked
+constexpr int kLookEveryMs = 10;  // a list may last less long, but on_state reports every expiry too
 
 struct Share {
   int index = 0;

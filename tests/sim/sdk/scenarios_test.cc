@@ -12,30 +12,12 @@
 #include "conclave/queue.h"
 #include "conclave/registry.h"
 #include "conclave/watch.h"
-#include "sim/sdk/app.h"
+#include "sim/sdk/play.h"
 
 namespace sim::sdk {
 namespace {
 
 using conclave::Code;
-
-using Script = std::function<void(Simulation&, const conclave::Client&)>;
-enum class Protocol : std::uint8_t { kFallback, kIdentity };
-
-// Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
-void play_on(const Members::Options& cluster, const Script& script) {
-  SCOPED_TRACE(cluster.etcd_features ? "with etcd's features" : "with exactly-once writes");
-  Simulation sim(Plan{.cluster = cluster, .faults = {Fault::kRestore}});
-  App app(sim, 0);
-  app.post({}, [&] { script(sim, app.client()); });
-  app.end();
-  while (!app.ended()) sim.scheduler.step();
-  sim.scheduler.stop_all();
-}
-
-void play(Protocol protocol, const Script& script) {
-  play_on({.etcd_features = protocol == Protocol::kFallback}, script);
-}
 
 // On three members. The seed decides how many endpoints the client gets.
 void play_with_one_and_all_endpoints(const Script& script) {
@@ -45,11 +27,6 @@ void play_with_one_and_all_endpoints(const Script& script) {
       if (counts.insert(conclave::internal::Access::core(client).endpoints().size()).second) script(sim, client);
     });
   }
-}
-
-// With both protocols.
-void play(const Script& script, std::uint64_t seed = 1) {
-  for (const bool etcd_features : {true, false}) play_on({.seed = seed, .etcd_features = etcd_features}, script);
 }
 
 TEST(Scenario, AHoldWhoseFirstAttemptWasReleasedDoesNotClaimThatNothingHappened) {

@@ -130,6 +130,9 @@ TABLE = [
         (SRC + "lock/direct_protocol.cc", "txn, Effect::kOnce, limit", "txn, Effect::kIdempotent, limit"),
     ]),
     # --- Discovery
+    Mutation("sync_ignores_deletions", "a view still has a deleted key after sync", SCENARIOS, [
+        (SRC + "watch/follower.cc", "  if (summary.count != delivered_.keys) return false;\n", ""),
+    ]),
     Mutation("stray_record_stays", "a late request revives a deregistered instance", FALLBACK, [
         (SRC + "discovery/stray_record_guard.cc", "  if (!record || record->start != start_) return;",
          "  if (!record || !start_.empty()) return;"),

@@ -27,7 +27,7 @@ constexpr std::array kCommonSituations{
     "fault: member isolated", "fault: member killed", "fault: member powered off", "fault: permission revoked",
     "fault: request delayed", "fault: request dropped", "fault: response delayed", "fault: response dropped",
     "fault: restore", "fault: stream cut", "barrier round", "call pending when its client ended",
-    "configuration checked", "duplex stream", "hold granted after waiting", "instance list checked",
+    "configuration checked", "duplex stream", "hold granted after waiting", "instance list checked", "synced catalog checked",
     "leader view checked", "member reported as failed", "request arrived after the client gave up",
     "run with etcd's features", "run without faults", "session lost", "uncertain write was applied",
     "uncertain write was not applied", "watch batch", "write succeeded despite a lost message",

@@ -369,18 +369,17 @@ Overloads(Forms...) -> Overloads<Forms...>;
 class AnyInformer {
  public:
   template <class T>
-  AnyInformer(const Informer<T>& informer)
-      : informer_(&informer), wait_([](const void* erased, const CallOptions& call, Completion<void> done) {
-          nonblocking::wait_ready(*static_cast<const Informer<T>*>(erased), call, std::move(done));
-        }) {}
+  AnyInformer(const Informer<T>& informer) : handle_(&InformerHandle::of(informer)) {}
 
   static void wait_ready(AnyInformer informer, const CallOptions& call, Completion<void> done) {
-    informer.wait_(informer.informer_, call, std::move(done));
+    informer.handle_->wait_ready(call, std::move(done));
+  }
+  static void sync(AnyInformer informer, const CallOptions& call, Completion<void> done) {
+    informer.handle_->sync(call, std::move(done));
   }
 
  private:
-  const void* informer_;
-  void (*wait_)(const void*, const CallOptions&, Completion<void>);
+  const InformerHandle* handle_;
 };
 
 }  // namespace CONCLAVE_ASIO_ABI
@@ -495,6 +494,10 @@ inline constexpr auto wait_ready =
               Form<void(const LeaderView&)>(nonblocking::wait_ready),
               Form<void(const Candidate&)>(nonblocking::wait_ready),
               Form<void(internal::asio::AnyInformer)>(internal::asio::AnyInformer::wait_ready)};
+
+// Completes when the view's snapshot() includes every change that was committed before the call.
+inline constexpr auto sync = Overloads{Form<void(const ServiceCatalog&)>(nonblocking::sync),
+                                       Form<void(internal::asio::AnyInformer)>(internal::asio::AnyInformer::sync)};
 
 // Changes an instance's weight, and completes when the cluster has stored it.
 inline constexpr auto set_weight = Form<void(Registration&, int)>(nonblocking::set_weight);

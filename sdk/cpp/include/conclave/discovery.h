@@ -117,6 +117,8 @@ class [[nodiscard]] Pick {
 //
 // After the view's own outage, expired instances of a list of any size stay until 20 s after it has reconnected, or
 // `keep_for` if that is shorter. A share of 1 turns both rules off.
+//
+// Each new instance displaces one protected instance as soon as it is usable.
 struct ExpiryProtection {
   double share = 0.5;
   std::chrono::milliseconds keep_for = std::chrono::seconds(60);

@@ -81,6 +81,8 @@ class [[nodiscard]] InformerHandle {
   ~InformerHandle();
   Status wait_ready(const CallOptions& call) const;
   void wait_ready(const CallOptions& call, Completion<void> done) const;
+  Status sync(const CallOptions& call) const;
+  void sync(const CallOptions& call, Completion<void> done) const;
   std::shared_ptr<const InformerState> snapshot() const;
   std::shared_ptr<const void> get(std::string_view key) const;
   std::chrono::milliseconds staleness() const;
@@ -183,6 +185,10 @@ class [[nodiscard]] Informer {
 
   // Until the whole prefix was read once; without a timeout for as long as it takes. Not until all is reconciled.
   Status wait_ready(CallOptions call = {}) const { return handle_.wait_ready(call); }
+  // Blocks until snapshot() and get() include every change that was committed before the call. It does not wait for
+  // reconcile. Fails without a quorum, or after the timeout, which defaults to the client's call_timeout. Do not call
+  // it from decode or on_error, which delay the changes that it waits for.
+  Status sync(CallOptions call = {}) const { return handle_.sync(call); }
   // Of one revision, never older than the one before (but for a cluster that was restored).
   Snapshot snapshot() const { return Snapshot(handle_.snapshot()); }
   std::shared_ptr<const Object> get(std::string_view key) const {  // as snapshot().find(key), without a snapshot

@@ -170,6 +170,13 @@ void wait_ready(const Informer<T>& informer, const CallOptions& call, Completion
   internal::InformerHandle::of(informer).wait_ready(call, std::move(done));
 }
 
+// Completes when the view's snapshot() includes every change that was committed before the call.
+void sync(const ServiceCatalog& catalog, const CallOptions& call, Completion<void> done);
+template <class T>
+void sync(const Informer<T>& informer, const CallOptions& call, Completion<void> done) {
+  internal::InformerHandle::of(informer).sync(call, std::move(done));
+}
+
 // Changes the instance's record, and completes when the cluster has stored the change.
 void set_weight(Registration& registration, int weight, const CallOptions& call, Completion<void> done);
 void set_metadata(Registration& registration, std::map<std::string, std::string> metadata, const CallOptions& call,

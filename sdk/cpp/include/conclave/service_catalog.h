@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "conclave/call.h"
 #include "conclave/client.h"
@@ -23,6 +24,14 @@ struct CatalogSnapshot {
   std::map<std::string, std::shared_ptr<const InstanceList>, std::less<>> services = {};
   Revision revision{};       // of the records
   std::uint64_t resets = 0;  // see InstanceList
+};
+
+// An instance whose record expired or was deleted without draining first: it crashed, or could not reach the cluster.
+struct LostInstance {
+  std::string service = {};
+  std::string id = {};
+  std::uint64_t number = 0;          // counts the catalog's losses, from 1
+  std::chrono::milliseconds age{0};  // since the catalog noticed the loss
 };
 
 struct ServiceCatalogOptions {
@@ -44,6 +53,14 @@ class [[nodiscard]] ServiceCatalog {
   Status wait_ready(CallOptions call = {}) const;           // after a timeout, the error names the cause
   std::shared_ptr<const CatalogSnapshot> snapshot() const;  // null before the first load
   std::chrono::milliseconds staleness() const;              // see Discovery::staleness()
+
+  // Blocks until snapshot() includes every change of records and overrides that was committed before the call. It does
+  // not wait for on_change. Fails without a quorum, or after the timeout, which defaults to the client's call_timeout.
+  Status sync(CallOptions call = {}) const;
+
+  // Returns the last 1,000 losses, oldest first, including instances that are protected or have registered again.
+  // Records without a lease or a `start`, and those that disappear in a compacted or restored history, do not count.
+  std::vector<LostInstance> lost_instances() const;
 
  private:
   friend struct internal::Access;

@@ -37,6 +37,11 @@ class ViewHandle {
     start(core(), owning(view_, view_->wait_ready(Limit::of(call))), std::move(done));
   }
 
+  Status sync(const CallOptions& call) const { return block(core(), view_->sync(Limit(call, core().call_timeout()))); }
+  void sync(const CallOptions& call, Completion<void> done) const {
+    start(core(), owning(view_, view_->sync(Limit(call, core().call_timeout()))), std::move(done));
+  }
+
  private:
   auto take_callbacks(auto options) {
     return std::apply([&](auto... members) { return callbacks_.take(std::move(options), members...); },

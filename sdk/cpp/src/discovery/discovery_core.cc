@@ -112,10 +112,10 @@ void DiscoveryCore::on_events(RegistryKeys keys, const std::vector<Event>& event
   table_.apply_records(events, BootClock::now());
 }
 
-TimePoint DiscoveryCore::on_publish(Revision revision, std::uint64_t resets) {
+Publication DiscoveryCore::on_publish(Revision revision, std::uint64_t resets) {
   Lock lock(mutex_);
   publish(lock, {.revision = revision, .source = ViewSource::kServer, .resets = resets});
-  return table_.next_change();
+  return {.entries = unfiltered_->instances.size(), .next = table_.next_change()};
 }
 
 void DiscoveryCore::publish(Lock& lock, InstanceList list) {
@@ -132,6 +132,10 @@ void DiscoveryCore::publish(Lock& lock, InstanceList list) {
 
 void DiscoveryCore::tell_soon(Lock&) {
   if (telling_ || closed_) return;
+  if (options_.settle == std::chrono::milliseconds::zero()) {  // saves the switch to the timer thread
+    telling_ = callbacks_->post(weak_call(this, &DiscoveryCore::tell));
+    return;
+  }
   if (tell_timer_ != 0) core_->loop().cancel(tell_timer_);
   tell_timer_ = core_->loop().at(settle_.again(BootClock::now()), weak_call(this, [](DiscoveryCore& self) {
                                    Lock inner(self.mutex_);

@@ -3,9 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/waits.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
+
+namespace {
+Error feed_ended() { return {.code = Code::kCancelled, .message = "the registry is no longer followed"}; }
+}  // namespace
 
 RegistryFeed::RegistryFeed(std::shared_ptr<Core> core, RegistrySink& sink, Options options)
     : core_(std::move(core)),
@@ -28,6 +33,27 @@ void RegistryFeed::end() {
   const MutexGuard lock(mutex_);
   ended_ = true;
   set_timer(kNever);
+  published_.notify();
+}
+
+Task<Status> RegistryFeed::sync(Limit limit) {
+  Status synced = co_await overrides_->sync(limit);
+  if (!synced) co_return synced;
+  synced = co_await records_->sync(limit);
+  if (!synced) co_return synced;
+  std::stop_token published;
+  {
+    const MutexGuard lock(mutex_);
+    if (!unpublished_) co_return Status();
+    if (ended_) co_return fail(feed_ended());
+    published = published_.next();
+  }
+  synced = co_await wait_for(*core_, published, limit);
+  if (!synced)
+    co_return fail(explain_timeout(synced.error(), options_.records + ": timed out waiting for the next snapshot"));
+  const MutexGuard lock(mutex_);
+  if (ended_) co_return fail(feed_ended());
+  co_return Status();
 }
 
 std::chrono::milliseconds RegistryFeed::staleness() const {
@@ -95,13 +121,15 @@ void RegistryFeed::on_timer() {
   publish_soon();
 }
 
-// A single change is published at once. The pause that follows leaves time to apply a stream of changes.
 void RegistryFeed::publish_soon() {
-  constexpr std::chrono::milliseconds kPause{50};
+  unpublished_ = true;
   if (ended_ || records_missing_ || overrides_missing_) return;
-  if (BootClock::now() < paused_until_) return set_timer(paused_until_);
-  set_timer(sink_.on_publish(revision_, resets_));
-  paused_until_ = after(kPause);
+  if (BootClock::now() < budget_.next()) return set_timer(budget_.next());
+  const Publication publication = sink_.on_publish(revision_, resets_);
+  budget_.spend(publication.entries, BootClock::now());
+  set_timer(publication.next);
+  unpublished_ = false;
+  published_.notify();
 }
 
 void RegistryFeed::set_timer(TimePoint when) {

@@ -9,12 +9,18 @@
 #include <vector>
 
 #include "client/core.h"
+#include "discovery/publish_budget.h"
 #include "runtime/guarded.h"
 #include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
 enum class RegistryKeys : std::uint8_t { kRecords, kOverrides };
+
+struct Publication {
+  std::size_t entries = 0;  // the instances and services that it copied
+  TimePoint next = kNever;  // when to publish again even if no key changes
+};
 
 // Called one at a time, on a transport or timer thread. It must not call the feed.
 class RegistrySink {
@@ -23,8 +29,8 @@ class RegistrySink {
   virtual void on_outage(const Outage& outage) = 0;  // precedes the changes that follow it
   virtual void on_list(RegistryKeys keys, std::vector<KeyValue> all) = 0;
   virtual void on_events(RegistryKeys keys, const std::vector<Event>& events) = 0;
-  // First called when both lists are loaded. Returns when to call it again even if no key changes, or kNever.
-  virtual TimePoint on_publish(Revision revision, std::uint64_t resets) = 0;
+  // First called when both lists are loaded.
+  virtual Publication on_publish(Revision revision, std::uint64_t resets) = 0;
 };
 
 class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
@@ -39,6 +45,8 @@ class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
 
   void start();
   void end() CONCLAVE_EXCLUDES(mutex_);  // the sink is not used afterwards
+  // Succeeds once the sink has published every change committed before the call. Needs permission for the overrides.
+  Task<Status> sync(Limit limit) CONCLAVE_EXCLUDES(mutex_);
   std::chrono::milliseconds staleness() const;
   Error why_not_loaded() CONCLAVE_EXCLUDES(mutex_);
 
@@ -64,7 +72,9 @@ class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
   std::optional<Error> overrides_missing_ CONCLAVE_GUARDED_BY(mutex_);
   Revision revision_ CONCLAVE_GUARDED_BY(mutex_){};  // of the records
   std::uint64_t resets_ CONCLAVE_GUARDED_BY(mutex_) = 0;
-  TimePoint paused_until_ CONCLAVE_GUARDED_BY(mutex_){};
+  PublishBudget budget_ CONCLAVE_GUARDED_BY(mutex_);
+  bool unpublished_ CONCLAVE_GUARDED_BY(mutex_) = false;  // the sink has changes that wait for the budget
+  Condition published_;                                   // also notified at the end
   TimePoint timer_at_ CONCLAVE_GUARDED_BY(mutex_) = kNever;
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
   bool ended_ CONCLAVE_GUARDED_BY(mutex_) = false;

@@ -1,5 +1,6 @@
 #include "conclave/service_catalog.h"
 
+#include <deque>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -34,10 +35,12 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
   void end_callbacks() { callbacks_->close(); }
 
   void close(Error why) {
-    feed_->end();
-    const MutexGuard lock(mutex_);
-    if (!closed_) closed_ = std::move(why);
-    changed_.notify();
+    {
+      const MutexGuard lock(mutex_);
+      if (!closed_) closed_ = std::move(why);
+      changed_.notify();
+    }
+    feed_->end();  // last, so that a pending sync() finds the reason
   }
 
   Task<Status> wait_ready(Limit limit) {
@@ -47,6 +50,24 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
     const Error cause = feed_->why_not_loaded();
     co_return fail(explain_timeout(
         waited.error(), prefix() + ": the service catalog is not loaded yet: " + cause.message, cause.detail));
+  }
+
+  Task<Status> sync(Limit limit) {
+    const Status synced = co_await feed_->sync(limit);
+    if (synced) co_return Status();
+    const MutexGuard lock(mutex_);
+    co_return fail(closed_.value_or(synced.error()));
+  }
+
+  std::vector<LostInstance> lost_instances() {
+    if (core_->forked()) return {};
+    const MutexGuard lock(mutex_);
+    const TimePoint now = BootClock::now();
+    std::vector<LostInstance> all;
+    all.reserve(losses_.size());
+    for (const auto& [loss, at] : losses_)
+      all.emplace_back(loss).age = std::chrono::duration_cast<std::chrono::milliseconds>(now - at);
+    return all;
   }
 
   std::shared_ptr<const CatalogSnapshot> snapshot() {
@@ -61,6 +82,7 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
 
  private:
   static constexpr std::int64_t kPageKeys = 1000;
+  static constexpr std::size_t kLossesMax = 1000;
 
   std::optional<Status> readiness() {
     const MutexGuard lock(mutex_);
@@ -73,11 +95,17 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
     tables_.set(keys, std::move(all), BootClock::now());
   }
   void on_events(RegistryKeys keys, const std::vector<Event>& events) override {
-    tables_.apply(keys, events, BootClock::now());
+    const TimePoint now = BootClock::now();
+    tables_.apply(keys, events, now, [&](const Instance& instance) {
+      const MutexGuard lock(mutex_);
+      const std::uint64_t number = losses_.empty() ? 1 : losses_.back().first.number + 1;
+      losses_.emplace_back(LostInstance{.service = instance.service, .id = instance.id, .number = number}, now);
+      if (losses_.size() > kLossesMax) losses_.pop_front();
+    });
   }
 
   // Snapshots are built and freed outside the lock, so readers never wait for either.
-  TimePoint on_publish(Revision revision, std::uint64_t resets) override {
+  Publication on_publish(Revision revision, std::uint64_t resets) override {
     const auto previous = snapshot();
     auto next = std::make_shared<const CatalogSnapshot>(
         tables_.publish(previous ? *previous : CatalogSnapshot{}, revision, resets, BootClock::now()));
@@ -90,7 +118,7 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
       if (options_.on_change && !callback_queued_)
         callback_queued_ = callbacks_->post(weak_call(this, &CatalogCore::notify));
     }
-    return tables_.next_publish();
+    return {.entries = tables_.entries_copied(), .next = tables_.next_publish()};
   }
 
   void notify() {
@@ -113,6 +141,7 @@ class CatalogCore final : public RegistrySink, public std::enable_shared_from_th
   Condition changed_;
   std::shared_ptr<const CatalogSnapshot> snapshot_ CONCLAVE_GUARDED_BY(mutex_);
   std::optional<Error> closed_ CONCLAVE_GUARDED_BY(mutex_);
+  std::deque<std::pair<LostInstance, TimePoint>> losses_ CONCLAVE_GUARDED_BY(mutex_);
   bool callback_queued_ CONCLAVE_GUARDED_BY(mutex_) = false;
 };
 
@@ -144,6 +173,13 @@ void nonblocking::wait_ready(const ServiceCatalog& catalog, const CallOptions& c
   internal::Access::impl(catalog).wait_ready(call, std::move(done));
 }
 
+Status ServiceCatalog::sync(CallOptions call) const { return impl_->sync(call); }
+
+void nonblocking::sync(const ServiceCatalog& catalog, const CallOptions& call, Completion<void> done) {
+  internal::Access::impl(catalog).sync(call, std::move(done));
+}
+
+std::vector<LostInstance> ServiceCatalog::lost_instances() const { return impl_->view().lost_instances(); }
 std::shared_ptr<const CatalogSnapshot> ServiceCatalog::snapshot() const { return impl_->view().snapshot(); }
 std::chrono::milliseconds ServiceCatalog::staleness() const { return impl_->view().staleness(); }
 

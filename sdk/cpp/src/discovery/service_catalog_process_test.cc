@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <string>
+#include <thread>
 
 #include "conclave/conclave.h"
 #include "conclave/service_catalog.h"
@@ -133,6 +134,42 @@ TEST_F(Catalog, FollowsARestore) {
   EXPECT_EQ(catalog.snapshot()->services.at("mail")->resets, 1U);
 }
 
+TEST_F(Catalog, SyncShowsEachChangeWhileOtherKeysOrRecordsChange) {
+  const auto catalog = ServiceCatalog::open(client).or_throw();
+  const auto synced = [&] {
+    catalog.sync({.timeout = 30s}).or_throw();
+    return describe(catalog.snapshot());
+  };
+  for (const char* busy : {"elsewhere", "/services/stray"}) {
+    const std::jthread churn([&](const std::stop_token& stop) {
+      while (!stop.stop_requested()) EXPECT_TRUE(client.put(busy, "") && client.del(busy));
+    });
+    for (int round = 0; round < 5; ++round) {
+      put("/services/pay/a");
+      ASSERT_EQ(synced(), "pay/a ");
+      put("/service-overrides/pay/a", R"({"weight":0})");
+      ASSERT_EQ(synced(), "pay/a! ");
+      ASSERT_TRUE(client.del("/service-overrides/pay/a"));
+      ASSERT_EQ(synced(), "pay/a ");
+      ASSERT_TRUE(client.del("/services/pay/a"));
+      ASSERT_EQ(synced(), "");
+    }
+  }
+}
+
+TEST_F(Catalog, SyncTimesOutIfAChangeDoesNotArrive) {
+  testing::TestProxy proxy(server.port());
+  proxy.swallow("create_request");
+  for (const char* key : {"/services/pay/a", "/service-overrides/pay/a"}) {
+    const auto catalog = ServiceCatalog::open(Client::open({.endpoints = {proxy.endpoint()}}).or_throw()).or_throw();
+    catalog.sync({.timeout = 30s}).or_throw();
+    put(key);
+    const Status synced = catalog.sync({.timeout = 200ms});
+    ASSERT_FALSE(synced);
+    EXPECT_EQ(synced.error().code, Code::kDeadlineExceeded);
+  }
+}
+
 TEST(CatalogAccess, DoesNotLoadWithoutTheOverrides) {
   const testing::AuthServer auth;
   testing::add_user(auth.root, "app", {{AuthAccess::kRead, AuthRange::prefix("/other/")}});
@@ -144,6 +181,7 @@ TEST(CatalogAccess, DoesNotLoadWithoutTheOverrides) {
   }));
   auth.admin.grant_permission("app", {AuthAccess::kRead, AuthRange::prefix("/service-overrides/")}).or_throw();
   EXPECT_TRUE(shows(catalog, ""));
+  EXPECT_TRUE(catalog.sync());
 }
 
 }  // namespace

@@ -51,7 +51,7 @@ void ServiceTables::set(RegistryKeys keys, std::vector<KeyValue> all, TimePoint 
     if (!std::exchange(entry.listed, false)) replace(edit(name), {});
 }
 
-void ServiceTables::apply(RegistryKeys keys, const std::vector<Event>& events, TimePoint now) {
+void ServiceTables::apply(RegistryKeys keys, const std::vector<Event>& events, TimePoint now, const OnLost& on_lost) {
   std::map<std::string_view, std::vector<Event>> by_service;
   for (const Event& event : events)
     if (const auto service = service_of(keys, event.kv.key); !service.empty()) by_service[service].push_back(event);
@@ -59,7 +59,7 @@ void ServiceTables::apply(RegistryKeys keys, const std::vector<Event>& events, T
     if (keys == RegistryKeys::kOverrides) {
       edit(service).table.apply_overrides(own);
     } else {
-      edit(service).table.apply_records(own, now);
+      edit(service).table.apply_records(own, now, on_lost);
     }
   }
 }
@@ -68,12 +68,14 @@ CatalogSnapshot ServiceTables::publish(CatalogSnapshot snapshot, Revision revisi
                                        TimePoint now) {
   constexpr std::size_t kComplaintsMax = 1000;
   snapshot.revision = revision;
+  entries_copied_ = snapshot.services.size();
   const bool restored = std::exchange(snapshot.resets, resets) != resets;  // then set() has made all tables due
   while (next_publish() <= now) {
     const auto found = tables_.find(due_.begin()->second);
     InstanceTable& table = found->second.table;
     if (restored || table.changed(now)) {
       auto list = table.publish({.revision = revision, .source = ViewSource::kServer, .resets = resets}, now);
+      entries_copied_ += list->instances.size();
       if (list->instances.empty() && list->unreadable == 0) {
         snapshot.services.erase(found->first);
       } else {

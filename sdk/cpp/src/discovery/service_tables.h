@@ -21,10 +21,11 @@ class ServiceTables {
   void note_outage(const Outage& outage);
   // Both skip keys that belong to no service. `all` is sorted by key.
   void set(RegistryKeys keys, std::vector<KeyValue> all, TimePoint now);
-  void apply(RegistryKeys keys, const std::vector<Event>& events, TimePoint now);
+  void apply(RegistryKeys keys, const std::vector<Event>& events, TimePoint now, const OnLost& on_lost = nullptr);
 
   // Takes the previous result, and rebuilds the lists that changed. Frees the tables that hold nothing.
   CatalogSnapshot publish(CatalogSnapshot snapshot, Revision revision, std::uint64_t resets, TimePoint now);
+  std::size_t entries_copied() const { return entries_copied_; }  // services and instances, by the last publish()
   TimePoint next_publish() const { return due_.empty() ? kNever : due_.begin()->first; }
   std::vector<std::string> take_complaints() { return std::exchange(complaints_, {}); }
 
@@ -49,6 +50,7 @@ class ServiceTables {
   Tables tables_;
   std::set<std::pair<TimePoint, std::string_view>> due_;  // the names are keys of tables_
   Outage outage_;
+  std::size_t entries_copied_ = 0;
   std::vector<std::string> complaints_;
 };
 

@@ -41,6 +41,8 @@ Status InformerHandle::wait_ready(const CallOptions& call) const { return impl_-
 void InformerHandle::wait_ready(const CallOptions& call, Completion<void> done) const {
   impl_->wait_ready(call, std::move(done));
 }
+Status InformerHandle::sync(const CallOptions& call) const { return impl_->sync(call); }
+void InformerHandle::sync(const CallOptions& call, Completion<void> done) const { impl_->sync(call, std::move(done)); }
 std::shared_ptr<const InformerState> InformerHandle::snapshot() const { return impl_->view().snapshot(); }
 std::shared_ptr<const void> InformerHandle::get(std::string_view key) const { return impl_->view().get(key); }
 std::chrono::milliseconds InformerHandle::staleness() const { return impl_->view().staleness(); }

@@ -37,12 +37,13 @@ void InformerCore::start() {
 }
 
 void InformerCore::close(Error why) {
-  follower_->end();
-  const std::scoped_lock lock(mutex_);
+  Lock lock(mutex_);
   if (!closed_) closed_ = std::move(why);
   if (resync_timer_ != 0) core_->loop().cancel(std::exchange(resync_timer_, 0));
   work_came_.notify_all();
   ready_.notify();
+  lock.unlock();
+  follower_->end();  // last, so that a pending sync() finds the reason
 }
 
 void InformerCore::end_callbacks() {
@@ -92,6 +93,7 @@ void InformerCore::take_in() {
     if (!news_) return;
     news = std::move(*news_);
     news_.reset();
+    ++news_taken_;
   }
   std::vector<Decoded> decoded;
   decoded.reserve(news.changed.size());
@@ -151,6 +153,7 @@ void InformerCore::publish(const InformerNews& news, std::vector<Decoded> decode
     }
     state_.refused = refused_.size();
     state_.revision = news.revision;
+    news_published_ = news_taken_;
     snapshot.swap(snapshot_);
     if (!state_.ready) {
       state_.ready = true;
@@ -247,6 +250,25 @@ Task<Status> InformerCore::wait_ready(Limit limit) {
   if (closed_) co_return fail(*closed_);
   const std::string cause = trouble_.empty() ? "" : ": " + trouble_;
   co_return fail(explain_timeout(waited.error(), hooks_.prefix + ": the initial list is not loaded yet" + cause));
+}
+
+Task<Status> InformerCore::sync(Limit limit) {
+  const Status received = co_await follower_->sync(limit);
+  std::uint64_t needed = 0;
+  {
+    const Lock lock(mutex_);
+    if (!received) co_return fail(closed_.value_or(received.error()));
+    needed = news_taken_ + (news_ ? 1 : 0);
+  }
+  const auto decided = [this, needed] {
+    const Lock lock(mutex_);
+    return news_published_ >= needed || closed_.has_value();
+  };
+  const Status waited = co_await wait_until(*core_, ready_, decided, limit);
+  const Lock lock(mutex_);
+  if (news_published_ >= needed) co_return Status();
+  if (closed_) co_return fail(*closed_);
+  co_return fail(explain_timeout(waited.error(), hooks_.prefix + ": timed out waiting for changes to be decoded"));
 }
 
 std::shared_ptr<const InformerState> InformerCore::snapshot() {

@@ -42,6 +42,7 @@ class InformerCore : public std::enable_shared_from_this<InformerCore> {
   void end_callbacks();   // after close(): none of the user's code runs any more, except what called this
 
   Task<Status> wait_ready(Limit limit);
+  Task<Status> sync(Limit limit);
   std::shared_ptr<const InformerState> snapshot();
   std::chrono::milliseconds staleness() const;
   std::shared_ptr<const void> get(std::string_view key) const;
@@ -79,6 +80,8 @@ class InformerCore : public std::enable_shared_from_this<InformerCore> {
   std::condition_variable work_came_;
   Condition ready_;
   std::optional<InformerNews> news_;  // there is something: take_in() is on its way
+  std::uint64_t news_taken_ = 0;
+  std::uint64_t news_published_ = 0;
   InformerState state_;
   std::set<std::string, std::less<>> refused_;
   std::shared_ptr<const InformerState> snapshot_;  // of state_; null: it has changed since

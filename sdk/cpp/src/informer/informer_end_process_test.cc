@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "conclave/informer.h"
+#include "conclave/nonblocking.h"
 #include "support/test_informer.h"
 #include "support/test_server.h"
 
@@ -31,6 +32,39 @@ TEST(Informer, OpensWithoutAServer) {
   server.start();
   informer.wait_ready({.timeout = 30s}).or_throw();
   EXPECT_TRUE(informer.snapshot().ready());
+}
+
+TEST(Informer, SyncWaitsForDecodeAndEndsWithTheInformer) {
+  TestServer server;
+  const Client client = server.client();
+  ReconcileLog told;
+  std::mutex decoding;
+  auto slow = options(told);
+  slow.decode = [&](const KeyValue& kv) {
+    const std::scoped_lock lock(decoding);
+    return testing::parse(kv);
+  };
+  std::optional<Numbers> informer(Numbers::open(client, slow).or_throw());
+  informer->sync().or_throw();
+  EXPECT_TRUE(informer->snapshot().ready());
+  {
+    const std::scoped_lock lock(decoding);
+    ASSERT_TRUE(client.put("n/a", "1"));
+    EXPECT_FALSE(informer->sync({.timeout = 200ms}));
+  }
+  informer->sync().or_throw();
+  EXPECT_TRUE(informer->get("n/a"));
+  ASSERT_TRUE(client.del("n/a") && client.put("other", ""));
+  informer->sync().or_throw();
+  EXPECT_EQ(informer->snapshot().size(), 0U);
+
+  server.kill();
+  const auto ended = std::make_shared<std::promise<Status>>();
+  auto result = ended->get_future();
+  nonblocking::sync(*informer, {.timeout = 1h}, [ended](Status synced) { ended->set_value(std::move(synced)); });
+  informer.reset();
+  ASSERT_EQ(result.wait_for(30s), std::future_status::ready);
+  EXPECT_EQ(result.get().error().code, Code::kFailedPrecondition);
 }
 
 TEST(Informer, RefusesWhatCannotBe) {

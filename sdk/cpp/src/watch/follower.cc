@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "client/calls/kv_tasks.h"
+#include "client/calls/waits.h"
 #include "codec/codec.h"
 #include "conclave/text.h"
 #include "runtime/weak_call.h"
@@ -52,6 +54,7 @@ void Follower::end() {
     unwatch(deferred);
     call = call_.lock();
   }
+  ended_.request_stop();
   if (call) call->cancel(no_longer_followed());
   run(deferred);
 }
@@ -72,6 +75,46 @@ void Follower::resume() {
     take_batches(deferred);
   }
   run(deferred);
+}
+
+// A watch on quiet keys does not learn the cluster's revision, so this compares a summary of the keys instead.
+Task<Status> Follower::sync(Limit limit) {
+  const std::uint64_t epoch = core_->history().epoch();
+  const AnyStop stop{limit.stop, ended_.get_token()};
+  const RangeOptions request = summary_request(epoch);
+  const auto summary = co_await read_range(*core_, request, limit.with(stop), Purpose::kApplication);
+  if (!summary) co_return fail(summary.error());
+  const auto reached = [&] {
+    const MutexGuard lock(mutex_);
+    return has_reached(*summary, epoch);
+  };
+  const Status waited = co_await wait_until(*core_, advanced_, reached, limit.with(stop));
+  if (waited) co_return Status();
+  co_return fail(explain_timeout(waited.error(), options_.name + ": timed out waiting for the changes up to revision " +
+                                                     std::to_string(number(summary->revision))));
+}
+
+// Requests the number of keys, and the key that was written last unless that write has been reported.
+RangeOptions Follower::summary_request(std::uint64_t epoch) {
+  RangeOptions range = keys_of(options_.ranges.front());
+  range.limit = 1;
+  range.order = SortOrder::kDescend;
+  range.sort_by = SortTarget::kMod;
+  range.keys_only = true;
+  const MutexGuard lock(mutex_);
+  if (epoch_ == epoch) range.min_mod_revision = Revision{number(reported_.front()) + 1};  // leaves little to sort
+  return range;
+}
+
+// After the last write, the owner has every key of the summary. If it has no others, it has every deletion too.
+bool Follower::has_reached(const RangeResult& summary, std::uint64_t epoch) {
+  if (phase_ != Phase::kWatching || epoch_ != core_->history().epoch()) return false;
+  if (epoch_ != epoch) return true;  // the keys were listed during the call
+  if (std::max(reported_.front(), delivered_.confirmed) >= summary.revision) return true;
+  if (!summary.kvs.empty() && summary.kvs.front().mod_revision > reported_.front()) return false;
+  if (summary.count != delivered_.keys) return false;
+  delivered_.confirmed = summary.revision;
+  return true;
 }
 
 void Follower::run(const Deferred& deferred) {
@@ -201,7 +244,9 @@ void Follower::publish(Deferred& deferred) {
     listing_.resets = epoch_ - first_epoch_.value_or(epoch_);
   }
   announce_change();
+  delivered_ = {.keys = std::ssize(listing_.keys())};
   hooks_.on_list(std::exchange(listing_, {}));
+  advanced_.notify();
   again ? begin_listing(deferred) : take_batches(deferred);
 }
 
@@ -238,8 +283,7 @@ void Follower::take_batches(Deferred& deferred) {
       begin_listing(deferred);
     } else if (batch && batch->revision > reported_[i]) {
       reported_[i] = batch->revision;
-      announce_change();
-      hooks_.on_batch(std::move(*batch));
+      deliver(std::move(*batch));
     } else if (const auto why = batch ? std::nullopt : all[i]->ended()) {
       report(*why);
       unwatch(deferred);
@@ -250,6 +294,28 @@ void Follower::take_batches(Deferred& deferred) {
       ++i;
     }
   }
+}
+
+// A key that is created before the confirmed revision is also deleted by then. It must not appear after sync() has
+// returned, so its events are reported together with its deletion.
+void Follower::deliver(WatchBatch batch) {
+  for (const Event& event : batch.events) {
+    if (event.type != EventType::kPut) {
+      --delivered_.withheld_keys;
+    } else if (event.kv.version == 1) {
+      ++delivered_.withheld_keys;
+    }
+  }
+  const bool withhold = batch.revision < delivered_.confirmed && delivered_.withheld_keys != 0;
+  if (withhold || !delivered_.withheld.empty()) {
+    std::ranges::move(batch.events, std::back_inserter(delivered_.withheld));
+    if (withhold) return;
+    batch.events = std::exchange(delivered_.withheld, {});
+  }
+  delivered_.keys += std::exchange(delivered_.withheld_keys, 0);
+  announce_change();
+  hooks_.on_batch(std::move(batch));
+  advanced_.notify();
 }
 
 void Follower::report(const Error& error) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -63,6 +64,9 @@ class Follower : public std::enable_shared_from_this<Follower> {
   void end() CONCLAVE_EXCLUDES(mutex_);      // no hook runs or starts afterwards
   void refresh() CONCLAVE_EXCLUDES(mutex_);  // causes a listing that is read after this call
   void resume() CONCLAVE_EXCLUDES(mutex_);
+  // Succeeds once the hooks have reported a state that includes every change committed before the call. Needs the
+  // options of follow_prefix(). Afterwards, a batch may span several revisions.
+  Task<Status> sync(Limit limit) CONCLAVE_EXCLUDES(mutex_);
 
   std::chrono::milliseconds staleness() const CONCLAVE_EXCLUDES(status_mutex_);           // see Discovery::staleness()
   std::shared_ptr<const WatchCore> first_watch() const CONCLAVE_EXCLUDES(status_mutex_);  // null while there is none
@@ -77,6 +81,14 @@ class Follower : public std::enable_shared_from_this<Follower> {
     bool list = false;
   };
 
+  // What sync() knows about the state that the hooks have reported. Each listing resets it.
+  struct Delivered {
+    std::int64_t keys = 0;
+    Revision confirmed{};              // a sync() found that the cluster had this state at that revision
+    std::vector<Event> withheld = {};  // see deliver()
+    std::int64_t withheld_keys = 0;    // created and not yet deleted by those events
+  };
+
   void send_list(Throttle::Pass pass) CONCLAVE_EXCLUDES(mutex_);
   Result<Request> list_request() const CONCLAVE_REQUIRES(mutex_);
   void on_response(std::uint64_t epoch, Result<Reply> reply) CONCLAVE_EXCLUDES(mutex_);
@@ -89,7 +101,11 @@ class Follower : public std::enable_shared_from_this<Follower> {
   void watch(Deferred& deferred) CONCLAVE_REQUIRES(mutex_);
   void unwatch(Deferred& deferred) CONCLAVE_REQUIRES(mutex_);
   void take_batches(Deferred& deferred) CONCLAVE_REQUIRES(mutex_);
+  void deliver(WatchBatch batch) CONCLAVE_REQUIRES(mutex_);
   void run(const Deferred& deferred) CONCLAVE_EXCLUDES(mutex_);
+
+  RangeOptions summary_request(std::uint64_t epoch) CONCLAVE_EXCLUDES(mutex_);
+  bool has_reached(const RangeResult& summary, std::uint64_t epoch) CONCLAVE_REQUIRES(mutex_);
 
   void report(const Error& error) CONCLAVE_REQUIRES(mutex_);
   void announce_change() CONCLAVE_REQUIRES(mutex_);
@@ -115,6 +131,9 @@ class Follower : public std::enable_shared_from_this<Follower> {
   Backoff denied_backoff_ CONCLAVE_GUARDED_BY(mutex_){std::chrono::seconds(10)};  // the server audits each refusal
   std::string refusal_ CONCLAVE_GUARDED_BY(mutex_);                               // the one logged last
   bool list_refused_ CONCLAVE_GUARDED_BY(mutex_) = false;
+  Delivered delivered_ CONCLAVE_GUARDED_BY(mutex_);
+  Condition advanced_;
+  std::stop_source ended_;
 
   // Taken after mutex_, and never held during a hook, so that staleness() does not wait for one.
   mutable AnnotatedMutex status_mutex_;

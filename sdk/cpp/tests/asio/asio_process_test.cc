@@ -270,6 +270,13 @@ TEST_F(Asio, RegistrationsAndInformers) {
   EXPECT_NE(record->value.find("4711"), std::string::npos);
   EXPECT_NE(record->value.find("r12"), std::string::npos);
 
+  const auto catalog = conclave::ServiceCatalog::open(client_).or_throw();
+  ASSERT_TRUE(client_.put("/services/orders/other", "h:1"));
+  ASSERT_TRUE(run<void>(ops::sync, informer));
+  EXPECT_EQ(informer.snapshot().size(), 2U);
+  ASSERT_TRUE(run<void>(ops::sync, catalog));
+  EXPECT_EQ(catalog.snapshot()->services.at("orders")->instances.size(), 2U);
+
   EXPECT_TRUE(run<void>(ops::drain, self, conclave::DrainOptions{.grace = 1ms}));
   EXPECT_EQ(conclave::testing::keys_below(client_, options.prefix), 0);
 }

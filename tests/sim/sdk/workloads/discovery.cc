@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "conclave/nonblocking.h"
+#include "conclave/service_record.h"
 #include "sim/sdk/call.h"
 #include "sim/sdk/workloads/workload.h"
 
@@ -32,6 +33,8 @@ class DiscoveryWorkload final : public Workload {
         app.keep<conclave::Registry>(app.client(), conclave::RegistryOptions{sim_.dice.pick({2s, 5s})});
     ++app.leases_needed;
     app.spawn(serve(service, *registry, *app.keep<std::optional<Registration>>()));
+    auto catalog = conclave::ServiceCatalog::open(app.client(), {.protection = {.share = 1}}).or_throw();
+    app.spawn(read_consistently(app, *app.keep<conclave::ServiceCatalog>(std::move(catalog))));
   }
 
   void tick() override {
@@ -117,6 +120,31 @@ class DiscoveryWorkload final : public Workload {
         (void)co_await call;
         if (call.record().outcome != CallRecord::Outcome::kNoEffect) service.weights = {weight};
       }
+    }
+  }
+
+  Task read_consistently(App& app, const conclave::ServiceCatalog& catalog) {
+    while (sim_.loading) {
+      co_await app.sleep_up_to(2s);
+      Call<void> call(app, "sync");
+      nonblocking::sync(catalog, call.options(), call.done());
+      const auto synced = co_await call;
+      if (!synced) continue;
+      std::map<std::string, int> weights;
+      const auto snapshot = catalog.snapshot();
+      for (const auto& [name, list] : snapshot->services)
+        for (const conclave::Instance& instance : list->instances) weights[instance.id] = instance.weight;
+      const auto matches = [&weights](const History& history, std::int64_t revision) {
+        std::map<std::string, int> stored;
+        for (const Change* record : history.range(kRecords, revision)) {
+          const auto instance = conclave::decode_service_record(record->key, record->value).or_throw();
+          stored[instance.id] = instance.weight;
+        }
+        return stored == weights;
+      };
+      sim_.journal.count("synced catalog checked");
+      if (!sim_.sometime_during(call.record(), matches))
+        sim_.journal.violation(call.record().describe() + " left the catalog stale");
     }
   }
 

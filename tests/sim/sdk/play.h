@@ -1,0 +1,36 @@
+// Runs scripted scenarios.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <functional>
+
+#include "sim/sdk/app.h"
+
+namespace sim::sdk {
+
+using Script = std::function<void(Simulation&, const conclave::Client&)>;
+enum class Protocol : std::uint8_t { kFallback, kIdentity };
+
+// Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
+inline void play_on(const Members::Options& cluster, const Script& script) {
+  SCOPED_TRACE(cluster.etcd_features ? "with etcd's features" : "with exactly-once writes");
+  Simulation sim(Plan{.cluster = cluster, .faults = {Fault::kRestore}});
+  App app(sim, 0);
+  app.post({}, [&] { script(sim, app.client()); });
+  app.end();
+  while (!app.ended()) sim.scheduler.step();
+  sim.scheduler.stop_all();
+}
+
+inline void play(Protocol protocol, const Script& script) {
+  play_on({.etcd_features = protocol == Protocol::kFallback}, script);
+}
+
+// With both protocols.
+inline void play(const Script& script, std::uint64_t seed = 1) {
+  for (const bool etcd_features : {true, false}) play_on({.seed = seed, .etcd_features = etcd_features}, script);
+}
+
+}  // namespace sim::sdk
