@@ -14,6 +14,7 @@ COPY sdk sdk
 COPY console console
 COPY gateway gateway
 COPY serve serve
+COPY probe probe
 COPY ctl ctl
 RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCONCLAVE_CONSOLE=ON -DCMAKE_UNITY_BUILD=ON \
  && cmake --build build --target conclave conclavectl --parallel "$(nproc)"

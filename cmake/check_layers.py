@@ -11,7 +11,7 @@ import re
 import sys
 import tempfile
 
-TREES = ("base", "api", "server", "sdk", "samples", "serve", "ctl", "console/backend", "gateway", "bench", "tests")
+TREES = ("base", "api", "server", "sdk", "samples", "serve", "probe", "ctl", "console/backend", "gateway", "bench", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*(["<])([^">]+)[">]')
 TEST_FILE = re.compile(r"^test_|_(test|fuzz)\.(cc|h|c)$")
 TEST_SUPPORT = ["tests", "sdk/cpp/tests/support"]
@@ -79,7 +79,7 @@ def resolve(root, source, header):
     places = [folder, "", "server"]
     if parts[0] == "tests":
         places.append("tests")
-    if parts[0] in ("sdk", "samples", "serve", "ctl", "console", "gateway", "tests", "bench"):
+    if parts[0] in ("sdk", "samples", "serve", "probe", "ctl", "console", "gateway", "tests", "bench"):
         places += ["sdk/cpp/include", "sdk/cpp/src", "sdk/cpp/tests", "sdk/c/include",
                    "sdk/yaml/include", "sdk/toml/include", "sdk/schema/include", "sdk/releases/include"]
     if source.startswith("sdk/releases/"):

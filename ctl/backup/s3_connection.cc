@@ -12,7 +12,7 @@
 #include "ctl/cli/arguments.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
-#include "ctl/process/system_authorities.h"
+#include "probe/system_authorities.h"
 
 namespace ctl::backup {
 namespace {
@@ -150,7 +150,7 @@ S3Exchange S3Connection::exchange(const S3Request& request) {
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
   }
   if (options_.ca_file.empty()) {
-    use_system_authorities(curl);
+    probe::use_system_authorities(curl);
   } else {
     curl_easy_setopt(curl, CURLOPT_CAINFO, options_.ca_file.c_str());
     curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);

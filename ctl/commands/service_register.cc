@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <csignal>
+#include <future>
 #include <utility>
 
 #include "conclave/registry.h"
@@ -12,8 +13,8 @@
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/process/child_process.h"
-#include "ctl/process/url_check.h"
 #include "ctl/process/waiting.h"
+#include "probe/runner.h"
 
 namespace ctl {
 namespace {
@@ -31,6 +32,14 @@ void read_service_address(const std::string& text, conclave::ServiceOptions& ser
   service.port = static_cast<std::uint16_t>(port);
 }
 
+conclave::Health probe_once(const std::string& host, const probe::Target& target) {
+  std::promise<conclave::Health> result;
+  auto future = result.get_future();
+  probe::Runner runner(std::nullopt);
+  runner.start(host, target, [&](const probe::Outcome& outcome) { result.set_value(outcome.health); });
+  return future.get();
+}
+
 // Reports each change, because the record only says that the check fails, and is not seen in the program's log.
 conclave::HealthCheck read_health_check(const Arguments& arguments) {
   if (!arguments.given("check")) return {};
@@ -38,11 +47,12 @@ conclave::HealthCheck read_health_check(const Arguments& arguments) {
   const auto timeout = arguments.duration("check-timeout");
   if (interval.count() == 0 || timeout.count() == 0)
     throw Failure(Exit::kBadArguments, "--check-interval and --check-timeout must be greater than zero");
-  const auto probe = make_url_check(arguments.text("check"), timeout);
-  if (!probe) throw Failure(Exit::kBadArguments, probe.error().message);
+  const probe::Target target{.url = arguments.text("check"), .timeout = timeout};
+  const auto host = probe::validate(target);
+  if (!host) throw Failure(Exit::kBadArguments, "--check: " + host.error().message);
   return {.check =
-              [check = *probe, last = conclave::Health::passing()]() mutable {
-                const conclave::Health now = check();
+              [host = *host, target, last = conclave::Health::passing()]() mutable {
+                const conclave::Health now = probe_once(host, target);
                 if (now != last) print_diagnostic("conclavectl: check: " + (now.reason.empty() ? "ok" : now.reason));
                 return last = now;
               },
@@ -143,7 +153,7 @@ Command service_register_command() {
           "COMMAND, the instance stays registered until conclavectl is interrupted.",
       .example =
           "conclavectl service register web 10.0.0.7:8000 --check http://localhost:8000/ -- python3 -m http.server",
-      .options = {{.name = "check", .value = "URL", .help = "Health check: an http or https URL, or tcp://HOST:PORT"},
+      .options = {{.name = "check", .value = "URL", .help = "Health check: an http, https, tcp, grpc or grpcs URL"},
                   {.name = "check-interval", .value = "DURATION", .help = "Time between checks", .fallback = "2s"},
                   {.name = "check-timeout", .value = "DURATION", .help = "Deadline of one check", .fallback = "2s"},
                   {.name = "drain-time",

@@ -1,0 +1,206 @@
+#include "probe/runner.h"
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+#include <netdb.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <map>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "probe/event_loop.h"
+#include "probe/exchange.h"
+#include "probe/system_authorities.h"
+
+namespace probe {
+namespace {
+
+constexpr int kResolverThreads = 16;
+constexpr std::size_t kAddressesMax = 32;
+// The thread reads the clock this often while probes are in flight. A gap of two ticks is a stall.
+constexpr std::chrono::milliseconds kTick{50};
+constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::days(7);  // libcurl stores milliseconds in an int
+
+Outcome failure(Outcome::Kind kind, std::string reason) {
+  return {kind, conclave::Health::critical(std::move(reason))};
+}
+
+// Without a free descriptor, getaddrinfo() may report that the name does not exist.
+bool lookup_lacked_resource(int error) {
+  const int descriptor = ::eventfd(0, EFD_CLOEXEC);
+  if (descriptor >= 0) ::close(descriptor);
+  return descriptor < 0 || error == EAI_SYSTEM || error == EAI_MEMORY;
+}
+
+// Threads started in its scope leave all signals to the program's own threads.
+class SignalsBlocked {
+ public:
+  SignalsBlocked() {
+    sigset_t all;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &previous_);
+  }
+  ~SignalsBlocked() { ::pthread_sigmask(SIG_SETMASK, &previous_, nullptr); }
+
+ private:
+  sigset_t previous_{};
+};
+
+}  // namespace
+
+class Runner::Impl {
+ public:
+  Impl(std::optional<Networks> allowed, serve::Resolver::Lookup lookup)
+      : allowed_(std::move(allowed)), resolver_(kResolverThreads, std::move(lookup)) {
+    const SignalsBlocked blocked;
+    thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+  }
+
+  void post(std::function<void()> task) {
+    const absl::MutexLock lock(&mutex_);
+    if (tasks_.empty()) loop_.wake();
+    tasks_.push_back(std::move(task));
+  }
+
+  void begin(const std::string& host, Target target, std::function<void(Outcome)> done) {
+    if (const auto valid = validate(target); !valid) return done(failure(Kind::kProbed, valid.error().message));
+    target.timeout = std::min(target.timeout, kTimeoutMax);
+    const Key key{now() + target.timeout, ++started_};
+    Probe& probe = probes_[key] = {key, std::move(target), std::move(done), stalled_};
+    if (is_ip_address(host)) return connect(probe, {host});
+    if (is_local_host(host)) return connect(probe, {"127.0.0.1", "::1"});  // RFC 6761
+    const auto deliver = [this, key, host](const serve::Resolver::Result& result) {
+      post([this, key, host, result] { resolved(key, host, result); });
+    };
+    if (!resolver_.resolve(host, deliver))
+      return finish(probe, failure(Kind::kInconclusive, "too many host name lookups are in flight"));
+    probe.queued = lookups_.try_emplace(host, lookups_.size() >= kResolverThreads).first->second;
+  }
+
+ private:
+  using Kind = Outcome::Kind;
+  using Key = std::pair<Clock::time_point, std::uint64_t>;  // the deadline and a serial number
+
+  struct Probe {
+    Key key;
+    Target target;
+    std::function<void(Outcome)> done;
+    Clock::duration stalled_before{};
+    bool queued = false;  // its lookup had to wait for a thread
+    Clock::duration queue_time{};
+    std::unique_ptr<Exchange> exchange = nullptr;
+  };
+
+  void run(const std::stop_token& stop) {
+    const std::stop_callback wake(stop, [this] { loop_.wake(); });
+    while (!stop.stop_requested()) {
+      const auto until =
+          probes_.empty() ? now() + std::chrono::hours(1) : std::min(now() + kTick, probes_.begin()->first.first);
+      for (const auto& [transfer, code] : loop_.poll(until)) {
+        void* owner = nullptr;
+        curl_easy_getinfo(transfer, CURLINFO_PRIVATE, &owner);
+        Probe& probe = *static_cast<Probe*>(owner);
+        finish(probe, probe.exchange->outcome(code));
+      }
+      while (!probes_.empty() && probes_.begin()->first.first <= now()) time_out(probes_.begin()->second);
+      for (const auto& task : take_tasks()) task();
+    }
+    for (const auto& [key, probe] : probes_)
+      if (probe.exchange) loop_.remove(probe.exchange->handle());
+  }
+
+  std::vector<std::function<void()>> take_tasks() {
+    const absl::MutexLock lock(&mutex_);
+    return std::exchange(tasks_, {});
+  }
+
+  // Reads the clock and accounts for stalls.
+  Clock::time_point now() {
+    const auto previous = std::exchange(last_reading_, Clock::now());
+    if (last_reading_ - previous > 2 * kTick) stalled_ += last_reading_ - previous;
+    return last_reading_;
+  }
+
+  void resolved(const Key& key, const std::string& host, const serve::Resolver::Result& result) {
+    lookups_.erase(host);
+    const auto found = probes_.find(key);
+    if (found == probes_.end()) return;
+    Probe& probe = found->second;
+    if (probe.queued) probe.queue_time = now() - (key.first - probe.target.timeout);
+    if (!result.addresses.empty()) return connect(probe, result.addresses);
+    finish(probe, failure(lookup_lacked_resource(result.error) ? Kind::kInconclusive : Kind::kNoAddress,
+                          curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
+  }
+
+  void connect(Probe& probe, const std::vector<std::string>& candidates) {
+    std::vector<IpAddress> addresses;
+    for (const std::string& candidate : candidates) {
+      const auto address = parse_ip(candidate);
+      if (address && addresses.size() < kAddressesMax && (!allowed_ || allowed_->allows(candidate)))
+        addresses.push_back(*address);
+    }
+    if (addresses.empty())
+      return finish(probe, failure(Kind::kNoAddress, "the host has no address in --check-networks"));
+    auto exchange = std::make_unique<Exchange>(probe.target, addresses);
+    CURL* const transfer = exchange->handle();
+    if (transfer == nullptr || !loop_.add(transfer))
+      return finish(probe, failure(Kind::kInconclusive, "libcurl lacks memory or support for the protocol"));
+    curl_easy_setopt(transfer, CURLOPT_PRIVATE, &probe);
+    // libcurl caches the parsed CA bundle only if it has no CA directory. Parsing takes tens of milliseconds, which a
+    // runner for whole networks cannot spend on every probe.
+    if (allowed_ && has_bundle_) curl_easy_setopt(transfer, CURLOPT_CAPATH, nullptr);
+    probe.exchange = std::move(exchange);
+  }
+
+  void time_out(Probe& probe) {
+    if (probe.exchange) return finish(probe, probe.exchange->outcome(CURLE_OPERATION_TIMEDOUT));
+    finish(probe, failure(probe.queued ? Kind::kInconclusive : Kind::kNoAddress,
+                          curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
+  }
+
+  // A delay causes other failures besides timeouts: a server may close a connection whose request is late.
+  void finish(Probe& probe, Outcome outcome) {
+    now();
+    const Clock::duration delay = stalled_ - probe.stalled_before + probe.queue_time;
+    if (outcome.health.level == conclave::HealthLevel::kCritical && delay > probe.target.timeout / 4)
+      outcome.kind = Kind::kInconclusive;
+    if (probe.exchange) loop_.remove(probe.exchange->handle());
+    const auto done = std::move(probe.done);
+    probes_.erase(probes_.find(probe.key));
+    done(std::move(outcome));
+  }
+
+  const std::optional<Networks> allowed_;
+  EventLoop loop_;
+  const bool has_bundle_ = system_bundle() != nullptr;
+  absl::Mutex mutex_;
+  std::vector<std::function<void()>> tasks_ ABSL_GUARDED_BY(mutex_);
+
+  // Used only on the thread.
+  std::map<Key, Probe> probes_;
+  std::map<std::string, bool> lookups_;  // the names in the resolver, and whether each had to wait for a thread
+  std::uint64_t started_ = 0;
+  Clock::time_point last_reading_ = Clock::now();
+  Clock::duration stalled_{};
+  serve::Resolver resolver_;
+
+  std::jthread thread_;
+};
+
+Runner::Runner(std::optional<Networks> allowed, serve::Resolver::Lookup lookup)
+    : impl_(std::make_unique<Impl>(std::move(allowed), std::move(lookup))) {}
+
+Runner::~Runner() = default;
+
+void Runner::start(const std::string& host, const Target& target, std::function<void(Outcome)> done) {
+  impl_->post([impl = impl_.get(), host, target = target, done = std::move(done)]() mutable {
+    impl->begin(host, std::move(target), std::move(done));
+  });
+}
+
+}  // namespace probe

@@ -1,0 +1,33 @@
+#include "probe/target.h"
+
+#include <gtest/gtest.h>
+
+namespace probe {
+namespace {
+
+constexpr std::chrono::seconds kSecond{1};
+
+TEST(Target, HasTheHostOfItsUrl) {
+  for (const char* url : {"HTTP://web", "https://other:x@web/a?b", "tcp://web:80", "grpcs://web:443/a.B"})
+    EXPECT_EQ(validate({url, kSecond}).value_or(""), "web") << url;
+  EXPECT_EQ(validate({"grpc://[::1]:1", kSecond}).value_or(""), "::1");
+}
+
+TEST(Target, RefusesMalformedAndOversizedFields) {
+  for (const char* url : {"", "web:80", "file:///a", "tcp://web", "grpc://web", "grpc://web:1/a?b", "http://",
+                          "http://web:65536", "http://web/a b", "http://web/\r\nA:b"})
+    EXPECT_FALSE(validate({url, kSecond})) << url;
+  const std::string url = "http://web/";
+  EXPECT_FALSE(validate({url}));
+  EXPECT_FALSE(validate({url + std::string(8192, 'a'), kSecond}));
+  EXPECT_FALSE(validate({url, kSecond, "DELETE"}));
+  EXPECT_FALSE(validate({url, kSecond, "GET", {}, "a/b"}));
+  for (const char* name : {"", "A: b", "A\nB", "content-LENGTH", "Transfer-Encoding", "Upgrade"})
+    EXPECT_FALSE(validate({url, kSecond, "GET", {{name, {"1"}}}})) << name;
+  for (const std::string& value : {std::string("a\r\nB: c"), std::string(1, '\0'), std::string(8192, 'a')})
+    EXPECT_FALSE(validate({url, kSecond, "GET", {{"A", {value}}}}));
+  EXPECT_FALSE(validate({url, kSecond, "GET", {{"A", std::vector<std::string>(8192)}}}));
+}
+
+}  // namespace
+}  // namespace probe
