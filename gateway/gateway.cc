@@ -11,18 +11,26 @@
 namespace gateway {
 namespace {
 
-// Raises the limit of open files, and leaves a part of it for DNS and the cluster.
-unsigned connection_limit(const Log& log) {
+// Raises the limit of open files, and leaves a part of it for DNS, probes and the cluster.
+unsigned connection_limit(const GatewayOptions& options) {
   constexpr rlim_t kConnectionsMax = 10000;
-  constexpr rlim_t kReserved = 2048;
+  const rlim_t reserved = 2048 + (options.check_networks.empty() ? 0 : kProbesInFlightMax);
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   const rlimit raised{files.rlim_max, files.rlim_max};
   if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) files = raised;
-  const rlim_t limit = std::min(kConnectionsMax, files.rlim_cur - std::min(kReserved, files.rlim_cur / 2));
+  const rlim_t limit = std::min(kConnectionsMax, files.rlim_cur - std::min(reserved, files.rlim_cur / 2));
   if (limit < kConnectionsMax)
-    log("the limit of open files allows only " + std::to_string(limit) + " HTTP connections");
+    options.log("the limit of open files allows only " + std::to_string(limit) + " HTTP connections");
   return static_cast<unsigned>(limit);
+}
+
+probe::Networks check_networks(const GatewayOptions& options) {
+  auto networks = probe::Networks::parse(options.check_networks);
+  if (!networks) throw std::invalid_argument("--check-networks: " + networks.error().message);
+  if (!networks->empty() && options.registry_prefix != conclave::ServiceCatalogOptions().prefix)
+    throw std::invalid_argument("--check-networks is not supported with --registry-prefix");
+  return std::move(*networks);
 }
 
 }  // namespace
@@ -32,13 +40,14 @@ struct Gateway::Parts {
   Parts(conclave::Client own, const GatewayOptions& options)
       : client(std::move(own)),
         hosts(options.advertised_address, options.log),
-        connections_max(connection_limit(options.log)),
+        connections_max(connection_limit(options)),
         waiters(connections_max - connections_max / 5),  // leaves connections for heartbeats
         services(client, {.prefix = options.registry_prefix, .protection = {.keep_for = options.expiry_protection}},
                  [this] { waiters.notify(); }),
         callers(client, options.client, options.anonymous_http ? services.source().prefix() : ""),
         keys(open_key_views(options)),
-        backend{client, services, keys, callers, hosts, options.datacenter, options.version},
+        prober(client, services, {hosts.name_of("127.0.0.1"), check_networks(options)}, options.log),
+        backend{client, services, keys, callers, hosts, prober, options.log, options.datacenter, options.version},
         monitor(start_monitor(backend, keys, options.anonymous_dns, options.log)),
         dns(dns_options(options)),
         dispatcher(backend, routes(), waiters, options.allowed_hosts, options.log),
@@ -72,7 +81,8 @@ struct Gateway::Parts {
             .domain = options.domain,
             .ttl = options.dns_ttl,
             .catalog = catalog,
-            .refused = refused};
+            .refused = refused,
+            .log = options.log};
   }
 
   std::vector<Route> routes() const {
@@ -90,6 +100,7 @@ struct Gateway::Parts {
   ServiceView services;
   Callers callers;
   std::deque<KeyView> keys;
+  Prober prober;
   const Backend backend;
   std::jthread monitor;
   DnsServer dns;

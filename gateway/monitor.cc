@@ -1,5 +1,6 @@
 #include "gateway/monitor.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/substitute.h>
 #include <absl/synchronization/notification.h>
 
@@ -46,6 +47,49 @@ Resource probe_result(const std::string& problem) {
   return {.content_type = "text/plain", .render = [] { return "ok\n"; }};
 }
 
+// The metrics need no credentials, so they name only services that a caller without credentials may list.
+bool may_name_services(const Backend& backend) {
+  try {
+    return backend.callers.find(std::nullopt)
+        ->may(conclave::AuthAccess::kRead, backend.services.source().prefix(), true);
+  } catch (const conclave::Exception&) {
+    return false;
+  }
+}
+
+// By the labels of their series. The series without labels always exists, and has the services that are not named.
+std::map<std::string, int> count_recent_losses(const std::vector<conclave::LostInstance>& losses, bool named) {
+  constexpr std::chrono::minutes kRecent{10};
+  constexpr std::size_t kServicesMax = 100;
+  constexpr std::size_t kNameBytesMax = 128;
+  const auto is_plain = [](unsigned char c) { return absl::ascii_isprint(c) && c != '"' && c != '\\'; };
+  std::map<std::string, int> counts{{"", 0}};
+  for (const conclave::LostInstance& loss : losses) {
+    if (loss.age >= kRecent) continue;
+    const std::string labels = "{service_name=\"" + loss.service + "\"}";
+    const bool fits = loss.service.size() <= kNameBytesMax && std::ranges::all_of(loss.service, is_plain) &&
+                      (counts.size() <= kServicesMax || counts.contains(labels));
+    ++counts[named && fits ? labels : ""];
+  }
+  return counts;
+}
+
+// Logs the losses after the first `reported`, and returns the new total.
+std::uint64_t log_losses(const Backend& backend, std::uint64_t reported, const Log& log) {
+  constexpr std::uint64_t kLinesMax = 20;
+  std::uint64_t total = reported;
+  std::uint64_t lines = 0;
+  for (const conclave::LostInstance& loss : backend.services.source().lost_instances()) {
+    total = loss.number;
+    if (loss.number <= reported || lines == kLinesMax) continue;
+    log("lost the instance " + excerpt(loss.id) + " of the service " + excerpt(loss.service) +
+        ": it expired without draining");
+    ++lines;
+  }
+  if (total > reported + lines) log(absl::Substitute("lost $0 more instances", total - reported - lines));
+  return total;
+}
+
 std::string metrics_text(const Backend& backend, const Traffic& traffic) {
   std::string text;
   const auto describe = [&](const char* name, const char* type, const char* help) {
@@ -70,6 +114,14 @@ std::string metrics_text(const Backend& backend, const Traffic& traffic) {
     gauge("instances", "Instances in the catalog, whatever their health.", catalog->instances());
     gauge("unreadable_records", "Service records that cannot be read.", unreadable);
   }
+  // Not a counter, because increase() misses the first sample of a series.
+  describe("lost_instances", "gauge", "Instances that expired without draining in the last 10 minutes, up to 1,000.");
+  for (const auto& [labels, count] :
+       count_recent_losses(backend.services.source().lost_instances(), may_name_services(backend)))
+    absl::SubstituteAndAppend(&text, "conclave_gateway_lost_instances$0 $1\n", labels, count);
+  gauge("probed_instances", "Instances whose active checks this gateway runs.", backend.prober.probed());
+  gauge("unprobed_instances", "Instances with active checks that no gateway runs, or that are overdue at this one.",
+        backend.prober.unprobed());
   gauge("blocked_queries", "Requests that wait for a change.", traffic.blocked_queries);
   counters("http_responses_total", "HTTP responses by status.", traffic.http_responses);
   counters("dns_queries_total", "DNS queries by result.", traffic.dns_queries);
@@ -98,12 +150,14 @@ std::jthread start_monitor(const Backend& backend, std::deque<KeyView>& keys, bo
     const std::stop_callback on_stop(stop, [&] { stopped.Notify(); });
     std::string logged;
     bool loaded = false;
+    std::uint64_t losses = 0;
     // The first rounds are short, so that the gateway is soon ready.
     for (absl::Duration pause = absl::Milliseconds(20); !stopped.WaitForNotificationWithTimeout(pause);
          pause = std::min(pause * 2, absl::Seconds(1))) {
       const conclave::Status reached = backend.callers.refresh({.timeout = std::chrono::seconds(3), .stop = stop});
       for (KeyView& view : keys) view.refresh();
       if (why_not_ready(backend).empty() && !std::exchange(loaded, true)) log(describe_load(backend));
+      losses = log_losses(backend, losses, log);
       std::string state = why_not_healthy(backend);
       if (!reached) {
         state += (state.empty() ? "cannot follow users and roles: " : ": ") + reached.error().message;

@@ -27,6 +27,14 @@ std::vector<std::string> read_kv_prefixes(const Arguments& arguments) {
   return prefixes;
 }
 
+std::string read_check_networks(const Arguments& arguments) {
+  std::string networks;
+  if (!arguments.given("check-networks")) return networks;
+  for (const std::string& value : arguments.setting("check-networks").values)
+    networks.append(networks.empty() ? "" : ",").append(trim(value));
+  return networks;
+}
+
 std::chrono::seconds read_dns_ttl(const Arguments& arguments) {
   const auto ttl = arguments.duration("dns-ttl");
   if (ttl.count() < 0 || ttl.count() % 1000 != 0 || ttl > std::chrono::hours(24))
@@ -46,6 +54,7 @@ void run_gateway(Context& context, const Arguments& arguments) try {
                                         .dns_ttl = read_dns_ttl(arguments),
                                         .datacenter = std::string(trim(arguments.text("datacenter"))),
                                         .advertised_address = std::string(trim(arguments.text("advertise-address"))),
+                                        .check_networks = read_check_networks(arguments),
                                         .registry_prefix = open_service_admin(context, arguments).prefix(),
                                         .expiry_protection = arguments.duration("expiry-protection"),
                                         .key_prefixes = read_kv_prefixes(arguments),
@@ -87,6 +96,9 @@ std::vector<Command> gateway_commands() {
             {.name = "advertise-address",
              .value = "HOST",
              .help = "Address of instances that register from localhost without one"},
+            {.name = "check-networks",
+             .value = "CIDR,...",
+             .help = "Run the HTTP, TCP and gRPC checks of instances in these networks; can be repeated"},
             registry_prefix_option(),
             {.name = "expiry-protection",
              .value = "DURATION",

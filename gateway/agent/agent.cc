@@ -4,87 +4,57 @@
 
 #include <algorithm>
 
-#include "conclave/lease.h"
 #include "conclave/service_record.h"
-#include "gateway/support/text.h"
 
 namespace gateway {
 namespace {
 
-constexpr const char* kGatewayStart = "gateway";  // marks the records of gateways
+constexpr auto kWrite = conclave::AuthAccess::kWrite;
 
-bool is_own_host(const Definition& definition, const std::string& host) {
-  return host == definition.instance.address || host == definition.registered_from;
+[[noreturn]] void refuse_taken(const std::string& what, const std::string& holder) {
+  refuse(Code::kAlreadyExists,
+         "the " + what + " belongs to an instance " + holder + "; use IDs that are unique across hosts and services");
 }
 
-// The address of an instance may be a host name, or differ from the source of its requests, so both count.
-void add_rival(Definition& holder, const Definition& rival) {
-  constexpr std::size_t kRivalsMax = 32;
-  for (const std::string& host : {rival.instance.address, rival.registered_from}) {
-    if (is_own_host(holder, host) || std::ranges::count(holder.rivals, host) != 0) continue;
-    if (holder.rivals.size() >= kRivalsMax) holder.rivals.erase(holder.rivals.begin());
-    holder.rivals.push_back(host);
+bool has_same_record(const Definition& a, const Definition& b) {
+  return a.instance.service == b.instance.service && a.instance.id == b.instance.id;
+}
+
+// Checks that stay the same keep their results.
+void keep_results(Checks& checks, const Checks& before, const Record& record) {
+  if (checks.ttl && before.ttl && record.lease != conclave::LeaseId{})
+    checks.ttl->health = before.active.empty() ? record.instance.health : before.ttl->health;
+  for (ActiveCheck& check : checks.active) {
+    for (const ActiveCheck& old : before.active) {
+      if (old.target.url == check.target.url && old.id == check.id) check.health = old.health;
+    }
   }
-}
-
-[[noreturn]] void refuse_taken_id(const std::string& id, const std::string& holder) {
-  refuse(Code::kAlreadyExists, "the ID " + excerpt(id) + " belongs to an instance " + holder +
-                                   "; use IDs that are unique across hosts and services");
 }
 
 }  // namespace
 
-bool Agent::Record::is_foreign() const { return exists() && instance.start != kGatewayStart; }
-
-void Agent::register_service(Definition definition, bool replace_check) {
+void Agent::register_service(Definition definition, bool replace_checks) {
   conclave::Instance& instance = definition.instance;
   instance.start = kGatewayStart;
   instance.started_ms = absl::ToUnixMillis(absl::Now());
   conclave::encode_service_record(instance).or_throw();  // validates
-  definition.registered_from = host_;
-  const Record live = read_own_record(definition);
-  const auto before = definitions_.find(instance.id);
-  if (before) {
-    claim_id(definition, *before);
-    definition.rivals = before->rivals;
-    std::erase_if(definition.rivals, [&](const std::string& host) { return is_own_host(definition, host); });
-    if (before->instance.address != instance.address) add_rival(definition, *before);
-  }
-  if (before && before->instance.service == instance.service) {
+  definition.registered_from = requester_.host;
+  definition.registered_by = requester_.caller.credentials.user;
+  require_access(definition);
+  const auto before = definitions_.reload(definition);
+  const Record record = read_own_record(definition);
+  if (before && before->instance.address == instance.address) {
     instance.draining = before->instance.draining;
     definition.maintenance_reason = before->maintenance_reason;
-    if (!definition.check && !replace_check) definition.check = before->check;
+    if (definition.checks.empty() && !replace_checks) definition.checks = before->checks;
+    if (record.exists()) instance.started_ms = record.instance.started_ms;
   }
-  if (live.exists()) instance.started_ms = live.instance.started_ms;
-  redefine(definition, before);
+  redefine(std::move(definition), before, record);
 }
 
-// Another instance may take an ID only after its holder has expired.
-void Agent::claim_id(const Definition& claimant, const StoredDefinition& holder) const {
-  const conclave::Instance& instance = claimant.instance;
-  const bool same_service = holder.instance.service == instance.service;
-  const std::string key = conclave::service_record_key(holder.instance);
-  if (!caller_.may(conclave::AuthAccess::kWrite, key, false)) refuse_taken_id(instance.id, "of another service");
-  if ((same_service && holder.instance.address == instance.address) || !read_record(holder).exists()) return;
-  Definition marked = holder;
-  add_rival(marked, claimant);
-  if (marked.rivals != holder.rivals) definitions_.save(marked, holder);
-  refuse_taken_id(instance.id, (same_service ? "at " + excerpt(holder.instance.address) : "of another service") +
-                                   " until it expires or is deregistered, or its key " + excerpt(key) + " is deleted");
-}
-
-// A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one. Other hosts
-// stay allowed, because proxies and operators act for instances.
-void Agent::refuse_rival(const Definition& definition) const {
-  if (std::ranges::count(definition.rivals, host_) != 0) refuse_taken_id(definition.instance.id, "on another host");
-}
-
-// The record goes first, so that a request that fails halfway can be repeated.
 void Agent::deregister_service(const std::string& id) {
   const StoredDefinition stored = require_definition(id);
-  withdraw(stored, read_record(stored));
-  definitions_.remove(stored);
-  if (const Record restored = read_record(stored); restored.exists()) withdraw(stored, restored);  // by a heartbeat
+  remove(stored, records_.read(stored));
 }
 
 void Agent::set_maintenance(const std::string& id, bool enabled, const std::string& reason) {
@@ -93,132 +63,160 @@ void Agent::set_maintenance(const std::string& id, bool enabled, const std::stri
   Definition definition = before;
   definition.instance.draining = enabled;
   definition.maintenance_reason = enabled ? reason : "";
+  keep_results(definition.checks, before.checks, record);
   const StoredDefinition saved = definitions_.save(definition, before);
-  if (record.exists()) return write_record(saved, record, record.instance.health, record.lease);
-  if (enabled) withdraw(saved, record);
+  if (record.exists()) return write_record(saved, record, record.lease);
+  if (enabled) records_.withdraw(saved, record);
 }
 
-void Agent::register_check(const std::string& id, const TtlCheck& check) {
+void Agent::register_check(const std::string& id, const std::function<void(Definition&)>& edit) {
   const StoredDefinition before = require_definition(id);
-  if (before.check && before.check->id != check.id)
-    refuse(Code::kInvalidArgument,
-           "a second check is not supported; deregister the check of " + excerpt(id) + " first");
+  const Record record = read_own_record(before);
   Definition definition = before;
-  definition.check = check;
-  redefine(definition, before);
+  if (definition.checks.ttl && !record.exists()) definition.checks.ttl->health = before.expired().health;
+  edit(definition);
+  redefine(std::move(definition), before, record);
 }
 
-void Agent::deregister_check(const std::string& check_id) {
-  const auto before = definitions_.find_by_check(check_id);
-  if (!before) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
-  refuse_rival(*before);
-  // Without its check, an expired instance would come back as permanently healthy.
-  if (const Record record = read_record(*before); !record.exists()) {
-    definitions_.remove(*before);
-    return withdraw(*before, record);
-  }
+void Agent::deregister_check(const std::string& check_id, std::vector<StoredDefinition> probed) {
+  std::ranges::move(find_by_check(check_id), std::back_inserter(probed));
+  auto before = select(std::move(probed));
+  if (before) before = definitions_.reload(*before);
+  if (!before || !before->checks.has(check_id)) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
   Definition definition = *before;
-  definition.check.reset();
-  redefine(definition, before);
+  definition.checks.remove(check_id);
+  const Record record = read_own_record(*before);
+  // Without a check, an expired instance would come back as permanently healthy.
+  if (!record.exists() && definition.checks.empty()) return remove(*before, record);
+  if (!record.exists()) return (void)definitions_.save(definition, before);
+  redefine(std::move(definition), before, record);
 }
 
-void Agent::heartbeat(const std::string& check_id, conclave::Health health) {
-  const auto stored = definitions_.find_by_check(check_id);
+void Agent::heartbeat(const std::string& check_id, const conclave::Health& health) {
+  const auto stored = select(find_by_check(check_id));
   // Clients recognize Consul's text and status 500, and register again.
   if (!stored)
     refuse(Code::kUnknown,
            "unknown check; register the service again: CheckID " + excerpt(check_id) + " does not have associated TTL");
-  refuse_rival(*stored);
   const Record record = read_own_record(*stored);
   definitions_.renew(*stored);
-  conclave::LeaseId lease = record.lease;
-  if (lease != conclave::LeaseId{}) {
-    const auto renewed = conclave::keep_lease_alive(client_, lease);
-    if (!renewed && renewed.error().code != Code::kNotFound) throw conclave::Exception(renewed.error());
-    if (!renewed) lease = {};
-  }
-  if (lease == conclave::LeaseId{}) lease = conclave::grant_lease(client_, stored->check.value().ttl).or_throw().id;
+  StoredDefinition definition = *stored;
+  keep_results(definition.checks, stored->checks, record);
+  TtlCheck& check = definition.checks.ttl.value();
+  const conclave::LeaseId lease = records_.renew(record, check.ttl, /*redefined=*/false);
   // A note with a time stamp would otherwise wake every watcher at each heartbeat.
-  if (record.exists() && health.level == conclave::HealthLevel::kPassing &&
-      record.instance.health.level == health.level)
-    health = record.instance.health;
-  write_record(*stored, record, health, lease);
+  if (health.level != conclave::HealthLevel::kPassing || check.health.level != health.level) check.health = health;
+  if (!definition.checks.active.empty()) definition = definitions_.save(definition, stored);
+  write_record(definition, record, lease);
 }
 
-StoredDefinition Agent::require_definition(const std::string& id) const {
-  auto stored = definitions_.find(id);
-  if (!stored)
-    refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) + ": it is not registered through a gateway");
-  refuse_rival(*stored);
+std::vector<StoredDefinition> Agent::find_by_check(const std::string& check_id, const std::string& service) const {
+  return definitions_.find_by_check(check_id, [&](const conclave::Instance& owner) {
+    return owner.service == service || requester_.may(kWrite, owner);
+  });
+}
+
+std::optional<StoredDefinition> Agent::select(std::vector<StoredDefinition> candidates) {
+  auto chosen = requester_.choose(std::move(candidates), kWrite);
+  if (!chosen) return chosen;
+  require_access(*chosen);
+  // A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one. Other hosts
+  // stay allowed, because proxies and operators act for instances.
+  if (std::ranges::count(chosen->rivals, requester_.host) != 0)
+    refuse_taken("ID " + excerpt(chosen->instance.id), "on another host");
+  requester_.service = chosen->instance.service;  // a repeated removal must not select the next candidate
+  return chosen;
+}
+
+StoredDefinition Agent::require_definition(const std::string& id) {
+  auto stored = select(definitions_.find(id));
+  if (!stored) refuse_unknown_id(id);
   return std::move(*stored);
 }
 
-Agent::Record Agent::read_record(const Definition& definition) const {
-  const std::string key = conclave::service_record_key(definition.instance);
-  caller_.require(conclave::AuthAccess::kWrite, key, false);
-  caller_.require(conclave::AuthAccess::kRead, key, false);
-  const auto kv = client_.get(key).or_throw();
-  if (!kv) return {};
-  return {conclave::decode_service_record(key, kv->value).value_or(conclave::Instance{}), kv->mod_revision, kv->lease,
-          kv->value};
+void Agent::require_access(const Definition& definition) const {
+  for (const auto access : {kWrite, conclave::AuthAccess::kRead})
+    requester_.caller.require(access, conclave::service_record_key(definition.instance), false);
 }
 
-Agent::Record Agent::read_own_record(const Definition& definition) const {
-  Record record = read_record(definition);
-  if (record.is_foreign()) refuse_taken_id(definition.instance.id, "that did not register through a gateway");
+Record Agent::read_own_record(const Definition& definition) const {
+  Record record = records_.read(definition);
+  if (record.is_foreign())
+    refuse_taken("ID " + excerpt(definition.instance.id), "that did not register through a gateway");
   return record;
 }
 
-void Agent::redefine(const Definition& definition, const std::optional<StoredDefinition>& before) {
-  const Record record = read_own_record(definition);
-  const StoredDefinition saved = definitions_.save(definition, before);
-  if (!definition.check) return write_record(saved, record, conclave::Health::passing(), {});
-  const bool was_checked = record.lease != conclave::LeaseId{};
-  write_record(saved, record, was_checked ? record.instance.health : conclave::Health{definition.check->initial},
-               conclave::grant_lease(client_, definition.check->ttl).or_throw().id);
-}
-
-void Agent::write_record(const StoredDefinition& definition, const Record& before, const conclave::Health& health,
-                         conclave::LeaseId lease) {
-  conclave::Instance instance = definition.instance;
-  instance.health = health;
-  if (health.level == conclave::HealthLevel::kWarning) instance.weight = definition.warning_weight;
-  // Without heartbeats, nothing would restore Addr after the override is removed.
-  const auto overridden =
-      definition.check ? own_.get(conclave::service_override_key(instance)).or_throw() : std::nullopt;
-  const std::string value = conclave::encode_service_record(instance, overridden ? overridden->value : "").or_throw();
-  if (value == before.value && lease == before.lease) return;
-  const std::string key = conclave::service_record_key(instance);
-  commit(key, before.revision, conclave::op::put(key, value, {.lease = lease}));
-  // Two users cannot share a transaction, so the definition is checked afterwards.
-  const auto now = definitions_.find(instance.id);
-  if (now && now->revision == definition.revision) return;
-  if (!now || now->instance.service != instance.service) withdraw(definition, read_record(definition));
-  refuse(Code::kAborted, "another request changed " + excerpt(instance.id) + " at the same time");
-}
-
-// Expiry protection may keep an instance listed unless its record drains before it disappears. That includes a record
-// that has already expired, which is therefore written once more.
-void Agent::withdraw(const Definition& definition, Record record) {
-  if (record.is_foreign()) return;
-  if (!record.exists()) {
-    record.instance = definition.instance;
-    record.instance.health = conclave::Health::critical("TTL expired");
-    if (definition.check) record.lease = conclave::grant_lease(client_, definition.check->ttl).or_throw().id;
+// Takes the ID and the TTL check's ID from their holders, or shares them. Nothing is removed unless all holders yield.
+void Agent::claim(Definition& claimant, const Record& record) {
+  std::vector<StoredDefinition> holders = definitions_.find(claimant.instance.id);
+  if (const auto& check = claimant.checks.ttl) {
+    std::ranges::copy_if(find_by_check(check->id, claimant.instance.service), std::back_inserter(holders),
+                         [&](const Definition& holder) { return holder.instance.id != claimant.instance.id; });
   }
-  const std::string key = conclave::service_record_key(definition.instance);
-  record.instance.draining = true;
-  const std::string value = conclave::encode_service_record(record.instance).or_throw();
-  commit(key, record.revision, conclave::op::put(key, value, {.lease = record.lease}));
-  commit(key, written_, conclave::op::del(key));
+  std::vector<std::pair<StoredDefinition, Record>> replaced;
+  for (const StoredDefinition& holder : holders) {
+    const bool same = has_same_record(holder, claimant);
+    const bool shared = requester_.may_share(claimant, holder);
+    if (holder.scoped ? same : shared) claimant.scoped = true;
+    if (shared) continue;
+    const Record held = same ? record : records_.read(holder);
+    if (!yields_to(claimant, holder, held) || (held.exists() && !requester_.may(kWrite, holder.instance)))
+      refuse_claim(claimant, holder);
+    inherit_rivals(claimant, holder);
+    if (!same || holder.instance.address != claimant.instance.address) replaced.emplace_back(holder, held);
+  }
+  const auto name = [](const conclave::Instance& of) {
+    return excerpt(of.service + "/" + of.id) + " at " + excerpt(of.host_port());
+  };
+  for (const auto& [holder, held] : replaced) {
+    if (!has_same_record(holder, claimant)) remove(holder, held);
+    log_("the instance " + name(claimant.instance) + " replaces " + name(holder.instance));
+  }
 }
 
-void Agent::commit(const std::string& key, conclave::Revision expected, conclave::Op change) {
-  const auto result =
-      client_.commit(conclave::Txn().when(conclave::compare::mod_revision(key) == expected).then(std::move(change)))
-          .or_throw();
-  if (!result.succeeded) refuse(Code::kAborted, "another request changed " + excerpt(key) + " at the same time");
-  written_ = result.revision;
+void Agent::refuse_claim(const Definition& claimant, const StoredDefinition& holder) {
+  Definition marked = holder;
+  add_rival(marked, claimant);
+  if (requester_.may(kWrite, holder.instance)) definitions_.save(marked, holder);
+  const conclave::Instance& held = holder.instance;
+  refuse_taken(
+      held.id == claimant.instance.id ? "ID " + excerpt(held.id) : "CheckID " + excerpt(holder.checks.ttl.value().id),
+      (held.service == claimant.instance.service ? "at " + excerpt(held.address) : "of another service") +
+          " until it expires, fails its active checks or is deregistered");
+}
+
+void Agent::redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record) {
+  claim(definition, record);
+  if (before && before->instance.address == definition.instance.address)
+    keep_results(definition.checks, before->checks, record);
+  const StoredDefinition saved = definitions_.save(definition, before);
+  if (before && before->lease == saved.lease) definitions_.renew(saved);
+  const auto& check = definition.checks.ttl;
+  write_record(saved, record, check ? records_.renew(record, check->ttl, /*redefined=*/true) : conclave::LeaseId{});
+}
+
+// Two users cannot share a transaction, so the definition is checked separately.
+void Agent::write_record(const StoredDefinition& definition, const Record& before, conclave::LeaseId lease) {
+  const std::string value = records_.encode(definition);
+  if (value == before.value && lease == before.lease) return;
+  const auto require_current = [&] {
+    const auto now = definitions_.reload(definition);
+    if (now && now->revision == definition.revision) return;
+    if (!now) records_.withdraw(definition, records_.read(definition));
+    refuse_concurrent_change(definition.instance.id);
+  };
+  require_current();  // `before` may come from a newer result or from a successor
+  records_.write(definition, before, value, lease);
+  require_current();
+}
+
+// The record goes first, so that a request that fails halfway can be repeated.
+void Agent::remove(const StoredDefinition& stored, const Record& record) {
+  if (!requester_.may(kWrite, stored.instance)) return definitions_.remove(stored);  // it has expired
+  records_.withdraw(stored, record);
+  definitions_.remove(stored);
+  if (const Record restored = records_.read(stored); restored.exists() && !definitions_.reload(stored))
+    records_.withdraw(stored, restored);  // a heartbeat wrote it
 }
 
 }  // namespace gateway

@@ -1,17 +1,14 @@
 #include "gateway/agent/definition_store.h"
 
-#include <nlohmann/json.hpp>
+#include <set>
 
 #include "conclave/lease.h"
 #include "conclave/range_pager.h"
-#include "conclave/service_record.h"
+#include "gateway/agent/definition_format.h"
 #include "gateway/support/text.h"
 
 namespace gateway {
 namespace {
-
-std::string definition_key(const std::string& id) { return "/gateway/v1/instances/" + id; }
-std::string check_key(const std::string& id) { return "/gateway/v1/checks/" + id; }
 
 // A denial here is not the caller's fault.
 template <class T>
@@ -21,111 +18,119 @@ T as_gateway(conclave::Result<T> result) {
   return std::move(result).or_throw();
 }
 
-[[noreturn]] void definition_changed(const Definition& definition) {
-  refuse(Code::kAborted, "another request changed " + excerpt(definition.instance.id) + " at the same time");
+std::set<std::string> keys_of(const Definition& definition) {
+  std::set<std::string> keys = {definition_key(definition)};
+  if (const auto& check = definition.checks.ttl)
+    keys.insert(check_key(check->id, definition.scoped, definition.instance.service));
+  return keys;
 }
 
-std::string encode_definition(const Definition& definition) {
-  nlohmann::json value = {
-      {"version", 1},
-      {"record", nlohmann::json::parse(conclave::encode_service_record(definition.instance).or_throw())},
-      {"warning_weight", definition.warning_weight},
-      {"maintenance_reason", definition.maintenance_reason},
-      {"registered_from", definition.registered_from},
-      {"rivals", definition.rivals}};
-  if (const auto& check = definition.check) {
-    value["check"] = {{"id", check->id},
-                      {"name", check->name},
-                      {"notes", check->notes},
-                      {"ttl_s", check->ttl.count()},
-                      {"retention_s", check->retention.count()}};
-  }
-  return value.dump();
-}
-
-StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
-  const nlohmann::json value = parse_json(kv.value);
-  if (value.at("version") != 1) throw std::runtime_error("its version is not 1");
-  const nlohmann::json& record = value.at("record");
-  const std::string key =
-      conclave::service_record_key({.id = kv.key.substr(definition_key("").size()), .service = record.at("service")});
-  Definition definition{.instance = conclave::decode_service_record(key, record.dump()).or_throw(),
-                        .warning_weight = value.at("warning_weight"),
-                        .maintenance_reason = value.at("maintenance_reason"),
-                        .registered_from = value.at("registered_from"),
-                        .rivals = value.at("rivals")};
-  if (const auto check = value.find("check"); check != value.end()) {
-    definition.check = TtlCheck{.id = check->at("id"),
-                                .name = check->at("name"),
-                                .notes = check->at("notes"),
-                                .ttl = std::chrono::seconds(check->at("ttl_s").get<int>()),
-                                .retention = std::chrono::seconds(check->at("retention_s").get<int>())};
-  }
-  return {std::move(definition), kv.mod_revision, kv.lease};
-} catch (const std::exception& error) {
-  refuse(Code::kDataLoss, "cannot read " + excerpt(kv.key) + "; correct or delete the key: " + excerpt(error.what()));
+std::chrono::seconds lifetime_of(const Definition& definition) {
+  const auto& check = definition.checks.ttl;
+  return check ? check->ttl + check->retention : std::chrono::seconds(0);
 }
 
 }  // namespace
 
-std::optional<StoredDefinition> DefinitionStore::find(const std::string& id) const {
-  const auto kv = as_gateway(client_.get(definition_key(id)));
+std::vector<conclave::KeyValue> DefinitionStore::read(const std::string& key, const std::string& scoped_prefix) const {
+  const auto result = as_gateway(client_.commit(
+      conclave::Txn().then(conclave::op::get(key), conclave::op::range({.key = scoped_prefix, .prefix = true}))));
+  std::vector<conclave::KeyValue> kvs;
+  for (const conclave::OpResult& part : result.results) std::ranges::copy(part.range()->kvs, std::back_inserter(kvs));
+  return kvs;
+}
+
+std::optional<StoredDefinition> DefinitionStore::get(const std::string& key) const {
+  const auto kv = as_gateway(client_.get(key));
   return kv ? std::optional(decode_definition(*kv)) : std::nullopt;
 }
 
-std::optional<StoredDefinition> DefinitionStore::find_by_check(const std::string& check_id) const {
-  const auto owner = as_gateway(client_.get(check_key(check_id)));
-  auto found = owner ? find(owner->value) : std::nullopt;
-  return found && found->check && found->check->id == check_id ? found : std::nullopt;
+std::vector<StoredDefinition> DefinitionStore::find(const std::string& id) const {
+  std::vector<StoredDefinition> found;
+  for (const auto& kv : read(definition_key(id, false, ""), definition_key(id, true, "")))
+    found.push_back(decode_definition(kv));
+  std::erase_if(found, [&](const Definition& definition) { return definition.instance.id != id; });
+  return found;
+}
+
+std::vector<StoredDefinition> DefinitionStore::find_by_check(const std::string& check_id, const Filter& wanted) const {
+  const std::string prefix = check_key(check_id, true, "");
+  std::vector<StoredDefinition> found;
+  for (const auto& kv : read(check_key(check_id, false, ""), prefix)) {
+    const bool scoped = kv.key.starts_with(prefix);
+    const std::string service = scoped ? kv.key.substr(prefix.size()) : "";
+    if (scoped && !wanted({.id = kv.value, .service = service})) continue;
+    auto owner = get(definition_key(kv.value, scoped, service));
+    if (owner && keys_of(*owner).contains(kv.key)) {
+      found.push_back(std::move(*owner));
+    } else {  // the key of a definition that an operator has deleted would block the CheckID
+      as_gateway(client_.commit(conclave::Txn()
+                                    .when(conclave::compare::mod_revision(kv.key) == kv.mod_revision)
+                                    .then(conclave::op::del(kv.key))));
+    }
+  }
+  return found;
+}
+
+std::optional<StoredDefinition> DefinitionStore::reload(const Definition& definition) const {
+  for (StoredDefinition& found : find(definition.instance.id)) {
+    if (found.instance.service == definition.instance.service) return std::move(found);
+  }
+  return std::nullopt;
 }
 
 void DefinitionStore::for_each(const std::function<void(const Definition&)>& visit) const {
-  conclave::RangePager pager(client_, {.key = definition_key(""), .prefix = true}, conclave::PageRevision::kLatest);
+  conclave::RangePager pager(client_, {.key = kDefinitionPrefix, .prefix = true}, conclave::PageRevision::kLatest);
   while (!pager.done()) {
     for (const conclave::KeyValue& kv : as_gateway(pager.next()).kvs) visit(decode_definition(kv));
   }
 }
 
-StoredDefinition DefinitionStore::save(const Definition& definition,
-                                       const std::optional<StoredDefinition>& before) const {
-  const std::string& id = definition.instance.id;
+StoredDefinition DefinitionStore::save(const Definition& definition, const std::optional<StoredDefinition>& before) {
+  const std::string key = definition_key(definition);
   const std::string value = encode_definition(definition);
-  const auto& check = definition.check;
-  conclave::LeaseId lease{};
+  const bool keeps_lease = before && lifetime_of(*before) == lifetime_of(definition) &&
+                           (before->lease != conclave::LeaseId{}) == definition.checks.ttl.has_value();
+  if (keeps_lease && before->scoped == definition.scoped && encode_definition(*before) == value)
+    return {definition, before->created, before->revision, before->lease};
+  conclave::LeaseId granted{};
+  if (!keeps_lease && definition.checks.ttl)
+    granted = as_gateway(conclave::grant_lease(client_, lifetime_of(definition))).id;
+  const conclave::LeaseId lease = keeps_lease ? before->lease : granted;
+
   conclave::Txn change;
-  change.when(conclave::compare::mod_revision(definition_key(id)) ==
-              (before ? before->revision : conclave::Revision{}));
-  if (check) {
-    const auto owner = as_gateway(client_.get(check_key(check->id)));
-    if (owner && owner->value != id)
-      refuse(Code::kAlreadyExists, "another instance has the CheckID " + excerpt(check->id) + "; use a unique one");
-    lease = as_gateway(conclave::grant_lease(client_, check->ttl + check->retention)).id;
-    change.when(conclave::compare::mod_revision(check_key(check->id)) ==
-                (owner ? owner->mod_revision : conclave::Revision{}));
-    change.then(conclave::op::put(check_key(check->id), id, {.lease = lease}));
+  std::set<std::string> obsolete;
+  if (before) {
+    obsolete = keys_of(*before);
+    change.when(conclave::compare::mod_revision(definition_key(*before)) == before->revision);
   }
-  if (before && before->check && (!check || check->id != before->check->id))
-    change.then(conclave::op::del(check_key(before->check->id)));
-  const auto result = client_.commit(change.then(conclave::op::put(definition_key(id), value, {.lease = lease})));
-  if (result ? !result->succeeded : result.error().outcome != conclave::Outcome::kMayHaveHappened) release(lease);
-  if (!as_gateway(result).succeeded) definition_changed(definition);
-  if (before) release(before->lease);
-  return {definition, result->revision, lease};
+  for (const std::string& own : keys_of(definition)) {
+    if (obsolete.erase(own) == 0) change.when(conclave::compare::missing(own));
+    change.then(conclave::op::put(own, own == key ? value : definition.instance.id, {.lease = lease}));
+  }
+  for (const std::string& old : obsolete) change.then(conclave::op::del(old));
+  const auto result = client_.commit(change);
+  if (result ? !result->succeeded : result.error().outcome != conclave::Outcome::kMayHaveHappened) release(granted);
+  if (!as_gateway(result).succeeded) refuse_concurrent_change(definition.instance.id);
+  if (before && !keeps_lease) release(before->lease);
+  written_ = result->revision;
+  return {definition, before && before->scoped == definition.scoped ? before->created : written_, written_, lease};
 }
 
 void DefinitionStore::renew(const StoredDefinition& stored) const {
   if (stored.lease == conclave::LeaseId{}) return;
   const auto renewed = conclave::keep_lease_alive(client_, stored.lease);
-  if (!renewed && renewed.error().code == Code::kNotFound) definition_changed(stored);
+  if (!renewed && renewed.error().code == Code::kNotFound) refuse_concurrent_change(stored.instance.id);
   as_gateway(renewed);
 }
 
-void DefinitionStore::remove(const StoredDefinition& stored) const {
-  const std::string key = definition_key(stored.instance.id);
+void DefinitionStore::remove(const StoredDefinition& stored) {
   conclave::Txn change;
-  change.when(conclave::compare::mod_revision(key) == stored.revision).then(conclave::op::del(key));
-  if (stored.check) change.then(conclave::op::del(check_key(stored.check->id)));
-  if (!as_gateway(client_.commit(change)).succeeded) definition_changed(stored);
+  change.when(conclave::compare::mod_revision(definition_key(stored)) == stored.revision);
+  for (const std::string& key : keys_of(stored)) change.then(conclave::op::del(key));
+  const auto result = as_gateway(client_.commit(change));
+  if (!result.succeeded) refuse_concurrent_change(stored.instance.id);
+  written_ = result.revision;
   release(stored.lease);
 }
 

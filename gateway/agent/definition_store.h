@@ -1,38 +1,44 @@
-// Keeps definitions in the cluster, where every gateway finds them. docs/internals/format-gateway.md has the format.
+// Keeps definitions in the cluster, where every gateway finds them.
 #pragma once
 
 #include <functional>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "conclave/client.h"
 #include "gateway/agent/definition.h"
 
 namespace gateway {
 
-struct StoredDefinition : Definition {
-  conclave::Revision revision{};
-  conclave::LeaseId lease{};
-};
-
 // All calls block, and throw conclave::Exception. kAborted: the definition is no longer the one that was read.
 class DefinitionStore {
  public:
+  using Filter = std::function<bool(const conclave::Instance&)>;  // gets only the service and the ID
+
   explicit DefinitionStore(conclave::Client client) : client_(std::move(client)) {}
 
-  std::optional<StoredDefinition> find(const std::string& id) const;
-  std::optional<StoredDefinition> find_by_check(const std::string& check_id) const;
+  std::vector<StoredDefinition> find(const std::string& id) const;  // one for each service that uses the ID
+  // Finds TTL checks. Of the scoped definitions, it reads only those that are `wanted`.
+  std::vector<StoredDefinition> find_by_check(const std::string& check_id, const Filter& wanted) const;
+  std::optional<StoredDefinition> reload(const Definition& definition) const;
   void for_each(const std::function<void(const Definition&)>& visit) const;
 
-  StoredDefinition save(const Definition& definition, const std::optional<StoredDefinition>& before) const;
+  // Writes nothing if nothing changes. The keys that `before` does not have must be free.
+  StoredDefinition save(const Definition& definition, const std::optional<StoredDefinition>& before);
   void renew(const StoredDefinition& stored) const;
-  void remove(const StoredDefinition& stored) const;
+  void remove(const StoredDefinition& stored);
+
+  conclave::Revision written() const { return written_; }  // of the last change, or zero
 
  private:
+  std::vector<conclave::KeyValue> read(const std::string& key, const std::string& scoped_prefix) const;
+  std::optional<StoredDefinition> get(const std::string& key) const;
   void release(conclave::LeaseId lease) const;
 
   const conclave::Client client_;
+  conclave::Revision written_{};
 };
 
 }  // namespace gateway

@@ -1,127 +1,104 @@
 #include "gateway/agent/request_bodies.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
-#include <absl/strings/match.h>
-#include <absl/strings/str_join.h>
-#include <absl/strings/str_replace.h>
 
-#include <algorithm>
-#include <nlohmann/json.hpp>
-
-#include "conclave/text.h"
-#include "gateway/support/text.h"
+#include "gateway/agent/body_fields.h"
 #include "gateway/view/catalog.h"
 
 namespace gateway {
 namespace {
 
-using Json = nlohmann::json;
-
-constexpr std::chrono::hours kCheckTtlMax{24};
+constexpr std::chrono::hours kCheckPeriodMax{24};
+constexpr std::chrono::milliseconds kDefaultProbeTimeout{10000};
+constexpr std::chrono::milliseconds kProbeTimeoutMax{60000};
 constexpr std::chrono::hours kDefaultRetention{72};
 constexpr std::chrono::hours kRetentionMax{24 * 365};
 constexpr std::size_t kNoteBytesMax = 512;
 
-// Clients send the zero values of fields that the program did not set.
-bool is_unset(const Json& value) {
-  if (value.is_object() && (value.value("SidecarService", Json()).is_object() || value.contains("sidecar_service")))
-    return false;  // requests a proxy even if it is empty
-  if (value.is_structured()) return std::all_of(value.begin(), value.end(), is_unset);
-  return value.is_null() || value == false || value == 0 || value == "" || value == "0s";
+constexpr const char* kCheckKinds = "a check needs one of TTL, HTTP, TCP and GRPC";
+
+// Empty for a check of another kind.
+std::string read_check_url(BodyFields& fields) {
+  const auto url = [](const std::string& scheme, const std::string& place) {
+    return place.empty() ? "" : scheme + (place.starts_with(':') ? "localhost" : "") + place;
+  };
+  std::string http = fields.text("HTTP");
+  if (!http.empty() && !absl::StartsWithIgnoreCase(http, "http://") && !absl::StartsWithIgnoreCase(http, "https://"))
+    refuse(Code::kInvalidArgument, "HTTP must be a URL that begins with http:// or https://");
+  if (const std::size_t host = http.find('/') + 2; !http.empty() && host < http.size())
+    http = url(http.substr(0, host), http.substr(host));
+  const bool tls = fields.take_as<bool>("GRPCUseTLS", "true or false");
+  std::vector urls = {http, url("tcp://", fields.text("TCP")), url(tls ? "grpcs://" : "grpc://", fields.text("GRPC"))};
+  std::erase(urls, "");
+  if (urls.size() > 1) refuse(Code::kInvalidArgument, std::string(kCheckKinds) + ", not several");
+  return urls.empty() ? "" : urls[0];
 }
 
-// Each read removes its field. As in Consul, names may have any letter case and contain underscores.
-class BodyFields {
- public:
-  BodyFields(Json object, const std::string& what) : rest_(std::move(object)) {
-    if (!rest_.is_object()) refuse(Code::kInvalidArgument, what + " must be a JSON object");
-  }
-
-  Json take(const std::string& name) {
-    for (auto field = rest_.begin(); field != rest_.end(); ++field) {
-      if (!absl::EqualsIgnoreCase(absl::StrReplaceAll(field.key(), {{"_", ""}}), name)) continue;
-      Json value = std::move(*field);
-      rest_.erase(field);
-      return value;
-    }
-    return nullptr;
-  }
-
-  template <class T>
-  T take_as(const std::string& name, const std::string& kind) try {
-    const Json value = take(name);
-    return value.is_null() ? T() : value.get<T>();
-  } catch (const Json::exception&) {
-    refuse(Code::kInvalidArgument, name + " must be " + kind);
-  }
-
-  std::string text(const std::string& name, const std::string& fallback = "") {
-    const std::string value(absl::StripAsciiWhitespace(take_as<std::string>(name, "a string")));
-    return value.empty() ? fallback : value;
-  }
-
-  std::uint16_t number(const std::string& name, int least, int most, const Json& fallback = nullptr) {
-    Json value = take(name);
-    if (value.is_null()) value = fallback;
-    if (!value.is_number_unsigned() || value < least || value > most)
-      refuse(Code::kInvalidArgument, name + " must be an integer from " + std::to_string(least) + " to " +
-                                         std::to_string(most) + (value.is_string() ? ", not a string" : ""));
-    return value;
-  }
-
-  // Rounded up; zero if it is absent. A number counts nanoseconds, so a small one is a mistake.
-  std::chrono::seconds duration(const std::string& name, std::chrono::hours most) {
-    const Json value = take(name);
-    if (is_unset(value)) return {};
-    const auto parsed =
-        conclave::duration_from_text(value.is_string() ? value.get<std::string>() : value.dump() + "ns");
-    if (!parsed || *parsed < std::chrono::seconds(value.is_string() ? 0 : 1) || *parsed > most)
-      refuse(Code::kInvalidArgument,
-             name + " must be a duration such as \"30s\", of at most " + std::to_string(most.count()) + "h");
-    return std::chrono::ceil<std::chrono::seconds>(*parsed);
-  }
-
-  void refuse_others(const std::string& advice = "") const {
-    std::vector<std::string> names;
-    for (const auto& field : rest_.items()) {
-      if (!is_unset(field.value())) names.push_back(excerpt(field.key()));
-    }
-    if (!names.empty()) refuse(Code::kInvalidArgument, "unsupported fields: " + absl::StrJoin(names, ", ") + advice);
-  }
-
- private:
-  Json rest_;
-};
-
-conclave::HealthLevel parse_status(const std::string& text) {
-  for (const auto level :
-       {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
-    if (absl::EqualsIgnoreCase(text, status_name(level))) return level;
-  }
-  refuse(Code::kInvalidArgument, "Status must be passing, warning or critical, not " + excerpt(text));
-}
-
-TtlCheck read_check(BodyFields fields, const std::string& default_id, const std::string& default_name) {
-  TtlCheck check{.id = fields.text("CheckID", default_id),
-                 .name = fields.text("Name", default_name),
-                 .notes = storable_note(fields.text("Notes")),
-                 .ttl = fields.duration("TTL", kCheckTtlMax),
-                 .retention = fields.duration("DeregisterCriticalServiceAfter", kRetentionMax),
-                 .initial = parse_status(fields.text("Status", "critical"))};
-  fields.take("Timeout");  // it has no effect on a TTL check in Consul either
-  if (check.ttl.count() == 0) {
-    fields.refuse_others(
-        "; only TTL checks are supported (with Spring, set spring.cloud.consul.discovery.heartbeat.enabled=true)");
-    refuse(Code::kInvalidArgument, "the check needs a TTL");
-  }
-  fields.refuse_others();
-  if (check.id.empty() || check.id.size() > kNoteBytesMax || check.name.size() > kNoteBytesMax)
-    refuse(Code::kInvalidArgument, "the check needs an ID or a Name, of at most 512 bytes each");
-  if (check.retention.count() == 0) check.retention = kDefaultRetention;
-  // Consul has the same minimum, and clients with a lower value depend on it.
-  check.retention = std::max<std::chrono::seconds>(check.retention, std::chrono::minutes(1));
+ActiveCheck read_active_check(BodyFields& fields, NamedCheck named, std::string url) {
+  const auto timeout = fields.duration<std::chrono::milliseconds>("Timeout", kCheckPeriodMax);
+  ActiveCheck check{std::move(named)};
+  check.target = {
+      .url = std::move(url),
+      .timeout = timeout.count() == 0 ? kDefaultProbeTimeout : std::min(timeout, kProbeTimeoutMax),
+      .method = absl::AsciiStrToUpper(fields.text("Method", "GET")),
+      .headers = fields.take_as<decltype(probe::Target::headers)>("Header", "an object of arrays of strings"),
+      .tls_server_name = fields.text("TLSServerName"),
+      .tls_skip_verify = fields.take_as<bool>("TLSSkipVerify", "true or false")};
+  check.interval = fields.duration("Interval", kCheckPeriodMax);
+  if (check.interval.count() == 0) refuse(Code::kInvalidArgument, "an HTTP, TCP or GRPC check needs an Interval");
+  check.successes = fields.number("SuccessBeforePassing", 0, UINT16_MAX, 0U);
+  check.failures = fields.number("FailuresBeforeCritical", 0, UINT16_MAX, 0U);
+  fields.take("DisableRedirects");  // no probe follows one
   return check;
+}
+
+Checks read_check(BodyFields fields, const std::string& default_id, const std::string& default_name) {
+  NamedCheck named{.id = fields.text("CheckID", default_id),
+                   .name = fields.text("Name", default_name),
+                   .notes = storable_note(fields.text("Notes")),
+                   .retention = fields.duration("DeregisterCriticalServiceAfter", kRetentionMax),
+                   .health = {parse_status(fields.text("Status", "critical"))}};
+  if (named.id.empty() || named.id.size() > kNoteBytesMax || named.name.size() > kNoteBytesMax)
+    refuse(Code::kInvalidArgument, "the check needs an ID or a Name, of at most 512 bytes each");
+  // Consul has the same minimum, and clients with a lower value depend on it.
+  if (named.retention.count() != 0)
+    named.retention = std::max<std::chrono::seconds>(named.retention, std::chrono::minutes(1));
+  Checks read;
+  if (const auto ttl = fields.duration("TTL", kCheckPeriodMax); ttl.count() != 0) {
+    fields.take("Timeout");  // it has no effect on a TTL check in Consul either
+    if (named.retention.count() == 0) named.retention = kDefaultRetention;
+    read.ttl = {std::move(named), ttl};
+  } else if (std::string url = read_check_url(fields); !url.empty()) {
+    read.active.push_back(read_active_check(fields, std::move(named), std::move(url)));
+  }
+  fields.refuse_others(read.empty() ? std::string("; ") + kCheckKinds : "");
+  if (read.empty()) refuse(Code::kInvalidArgument, kCheckKinds);
+  return read;
+}
+
+Checks read_checks(BodyFields& fields, const conclave::Instance& instance) {
+  auto listed = fields.take_as<std::vector<Json>>("Checks", "an array");
+  listed.insert(listed.begin(), fields.take("Check"));
+  std::erase_if(listed, is_unset);
+  Checks checks;
+  for (std::size_t count = 1; count <= listed.size(); ++count) {
+    const std::string id = "service:" + instance.id + (listed.size() > 1 ? ":" + std::to_string(count) : "");
+    add_checks(checks, read_check({listed[count - 1], "a check"}, id, "Service '" + instance.service + "' check"));
+    if (checks.active.size() + (checks.ttl ? 1 : 0) != count)
+      refuse(Code::kInvalidArgument, "Checks: two checks have the same CheckID");
+  }
+  return checks;
+}
+
+std::string read_tagged_addresses(const Json& value) {
+  if (!value.is_object()) refuse(Code::kInvalidArgument, "TaggedAddresses must be a JSON object");
+  Json addresses = Json::object();
+  for (const auto& item : value.items()) {
+    BodyFields fields(item.value(), "each of TaggedAddresses");
+    addresses[item.key()] = {{"Address", fields.text("Address")}, {"Port", fields.number("Port", 0, UINT16_MAX, 0U)}};
+    fields.refuse_others();
+  }
+  return addresses.dump();
 }
 
 }  // namespace
@@ -153,18 +130,14 @@ Definition parse_service_registration(const std::string& body, const std::string
     weights.refuse_others();
   }
 
-  auto checks = fields.take_as<std::vector<Json>>("Checks", "an array");
-  checks.push_back(fields.take("Check"));
-  std::erase_if(checks, is_unset);
-  for (const Json& check : checks)
-    definition.check =
-        read_check({check, "a check"}, "service:" + instance.id, "Service '" + instance.service + "' check");
-  if (checks.size() > 1) refuse(Code::kInvalidArgument, "Checks: more than one check is not supported");
+  if (const Json value = fields.take("TaggedAddresses"); !is_unset(value))
+    instance.metadata[kTaggedAddressesKey] = read_tagged_addresses(value);
+  definition.checks = read_checks(fields, instance);
   fields.refuse_others();
   return definition;
 }
 
-std::pair<std::string, TtlCheck> parse_check_registration(const std::string& body) {
+std::pair<std::string, Checks> parse_check_registration(const std::string& body) {
   BodyFields fields(parse_json(body), "the body");
   const std::string instance = fields.text("ServiceID");
   const std::string name = fields.text("Name");
@@ -178,6 +151,41 @@ conclave::Health parse_check_update(const std::string& body) {
   conclave::Health health{parse_status(fields.text("Status")), storable_note(fields.text("Output"))};
   fields.refuse_others();
   return health;
+}
+
+void add_checks(Checks& checks, const Checks& added) {
+  constexpr std::size_t kActiveChecksMax = 8;
+  for (const ActiveCheck& check : added.active) {
+    const auto same = std::ranges::find(checks.active, check.id, &ActiveCheck::id);
+    if (same != checks.active.end()) {
+      *same = check;
+    } else {
+      checks.remove(check.id);
+      checks.active.push_back(check);
+    }
+  }
+  if (checks.active.size() > kActiveChecksMax)
+    refuse(Code::kInvalidArgument, "Checks: an instance can have at most 8 HTTP, TCP and GRPC checks");
+  if (!added.ttl) return;
+  checks.remove(added.ttl->id);
+  if (checks.ttl) refuse(Code::kInvalidArgument, "Checks: a second check with a TTL is not supported");
+  checks.ttl = added.ttl;
+}
+
+// Any program can write the entry, so it is validated again.
+std::string tagged_addresses_json(const conclave::Instance& instance) try {
+  const auto found = instance.metadata.find(kTaggedAddressesKey);
+  return found == instance.metadata.end() ? "" : read_tagged_addresses(parse_json(found->second));
+} catch (const conclave::Exception&) {
+  return "";
+}
+
+conclave::HealthLevel parse_status(const std::string& text) {
+  for (const auto level :
+       {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
+    if (absl::EqualsIgnoreCase(text, status_name(level))) return level;
+  }
+  refuse(Code::kInvalidArgument, "Status must be passing, warning or critical, not " + excerpt(text));
 }
 
 const char* status_name(conclave::HealthLevel level) {

@@ -9,9 +9,16 @@
 namespace gateway {
 
 Definition parse_service_registration(const std::string& body, const std::string& default_address);
-std::pair<std::string, TtlCheck> parse_check_registration(const std::string& body);  // with the instance's ID
+std::pair<std::string, Checks> parse_check_registration(const std::string& body);  // with the instance's ID
 conclave::Health parse_check_update(const std::string& body);
 
+void add_checks(Checks& checks, const Checks& added);  // replaces those with the same ID; refuses too many
+
+// The entry of an instance's metadata that has its TaggedAddresses. Consul reserves such names.
+inline constexpr const char* kTaggedAddressesKey = "consul-tagged-addresses";
+std::string tagged_addresses_json(const conclave::Instance& instance);  // empty if it is absent or malformed
+
+conclave::HealthLevel parse_status(const std::string& text);
 const char* status_name(conclave::HealthLevel level);
 std::string storable_note(const std::string& text);  // short, and valid UTF-8
 

@@ -2,6 +2,7 @@
 #include <absl/strings/substitute.h>
 
 #include <algorithm>
+#include <set>
 
 #include "conclave/service_catalog.h"
 #include "gateway/agent/agent.h"
@@ -41,65 +42,92 @@ void require_own_registry(const Call& call) {
     refuse(Code::kUnimplemented, "registration is not supported with --registry-prefix");
 }
 
-// Passes each definition that the caller may see, with the instance's current state.
-Completion list_definitions(const Call& call,
-                            void (*append)(std::string&, const Definition&, const conclave::Instance&)) {
+Requester requester_of(const Call& call) {
+  return {call.caller, call.backend.hosts.name_of(call.request.peer), call.query.text("service")};
+}
+
+conclave::Instance current_state(const Catalog& catalog, const Definition& definition) {
+  const conclave::Instance* listed = catalog.find_instance(definition.instance);
+  return listed != nullptr ? *listed : definition.expired();
+}
+
+std::string lone_service_json(const conclave::Instance& instance) {
+  return service_json(instance, {.weight_unit = weight_unit_of({&instance, 1})});
+}
+
+using JsonFields = std::vector<std::pair<std::string, std::string>>;
+
+// Lists the fields of each definition that the caller may see. A name that is taken gets the service and the ID.
+Completion list_definitions(const Call& call, JsonFields (*fields_of)(const Catalog&, const Definition&)) {
   require_own_registry(call);
   const auto catalog = call.backend.services.require_catalog();
   std::string json = "{";
+  std::set<std::string> names;
   DefinitionStore(call.backend.client).for_each([&](const Definition& definition) {
-    conclave::Instance instance = definition.instance;
-    if (!call.may_see(instance.service)) return;
-    instance.health = conclave::Health::critical("TTL expired");
-    if (const Service* service = catalog->find(instance.service);
-        service != nullptr && service->name == instance.service) {
-      const auto found = std::ranges::lower_bound(service->list->instances, instance.id, {}, &conclave::Instance::id);
-      if (found != service->list->instances.end() && found->id == instance.id) instance = *found;
+    if (!call.may_see(definition.instance.service)) return;
+    for (auto& [name, value] : fields_of(*catalog, definition)) {
+      while (!names.insert(name).second) name += "@" + definition.instance.service + "/" + definition.instance.id;
+      append_item(json, json_string(name) + ":" + value);
     }
-    append(json, definition, instance);
   });
   return {.json = json + "}"};
 }
 
 Completion agent_services(const Call& call) {
-  return list_definitions(call,
-                          [](std::string& json, const Definition& /*definition*/, const conclave::Instance& instance) {
-                            const Service alone{.weight_unit = weight_unit_of({&instance, 1})};
-                            append_item(json, json_string(instance.id) + ":" + service_json(instance, alone));
-                          });
+  return list_definitions(call, [](const Catalog& catalog, const Definition& definition) {
+    return JsonFields{{definition.instance.id, lone_service_json(current_state(catalog, definition))}};
+  });
 }
 
-Completion agent_checks(const Call& call) {
-  return list_definitions(call,
-                          [](std::string& json, const Definition& definition, const conclave::Instance& instance) {
-                            std::vector<Check> checks = checks_of(instance);
-                            if (checks.size() > 1 && !definition.maintenance_reason.empty())
-                              checks[1].notes = definition.maintenance_reason;
-                            if (const auto& own = definition.check) {
-                              checks[0] = {own->id, own->name, checks[0].type, instance.health, own->notes};
-                            } else {
-                              checks.erase(checks.begin());
-                            }
-                            for (const Check& check : checks)
-                              append_item(json, json_string(check.id) + ":" + check_json(instance, check, 0));
-                          });
+Completion agent_service(const Call& call) {
+  require_own_registry(call);
+  const auto catalog = call.backend.services.require_catalog();
+  const auto found =
+      requester_of(call).choose(DefinitionStore(call.backend.client).find(call.argument), conclave::AuthAccess::kRead);
+  if (!found || !call.may_see(found->instance.service)) refuse_unknown_id(call.argument);
+  return {.json = lone_service_json(current_state(*catalog, *found))};
 }
+
+JsonFields check_fields(const Catalog& catalog, const Definition& definition) {
+  const auto& [ttl, active] = definition.checks;
+  const conclave::Instance instance = current_state(catalog, definition);
+  std::vector<Check> checks = checks_of(instance);
+  checks.erase(checks.begin());
+  if (!checks.empty() && !definition.maintenance_reason.empty()) checks[0].notes = definition.maintenance_reason;
+  const bool combined = !active.empty() && catalog.find_instance(instance) != nullptr;
+  if (ttl) checks.push_back({ttl->id, ttl->name, "ttl", combined ? ttl->health : instance.health, ttl->notes});
+  for (const ActiveCheck& check : active) {
+    const std::string& url = check.target.url;
+    checks.push_back({check.id, check.name,
+                      url.starts_with("tcp")    ? "tcp"
+                      : url.starts_with("grpc") ? "grpc"
+                                                : "http",
+                      check.health, check.notes});
+  }
+  JsonFields fields;
+  for (const Check& check : checks) fields.emplace_back(check.id, check_json(instance, check, 0));
+  return fields;
+}
+
+Completion agent_checks(const Call& call) { return list_definitions(call, check_fields); }
 
 // The operations are idempotent, so they are also repeated if a failover leaves their outcome unknown.
 Completion with_agent(const Call& call, const std::function<void(Agent&)>& operation, bool removes = false) {
   constexpr int kAttemptsMax = 5;
   require_own_registry(call);
   call.backend.services.require_catalog();
-  Agent agent(call.backend.client, call.caller, call.backend.callers.client_of(call.caller),
-              call.backend.hosts.name_of(call.request.peer));
+  Agent agent(call.backend.client, call.backend.callers.client_of(call.caller), requester_of(call), call.backend.log);
+  // Only a removal shows in the catalog without a change of the record.
+  const auto done = [&] {
+    return Completion{"", agent.record_written(), removes ? agent.definition_written() : conclave::Revision{}};
+  };
   for (int attempt = 1;; ++attempt) {
     try {
       operation(agent);
-      return {.written = agent.written()};
+      return done();
     } catch (const conclave::Exception& failure) {
       const conclave::Error& error = failure.error();
-      if (attempt > 1 && removes && error.code == Code::kNotFound && error.endpoint.empty())
-        return {.written = agent.written()};
+      if (attempt > 1 && removes && error.code == Code::kNotFound && error.endpoint.empty()) return done();
       const bool transient = error.code == Code::kAborted ||
                              error.detail.cause == conclave::ErrorCause::kLeaseNotFound ||
                              error.outcome == conclave::Outcome::kMayHaveHappened;
@@ -109,14 +137,16 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
 }
 
 Completion register_service(const Call& call) {
-  const Definition definition =
+  Definition definition =
       parse_service_registration(call.request.body, call.backend.hosts.address_of(call.request.peer));
   const auto catalog = call.backend.services.require_catalog();
   const Service* listed = catalog->find(definition.instance.service);
-  if (listed != nullptr && listed->name != definition.instance.service && call.may_see(definition.instance.service))
+  if (listed != nullptr && !listed->list->instances.empty() && listed->name != definition.instance.service &&
+      call.may_see(definition.instance.service))
     refuse(Code::kAlreadyExists,
            "Name differs only in letter case from " + excerpt(listed->name) + "; use that spelling");
   return with_agent(call, [&](Agent& agent) {
+    for (ActiveCheck& check : definition.checks.active) call.backend.prober.accept(definition.instance.address, check);
     agent.register_service(definition, call.query.flag("replace-existing-checks"));
     call.backend.hosts.warn_if_unreachable(definition.instance);
   });
@@ -135,13 +165,28 @@ Completion set_maintenance(const Call& call) {
 }
 
 Completion register_check(const Call& call) {
-  const auto parsed = parse_check_registration(call.request.body);
-  return with_agent(call, [&](Agent& agent) { agent.register_check(parsed.first, parsed.second); });
+  auto parsed = parse_check_registration(call.request.body);
+  const auto add = [&](Definition& definition) {
+    for (ActiveCheck& check : parsed.second.active) call.backend.prober.accept(definition.instance.address, check);
+    add_checks(definition.checks, parsed.second);
+  };
+  return with_agent(call, [&](Agent& agent) { agent.register_check(parsed.first, add); });
 }
 
+// The IDs of active checks need not be unique, and have no keys.
 Completion deregister_check(const Call& call) {
+  call.backend.services.require_catalog();
+  call.backend.services.sync().run(std::chrono::steady_clock::now());
+  const auto table = call.backend.services.catalog()->definitions();
+  std::vector<StoredDefinition> probed;
+  for (const auto& [service, definitions] : table->services) {
+    for (const auto& definition : definitions) {
+      if (std::ranges::count(definition->checks.active, call.argument, &ActiveCheck::id) != 0)
+        probed.push_back(*definition);
+    }
+  }
   return with_agent(
-      call, [&](Agent& agent) { agent.deregister_check(call.argument); }, /*removes=*/true);
+      call, [&](Agent& agent) { agent.deregister_check(call.argument, probed); }, /*removes=*/true);
 }
 
 Completion update_check(const Call& call) {
@@ -157,6 +202,7 @@ Completion report_level(const Call& call) {
 }
 
 Route agent_put(const std::string& path, Completion (*run)(const Call&), std::vector<std::string> parameters = {}) {
+  if (run != register_service) parameters.emplace_back("service");
   return {.method = "PUT", .path = "/v1/agent/" + path, .parameters = std::move(parameters), .run = run};
 }
 
@@ -171,6 +217,7 @@ std::vector<Route> agent_routes() {
           agent_put("service/register", register_service, {"replace-existing-checks"}),
           agent_put("service/deregister/", deregister_service),
           agent_put("service/maintenance/", set_maintenance, {"enable", "reason"}),
+          {.path = "/v1/agent/service/", .parameters = {"service"}, .run = agent_service},
           agent_put("check/register", register_check),
           agent_put("check/deregister/", deregister_check),
           agent_put("check/update/", update_check),

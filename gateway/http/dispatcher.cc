@@ -12,6 +12,8 @@ struct Dispatcher::Request {
   serve::Exchange exchange;
   const Route* route = nullptr;
   std::shared_ptr<const Caller> caller = nullptr;
+  Clock::time_point arrived = Clock::now();
+  const SharedSync* sync = nullptr;  // set once a consistent read has been queued for it
   bool has_waited = false;
   bool may_take_long = false;
 
@@ -49,6 +51,8 @@ std::string cache_key(const Route& route, const Call& call, const Resource& reso
   const auto add = [&key](const std::string& part) { absl::StrAppend(&key, part.size(), ":", part); };
   add(resource.is_filtered ? absl::StrCat(call.caller.generation, " ", call.caller.credentials.user) : "");
   add(call.request.path);
+  add(resource.variant);
+  add(call.query.flag("pretty") ? "pretty" : "");
   for (const auto& [name, value] : call.request.query) {
     if (std::ranges::count(route.parameters, name) != 0) add(absl::StrCat(name, "=", value));
   }
@@ -71,7 +75,7 @@ void Dispatcher::handle(serve::Exchange exchange) {
 
 void Dispatcher::stop() {
   waiters_.stop();
-  for (WorkQueue* queue : {&logins_, &writes_, &large_reads_, &listings_}) queue->stop();
+  for (WorkQueue* queue : {&logins_, &writes_, &large_reads_, &listings_, &syncs_}) queue->stop();
 }
 
 void Dispatcher::admit(const SharedRequest& request) {
@@ -123,6 +127,9 @@ void Dispatcher::dispatch(const SharedRequest& request) {
 void Dispatcher::read(const SharedRequest& request) {
   const Call call = request->call(backend_);
   const Resource resource = request->route->read(call);
+  if (resource.sync != nullptr && call.query.flag("consistent") &&
+      std::exchange(request->sync, resource.sync) == nullptr)
+    return defer(syncs_, &Dispatcher::sync, request);
   if (!std::exchange(request->has_waited, true) && resource.index != 0 && call.query.index() >= resource.index)
     return block(request, resource);
   serve::HttpResponse response{.status = resource.render ? 200U : 404U,
@@ -131,14 +138,21 @@ void Dispatcher::read(const SharedRequest& request) {
   if (resource.index != 0) response.headers.emplace_back("X-Consul-Index", std::to_string(resource.index));
   if (!resource.render) return respond(*request, std::move(response));
   response.headers.emplace_back("Content-Type", resource.content_type);
+  const bool pretty = call.query.flag("pretty") && std::string_view(resource.content_type) == "application/json";
+  const auto render = [&] { return pretty ? indent_json(resource.render()) : resource.render(); };
   const std::string key = cache_key(*request->route, call, resource);
-  response.shared_body = resource.index == 0 ? bodies_.track(resource.render()) : bodies_.find(key, resource.index);
+  response.shared_body = resource.index == 0 ? bodies_.track(render()) : bodies_.find(key, resource.index);
   if (!response.shared_body) {
     if (resource.is_large && !std::exchange(request->may_take_long, true))
       return defer(large_reads_, &Dispatcher::identify, request);
-    response.shared_body = bodies_.store(key, resource.index, resource.render());
+    response.shared_body = bodies_.store(key, resource.index, render());
   }
   respond(*request, std::move(response));
+}
+
+void Dispatcher::sync(const SharedRequest& request) {
+  request->sync->run(request->arrived);
+  identify(request);
 }
 
 // An index that is ahead comes from another gateway or from before a restore, so the client may have other data. It
@@ -155,11 +169,16 @@ void Dispatcher::block(const SharedRequest& request, const Resource& resource) {
 }
 
 void Dispatcher::run(const SharedRequest& request) {
-  Completion done = request->route->run(request->call(backend_));
+  const Call call = request->call(backend_);
+  Completion done = request->route->run(call);
   if (!done.json.empty())
     return respond(*request, {.headers = {{"Content-Type", "application/json"}},
-                              .shared_body = bodies_.track(std::move(done.json))});
-  const auto visible = [this, written = done.written] { return backend_.services.catalog()->revision() >= written; };
+                              .shared_body = bodies_.track(call.query.flag("pretty") ? indent_json(done.json)
+                                                                                     : std::move(done.json))});
+  const auto visible = [this, done] {
+    const auto catalog = backend_.services.catalog();
+    return catalog->revision() >= done.record_written && catalog->definitions()->revision >= done.definition_written;
+  };
   const auto acknowledge = [this, request] { respond(*request, {}); };
   if (visible() || !waiters_.add({Clock::now() + kOwnWriteWait, visible, [] { return false; }, acknowledge}))
     acknowledge();

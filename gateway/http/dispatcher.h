@@ -12,7 +12,7 @@
 #include "gateway/http/body_cache.h"
 #include "gateway/http/route.h"
 #include "gateway/http/waiters.h"
-#include "gateway/http/work_queue.h"
+#include "gateway/support/work_queue.h"
 
 namespace gateway {
 
@@ -37,6 +37,7 @@ class Dispatcher {
   void log_in(const SharedRequest& request);
   void dispatch(const SharedRequest& request);
   void read(const SharedRequest& request);
+  void sync(const SharedRequest& request);
   void run(const SharedRequest& request);
   using Step = void (Dispatcher::*)(const SharedRequest&);
 
@@ -58,6 +59,7 @@ class Dispatcher {
   WorkQueue writes_{16};
   WorkQueue large_reads_{1};
   WorkQueue listings_{2};
+  WorkQueue syncs_{2};
 };
 
 }  // namespace gateway

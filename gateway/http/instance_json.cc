@@ -12,11 +12,15 @@
 namespace gateway {
 namespace {
 
-std::string meta_json(const conclave::Instance& instance) {
+// The value of the field Meta, followed by the field `tagged_name` if the instance has tagged addresses.
+std::string meta_json(const conclave::Instance& instance, const char* tagged_name) {
   auto meta = instance.metadata;
   if (!instance.version.empty()) meta.try_emplace("version", instance.version);
   if (!instance.zone.empty()) meta.try_emplace("zone", instance.zone);
-  return json_object(meta);
+  const std::string tagged = tagged_addresses_json(instance);
+  if (tagged.empty()) return json_object(meta);
+  meta.erase(kTaggedAddressesKey);
+  return absl::Substitute(R"($0,"$1":$2)", json_object(meta), tagged_name, tagged);
 }
 
 std::string node_fields(const conclave::Instance& instance, Index index, const std::string& datacenter) {
@@ -62,15 +66,19 @@ std::string service_json(const conclave::Instance& instance, const Service& serv
       R"({"ID":$0,"Service":$1,"Tags":$2,"Address":$3,"Meta":$4,"Port":$5,"Weights":{"Passing":$6,"Warning":$6},)"
       R"("EnableTagOverride":false,"Proxy":{},"Connect":{},"CreateIndex":$7,"ModifyIndex":$7})",
       json_string(instance.id), json_string(instance.service), json_array(instance.tags), json_string(instance.address),
-      meta_json(instance), instance.port, instance.weight / service.weight_unit, service.index);
+      meta_json(instance, "TaggedAddresses"), instance.port, instance.weight / service.weight_unit, service.index);
+}
+
+std::string node_json(const conclave::Instance& instance, Index index, const std::string& datacenter) {
+  return "{" + node_fields(instance, index, datacenter) + R"(,"Meta":{}})";
 }
 
 std::string health_entry_json(const conclave::Instance& instance, const Service& service,
                               const std::string& datacenter) {
   std::string checks = "[";
   for (const Check& check : checks_of(instance)) append_item(checks, check_json(instance, check, service.index));
-  return absl::Substitute(R"({"Node":{$0,"Meta":{}},"Service":$1,"Checks":$2]})",
-                          node_fields(instance, service.index, datacenter), service_json(instance, service), checks);
+  return absl::Substitute(R"({"Node":$0,"Service":$1,"Checks":$2]})", node_json(instance, service.index, datacenter),
+                          service_json(instance, service), checks);
 }
 
 std::string catalog_entry_json(const conclave::Instance& instance, const Service& service,
@@ -80,8 +88,8 @@ std::string catalog_entry_json(const conclave::Instance& instance, const Service
       R"("ServiceMeta":$5,"ServicePort":$6,"ServiceWeights":{"Passing":$7,"Warning":$7},)"
       R"("ServiceEnableTagOverride":false,"ServiceProxy":{},"ServiceConnect":{}})",
       node_fields(instance, service.index, datacenter), json_string(instance.id), json_string(instance.service),
-      json_array(instance.tags), json_string(instance.address), meta_json(instance), instance.port,
-      instance.weight / service.weight_unit);
+      json_array(instance.tags), json_string(instance.address), meta_json(instance, "ServiceTaggedAddresses"),
+      instance.port, instance.weight / service.weight_unit);
 }
 
 std::string prometheus_target_json(const conclave::Instance& instance) {

@@ -22,6 +22,7 @@ std::vector<Check> checks_of(const conclave::Instance& instance);
 
 std::string check_json(const conclave::Instance& instance, const Check& check, Index index);
 std::string service_json(const conclave::Instance& instance, const Service& service);
+std::string node_json(const conclave::Instance& instance, Index index, const std::string& datacenter);
 std::string health_entry_json(const conclave::Instance& instance, const Service& service,
                               const std::string& datacenter);
 std::string catalog_entry_json(const conclave::Instance& instance, const Service& service,

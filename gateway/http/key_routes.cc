@@ -74,6 +74,7 @@ Resource read_keys(const Call& call) {
       .index = table->index_of(key, recursive),
       .latest_index = [view = view, key = key, recursive] { return view->table()->index_of(key, recursive); },
       .staleness = view->staleness(),
+      .sync = &view->sync(),
       .is_large = bytes > kLargeValueBytes,
       .is_filtered = consul_key(key) != consul_key(call.argument)};
   if (bytes == 0) return resource;

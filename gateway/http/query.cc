@@ -52,8 +52,12 @@ std::chrono::nanoseconds Query::wait() const {
 }
 
 void Query::refuse_others(const std::vector<std::string>& supported, const std::string& datacenter) const {
-  static const std::set<std::string> common = {"", "token", "dc", "stale", "cached", "index", "wait"};
+  static const std::set<std::string> common = {"",      "token", "dc",         "stale", "cached",
+                                               "index", "wait",  "consistent", "pretty"};
   static const std::set<std::string> unset_if_empty = {"filter", "near", "node-meta", "ns", "partition", "peer", "tag"};
+  (void)flag("pretty");  // validates
+  if (flag("consistent") && (flag("stale") || flag("cached")))
+    refuse(Code::kInvalidArgument, "the parameter consistent cannot be combined with stale or cached");
   for (const auto& [name, value] : fields_) {
     if (name == "dc" && !value.empty() && !absl::EqualsIgnoreCase(value, datacenter))
       refuse(Code::kInvalidArgument,

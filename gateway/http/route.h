@@ -9,6 +9,7 @@
 
 #include "gateway/access/callers.h"
 #include "gateway/agent/caller_hosts.h"
+#include "gateway/checks/prober.h"
 #include "gateway/http/query.h"
 #include "gateway/view/views.h"
 
@@ -20,6 +21,8 @@ struct Backend {
   const std::deque<KeyView>& keys;
   Callers& callers;
   const CallerHosts& hosts;
+  const Prober& prober;
+  Log log;
   std::string datacenter;
   std::string version;
 };
@@ -32,6 +35,11 @@ struct Call {
   std::string argument;  // the rest of the path
 
   std::string service_prefix(const std::string& name) const { return backend.services.source().prefix() + name + "/"; }
+  // The node whose instances are listed first, or empty. The caller's agent would run on the caller's host.
+  std::string near() const {
+    const std::string node = query.text("near");
+    return node == "_agent" || node == "_ip" ? backend.hosts.address_of(request.peer) : node;
+  }
   bool may_see(const std::string& service) const {
     return caller.may(conclave::AuthAccess::kRead, service_prefix(service), true);
   }
@@ -42,15 +50,19 @@ struct Resource {
   Index index = 0;                                // zero: it is neither cached nor waited for
   std::function<Index()> latest_index = nullptr;  // must not refer to the Call
   std::chrono::milliseconds staleness{};
-  bool is_large = false;     // rendering it would delay other requests
-  bool is_filtered = false;  // by the caller's permissions
+  const SharedSync* sync = nullptr;  // of its view, for a consistent read
+  bool is_large = false;             // rendering it would delay other requests
+  bool is_filtered = false;          // by the caller's permissions
+  std::string variant = {};          // whatever else the body depends on
   const char* content_type = "application/json";
   std::function<std::string()> render = nullptr;  // null: not found
 };
 
 struct Completion {
   std::string json = {};
-  conclave::Revision written{};  // the response waits briefly until the catalog shows this revision
+  // The response waits briefly until the catalog shows these revisions.
+  conclave::Revision record_written{};
+  conclave::Revision definition_written{};
 };
 
 struct Route {

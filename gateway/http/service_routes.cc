@@ -2,6 +2,7 @@
 #include <absl/strings/ascii.h>
 
 #include <algorithm>
+#include <set>
 #include <span>
 
 #include "gateway/agent/request_bodies.h"
@@ -18,14 +19,22 @@ using AppendInstance =
 
 std::string instances_json(const Call& call, std::span<const Service> services, const AppendInstance& append) {
   const std::vector<std::string> tags = call.query.texts("tag");
-  std::string json = "[";
+  const std::string near = call.near();
+  std::vector<std::pair<const conclave::Instance*, const Service*>> selected;
   for (const Service& service : services) {
     if (!call.may_see(service.name)) continue;
-    for (const conclave::Instance& instance : service.list->instances) {
-      if (std::ranges::all_of(tags, [&](const std::string& tag) { return instance.has_tag(tag); }))
-        append(json, instance, service);
+    for (const auto* part : {&service.list->instances, service.expired.get()}) {
+      for (const conclave::Instance& instance : *part) {
+        if (std::ranges::all_of(tags, [&](const std::string& tag) { return instance.has_tag(tag); }))
+          selected.emplace_back(&instance, &service);
+      }
     }
   }
+  if (!near.empty())
+    std::stable_partition(selected.begin(), selected.end(),
+                          [&](const auto& entry) { return entry.first->address == near; });
+  std::string json = "[";
+  for (const auto& [instance, service] : selected) append(json, *instance, *service);
   json += ']';
   return json;
 }
@@ -37,11 +46,19 @@ Resource list_one_service(const Call& call, const std::string& name, const Appen
   const Service* service = catalog->find(name);
   if (service != nullptr && !call.may_see(service->name)) service = nullptr;
   if (service == nullptr) call.caller.require(conclave::AuthAccess::kRead, call.service_prefix(name), true);
+  // Callers without an instance on their host share one response.
+  std::string near = call.near();
+  const auto is_near = [&](const conclave::Instance& instance) { return instance.address == near; };
+  if (!near.empty() && service != nullptr && std::ranges::none_of(service->list->instances, is_near) &&
+      std::ranges::none_of(*service->expired, is_near))
+    near.clear();
   return {.index = catalog->index_of(name),
           .latest_index = [&view, name] { return view.catalog()->index_of(name); },
           .staleness = view.source().staleness(),
-          .is_large = service != nullptr && service->list->instances.size() > kLargeListSize,
+          .sync = &view.sync(),
+          .is_large = service != nullptr && service->size() > kLargeListSize,
           .is_filtered = service == nullptr,  // others may see a service whose name differs only in case
+          .variant = near,
           .render =
               [&call, catalog, service, append] {
                 return instances_json(call, {service, service != nullptr ? 1U : 0U}, append);
@@ -55,8 +72,10 @@ Resource whole_catalog(const Call& call, const Catalog& catalog, std::size_t siz
   return {.index = catalog.index(),
           .latest_index = [&view] { return view.catalog()->index(); },
           .staleness = view.source().staleness(),
+          .sync = &view.sync(),
           .is_large = size > kLargeListSize,
           .is_filtered = !call.caller.may(conclave::AuthAccess::kRead, view.source().prefix(), true),
+          .variant = call.near(),
           .render = std::move(render)};
 }
 
@@ -71,11 +90,20 @@ Resource catalog_services(const Call& call) {
   return whole_catalog(call, *catalog, catalog->services().size(), [&call, catalog] {
     std::string json = "{";
     for (const Service& service : catalog->services()) {
-      if (!service.list->instances.empty() && call.may_see(service.name))
+      if (service.size() != 0 && call.may_see(service.name))
         append_item(json, json_string(service.name) + ":" + json_array(*service.tags));
     }
     return json + "}";
   });
+}
+
+Resource catalog_nodes(const Call& call) {
+  return list_all_services(
+      call, [&call, seen = std::set<std::string_view>()](std::string& json, const conclave::Instance& instance,
+                                                         const Service& service) mutable {
+        if (seen.insert(instance.address).second)
+          append_item(json, node_json(instance, service.index, call.backend.datacenter));
+      });
 }
 
 Resource catalog_service(const Call& call) {
@@ -123,11 +151,12 @@ Resource prometheus_targets(const Call& call) {
 }  // namespace
 
 std::vector<Route> service_routes() {
-  return {{.path = "/v1/health/service/", .parameters = {"tag", "passing"}, .read = health_service},
-          {.path = "/v1/health/checks/", .read = health_checks},
-          {.path = "/v1/health/state/", .read = health_state},
+  return {{.path = "/v1/health/service/", .parameters = {"tag", "passing", "near"}, .read = health_service},
+          {.path = "/v1/health/checks/", .parameters = {"near"}, .read = health_checks},
+          {.path = "/v1/health/state/", .parameters = {"near"}, .read = health_state},
+          {.path = "/v1/catalog/nodes", .parameters = {"near"}, .read = catalog_nodes},
           {.path = "/v1/catalog/services", .read = catalog_services},
-          {.path = "/v1/catalog/service/", .parameters = {"tag"}, .read = catalog_service},
+          {.path = "/v1/catalog/service/", .parameters = {"tag", "near"}, .read = catalog_service},
           {.path = "/prometheus/targets", .parameters = {"service", "tag"}, .read = prometheus_targets}};
 }
 

@@ -28,6 +28,28 @@ std::string json_string(std::string_view text) {
   return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
+// A parsed copy of a large list would take many times its size.
+std::string indent_json(const std::string& json) {
+  std::string text;
+  std::size_t depth = 0;
+  bool quoted = false;
+  bool escaped = false;
+  char last = ' ';
+  for (const char c : json) {
+    const bool opened = !quoted && (last == '{' || last == '[');
+    const bool closes = !quoted && (c == '}' || c == ']');
+    if (opened) ++depth;
+    if (closes) --depth;
+    if (opened != closes || (!quoted && last == ',')) text.append("\n").append(4 * depth, ' ');
+    if (!quoted && last == ':') text += ' ';
+    if (c == '"' && !escaped) quoted = !quoted;
+    escaped = c == '\\' && !escaped;
+    text += last = c;
+  }
+  text += '\n';
+  return text;
+}
+
 std::string excerpt(std::string_view text) {
   constexpr std::size_t kBytesMax = 300;
   return json_string(conclave::truncate_utf8(text, kBytesMax));

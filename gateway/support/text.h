@@ -25,6 +25,16 @@ nlohmann::json parse_json(const std::string& text);  // refuses malformed or dee
 std::string json_string(std::string_view text);      // with quotes; invalid UTF-8 is replaced
 std::string excerpt(std::string_view text);          // likewise, but shortened, for messages
 
+std::string indent_json(const std::string& json);  // `json` is valid, and has no spaces outside strings
+
+[[noreturn]] inline void refuse_concurrent_change(const std::string& name) {
+  refuse(Code::kAborted, "another request changed " + excerpt(name) + " at the same time");
+}
+
+[[noreturn]] inline void refuse_unknown_id(const std::string& id) {
+  refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) + ": it is not registered through a gateway");
+}
+
 // Appends an item to an open JSON array or object.
 inline void append_item(std::string& json, const std::string& item) {
   if (json.size() > 1) json += ',';

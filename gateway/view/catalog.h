@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <span>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "conclave/service_catalog.h"
+#include "gateway/agent/definition.h"
 
 namespace gateway {
 
@@ -24,33 +26,51 @@ inline constexpr int kConsulWeightUnit = 100;
 // The divisor that gives the weights in Consul's unit, or 1 if that would change their proportions.
 int weight_unit_of(std::span<const conclave::Instance> instances);
 
+// The definitions that have a check.
+struct DefinitionTable {
+  using Definitions = std::vector<std::shared_ptr<const StoredDefinition>>;
+  std::map<std::string, Definitions> services = {};
+  conclave::Revision revision{};  // zero: the gateway does not follow definitions
+  conclave::Revision settled{};   // the record of a definition that was created later may not have arrived yet
+};
+
 struct Service {
   std::string name = {};
   std::shared_ptr<const conclave::InstanceList> list = nullptr;
   Index index = 0;                                              // of its last change
   std::shared_ptr<const std::set<std::string>> tags = nullptr;  // of all instances
   int weight_unit = 1;
+  // The instances that are still registered, but have left `list`.
+  std::shared_ptr<const std::vector<conclave::Instance>> expired = nullptr;
+
+  std::size_t size() const { return list->instances.size() + expired->size(); }
 };
 
 class Catalog {
  public:
-  Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previous);
+  Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previous,
+          std::shared_ptr<const DefinitionTable> definitions = std::make_shared<DefinitionTable>());
 
-  const std::vector<Service>& services() const { return services_; }  // by name
+  const std::vector<Service>& services() const { return services_; }
   const Service* find(const std::string& name) const;  // the exact name, or else one in another letter case, or null
+  const conclave::Instance* find_instance(const conclave::Instance& named) const;  // null if it has expired
+  const std::shared_ptr<const DefinitionTable>& definitions() const { return definitions_; }
   Index index() const { return index_; }
   Index index_of(const std::string& name) const;  // for an unknown service, that of the last removal
   conclave::Revision revision() const { return revision_; }
-  std::size_t instances() const { return instances_; }
+  std::size_t instances() const { return instances_; }  // including expired ones
 
  private:
+  void add(const std::string& name, const std::shared_ptr<const conclave::InstanceList>& list, const Catalog* previous);
   const Service* find_exact(const std::string& name) const;
 
+  std::shared_ptr<const DefinitionTable> definitions_;
   std::vector<Service> services_;
   absl::flat_hash_map<std::string, std::size_t> positions_;  // by name, and by name in lower case
   conclave::Revision revision_;
   Index index_;
   Index removal_index_;
+  std::size_t kept_ = 0;  // services that the previous catalog also has
   std::size_t instances_ = 0;
 };
 

@@ -3,14 +3,40 @@
 namespace gateway {
 
 ServiceView::ServiceView(const conclave::Client& client, conclave::ServiceCatalogOptions options,
-                         const std::function<void()>& on_change)
-    : source_([&] {
-        options.on_change = [this, on_change](const std::shared_ptr<const conclave::CatalogSnapshot>& now) {
-          catalog_.set(std::make_shared<const Catalog>(*now, catalog_.get().get()));
-          on_change();
-        };
+                         std::function<void()> on_change)
+    : on_change_(std::move(on_change)), source_([&] {
+        options.on_change = [this](const auto& /*now*/) { refresh(); };
         return conclave::ServiceCatalog::open(client, std::move(options)).or_throw();
-      }()) {}
+      }()) {
+  if (source_.prefix() == conclave::ServiceCatalogOptions().prefix) {
+    definitions_ = std::make_unique<DefinitionView>(client, [this](auto table) { refresh(std::move(table)); });
+  } else {
+    refresh(std::make_shared<const DefinitionTable>());
+  }
+}
+
+ServiceView::~ServiceView() {
+  definitions_.reset();
+  const absl::MutexLock lock(&mutex_);
+  table_ = nullptr;
+}
+
+void ServiceView::refresh(std::shared_ptr<const DefinitionTable> table) {
+  const absl::MutexLock lock(&mutex_);
+  const bool redefined = table != nullptr;
+  if (redefined) table_ = std::move(table);
+  const auto now = table_ ? source_.snapshot() : nullptr;
+  if (!now || (std::exchange(snapshot_, now) == now && !redefined)) return;
+  catalog_.set(std::make_shared<const Catalog>(*now, catalog_.get().get(), table_));
+  on_change_();
+}
+
+conclave::Status ServiceView::catch_up() {
+  conclave::Status synced = source_.sync();
+  if (synced && definitions_) synced = definitions_->sync();
+  refresh();
+  return synced;
+}
 
 std::shared_ptr<const Catalog> ServiceView::require_catalog() const {
   auto current = catalog();
@@ -36,6 +62,14 @@ KeyView::KeyView(const conclave::Client& client, std::string prefix, Hooks hooks
 KeyView::~KeyView() {
   const absl::MutexLock lock(&mutex_);
   active_ = false;
+}
+
+conclave::Status KeyView::catch_up() {
+  conclave::Status synced = source_.sync();
+  refresh();
+  if (synced && table()->resets() != source_.snapshot().resets())
+    return conclave::fail(Code::kUnavailable, "the cluster came back without keys below " + excerpt(prefix_));
+  return synced;
 }
 
 void KeyView::refresh() {

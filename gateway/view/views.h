@@ -10,24 +10,37 @@
 #include <utility>
 
 #include "gateway/support/published.h"
+#include "gateway/support/shared_sync.h"
 #include "gateway/support/text.h"
 #include "gateway/view/catalog.h"
+#include "gateway/view/definition_view.h"
 #include "gateway/view/key_table.h"
 
 namespace gateway {
 
 class ServiceView {
  public:
-  ServiceView(const conclave::Client& client, conclave::ServiceCatalogOptions options,
-              const std::function<void()>& on_change);
+  ServiceView(const conclave::Client& client, conclave::ServiceCatalogOptions options, std::function<void()> on_change);
+  ~ServiceView();
 
   const conclave::ServiceCatalog& source() const { return source_; }
   std::shared_ptr<const Catalog> catalog() const { return catalog_.get(); }  // null before the first load
   std::shared_ptr<const Catalog> require_catalog() const;                    // throws instead
+  const SharedSync& sync() const { return sync_; }
 
  private:
+  void refresh(std::shared_ptr<const DefinitionTable> table = nullptr);  // by default, with the last table
+  conclave::Status catch_up();
+
+  const std::function<void()> on_change_;
+  const SharedSync sync_{[this] { return catch_up(); }};
   Published<Catalog> catalog_;
-  conclave::ServiceCatalog source_;  // last, because its callback uses the other member
+  absl::Mutex mutex_;
+  std::shared_ptr<const conclave::CatalogSnapshot> snapshot_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const DefinitionTable> table_
+      ABSL_GUARDED_BY(mutex_);                   // null while source_ is constructed or destroyed
+  conclave::ServiceCatalog source_;              // its callback uses the members before it
+  std::unique_ptr<DefinitionView> definitions_;  // null for another framework's registry
 };
 
 class KeyView {
@@ -45,8 +58,12 @@ class KeyView {
   const std::string& prefix() const { return prefix_; }
   std::shared_ptr<const KeyTable> table() const { return table_.get(); }  // null before the first load
   std::chrono::milliseconds staleness() const { return source_.staleness(); }
+  const SharedSync& sync() const { return sync_; }
 
  private:
+  conclave::Status catch_up();
+
+  const SharedSync sync_{[this] { return catch_up(); }};
   const std::string prefix_;
   const Hooks hooks_;
   Published<KeyTable> table_;

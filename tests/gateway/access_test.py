@@ -79,7 +79,8 @@ class Access(GatewayTest):
     def test_only_the_owner_changes_a_registration(self):
         body = {"Name": "orders", "ID": "two", "Port": 80, "Check": {"TTL": "5m"}}
         self.assertEqual(self.gateway.put(REGISTER, body, **token("orders")).status, 200)
-        self.refused(self.gateway.put(REGISTER, body | {"Name": "orders-eu"}, **token("orders-eu")), 409, "another service")
+        for path, sent in [(REGISTER, body | {"Name": "orders-eu"}), ("/v1/agent/service/deregister/two", None)]:
+            self.assertEqual(self.gateway.put(path, sent, **token("orders-eu")).status, 200)  # its own instance with that ID
         self.assertEqual([list(self.gateway.get("/v1/agent/services", **token(user)).json) for user in ("orders", "orders-eu")], [["two"], []])
         for path, sent in [("service/register", body), ("check/pass/service:two", None), ("service/maintenance/two?enable=true", None),
                            ("check/deregister/service:two", None), ("check/register", {"ServiceID": "two", "Name": "c", "TTL": "5m"}),

@@ -40,6 +40,7 @@ class Outage(unittest.TestCase):
             self.member.kill()
             self.assertEqual(gateway.get(ORDERS, X_Consul_Token=f"unseen:{password('unseen')}").status, 503)
             self.assertEqual(gateway.put("/v1/agent/check/pass/service:one", **root).status, 503)
+            self.assertEqual(gateway.get(f"{ORDERS}&consistent", **root).status, 503)
             until(lambda: "stale" in gateway.log())
             for path, expected in zip(READS, before, strict=True):
                 response = gateway.get(path, **root)
@@ -62,6 +63,7 @@ class Outage(unittest.TestCase):
             self.member.start()
             until(lambda: "serving the last values" in gateway.log())
             self.assertEqual(gateway.get("/v1/kv/config/k?raw").text, "v")
+            self.assertEqual(gateway.get("/v1/kv/config/k?consistent").status, 503)
             self.member.put("config/k", "new")
             response = gateway.get(f"/v1/kv/config/k?raw&index={index}")
             self.assertEqual((response.text, response.consul_index > index), ("new", True))

@@ -1,5 +1,6 @@
 """The catalog, health, key and Prometheus routes, with blocking queries."""
 import base64
+import json
 import socket
 import unittest
 
@@ -115,9 +116,32 @@ class Reads(GatewayTest):
         call(self.member, "kv/deleterange", **span("config/many/k", "config/many/l"))
         self.assertEqual(waiting.result().json, ["config/many/z"])
 
+    def test_a_consistent_read_has_every_earlier_change(self):
+        for number in range(30):
+            put_record(self.member, "exact", "one", port=number + 1)
+            self.assertEqual(self.gateway.get("/v1/catalog/service/exact?consistent").json[0]["ServicePort"], number + 1)
+            self.member.put("config/exact", str(number))
+            self.assertEqual(self.gateway.get("/v1/kv/config/exact?raw&consistent").text, str(number))
+
+    def test_nodes_and_the_nearest_instances(self):
+        for name, host in [("a", 2), ("b", 3), ("c", 3)]:
+            self.add("close", name, address=f"127.0.0.{host}")
+        for near, source, order in [("_agent", 1, "abc"), ("_agent", 3, "bca"), ("_agent", 2, "abc"), ("127.0.0.3", 1, "bca")]:
+            self.assertEqual(ids(self.gateway.get(f"/v1/health/service/close?near={near}", source=f"127.0.0.{source}")), list(order))
+        nodes = [(node["Node"], node["Address"]) for node in self.gateway.get("/v1/catalog/nodes").json]
+        self.assertEqual([node for node in nodes if node[0].startswith("127.")], [("127.0.0.2",) * 2, ("127.0.0.3",) * 2])
+
+    def test_pretty(self):
+        self.add("indented", "one", tags=['{["a, b": \\', "\\"])
+        self.store("config/compact", '{"a":1}')
+        for path in ("/v1/health/service/indented", "/v1/kv/config/compact", "/v1/agent/services", "/v1/status/leader"):
+            self.assertEqual(self.gateway.get(f"{path}?pretty").text, json.dumps(self.gateway.get(path).json, indent=4) + "\n")
+            self.assertNotIn("\n", self.gateway.get(path).text)
+        self.assertEqual(self.gateway.get("/v1/kv/config/compact?raw&pretty").text, '{"a":1}')
+
     def test_refusals_name_their_cause(self):
-        for query in ("filter=a", "consistent", "near=_agent", "dc=dc2", "index=-1", "wait=5", "passing=maybe"):
-            self.refused(self.gateway.get(f"/v1/health/service/a?{query}"), 400, query.split("=")[0])
+        for query in ("filter=a", "consistent&stale", "pretty=maybe", "dc=dc2", "index=-1", "wait=5", "passing=maybe"):
+            self.refused(self.gateway.get(f"/v1/health/service/a?{query}"), 400, query.split("=")[0].split("&")[0])
         self.refused(self.gateway.put("/v1/session/create"), 501, "session/create")
         self.refused(self.gateway.put("/v1/kv/config/a", b"x"), 405, "PUT")
         self.refused(self.gateway.put("/v1/agent/service/register", b" " * 70000), 413, "64 KiB")
@@ -142,7 +166,7 @@ class Reads(GatewayTest):
                 self.add("expiring", name)
             self.ctl("del", "--prefix", "/services/expiring/")
             self.add("expiring", "e")
-            self.assertEqual(ids(self.gateway.get("/v1/health/service/expiring")), list("abcde"))
+            self.assertEqual(ids(self.gateway.get("/v1/health/service/expiring")), list("bcde"))  # "e" displaces one
             until(lambda: "e" in ids(unprotected.get("/v1/health/service/expiring")))
             self.assertEqual(ids(unprotected.get("/v1/health/service/expiring")), ["e"])
 

@@ -134,10 +134,8 @@ class Registration(GatewayTest):
         self.assertEqual(listed(), names)
         for path in ("service/deregister/deregistered", "service/maintenance/maintained?enable=true", "check/deregister/service:unchecked"):
             self.agent(path)
-        self.register("kept", ID="new", Check={"TTL": "5m", "Status": "passing"})
-        until(lambda: "new" in listed())
-        self.assertEqual(listed(), ["new", "silent"])
-        self.assertEqual(self.ctl("get", "--prefix", "/services/kept/", "--keys-only").split(), ["/services/kept/new"])
+        self.assertEqual(ids(self.gateway.get("/v1/health/service/kept?passing&consistent")), ["silent"])
+        self.assertEqual(self.ctl("get", "--prefix", "/services/kept/", "--keys-only"), "")
 
     def test_a_concurrent_heartbeat_does_not_outlive_deregistration(self):
         for _ in range(15):
@@ -205,6 +203,16 @@ class Registration(GatewayTest):
         until(lambda: ids(self.gateway.get("/v1/health/service/cased")))
         self.refused(self.gateway.put(REGISTER, {"Name": "Cased", "Port": 80}), 409, "letter case")
 
+    def test_tagged_addresses(self):
+        tagged = {"grpc": {"Address": "grpc://10.0.0.1:9000", "Port": 9000}}
+        self.register("tagged", TaggedAddresses=tagged, Meta={"a": "b"})
+        malformed = {"consul-tagged-addresses": '{}, "Port": 1'}
+        put_record(self.member, "tagged", "written", metadata=malformed)
+        services = [entry["Service"] for entry in self.other.get("/v1/health/service/tagged?consistent").json]
+        self.assertEqual([(found.get("TaggedAddresses"), found["Meta"]) for found in services], [(tagged, {"a": "b"}), (None, malformed)])
+        self.assertEqual(self.other.get("/v1/catalog/service/tagged").json[0]["ServiceTaggedAddresses"], tagged)
+        self.assertEqual(self.other.get("/v1/agent/service/tagged").json, self.other.get("/v1/agent/services").json["tagged"])
+
     def test_ordinary_variations(self):
         body = (b'\xef\xbb\xbf{"name": " varied ", "PORT": 80,\r\n"address": "[fd00::1]", "Kind": "", "Proxy": {"Expose": {}}, "check": {},'
                 b'"checks": [{"ttl": 300000000000, "HTTP": null, "timeout": "1s", "deregister_critical_service_after": "1h"}]}\r\n')
@@ -215,7 +223,7 @@ class Registration(GatewayTest):
     def test_bad_registrations_store_nothing(self):
         cases = [({"Check": {kind: "x", "Interval": "1s"}}, kind) for kind in ("HTTP", "TCP", "GRPC", "Args", "AliasService")]
         cases += [({name: value}, name) for name, value in [
-            ("Port", 0), ("Port", 65536), ("Port", "80"), ("Tags", "a"), ("Meta", {"a": 1}), ("Kind", "connect-proxy"),
+            ("Port", 0), ("Port", 65536), ("Port", "80"), ("Tags", "a"), ("TaggedAddresses", {"a": 1}), ("Meta", {"a": 1}), ("Kind", "connect-proxy"),
             ("Connect", {"Native": True}), ("Connect", {"SidecarService": {}}), ("Checks", [{"TTL": "1s"}] * 2)]]
         cases += [({"Check": {"TTL": ttl}}, "TTL") for ttl in ("30", 30, "-1s", "25h", True)]
         cases += [({"Weights": {"Passing": 656}}, "1 to 655")]
@@ -239,8 +247,8 @@ class Registration(GatewayTest):
         self.agent("service/maintenance/golden?enable=true&reason=upgrade")
         self.assertEqual(json.loads(self.value(key)), golden[key])
         self.addCleanup(self.ctl, "del", key)
-        self.member.put(key, json.dumps(golden[key] | {"version": 2}))
-        self.refused(self.gateway.put(REGISTER, {"Name": "golden", "Port": 80}), 500, "version is not 1")
+        self.member.put(key, json.dumps(golden[key] | {"version": 3}))
+        self.refused(self.gateway.put(REGISTER, {"Name": "golden", "Port": 80}), 500, "version is not 1 or 2")
 
 
 if __name__ == "__main__":

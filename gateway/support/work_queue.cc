@@ -1,4 +1,4 @@
-#include "gateway/http/work_queue.h"
+#include "gateway/support/work_queue.h"
 
 #include <utility>
 

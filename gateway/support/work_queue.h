@@ -1,4 +1,4 @@
-// Runs jobs on its own threads. Each job holds a connection, so the connection limit bounds the queue.
+// Runs jobs on its own threads. Its user bounds the queue: each job holds a connection, or the turn of a check.
 #pragma once
 
 #include <absl/synchronization/mutex.h>

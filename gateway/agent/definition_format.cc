@@ -1,0 +1,119 @@
+#include "gateway/agent/definition_format.h"
+
+#include <absl/strings/str_cat.h>
+
+#include <nlohmann/json.hpp>
+
+#include "conclave/service_record.h"
+#include "gateway/agent/request_bodies.h"
+#include "gateway/support/text.h"
+
+namespace gateway {
+namespace {
+
+nlohmann::json encode_check(const NamedCheck& check, bool with_health, nlohmann::json value) {
+  value.update(
+      {{"id", check.id}, {"name", check.name}, {"notes", check.notes}, {"retention_s", check.retention.count()}});
+  if (with_health) value.update({{"status", status_name(check.health.level)}, {"output", check.health.reason}});
+  return value;
+}
+
+NamedCheck decode_check(const nlohmann::json& value) {
+  return {.id = value.at("id"),
+          .name = value.at("name"),
+          .notes = value.at("notes"),
+          .retention = std::chrono::seconds(value.at("retention_s").get<int>()),
+          .health = {parse_status(value.value("status", "critical")), value.value("output", "")}};
+}
+
+nlohmann::json encode_active_check(const ActiveCheck& check) {
+  return encode_check(check, true,
+                      {{"url", check.target.url},
+                       {"timeout_ms", check.target.timeout.count()},
+                       {"method", check.target.method},
+                       {"headers", check.target.headers},
+                       {"tls_server_name", check.target.tls_server_name},
+                       {"tls_skip_verify", check.target.tls_skip_verify},
+                       {"interval_s", check.interval.count()},
+                       {"successes", check.successes},
+                       {"failures", check.failures},
+                       {"failing_since_ms", check.failing_since_ms},
+                       {"gateway_host", check.gateway_host},
+                       {"networks", check.networks}});
+}
+
+ActiveCheck decode_active_check(const nlohmann::json& value) {
+  ActiveCheck check{decode_check(value)};
+  check.target = {.url = value.at("url"),
+                  .timeout = std::chrono::milliseconds(value.at("timeout_ms").get<int>()),
+                  .method = value.at("method"),
+                  .headers = value.at("headers"),
+                  .tls_server_name = value.at("tls_server_name"),
+                  .tls_skip_verify = value.at("tls_skip_verify")};
+  check.interval = std::chrono::seconds(value.at("interval_s").get<int>());
+  check.successes = value.at("successes");
+  check.failures = value.at("failures");
+  check.failing_since_ms = value.at("failing_since_ms");
+  check.gateway_host = value.at("gateway_host");
+  check.networks = value.at("networks");
+  probe::validate(check.target).or_throw();
+  if (check.interval.count() < 1) throw std::runtime_error("interval_s is not positive");
+  return check;
+}
+
+}  // namespace
+
+std::string definition_key(const std::string& id, bool scoped, const std::string& service) {
+  return kDefinitionPrefix + id + (scoped ? "/" + service : "");
+}
+
+std::string definition_key(const Definition& definition) {
+  return definition_key(definition.instance.id, definition.scoped, definition.instance.service);
+}
+
+// Unlike an ID, a CheckID can contain slashes.
+std::string check_key(const std::string& check_id, bool scoped, const std::string& service) {
+  return scoped ? absl::StrCat("/gateway/v1/scoped-checks/", check_id.size(), "/", check_id, "/", service)
+                : "/gateway/v1/checks/" + check_id;
+}
+
+std::string encode_definition(const Definition& definition) {
+  const auto& [ttl, active] = definition.checks;
+  nlohmann::json value = {
+      {"version", definition.scoped || !active.empty() ? 2 : 1},
+      {"record", nlohmann::json::parse(conclave::encode_service_record(definition.instance).or_throw())},
+      {"warning_weight", definition.warning_weight},
+      {"maintenance_reason", definition.maintenance_reason},
+      {"registered_from", definition.registered_from},
+      {"rivals", definition.rivals}};
+  if (!definition.registered_by.empty()) value["registered_by"] = definition.registered_by;
+  if (ttl) value["check"] = encode_check(*ttl, !active.empty(), {{"ttl_s", ttl->ttl.count()}});
+  for (const ActiveCheck& check : active) value["active_checks"].push_back(encode_active_check(check));
+  return value.dump();
+}
+
+StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
+  const nlohmann::json value = parse_json(kv.value);
+  if (value.at("version") != 1 && value.at("version") != 2) throw std::runtime_error("its version is not 1 or 2");
+  const nlohmann::json& record = value.at("record");
+  const std::string name = kv.key.substr(std::string_view(kDefinitionPrefix).size());
+  const std::string id = name.substr(0, name.find('/'));
+  const std::string key = conclave::service_record_key({.id = id, .service = record.at("service")});
+  Definition definition{.instance = conclave::decode_service_record(key, record.dump()).or_throw(),
+                        .warning_weight = value.at("warning_weight"),
+                        .maintenance_reason = value.at("maintenance_reason"),
+                        .registered_from = value.at("registered_from"),
+                        .registered_by = value.value("registered_by", ""),
+                        .rivals = value.at("rivals"),
+                        .scoped = id != name};
+  if (definition_key(definition) != kv.key) throw std::runtime_error("its key names another service");
+  if (const auto check = value.find("check"); check != value.end())
+    definition.checks.ttl = TtlCheck{decode_check(*check), std::chrono::seconds(check->at("ttl_s").get<int>())};
+  for (const nlohmann::json& check : value.value("active_checks", nlohmann::json::array()))
+    definition.checks.active.push_back(decode_active_check(check));
+  return {std::move(definition), kv.create_revision, kv.mod_revision, kv.lease};
+} catch (const std::exception& error) {
+  refuse(Code::kDataLoss, "cannot read " + excerpt(kv.key) + "; correct or delete the key: " + excerpt(error.what()));
+}
+
+}  // namespace gateway

@@ -1,0 +1,187 @@
+#include "gateway/checks/prober.h"
+
+#include <utility>
+
+#include "gateway/agent/definition_format.h"
+#include "gateway/checks/results.h"
+
+namespace gateway {
+namespace {
+
+constexpr std::chrono::milliseconds kScheduleTick{100};
+constexpr std::chrono::seconds kRetryDelay{2};
+constexpr std::chrono::seconds kResultAgeMax{10};
+constexpr std::chrono::seconds kOverdueAfter{30};
+
+}  // namespace
+
+Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite site, Log log)
+    : client_(std::move(client)),
+      services_(services),
+      site_(std::move(site)),
+      log_(std::move(log)),
+      writes_(site_.networks.empty() ? 0 : 8),
+      runner_(site_.networks),
+      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+
+void Prober::accept(const std::string& address, ActiveCheck& check) const {
+  if (site_.networks.empty())
+    refuse(
+        Code::kInvalidArgument,
+        "HTTP, TCP and GRPC checks are off; start the gateway with --check-networks, or use a TTL check (with Spring, "
+        "set spring.cloud.consul.discovery.heartbeat.enabled=true)");
+  // Consul's agent runs beside the instance, so localhost means the instance's host.
+  const std::string host = probe::validate(check.target).or_throw();
+  if (!probe::is_local_host(host) && !probe::is_same_host(host, address))
+    refuse(Code::kInvalidArgument, "the check's host " + excerpt(host) + " must be the instance's Address, " +
+                                       excerpt(address) +
+                                       ", because the gateway probes only that address, within its --check-networks");
+  if (probe::is_ip_address(address) && !site_.networks.allows(address))
+    refuse(Code::kInvalidArgument, "cannot check " + excerpt(address) +
+                                       ": the address is outside the gateway's --check-networks, or link-local");
+  require_result_permission(client_);
+  check.gateway_host = site_.host;
+  check.networks = site_.networks.text();
+}
+
+void Prober::run(const std::stop_token& stop) {
+  std::unique_ptr<Roster> roster;
+  std::shared_ptr<const DefinitionTable> assigned;
+  TimePoint next_join;
+  for (; !stop.stop_requested(); std::this_thread::sleep_for(kScheduleTick)) {
+    const auto catalog = services_.catalog();
+    if (!catalog || (!roster && site_.networks.empty() && catalog->definitions()->services.empty())) continue;
+    try {
+      if (!roster) roster = std::make_unique<Roster>(client_, site_);
+      if (denied_.exchange(false)) roster->leave();
+      const bool roster_changed = roster->update();
+      if (std::exchange(assigned, catalog->definitions()) != catalog->definitions() || roster_changed)
+        assign(*assigned, *roster, roster_changed);
+      start_due(roster->own_key());
+      if (std::chrono::steady_clock::now() < next_join) continue;
+      next_join = std::chrono::steady_clock::now() + kRetryDelay;
+      roster->join(stop);
+    } catch (const conclave::Exception& failure) {
+      if (!stop.stop_requested()) report(failure.error().message);
+    }
+  }
+  if (roster) roster->leave();
+}
+
+void Prober::assign(const DefinitionTable& table, const Roster& roster, bool roster_changed) {
+  const absl::MutexLock lock(&mutex_);
+  const TimePoint now = std::chrono::steady_clock::now();
+  auto before = std::exchange(jobs_, {});
+  for (const auto& [service, definitions] : table.services) {
+    for (const auto& definition : definitions) {
+      for (const ActiveCheck& check : definition->checks.active) {
+        const std::pair key{definition_key(*definition), check.id};
+        SharedJob& job = jobs_[key] = std::move(before[key]);
+        if (job && job->definition == definition && !roster_changed) continue;
+        const std::string prober = roster.prober_of(definition->instance, check);
+        const bool unknown = check.health.level == conclave::HealthLevel::kCritical && check.failing_since_ms == 0;
+        if (!job || job->prober != prober || job->check->target != check.target ||
+            job->check->interval != check.interval ||
+            job->definition->instance.address != definition->instance.address ||
+            job->definition->created != definition->created || (unknown && job->check->failing_since_ms != 0)) {
+          // A registration gets a tick to finish, and the checks of a takeover are spread out.
+          const auto ticks = unknown ? 1 : std::min(check.interval, kRetryDelay) / kScheduleTick;
+          job =
+              std::make_shared<Job>(Job{.prober = prober,
+                                        .due = now + kScheduleTick * absl::Uniform<std::int64_t>(random_, 1, ticks + 1),
+                                        .concluded = now});
+        }
+        job->definition = definition;
+        job->check = &check;
+      }
+    }
+  }
+}
+
+// At the limit, the checks that have waited longest go first.
+void Prober::start_due(const std::string& own_key) {
+  const absl::MutexLock lock(&mutex_);
+  const TimePoint now = std::chrono::steady_clock::now();
+  std::vector<SharedJob> due;
+  std::vector<const Definition*> probed;
+  std::vector<const Definition*> unprobed;
+  for (const auto& [key, job] : jobs_) {
+    const bool own = !own_key.empty() && job->prober == own_key;
+    if (own) probed.push_back(job->definition.get());
+    if (job->prober.empty() ||
+        (own && now > job->concluded + job->check->interval + job->check->target.timeout + kOverdueAfter))
+      unprobed.push_back(job->definition.get());
+    if (own && !job->busy && job->due <= now) due.push_back(job);
+  }
+  probed_ = static_cast<std::size_t>(std::unique(probed.begin(), probed.end()) - probed.begin());
+  unprobed_ = static_cast<std::size_t>(std::unique(unprobed.begin(), unprobed.end()) - unprobed.begin());
+  std::ranges::sort(due, {}, &Job::due);
+  due.resize(std::min(due.size(), kProbesInFlightMax - in_flight_));
+  in_flight_ += due.size();
+  for (const SharedJob& job : due) {
+    job->busy = true;
+    job->due = std::max(job->due, now - kScheduleTick) + job->check->interval;
+    runner_.start(job->definition->instance.address, job->check->target,
+                  [this, job](const probe::Outcome& outcome) { conclude(job, outcome); });
+  }
+}
+
+void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome) {
+  using Kind = probe::Outcome::Kind;
+  const absl::MutexLock lock(&mutex_);
+  const TimePoint now = std::chrono::steady_clock::now();
+  const ActiveCheck& check = *job->check;
+  --in_flight_;
+  job->busy = false;
+  const auto current = jobs_.find({definition_key(*job->definition), check.id});
+  if (current == jobs_.end() || current->second != job) return;
+  job->reached = job->reached || outcome.kind == Kind::kProbed;
+  // A gateway in other networks may be unable to find a healthy instance.
+  if (outcome.kind == Kind::kInconclusive || (!job->reached && check.networks != site_.networks.text())) {
+    job->due = std::min(job->due, now + kRetryDelay);
+    return report(excerpt(job->definition->instance.id) + ": " + outcome.health.reason);
+  }
+  const bool failed = outcome.health.level == conclave::HealthLevel::kCritical;
+  job->streak = failed ? std::max(std::min(job->streak, 0) - 1, -check.failures)
+                       : std::min(std::max(job->streak, 0) + 1, check.successes);
+  const bool decided = job->streak == (failed ? -check.failures : check.successes);
+  const bool lacks_record =
+      !job->definition->checks.ttl && services_.catalog()->find_instance(job->definition->instance) == nullptr;
+  if (!decided || !(lacks_record || has_effect(check, outcome.health))) {
+    job->concluded = now;
+    return;
+  }
+  job->busy = true;
+  writes_.post([this, job, copy = *job, health = outcome.health, now] {
+    const bool stored = store(copy, health, now + kResultAgeMax);
+    const absl::MutexLock relock(&mutex_);
+    job->busy = false;
+    if (stored) job->concluded = now;
+    if (!stored) job->due = std::min(job->due, now + kRetryDelay);
+  });
+}
+
+// The checks of one instance often change together, so their writes conflict.
+bool Prober::store(const Job& job, const conclave::Health& health, TimePoint deadline) {
+  for (std::size_t attempt = 0;
+       attempt <= job.definition->checks.active.size() && std::chrono::steady_clock::now() < deadline; ++attempt) {
+    try {
+      store_result(client_, job.prober, *job.definition, *job.check, health, log_);
+      return true;
+    } catch (const conclave::Exception& failure) {
+      if (failure.error().code == Code::kAborted) continue;
+      if (failure.error().code == Code::kPermissionDenied || failure.error().code == Code::kInternal) denied_ = true;
+      report(failure.error().message);
+      break;
+    }
+  }
+  return false;
+}
+
+void Prober::report(const std::string& problem) {
+  if (std::chrono::steady_clock::now() < next_report_.load()) return;
+  next_report_ = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+  log_("cannot run active checks, which keep their last results: " + problem);
+}
+
+}  // namespace gateway

@@ -1,0 +1,71 @@
+// Runs this gateway's share of the active checks.
+#pragma once
+
+#include <absl/random/random.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <thread>
+
+#include "gateway/checks/roster.h"
+#include "gateway/support/work_queue.h"
+#include "gateway/view/views.h"
+#include "probe/runner.h"
+
+namespace gateway {
+
+inline constexpr std::size_t kProbesInFlightMax = 1000;
+
+// Without networks, it refuses active checks, and only counts those that no gateway runs.
+class Prober {
+ public:
+  Prober(conclave::Client client, const ServiceView& services, ProberSite site, Log log);
+
+  // Throws unless this gateway may run `check` for an instance at `address`, and fills in the gateway's site. Blocks.
+  void accept(const std::string& address, ActiveCheck& check) const;
+
+  std::size_t probed() const { return probed_; }      // instances, by this gateway
+  std::size_t unprobed() const { return unprobed_; }  // instances without a prober, or overdue at this one
+
+ private:
+  using TimePoint = std::chrono::steady_clock::time_point;
+  // The schedule of one check. mutex_ guards all fields.
+  struct Job {
+    std::shared_ptr<const StoredDefinition> definition = nullptr;
+    const ActiveCheck* check = nullptr;  // in `definition`
+    std::string prober = {};
+    TimePoint due = {};
+    TimePoint concluded = {};  // when the stored result was last confirmed
+    int streak = 0;            // consecutive successes, or, if negative, failures
+    bool reached = false;      // a probe found an allowed address
+    bool busy = false;         // a probe or the write of its result is in flight
+  };
+  using SharedJob = std::shared_ptr<Job>;
+
+  void run(const std::stop_token& stop);
+  void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
+  void start_due(const std::string& own_key);
+  void conclude(const SharedJob& job, const probe::Outcome& outcome);
+  bool store(const Job& job, const conclave::Health& health, TimePoint deadline);
+  void report(const std::string& problem);
+
+  const conclave::Client client_;
+  const ServiceView& services_;
+  const ProberSite site_;
+  const Log log_;
+  std::atomic<std::size_t> probed_ = 0;
+  std::atomic<std::size_t> unprobed_ = 0;
+  std::atomic<bool> denied_ = false;  // a result could not be stored, so other gateways should take over
+  std::atomic<TimePoint> next_report_{};
+  absl::Mutex mutex_;
+  std::map<std::pair<std::string, std::string>, SharedJob> jobs_ ABSL_GUARDED_BY(mutex_);  // by key and CheckID
+  std::size_t in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::InsecureBitGen random_ ABSL_GUARDED_BY(mutex_);
+  WorkQueue writes_;  // holds at most one result for each check
+  probe::Runner runner_;
+  std::jthread thread_;
+};
+
+}  // namespace gateway

@@ -1,0 +1,81 @@
+#include "gateway/view/definition_view.h"
+
+#include <utility>
+
+#include "gateway/agent/definition_format.h"
+#include "gateway/support/text.h"
+
+namespace gateway {
+
+DefinitionView::DefinitionView(conclave::Client client, Publish publish)
+    : client_(std::move(client)),
+      publish_(std::move(publish)),
+      source_([this] {
+        const auto reconcile = [this](const auto& /*key*/, const auto& /*now*/) {
+          wake();
+          return conclave::Requeue::done();
+        };
+        return conclave::Informer<StoredDefinition>::open(
+                   client_, {.prefix = kDefinitionPrefix, .decode = decode_definition, .reconcile = reconcile})
+            .or_throw();
+      }()),
+      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+
+conclave::Status DefinitionView::sync() {
+  if (source_.staleness().count() != 0 && is_denied()) return {};
+  conclave::Status synced = source_.sync();
+  refresh();
+  return synced;
+}
+
+void DefinitionView::run(const std::stop_token& stop) {
+  constexpr std::chrono::milliseconds kTick{250};
+  const std::stop_callback on_stop(stop, [this] { wake(); });
+  while (!stop.stop_requested() && !source_.wait_ready({.timeout = kTick, .stop = stop})) {
+    if (!is_denied(stop)) continue;
+    publish_(std::make_shared<const DefinitionTable>());
+    break;
+  }
+  while (!stop.stop_requested()) {
+    const auto start = std::chrono::steady_clock::now();
+    refresh();
+    // A stream of changes takes at most a fifth of a core.
+    std::this_thread::sleep_for(
+        std::min<std::chrono::nanoseconds>(4 * (std::chrono::steady_clock::now() - start), 4 * kTick));
+    const absl::MutexLock lock(&wake_mutex_);
+    wake_mutex_.AwaitWithTimeout(absl::Condition(&woken_), absl::FromChrono(kTick));
+    woken_ = false;
+  }
+}
+
+void DefinitionView::wake() {
+  const absl::MutexLock lock(&wake_mutex_);
+  woken_ = true;
+}
+
+bool DefinitionView::is_denied(const std::stop_token& stop) const {
+  const auto read = client_.get(kDefinitionPrefix, {.call = {.timeout = std::chrono::seconds(1), .stop = stop}});
+  return !read && read.error().code == Code::kPermissionDenied;
+}
+
+void DefinitionView::refresh() {
+  const absl::MutexLock lock(&mutex_);
+  const auto snapshot = source_.snapshot();
+  if (!snapshot.ready()) return;
+  const bool loaded = std::exchange(resets_, snapshot.resets()) != snapshot.resets() || !table_;
+  if (loaded) settling_ = snapshot.revision();
+  DefinitionTable next{.revision = snapshot.revision(), .settled = loaded ? settling_ : table_->settled};
+  if (const auto now = std::chrono::steady_clock::now(); now >= settles_at_) {
+    next.settled = std::exchange(settling_, next.revision);
+    settles_at_ = now + std::chrono::milliseconds(700);
+  }
+  if (!loaded && next.revision == table_->revision && next.settled == table_->settled) return;
+  snapshot.for_each([&](const conclave::Informed<StoredDefinition>& found) {
+    if (!found.value.checks.empty())
+      next.services[found.value.instance.service].emplace_back(snapshot.find(found.key), &found.value);
+  });
+  table_ = std::make_shared<const DefinitionTable>(std::move(next));
+  publish_(table_);
+}
+
+}  // namespace gateway

@@ -1,0 +1,42 @@
+// The watched copy of all definitions.
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <functional>
+#include <memory>
+#include <thread>
+
+#include "conclave/informer.h"
+#include "gateway/view/catalog.h"
+
+namespace gateway {
+
+class DefinitionView {
+ public:
+  // The first call of `publish` follows the first load, or has an empty table if the gateway may not read definitions.
+  using Publish = std::function<void(std::shared_ptr<const DefinitionTable>)>;
+  DefinitionView(conclave::Client client, Publish publish);
+
+  conclave::Status sync();  // publishes every change that was committed before the call
+
+ private:
+  void run(const std::stop_token& stop);
+  void wake();
+  bool is_denied(const std::stop_token& stop = {}) const;
+  void refresh();
+
+  const conclave::Client client_;
+  const Publish publish_;
+  absl::Mutex wake_mutex_;
+  bool woken_ ABSL_GUARDED_BY(wake_mutex_) = false;
+  absl::Mutex mutex_;
+  std::shared_ptr<const DefinitionTable> table_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t resets_ ABSL_GUARDED_BY(mutex_) = 0;
+  conclave::Revision settling_ ABSL_GUARDED_BY(mutex_){};  // becomes DefinitionTable::settled at settles_at_
+  std::chrono::steady_clock::time_point settles_at_ ABSL_GUARDED_BY(mutex_);
+  conclave::Informer<StoredDefinition> source_;
+  std::jthread thread_;
+};
+
+}  // namespace gateway
