@@ -5,20 +5,23 @@ import subprocess
 import unittest
 
 from cluster import eventually
+from ctl_harness import TIMEOUT
 from gateway_harness import Gateway
 from programs import ROOT, ProgramTest
 
 # Words of the manual -> the pattern of the differences that they explain: "REQUEST | FIELD: CONSUL'S != GATEWAY'S".
 DIFFERENCES = {
-    "Only TTL checks": r"'2m'.* status: 200 != 400",
+    "one TTL check": r"'2m'.* status: 200 != 400",
     "`Port` is required": r"register {'Name': 'x'} \| status: 200 != 400",
     "`Address` defaults": r'plain(\.Service)?\.Address: "" != "127.0.0.1"',
     "the maximum in `Weights` is 655": r"'Passing': 656.* status: 200 != 400",
     "There are no nodes": r'\.serfHealth: .* != absent|\.consul(-network-segment)?: .* != absent|\.ID: "[-\w]{36}" != ""|'
                           r'ADDITIONAL TXT .* != absent|status/leader \| .body: "[\d.]+:\d+" != "[\d.]+:\d+"',
-    "named after its address": r'(\.Node: "node"|(\.Node|^GET catalog.*)\.Address: "127.0.0.1") != "(127.0.0.1[12]?|::1)"',
+    "named after its address": r'(\.Node: "node"|(\.Node|GET catalog.*)\.Address: "127.0.0.1") != "(127.0.0.1[12]?|::1)"',
     "`agent/self` is minimal": r"agent/self \| \.body\.(?!Config(:|\.Datacenter))",
-    "no tagged addresses or mesh fields": r"(TaggedAddresses|Proxy)(\.\w+)?: .* != absent|\.(Proxy|Connect): absent != {}",
+    "tagged addresses": r'TaggedAddresses(\.[lw]an\w*)?: (?!.*"grpc").* != absent',
+    "`ContentHash`": r"agent/service/.*\.ContentHash: .* != absent",
+    "mesh fields": r"Proxy(\.\w+)?: .* != absent|\.(Proxy|Connect): absent != {}",
     "a check named `service:ID`": r"GET health/.*\.((beat|late): .* != absent|service:(db|plain): absent)|"
                                   r"^after agent/check/(deregister|register|pass/late).*\.service:web-2: absent",
     "without the caller's `reason`": r'\.Notes: "upgrade" != "draining"',
@@ -27,10 +30,10 @@ DIFFERENCES = {
     "an unknown ID 404": r"(deregister/none|'ServiceID': 'none').* status: \d+ != 404",
     "an unsupported route 501": r"GET (session/list|none) \| status: \d+ != 501",
     "outside the prefixes gives 403": r"kv/other \| status: 404 != 403",
-    "is refused by name": r"\?(consistent|filter).* status: 200 != 400|PUT kv/.* status: 200 != 405",
+    "is refused by name": r"\?filter.* status: 200 != 400|PUT kv/.* status: 200 != 405",
     "Indexes differ": r'Index: (\d+ != \d+|"\d+" != "[1-9]\d*")$|SOA \.data\.2:',
     "`--dns-ttl` (1 s)": r'(\.ttl|SOA \.data\.6): "0" != "1"',
-    "SRV weights are multiplied": r'SRV \d+\.data\.1: "3" != "65535"',
+    "Lowest terms": r'SRV \d+\.data\.1: "3" != "1"',
     "no datacenter names": r'"(\w+\.addr)\.dc1\.conclave\." != "\1\.conclave\."|dc1/A \| status: NOERROR != NXDOMAIN',
     "no `_NAME._TAG` form": r"_blue.* status: NOERROR != NXDOMAIN",
     "an empty success": r"^after agent/check/fail/service:web-1.* status: NXDOMAIN != NOERROR",
@@ -44,7 +47,7 @@ INSTANCES = [
     {"Name": "web", "ID": "web-1", "Address": "127.0.0.11", "Port": 81, "Tags": ["blue", "a=`b,c`"], "Meta": {"team": "é", "zone": "east"},
      "Weights": WEIGHTS, "Check": {"TTL": "10m", "Status": "passing"}},
     {"name": "web", "id": "web-2", "address": "127.0.0.12", "port": 82, "weights": WEIGHTS, "check": {"ttl": "10m"}},
-    {"Name": "db", "Address": "::1", "Port": 83, "Weights": WEIGHTS,
+    {"Name": "db", "Address": "::1", "Port": 83, "Weights": WEIGHTS, "TaggedAddresses": {"grpc": {"Address": "grpc://[::1]:83", "Port": 83}},
      "Checks": [{"CheckID": "beat", "Name": "Beat", "Notes": "a note", "TTL": "10m", "Status": "passing"}]},
     {"Name": "plain", "Port": 84},
 ]
@@ -57,7 +60,11 @@ READS = """catalog/services catalog/services?stale&dc=dc1 catalog/services?dc=ot
     health/service/web?filter=Service.Port==81 health/checks/none health/state/any health/state/passing health/state/none
     kv/config/a kv/config/a?raw kv/config/empty kv/config/shop/a%20b kv/config/none kv/config/none?recurse kv/config/none?keys
     kv/config/ kv/config/?recurse kv/config/shop?recurse kv/config/?keys kv/config/?keys&separator=/ kv/other
+    catalog/nodes catalog/services?consistent kv/config/a?consistent health/service/web?near=_agent catalog/service/web?near=_agent
+    health/service/web?pretty agent/service/web-1 agent/service/db agent/service/none
     session/list none agent/service/register"""
+EXPIRY_READS = """health/service/web health/service/web?passing health/checks/web health/state/critical catalog/services
+    catalog/service/web agent/services agent/checks agent/service/web-1"""
 QUESTIONS = """web.service/A WEB.Service/A web.service/AAAA web.service/SRV web.service/SRV/+tcp web.service/A/+noedns web.service/MX
     blue.web.service/A none.web.service/A _web._tcp.service/SRV _web._blue.service/SRV web.service.dc1/A db.service/AAAA db.service/A
     db.service/SRV plain.service/A none.service/A none/A"""
@@ -106,6 +113,10 @@ def http(agent, method, path, body=None):
     content = json.loads(response.text) if "json" in fields.get("Content-Type", "") and response.text else response.text
     if path.startswith("catalog/services") and response.status == 200:
         content = {name: sorted(tags) for name, tags in content.items()}
+    if path == "catalog/nodes":  # Consul has one node, and the gateway one for each address
+        [content] = [node for node in content if node["Address"] == "127.0.0.1"]
+    if "?pretty" in path:  # Consul's development mode indents every response
+        fields["indented"] = response.text.startswith("[\n    {\n")
     return response.status, fields | {"body" if response.status == 200 else "error": content}
 
 
@@ -135,6 +146,16 @@ class Comparison(ProgramTest):
         with self.subTest(context + str(request)):  # both agents apply a write to their catalogs asynchronously
             eventually(same, 0 if request[0] == "PUT" else 5, "equal responses")
 
+    def compare_expiry(self):
+        self.compare(http, "PUT", REGISTER, INSTANCES[0] | {"Check": {"TTL": "2s", "Status": "passing"}})
+        for agent in self.agents:
+            eventually(lambda agent=agent: agent.get("/v1/health/state/critical").json, TIMEOUT, "an expired instance")
+        for context in ("expired: ", "deregistered: "):
+            for path in EXPIRY_READS.split():
+                self.compare(http, "GET", path, context=context)
+            if context == "expired: ":
+                self.compare(http, "PUT", "agent/service/deregister/web-1")
+
     def test_responses(self):
         consul = self.consul()
         for key, value in KEYS.items():
@@ -154,6 +175,7 @@ class Comparison(ProgramTest):
             for path in ("service/web", "service/web?passing", "checks/web", "state/critical"):
                 self.compare(http, "GET", f"health/{path}", context=context)
             self.compare(dns, "web.service/A", context=context)
+        self.compare_expiry()
         for error in ERRORS:
             self.compare(http, "PUT", *error)
         print(f"compared {self.count} responses")
