@@ -152,12 +152,27 @@ std::size_t Exchange::on_body(char* data, std::size_t, std::size_t size, void* s
   return size;
 }
 
+long Exchange::http_status() const {
+  long status = 0;
+  curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &status);
+  return status;
+}
+
+// Besides causing a timeout, a late request may find its connection closed, with or without status 408.
+bool Exchange::delay_explains(CURLcode code) const {
+  if (code == CURLE_OK || code == CURLE_WRITE_ERROR) return http_status() == 408;
+  long error = 0;
+  curl_easy_getinfo(curl_.get(), CURLINFO_OS_ERRNO, &error);
+  return code != CURLE_PEER_FAILED_VERIFICATION && (code != CURLE_COULDNT_CONNECT || error != ECONNREFUSED);
+}
+
 // CURLE_OUT_OF_MEMORY is no shortage: a target can cause it with one long header.
-Outcome Exchange::outcome(CURLcode code) const {
+Outcome Exchange::outcome(CURLcode code, bool delayed) const {
   long error = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_OS_ERRNO, &error);
   const bool unconnected = code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT;
-  const bool local = (unconnected && (lacked_socket_ || is_shortage(error))) || code == CURLE_SSL_CACERT_BADFILE;
+  const bool local = (unconnected && (lacked_socket_ || is_shortage(error))) || code == CURLE_SSL_CACERT_BADFILE ||
+                     (delayed && delay_explains(code));
   return {local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed, health(code)};
 }
 
@@ -165,8 +180,7 @@ Health Exchange::health(CURLcode code) const {
   if (header_bytes_ > kHeaderBytesMax) return Health::critical("the response headers are too large");
   if (code != CURLE_OK && code != CURLE_WRITE_ERROR) return Health::critical(curl_easy_strerror(code));
   if (protocol_ == Protocol::kTcp) return Health::passing();
-  long status = 0;
-  curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &status);
+  const long status = http_status();
   const std::string reason = "HTTP status " + std::to_string(status);
   if (protocol_ == Protocol::kGrpc) return status == 200 ? grpc_health() : Health::critical(reason);
   if (status >= 200 && status < 400) return Health::passing();

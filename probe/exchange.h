@@ -22,7 +22,8 @@ class Exchange {
   Exchange& operator=(const Exchange&) = delete;
 
   CURL* handle() const { return ready_ ? curl_.get() : nullptr; }  // null if libcurl refused the setup
-  Outcome outcome(CURLcode code) const;
+  // `delayed`: this process lost a significant part of the timeout.
+  Outcome outcome(CURLcode code, bool delayed) const;
 
  private:
   using List = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
@@ -35,6 +36,8 @@ class Exchange {
   void pin(const Url& url, const std::vector<IpAddress>& addresses);
   void prepare_tls(const Target& target, Url& url);
   void prepare_grpc(Url& url);
+  long http_status() const;
+  bool delay_explains(CURLcode code) const;
   conclave::Health health(CURLcode code) const;
   conclave::Health grpc_health() const;
   static curl_socket_t open_socket(void* self, curlsocktype, curl_sockaddr* address);

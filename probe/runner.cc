@@ -105,7 +105,7 @@ class Runner::Impl {
         void* owner = nullptr;
         curl_easy_getinfo(transfer, CURLINFO_PRIVATE, &owner);
         Probe& probe = *static_cast<Probe*>(owner);
-        finish(probe, probe.exchange->outcome(code));
+        finish(probe, probe.exchange->outcome(code, delayed(probe)));
       }
       while (!probes_.empty() && probes_.begin()->first.first <= now()) time_out(probes_.begin()->second);
       for (const auto& task : take_tasks()) task();
@@ -133,8 +133,9 @@ class Runner::Impl {
     Probe& probe = found->second;
     if (probe.queued) probe.queue_time = now() - (key.first - probe.target.timeout);
     if (!result.addresses.empty()) return connect(probe, result.addresses);
-    finish(probe, failure(lookup_lacked_resource(result.error) ? Kind::kInconclusive : Kind::kNoAddress,
-                          curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
+    const bool local = lookup_lacked_resource(result.error) || (result.error == EAI_AGAIN && delayed(probe));
+    finish(probe,
+           failure(local ? Kind::kInconclusive : Kind::kNoAddress, curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
   }
 
   void connect(Probe& probe, const std::vector<std::string>& candidates) {
@@ -158,17 +159,17 @@ class Runner::Impl {
   }
 
   void time_out(Probe& probe) {
-    if (probe.exchange) return finish(probe, probe.exchange->outcome(CURLE_OPERATION_TIMEDOUT));
-    finish(probe, failure(probe.queued ? Kind::kInconclusive : Kind::kNoAddress,
+    if (probe.exchange) return finish(probe, probe.exchange->outcome(CURLE_OPERATION_TIMEDOUT, delayed(probe)));
+    finish(probe, failure(probe.queued || delayed(probe) ? Kind::kInconclusive : Kind::kNoAddress,
                           curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
   }
 
-  // A delay causes other failures besides timeouts: a server may close a connection whose request is late.
-  void finish(Probe& probe, Outcome outcome) {
+  bool delayed(const Probe& probe) {
     now();
-    const Clock::duration delay = stalled_ - probe.stalled_before + probe.queue_time;
-    if (outcome.health.level == conclave::HealthLevel::kCritical && delay > probe.target.timeout / 4)
-      outcome.kind = Kind::kInconclusive;
+    return stalled_ - probe.stalled_before + probe.queue_time > probe.target.timeout / 4;
+  }
+
+  void finish(Probe& probe, Outcome outcome) {
     if (probe.exchange) loop_.remove(probe.exchange->handle());
     const auto done = std::move(probe.done);
     probes_.erase(probes_.find(probe.key));

@@ -140,6 +140,13 @@ TEST_F(RunnerTest, ATimeoutDuringAStallIsInconclusive) {
   EXPECT_EQ(stalled.get().kind, Kind::kInconclusive);
 }
 
+TEST_F(RunnerTest, AResponseCountsDespiteAStall) {
+  auto outcome = start(runner_, target("http", 4s));
+  runner_.start("127.0.0.1", {}, [](const Outcome&) { std::this_thread::sleep_for(1100ms); });
+  respond("HTTP/1.1 503 Unavailable\r\n\r\nbody");
+  EXPECT_EQ(outcome.get().kind, Kind::kProbed);
+}
+
 TEST_F(RunnerTest, ABackedUpResolverIsInconclusive) {
   std::promise<void> end;
   Runner runner(loopback_, [ended = end.get_future().share()](const std::string&) {
