@@ -59,6 +59,8 @@ services:
   enable-auth:
     <<: *job
     command: [enable-auth]
+    environment:
+      CONCLAVE_CHECK_NETWORKS: ${CONCLAVE_CHECK_NETWORKS:-}
     depends_on: [conclave1, conclave2, conclave3]
 
   conclave1:
@@ -126,6 +128,7 @@ services:
       - --listen=0.0.0.0:8500
       - --dns-listen=0.0.0.0:8600
       - --allow-host=gateway
+      - --check-networks=${CONCLAVE_CHECK_NETWORKS:-}
       - --kv-prefix=config/
       - --anonymous-dns=${CONCLAVE_ANONYMOUS_DNS:-false}
       - --tls-cert=/etc/conclave/gateway/server.crt

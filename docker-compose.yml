@@ -84,6 +84,7 @@ services:
       - --listen=0.0.0.0:8500
       - --dns-listen=0.0.0.0:8600
       - --allow-host=gateway
+      - --check-networks=${CONCLAVE_CHECK_NETWORKS:-}
       - --kv-prefix=config/
     environment:
       CONCLAVE_ENDPOINTS: http://conclave1:2379,http://conclave2:2379,http://conclave3:2379

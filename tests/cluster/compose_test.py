@@ -393,7 +393,10 @@ def secure_cluster(image):
         remove_gateway_setup(cluster, root)
         cluster("down")
         cluster.environment["CONCLAVE_ANONYMOUS_DNS"] = "true"
-        secure_up(cluster)
+        for networks, roles in (("127.0.0.0/8", ["Conclave gateway checks"]), ("", [])):
+            cluster.environment["CONCLAVE_CHECK_NETWORKS"] = networks
+            secure_up(cluster)
+            assert call(port, "/v3/auth/user/get", {"name": "Conclave gateway"}, tls=root)[1]["roles"][1:] == roles
         assert dig(cluster, "+short") == "192.0.2.1"
         assert call(port, "/v3/kv/range", key, tls=root)[1]["kvs"][0]["version"] == "3"
         assert call(port, "/v3/auth/authenticate", login, tls=app)[0] == 200

@@ -16,7 +16,8 @@ def find(pattern, file):
 
 
 def relocated(options):
-    return [re.sub(r"[\d.]+:\d+$", "127.0.0.1:0", option) for option in options]
+    defaults = [re.sub(r"\$\{\w+:-(.*)\}", r"\1", option) for option in options]
+    return [re.sub(r"[\d.]+:\d+$", "127.0.0.1:0", option) for option in defaults]
 
 
 class Deployment(ClusterTest):
@@ -24,6 +25,9 @@ class Deployment(ClusterTest):
         (target,) = find(r'"(gateway:\d+)"', "docker/monitoring/prometheus.yml")
         with Gateway(self.ctl, *relocated(find(r" - (--\S+)", "docker-compose.yml"))) as gateway:
             metrics = gateway.get("/metrics", Host=target).text
+            checked = {"Name": "web", "Address": "127.0.0.1", "Port": gateway.port,
+                       "Check": {"TCP": f"127.0.0.1:{gateway.port}", "Interval": "1s"}}
+            self.assertIn("checks are off", gateway.put("/v1/agent/service/register", checked).text)
         for name in find(r"conclave_gateway_\w+", "docker/monitoring/alerts.yml"):
             self.assertIn(f"\n{name} ", metrics)
 

@@ -166,6 +166,13 @@ class Chart(unittest.TestCase):
         arguments = self.pods("--set", "image.tag=0.3.0")["conclave-gateway"]["spec"]["containers"][0]["args"]
         self.assertLessEqual({"--listen=0.0.0.0:8500", "--dns-listen=0.0.0.0:8600"}, set(arguments))
 
+    def test_active_checks_are_off_by_default(self):
+        self.assertNotRegex(str(self.pods()), "--check-networks|GATEWAY_CHECKS")
+        pods = self.pods("--set", "gateway.checkNetworks={127.0.0.0/8,::1/128}")
+        self.assertIn("--check-networks=127.0.0.0/8,::1/128", pods["conclave-gateway"]["spec"]["containers"][0]["args"])
+        self.assertIn("GATEWAY_CHECKS", str(pods))
+        self.assertIn("checkNetworks", self.refusal("--set", "gateway.checkNetworks={pods}"))
+
     def test_the_image_has_every_command(self):
         pods = [*self.pods().values(), *self.pods("--set", "recovery=true").values()]
         for command in {pod["spec"]["containers"][0].get("command", ["conclave"])[0] for pod in pods} - {"conclave", "conclavectl"}:

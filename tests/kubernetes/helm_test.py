@@ -172,7 +172,8 @@ class Everything(ReleaseTest):
         self.assertEqual(self.get("gateway", "/v1/kv/config/key?raw", f"root:{PASSWORD}"), (200, b"value"))
 
         self.secret("gateway-password", {"password": "second"})
-        self.deploy("--reuse-values --set gateway.kvPrefixes={flags/}")
+        self.deploy("--reuse-values --set gateway.kvPrefixes={flags/} --set gateway.checkNetworks={127.0.0.0/8}")
+        self.ctl("--user kubernetes-gateway:second del /services/checked/a")
         self.ctl("--user kubernetes-gateway:second get flags/key")
         self.refused("kubectl exec conclave-0 -- conclavectl --user kubernetes-gateway:second get config/key", "denied")
 

@@ -138,9 +138,10 @@ gateway:
   replicas: 2
   disruptionBudget: {enabled: true, maxUnavailable: 1}
   kvPrefixes: []  # Keys to serve at /v1/kv/, such as config/.
+  checkNetworks: []  # Run the HTTP, TCP and gRPC checks of instances in these networks, such as 10.244.0.0/16.
   # Required with authentication: a secret with the key "password" for the user kubernetes-gateway. That user can read
-  # the service records and kvPrefixes, and write only below /gateway/v1/. After a change of the password, upgrade the
-  # release and restart the Deployment.
+  # the service records and kvPrefixes, and write only below /gateway/v1/ and, with checkNetworks, /services/.
+  # After a change of the password, upgrade the release and restart the Deployment.
   passwordSecret: ""
   anonymousDNS: false  # With authentication, DNS queries are refused unless this is set.
   tlsSecret: ""  # As for the console. A ServiceMonitor also needs ca.crt and the name NAME-gateway.NAMESPACE.svc.

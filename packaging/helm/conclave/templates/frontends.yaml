@@ -90,6 +90,9 @@ spec:
             {{- range $values.kvPrefixes }}
             - {{ include "conclave.text" (print "--kv-prefix=" .) }}
             {{- end }}
+            {{- with $values.checkNetworks }}
+            - {{ include "conclave.text" (print "--check-networks=" (join "," .)) }}
+            {{- end }}
             {{- if $values.passwordSecret }}
             - --user=kubernetes-gateway
             - --password-file=/etc/conclave/gateway.password

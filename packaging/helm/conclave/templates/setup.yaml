@@ -72,6 +72,9 @@ containers:
       {{- if $gateway }}
       - {name: GATEWAY_PASSWORD_FILE, value: /etc/conclave/gateway.password}
       {{- end }}
+      {{- if and $gateway .Values.gateway.checkNetworks }}
+      - {name: GATEWAY_CHECKS, value: "true"}
+      {{- end }}
     resources:
       requests: {cpu: 50m, memory: 64Mi}
       limits: {cpu: "1", memory: 256Mi}
