@@ -2,6 +2,7 @@
 import http.client
 import json
 import re
+import signal
 import ssl
 import subprocess
 import tempfile
@@ -27,10 +28,11 @@ class Response(NamedTuple):
 
 
 class Gateway:
-    """A context manager. Leaving it requires a clean exit."""
+    """A context manager. Leaving it requires a clean exit, unless kill() was called."""
 
     def __init__(self, ctl: Ctl, *options: str, wait: bool = True, tls: ssl.SSLContext | None = None) -> None:
         self.ctl, self.options, self.wait, self.tls = ctl, options, wait, tls
+        self.exit_code = 0
 
     def __enter__(self) -> Self:
         self.stderr = tempfile.TemporaryFile("a+")
@@ -50,9 +52,14 @@ class Gateway:
         with self.process, self.stderr:
             self.process.terminate()
             try:
-                assert self.process.wait(TIMEOUT) == 0, f"exit code {self.process.returncode}: {self.log()}"
+                assert self.process.wait(TIMEOUT) == self.exit_code, f"exit code {self.process.returncode}: {self.log()}"
             finally:
                 self.process.kill()
+
+    def kill(self) -> None:
+        self.exit_code = -signal.SIGKILL
+        self.process.kill()
+        self.process.wait(TIMEOUT)
 
     def log(self) -> str:
         self.stderr.seek(0)

@@ -26,6 +26,7 @@ endfunction()
 
 consumer_test(lookup)
 consumer_test(go_client NEEDS_GO)
+consumer_test(grpc_health NEEDS_GO)
 consumer_test(balancers NEEDS_GO ${CONCLAVE_EXCLUSIVE})
 find_program(MICROMAMBA micromamba)
 if(MICROMAMBA)

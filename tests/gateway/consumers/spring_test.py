@@ -1,4 +1,5 @@
 """The application in spring/, on a real Consul and on the gateway."""
+import csv
 import functools
 import json
 import os
@@ -15,6 +16,7 @@ from ports import reserve_port
 from programs import ProgramTest, fetch, installed, snippet
 
 TTL = 5
+CHECK_INTERVAL = 10  # Spring's default
 
 
 @functools.cache
@@ -38,6 +40,7 @@ class Spring2025(ProgramTest):
         shop = self.start(installed("java"), "-jar", build(*self.versions), "--spring.application.name=shop",
                           "--server.address=127.0.0.1", f"--server.port={self.port}", "--logging.level.root=warn",
                           "--spring.cloud.consul.discovery.hostname=127.0.0.1", "--management.endpoint.health.probes.enabled=true",
+                          "--spring.cloud.consul.discovery.heartbeat.enabled=true",
                           f"--spring.cloud.consul.discovery.heartbeat.ttl={TTL}s", **variables)
         # Spring serves requests before it is ready, but discards refresh events until then.
         eventually(lambda: fetch(self.port, "/actuator/health/readiness"), 3 * TIMEOUT, "a ready application")
@@ -80,6 +83,42 @@ class Spring2025(ProgramTest):
 
     def test_gateway(self):
         self.on_gateway([], {})
+
+    def test_a_killed_application_with_default_settings_leaves_haproxy(self):
+        gateway, port, proxy = self.enterContext(Gateway(self.ctl, "--check-networks=127.0.0.0/8")), reserve_port(), reserve_port()
+        self.start(installed("haproxy"), "-f", self.write("haproxy.cfg", f"""
+            global
+              maxconn 100
+            defaults
+              mode http
+              timeout connect 30s
+              timeout client 30s
+              timeout server 30s
+            frontend test
+              bind 127.0.0.1:{proxy}
+              stats uri /stats
+              default_backend web
+            {snippet("server-template", gateway)}"""))
+
+        def servers():
+            """HAProxy runs no checks here, so only DNS removes a server."""
+            rows = csv.DictReader(fetch(proxy, "/stats;csv").splitlines())
+            return next(int(row["act"]) for row in rows if row["svname"] == "BACKEND")
+
+        # The host name is the only discovery setting. It keeps the test on the loopback interface.
+        web = self.start(installed("java"), "-jar", build(*self.versions), "--spring.application.name=web", "--greeting=hello",
+                         "--server.address=127.0.0.1", f"--server.port={port}", "--logging.level.root=warn",
+                         f"--spring.cloud.consul.port={gateway.port}", "--spring.cloud.consul.config.enabled=false",
+                         "--spring.cloud.consul.discovery.hostname=localhost")
+        self.addCleanup(gateway.put, f"/v1/agent/service/deregister/web-{port}")
+        eventually(lambda: fetch(proxy, "/greeting") == "hello", 3 * TIMEOUT, "a proxied request")
+        self.assertGreater(servers(), 0)
+        web.kill()
+        killed = time.monotonic()
+        eventually(lambda: servers() == 0, 2 * CHECK_INTERVAL, "the removal from HAProxy")
+        print(f"left HAProxy after {time.monotonic() - killed:.1f} s")
+        self.assertEqual([(check["Type"], check["Status"]) for check in gateway.get("/v1/agent/checks").json.values()],
+                         [("http", "critical")])
 
     def test_gateway_with_authentication(self):
         self.grant("shop", "/services/orders/ config/shop/ config/shop, config/application", "/services/shop/")

@@ -3,14 +3,17 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/naming/resolver"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -39,6 +42,24 @@ func backend(address string) {
 	go func() { must(server.ListenAndServe()) }()
 	<-terminated.Done()
 	time.Sleep(500 * time.Millisecond)
+}
+
+// serveHealth uses grpc-go's own HTTP/2 server, unlike backend.
+func serveHealth(address string, keyPair []string) {
+	transport := insecure.NewCredentials()
+	listener, err := net.Listen("tcp", address)
+	must(err)
+	if len(keyPair) == 2 {
+		transport, err = credentials.NewServerTLSFromFile(keyPair[0], keyPair[1])
+		must(err)
+	}
+	states := health.NewServer()
+	states.SetServingStatus(strings.Repeat("long", 100), grpc_health_v1.HealthCheckResponse_SERVING)
+	states.SetServingStatus("down", grpc_health_v1.HealthCheckResponse_NOT_SERVING)
+	server := grpc.NewServer(grpc.Creds(transport))
+	grpc_health_v1.RegisterHealthServer(server, states)
+	fmt.Println("listening")
+	must(server.Serve(listener))
 }
 
 // forward responds with the address of the instance that it called, as a proxy in front of backend does.

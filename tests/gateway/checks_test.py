@@ -1,0 +1,340 @@
+"""Active checks. Every check has a loopback address; probe/networks_test.cc covers the other ranges."""
+import collections
+import contextlib
+import http.server
+import json
+import queue
+import signal
+import ssl
+import tempfile
+import threading
+import time
+import unittest
+
+from certificates import Authority
+from cluster import Cluster
+from ctl_harness import SERVER, TIMEOUT, Ctl
+from gateway_case import ids, until
+from gateway_harness import Gateway
+from ports import reserve_port
+
+LOOPBACK = "--check-networks=127.0.0.0/8"
+REGISTER = "/v1/agent/service/register"
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests[self.path].append(self)
+        status = self.server.statuses.get(self.path, 200)
+        with contextlib.suppress(OSError, queue.Empty):
+            self.send_response(status if isinstance(status, int) else status.get(timeout=TIMEOUT), "confidential")
+            self.send_header("Location", "/redirected")
+            self.end_headers()
+            self.wfile.write(b"confidential")
+
+    def do_OPTIONS(self):
+        self.do_GET()
+
+    def log_message(self, *_):
+        pass
+
+
+class Backend(http.server.ThreadingHTTPServer):
+    """`statuses` has the status of a path, or a queue for which its requests wait."""
+
+    request_queue_size = 128
+
+    def __init__(self, host="127.0.0.1", tls=None):
+        super().__init__((host, reserve_port()), Handler)
+        self.statuses, self.requests = {}, collections.defaultdict(list)
+        self.address = f"{host}:{self.server_port}"
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def server_close(self):
+        self.shutdown()
+        super().server_close()
+
+    def wait_for_probes(self, *names, count=1):
+        wanted = {f"/{name}": len(self.requests[f"/{name}"]) + count for name in names}
+        until(lambda: all(len(self.requests[path]) >= total for path, total in wanted.items()))
+
+
+class ChecksTest(unittest.TestCase):
+    def setUp(self):
+        self.backend = self.enterContext(Backend())
+        self.members = list(self.enterContext(Cluster(SERVER, 1)))
+        self.ctl = Ctl(self.members)
+
+    def start(self, *options):
+        self.gateway = self.enterContext(Gateway(self.ctl, *options))
+        return self.gateway
+
+    def body(self, name, address="127.0.0.1", **check):
+        return {"Name": "web", "ID": name, "Address": address, "Port": self.backend.server_port,
+                "Check": {"HTTP": f"http://{address}:{self.backend.server_port}/{name}", "Interval": "1s", **check}}
+
+    def put(self, path, body=None, status=200, text="", **headers):
+        response = self.gateway.put(path, body, **headers)
+        self.assertEqual((response.status, text in response.text), (status, True), response.text)
+
+    def register(self, name, address="127.0.0.1", **check):
+        self.put(REGISTER, self.body(name, address, **check))
+
+    def checks(self):
+        return self.gateway.get("/v1/agent/checks").json
+
+    def expect(self, name, status, output=""):
+        def reached():
+            check = self.checks().get(f"service:{name}")
+            self.assertTrue(check and check["Status"] == status and output in check["Output"], check)
+            return True
+        until(reached)
+
+    def expect_passing(self, *names, **headers):
+        until(lambda: sorted(ids(self.gateway.get("/v1/health/service/web?passing", **headers))) == sorted(names))
+
+    def stored(self, prefix="/services/"):
+        return self.ctl.json("get", "--prefix", prefix).get("kvs", [])
+
+
+class Guard(ChecksTest):
+    def test_checks_are_off_by_default(self):
+        self.start()
+        for check in ({}, {"HTTP": "", "TCP": self.backend.address}, {"HTTP": "", "GRPC": self.backend.address}):
+            self.put(REGISTER, self.body("a", **check), 400, "--check-networks")
+        self.assertEqual(self.stored("/"), [])
+        self.assertIn("--check-networks", self.ctl.fails(128, "gateway", "--listen=127.0.0.1:0", "--check-networks=127/8"))
+
+    def test_only_the_own_address_within_the_networks_is_probed(self):
+        allowed = self.enterContext(Backend("127.0.0.2"))
+        self.start("--check-networks=127.0.0.2/32")
+        for address in ("127.0.0.1", "[::ffff:127.0.0.1]", "2130706433"):
+            self.put(REGISTER, self.body("outside", address), 400, "--check-networks")
+        self.put(REGISTER, self.body("other", "127.0.0.2", HTTP="http://other.invalid/"), 400, "Address")
+        self.assertEqual(self.stored(), [])
+        self.register("named", "localhost", Status="passing")
+        self.register("own", "127.0.0.2", HTTP=f"http://localhost:{allowed.server_port}/")
+        self.register("neighbor", "127.0.0.2", HTTP=f"http://{self.backend.address}/", Status="passing")
+        self.expect("named", "critical", "--check-networks")
+        self.expect("own", "passing")
+        self.expect("neighbor", "critical", "connect")
+        self.assertEqual(self.backend.requests, {})
+
+    def test_scripts_and_unbounded_checks_are_refused(self):
+        self.start(LOOPBACK)
+        for check in ({"Args": ["true"]}, {"HTTP": "", "Args": ["true"]}, {"HTTP": "file:///health"}, {"Method": "DELETE"},
+                      {"Body": "text"}, {"Interval": ""}, {"Interval": "-1s"}, {"Interval": "25h"},
+                      {"TCP": self.backend.address}, {"Header": {"A": ["b\r\nC: d"]}}, {"Header": {"A": ["b" * 9000]}}):
+            with self.subTest(str(check)[:60]):
+                self.put(REGISTER, self.body("a", **check), 400)
+        self.put(REGISTER, self.body("a") | {"Checks": [self.body("a")["Check"]] * 8}, 400)
+        self.assertEqual(self.stored() + self.stored("/gateway/v1/instances/"), [])
+        self.register("a", Interval="1ms")
+        self.assertIn('"interval_s":1,', self.ctl("get", "/gateway/v1/instances/a"))
+
+    def test_no_proxy_redirect_or_stored_response(self):
+        self.ctl.env |= {"http_proxy": f"http://{self.backend.address}", "no_proxy": ""}
+        self.start(LOOPBACK)
+        self.backend.statuses = {"/moved": 302, "/broken": 500}
+        self.register("moved", Interval="24h")
+        self.register("broken", Interval="24h")
+        self.expect("moved", "passing")
+        self.expect("broken", "critical", "HTTP status 500")
+        self.assertEqual(set(self.backend.requests), {"/moved", "/broken"})
+        self.assertNotIn("confidential", self.ctl("get", "--prefix", "/") + self.gateway.log())
+
+    def test_the_caller_and_the_gateway_need_write_permission(self):
+        for user in ("root", "gateway", "web"):
+            self.ctl("user", "add", f"{user}:secret")
+            self.ctl("role", "add", user)
+            self.ctl("user", "grant-role", user, user)
+        for grant in ("gateway read /services/", "gateway read /service-overrides/", "gateway readwrite /gateway/v1/",
+                      "web readwrite /services/web/"):
+            self.ctl("role", "grant-permission", "--prefix", *grant.split())
+        self.ctl("auth", "enable")
+        self.start(LOOPBACK, "--user=gateway:secret")
+        self.ctl, token = Ctl(self.members, "--user=root:secret"), {"X_Consul_Token": "web:secret"}
+        self.put(REGISTER, self.body("early"), 500, "/services/", **token)
+        self.assertEqual(self.stored("/"), [])
+        self.ctl("role", "grant-permission", "--prefix", "gateway", "readwrite", "/services/")
+        self.put(REGISTER, self.body("anonymous"), 403)
+        self.put(REGISTER, self.body("foreign") | {"Name": "orders"}, 403, **token)
+        self.put(REGISTER, self.body("a"), **token)
+        self.expect_passing("a", **token)
+        self.assertEqual(set(self.backend.requests), {"/a"})
+
+
+class Results(ChecksTest):
+    def setUp(self):
+        super().setUp()
+        self.start(LOOPBACK)
+
+    def test_only_changes_are_written(self):
+        self.backend.statuses = {"/b": 429, "/c": 503, "/silent": queue.Queue()}
+        for name in "abc":
+            self.register(name)
+        self.register("silent", Timeout="200ms")
+        self.expect("a", "passing")
+        self.expect("b", "warning", "429")
+        self.expect("c", "critical", "503")
+        self.expect("silent", "critical", "Timeout")
+        self.assertEqual([record.get("lease", 0) for record in self.stored()], [0] * 4)
+        before = self.stored("/")
+        self.register("a")
+        self.backend.wait_for_probes(*"abc", count=2)
+        self.assertEqual(self.stored("/"), before)
+        self.backend.statuses = {"/a": 500}
+        self.expect_passing("b", "c", "silent")
+
+    def test_thresholds_count_consecutive_results(self):
+        responses = self.backend.statuses["/a"] = queue.Queue()
+        self.register("a", Status="passing", FailuresBeforeCritical=2, SuccessBeforePassing=2)
+        steps = [(500, "passing"), (200, "passing"), (500, "passing"), (500, "critical"), (200, "critical"), (200, "passing")]
+        for number, (status, health) in enumerate(steps, 1):
+            responses.put(status)
+            until(lambda number=number: len(self.backend.requests["/a"]) > number)
+            record = json.loads(self.ctl("get", "/services/web/a", "--print-value-only"))
+            self.assertEqual(record["health"]["level"], health, number)
+
+    def test_tls_method_and_headers(self):
+        tls, names = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), set()
+        tls.load_cert_chain(*Authority(self.enterContext(tempfile.TemporaryDirectory())).anonymous)
+        tls.sni_callback = lambda _socket, name, _context: names.add(name)
+        backend = self.enterContext(Backend(tls=tls))
+        options = {"TLSSkipVerify": True, "TLSServerName": "web.invalid"}
+        self.register("a", HTTP=f"https://{backend.address}/a", Method="OPTIONS", Header={"X-Key": ["hidden"]}, **options)
+        self.register("b", HTTP=f"https://{backend.address}/b", Header={"Host": ["shop"]}, **options)
+        self.expect_passing("a", "b")
+        self.assertEqual(names, {"web.invalid"})
+        a, b = backend.requests["/a"][0], backend.requests["/b"][0]
+        self.assertEqual((a.command, a.headers["X-Key"], a.headers["Host"]), ("OPTIONS", "hidden", backend.address))
+        self.assertEqual(b.headers.get_all("Host"), ["shop"])
+        self.assertNotIn("hidden", str(self.checks()) + self.ctl("get", "--prefix", "/services/"))
+        self.register("untrusted", HTTP=f"https://{backend.address}/")
+        self.expect("untrusted", "critical", "certificate")
+
+    def test_the_default_registration_of_kratos(self):
+        endpoints = {"http": self.backend, "grpc": self.enterContext(Backend())}
+        retention = {"DeregisterCriticalServiceAfter": "600s"}
+        self.put(REGISTER, {
+            "ID": "a", "Name": "web", "Tags": ["version=v1"], "Address": "127.0.0.1", "Port": self.backend.server_port,
+            "TaggedAddresses": {scheme: {"Address": f"{scheme}://{one.address}", "Port": one.server_port}
+                                for scheme, one in endpoints.items()},
+            "Check": None,
+            "Checks": [*({"TCP": one.address, "Interval": "10s", "Timeout": "5s", **retention} for one in endpoints.values()),
+                       {"CheckID": "service:a", "TTL": "20s", **retention}]})
+        self.expect("a:1", "passing")
+        self.expect("a:2", "passing")
+        self.expect("a", "critical")
+        self.expect_passing()
+        self.put("/v1/agent/check/update/service:a", {"Status": "passing", "Output": "pass"})
+        self.expect_passing("a")
+        self.assertTrue(self.stored()[0]["lease"])
+        self.put("/v1/agent/service/deregister/a")
+        until(lambda: self.gateway.metric("probed_instances") == 0)
+        self.assertEqual(self.stored("/"), self.stored("/gateway/v1/probers/"))
+
+    def test_heartbeats_and_probes_do_not_override_each_other(self):
+        self.backend.statuses["/a"] = 500
+        self.put(REGISTER, self.body("a") | {"Checks": [{"TTL": "1h"}]})
+        self.expect("a:1", "critical", "500")
+        self.put("/v1/agent/check/pass/service:a:2")
+        self.assertIn("critical", self.ctl("get", "/services/web/a"))
+        self.ctl("lease", "revoke", f"{int(self.stored()[0]['lease']):x}")
+        self.backend.statuses.clear()
+        self.backend.wait_for_probes("a", count=2)
+        self.assertEqual(self.stored(), [])
+        self.put("/v1/agent/check/pass/service:a:2")
+        self.expect_passing("a")
+
+    def test_a_check_is_added_and_removed(self):
+        self.register("a")
+        self.expect_passing("a")
+        self.put("/v1/agent/check/register", {"Name": "service:extra", "ServiceID": "a", "Status": "passing",
+                                              "TCP": f"127.0.0.1:{reserve_port()}", "Interval": "1h"})
+        self.expect("extra", "critical", "connect")
+        self.expect("a", "passing")
+        self.expect_passing()
+        self.put("/v1/agent/check/deregister/service:extra")
+        self.expect_passing("a")
+
+    def test_a_lasting_failure_deregisters(self):
+        self.backend.statuses = {"/old": 500, "/recent": 500, "/kept": 500}
+        for name, retention, age_ms in (("old", "1m", 60_000), ("recent", "1s", 5_000), ("kept", "", 10**9)):
+            self.register(name, DeregisterCriticalServiceAfter=retention)
+            self.expect(name, "critical", "500")
+            definition = json.loads(self.ctl("get", f"/gateway/v1/instances/{name}", "--print-value-only"))
+            definition["active_checks"][0]["failing_since_ms"] -= age_ms
+            self.members[0].put(f"/gateway/v1/instances/{name}", json.dumps(definition))
+        self.backend.wait_for_probes("recent", "kept", count=2)
+        until(lambda: "old" not in self.ctl("get", "--prefix", "/", "--keys-only"))
+        self.assertEqual(len(self.stored()), 2)
+
+    def test_only_a_failing_instance_yields_its_id(self):
+        successor = self.body("a", "127.0.0.2", HTTP=f"http://{self.enterContext(Backend('127.0.0.2')).address}/")
+        self.register("a")
+        self.expect_passing("a")
+        self.put(REGISTER, successor, 409, source="127.0.0.2")
+        self.backend.statuses["/a"] = 500
+        self.expect_passing()
+        self.put(REGISTER, successor, source="127.0.0.2")
+        self.expect_passing("a")
+        self.assertIn("127.0.0.2", self.ctl("get", "/services/web/a"))
+
+
+class Probers(ChecksTest):
+    def test_gateways_divide_the_instances_and_take_over(self):
+        elsewhere, first, second = self.start("--check-networks=127.0.0.2/32"), self.start(LOOPBACK), self.start(LOOPBACK)
+        until(lambda: len(self.stored("/gateway/v1/probers/")) == 3)
+        names = [str(number) for number in range(32)]
+        for name in names:
+            self.register(name)
+        self.expect_passing(*names)
+        until(lambda: first.metric("probed_instances") + second.metric("probed_instances") == len(names))
+        self.assertEqual([one.metric("probed_instances") > 0 for one in (elsewhere, first, second)], [False, True, True])
+        before = self.stored()
+        first.kill()
+        until(lambda: second.metric("probed_instances") == len(names))
+        self.backend.wait_for_probes(*names)
+        self.assertEqual(self.stored(), before)
+        self.backend.statuses = {f"/{name}": 500 for name in names}
+        self.expect_passing()
+
+    def test_instances_keep_their_health_without_a_prober(self):
+        observer = self.start()
+        with Gateway(self.ctl, LOOPBACK) as self.gateway:
+            self.backend.statuses["/a"] = queue.Queue()
+            self.register("a", Status="passing", Timeout="1m")
+            until(lambda: self.backend.requests["/a"])  # the gateway stops with this probe in flight
+            until(lambda: observer.metric("unprobed_instances") == 0)
+            before = self.stored()
+        until(lambda: observer.metric("unprobed_instances") == 1)
+        self.assertEqual(self.stored(), before)
+
+    def test_a_pause_of_the_prober_is_no_timeout(self):
+        process = self.start(LOOPBACK).process
+        self.addCleanup(process.send_signal, signal.SIGCONT)
+        self.backend.statuses["/a"] = queue.Queue()
+        self.register("a", Status="passing", Timeout="2s")
+        until(lambda: self.backend.requests["/a"])
+        process.send_signal(signal.SIGSTOP)
+        before = self.stored()
+        time.sleep(2.1)  # beyond the timeout, but within the prober's lease
+        self.backend.statuses.clear()
+        process.send_signal(signal.SIGCONT)
+        self.backend.wait_for_probes("a")
+        self.assertEqual(self.stored(), before)
+
+    def test_a_prober_that_lost_its_lease_joins_again(self):
+        self.start(LOOPBACK)
+        self.register("a")
+        self.expect_passing("a")
+        self.ctl("lease", "revoke", f"{int(self.stored('/gateway/v1/probers/')[0]['lease']):x}")
+        self.backend.statuses["/a"] = 500
+        self.expect_passing()
+
+
+if __name__ == "__main__":
+    unittest.main()
