@@ -5,5 +5,6 @@ find_package(CURL REQUIRED)
 conclave_library(probe SOURCES event_loop.cc exchange.cc ip_address.cc networks.cc runner.cc target.cc url.cc DEPS sdk serve
   LIBS absl::strings absl::synchronization CURL::libcurl)
 if(CONCLAVE_TESTS)
-  conclave_test(probe_tests SOURCES networks_test.cc runner_test.cc target_test.cc DEPS probe LABELS threads)
+  # Not labelled "threads": ThreadSanitizer does not see the locking in Debian's Abseil.
+  conclave_test(probe_tests SOURCES networks_test.cc runner_test.cc target_test.cc DEPS probe)
 endif()
