@@ -1,6 +1,6 @@
 #include "gateway/dns/handler.h"
 
-#include <absl/container/flat_hash_map.h>
+#include <absl/container/inlined_vector.h>
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 #include <netinet/in.h>
@@ -141,18 +141,17 @@ Rcode Handler::answer_address(std::string_view hex, ldns_rr_type type) {
 // Addresses get only the space that the answers leave, because a client can query a target but not a missing answer.
 void Handler::add_srv_records(const Pool& pool, const Query& query) {
   if (!query.edns && pool.largest_reduced_weight > 1) writer_.forbid_caching();  // a cache could pass them to HAProxy
-  absl::flat_hash_map<std::pair<std::string_view, ldns_rr_type>, std::size_t> target_offsets;
-  target_offsets.reserve(std::min<std::size_t>(pool.endpoints.size(), 32));
+  absl::InlinedVector<std::pair<const Endpoint*, std::size_t>, 32> target_offsets;
   std::string data;
   for (std::size_t i = 0, first = pick_first(pool); i < pool.endpoints.size(); ++i) {
     const Endpoint& endpoint = pool.endpoints[(first + i) % pool.endpoints.size()];
     encode_srv(endpoint, srv_weight(endpoint, pool, query), encoded_domain_, data);
     if (!writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, LDNS_RR_TYPE_SRV, data)) break;
-    if (endpoint.type != LDNS_RR_TYPE_CNAME)
-      target_offsets.try_emplace({endpoint.host, endpoint.type}, writer_.size() - data.size() + kSrvFieldsSize);
+    if (endpoint.type != LDNS_RR_TYPE_CNAME && endpoint.same_host_distance > i)
+      target_offsets.emplace_back(&endpoint, writer_.size() - data.size() + kSrvFieldsSize);
   }
-  for (const auto& [address, offset] : target_offsets)
-    if (!writer_.add(Section::kAdditional, offset, address.second, address.first)) break;
+  for (const auto& [target, offset] : target_offsets)
+    if (!writer_.add(Section::kAdditional, offset, target->type, target->host)) break;
 }
 
 void Handler::add_soa(Section section, const Query& query, const Catalog& catalog) {

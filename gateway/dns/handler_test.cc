@@ -186,6 +186,16 @@ TEST_F(DnsHandler, SrvTargetsAreAttachedAndResolve) {
   expect_no_records("0a000001.addr", "AAAA", LDNS_RCODE_NOERROR);
 }
 
+TEST_F(DnsHandler, AttachesASharedAddressOnceWhicheverRecordIsFirst) {
+  set("web", {{.address = "::1", .port = 1},
+              {.address = "::2"},
+              {.address = "::1", .port = 2},
+              {.address = "::1", .port = 3}});
+  for (int i = 0; i < 50; ++i)
+    EXPECT_THAT(records_of(ldns_pkt_additional(send(encode_query("web.service.conclave", "SRV")).get())),
+                UnorderedElementsAre(HasSubstr("AAAA ::1"), HasSubstr("AAAA ::2")));
+}
+
 TEST_F(DnsHandler, LargeWeightsKeepTheirProportions) {
   set("web", {{.address = "a", .weight = 65535},
               {.address = "a", .weight = 65535},

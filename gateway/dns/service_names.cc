@@ -32,6 +32,15 @@ void set_srv_weights(Pool& pool, const std::vector<std::uint64_t>& weights) {
   }
 }
 
+// Lets a response that starts at any endpoint attach each address once, without a lookup per record.
+void set_same_host_distances(std::vector<Endpoint>& endpoints) {
+  absl::flat_hash_map<std::pair<std::string_view, ldns_rr_type>, std::size_t> last_seen;
+  for (std::size_t i = 0; i < 2 * endpoints.size(); ++i) {
+    Endpoint& endpoint = endpoints[i % endpoints.size()];
+    endpoint.same_host_distance = i - std::exchange(last_seen[{endpoint.host, endpoint.type}], i);
+  }
+}
+
 void insert_parents(absl::flat_hash_set<std::string>& names, const std::string& name) {
   if (name.size() > LDNS_MAX_DOMAINLEN) return;
   for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1))
@@ -91,6 +100,7 @@ Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ld
   }
   pool.failed &= !has_ip_address;
   set_srv_weights(pool, weights);
+  if (type == LDNS_RR_TYPE_SRV) set_same_host_distances(pool.endpoints);
   std::partial_sum(weights.begin(), weights.end(), std::back_inserter(pool.cumulative_weights));
   if (pool.expiry) *pool.expiry += 10 * (Clock::now() - start);  // limits the time spent on rebuilding a large pool
   return pool;

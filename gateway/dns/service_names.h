@@ -25,6 +25,7 @@ struct Endpoint {
   std::uint16_t port = 0;
   std::uint16_t reduced_weight = 0;  // in lowest terms
   std::uint16_t haproxy_weight = 0;
+  std::uint32_t same_host_distance = 0;  // back to the previous endpoint with this host, wrapping around the pool
 };
 
 std::optional<Endpoint> endpoint_of(const std::string& address);  // nothing unless it is an IP address or a host name
