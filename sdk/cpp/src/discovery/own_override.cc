@@ -9,11 +9,13 @@ namespace conclave::inline v1::internal {
 
 void OwnOverride::on_forbidden() {
   constexpr std::chrono::minutes kRolesAgain{1};
+  assumption_ = Assumption::kOver;
   postpone(kRolesAgain);
 }
 
 Status OwnOverride::on_read(const Result<OpResult>& read, std::uint64_t epoch) {
   constexpr std::chrono::minutes kAfterDenial{10};  // long, because the server audits it
+  assumption_ = Assumption::kOver;
   if (!read) {
     if (read.error().code != Code::kPermissionDenied) return fail(read.error());
     postpone(kAfterDenial);
@@ -21,11 +23,25 @@ Status OwnOverride::on_read(const Result<OpResult>& read, std::uint64_t epoch) {
   }
   const RangeResult& found = *read->range();
   accept(found.kvs.empty() ? nullptr : &found.kvs.front());
+  on_known_at(found.revision, epoch);
+  return {};
+}
+
+bool OwnOverride::assume_missing() {
+  if (assumption_ == Assumption::kPossible) assumption_ = Assumption::kMade;
+  return assumption_ == Assumption::kMade;
+}
+
+std::optional<std::string> OwnOverride::take_assumption() {
+  if (std::exchange(assumption_, Assumption::kOver) != Assumption::kMade) return std::nullopt;
+  return key_;
+}
+
+void OwnOverride::on_known_at(Revision revision, std::uint64_t epoch) {
   read_at_ = kNever;
-  revision_ = found.revision;
+  revision_ = revision;
   epoch_ = epoch;
   logged_ = false;
-  return {};
 }
 
 void OwnOverride::follow() {

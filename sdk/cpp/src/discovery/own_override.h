@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/core.h"
@@ -30,10 +31,17 @@ class OwnOverride : public std::enable_shared_from_this<OwnOverride> {
   // Takes the result of a read that was sent in `epoch`. A missing permission is not an error.
   Status on_read(const Result<OpResult>& read, std::uint64_t epoch);
 
+  // Replaces the first read with a condition of the record's write. Returns false if it is too late for that.
+  bool assume_missing();
+  std::optional<std::string> take_assumption();              // see LeasedKey
+  void on_known_at(Revision revision, std::uint64_t epoch);  // the last reported value was current then
+
   void follow();    // from the last read on, unless a read is due or it is followed already
   void unfollow();  // makes a read due, unless it was postponed
 
  private:
+  enum class Assumption : std::uint8_t { kPossible, kMade, kOver };
+
   void accept(const KeyValue* kv) const;  // null: there is none
   void on_refused();
   void postpone(std::chrono::minutes delay);
@@ -45,6 +53,7 @@ class OwnOverride : public std::enable_shared_from_this<OwnOverride> {
   Revision revision_{};  // of the last read
   std::uint64_t epoch_ = 0;
   std::shared_ptr<Follower> follower_;
+  Assumption assumption_ = Assumption::kPossible;
   bool logged_ = false;
 };
 

@@ -10,6 +10,7 @@
 #include "conclave/testing.h"
 #include "support/test_auth.h"
 #include "support/test_log.h"
+#include "support/test_proxy.h"
 #include "support/test_wait.h"
 
 namespace conclave::own_override_test {
@@ -59,6 +60,29 @@ TEST(OwnOverride, ChangesOnlyAddr) {
     ASSERT_TRUE(addr_becomes(client, true));
   }
   EXPECT_EQ(stored(client).version, 7);
+}
+
+TEST(OwnOverride, ANewInstanceRegistersWithoutARead) {
+  const testing::TestServer server;
+  testing::TestProxy proxy(server.port());
+  proxy.swallow("/v3/kv/range");
+  const Registered instance(Client::open({.endpoints = {proxy.endpoint()}}).or_throw());
+  (void)server.client().put(kOverride, kDrain).or_throw();
+  EXPECT_TRUE(addr_becomes(server.client(), false));
+}
+
+TEST(OwnOverride, DoesNotHinderARegistrationIfItIsDeniedAndTheRolesAreUnknown) {
+  const testing::AuthServer auth(testing::built_server());
+  testing::add_user(auth.root, "app", {{AuthAccess::kReadWrite, AuthRange::prefix("/services/pay/")}});
+  testing::TestProxy proxy(auth.server.port());
+  proxy.rewrite("/v3/auth/user/get", "/v3/auth/user/not");
+  const testing::LogCounter refusals("cannot register");
+  ClientOptions options = auth.options("app");
+  options.endpoints = {proxy.endpoint()};
+  options.log = refusals.sink();
+  const Registered instance(Client::open(options).or_throw());
+  EXPECT_GT(proxy.rewritten(), 0);
+  EXPECT_EQ(refusals.count(), 0);
 }
 
 TEST(OwnOverride, CountsFromTheFirstWriteAndIsReadAgainAfterARestore) {

@@ -59,6 +59,10 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   Value value() override CONCLAVE_EXCLUDES(mutex_);
   std::optional<Value> last_value() override CONCLAVE_EXCLUDES(mutex_);
   bool yields_to(const KeyValue& other) override CONCLAVE_EXCLUDES(mutex_);
+  std::optional<std::string> take_assumption() override { return own_override_->take_assumption(); }
+  void on_assumption_held(Revision revision, std::uint64_t epoch) override {
+    own_override_->on_known_at(revision, epoch);
+  }
   void on_stored(std::uint64_t version) override CONCLAVE_EXCLUDES(mutex_);
   void on_lost(Loss loss, const std::string& why) override CONCLAVE_EXCLUDES(mutex_);
   void on_error(const Error& error) override CONCLAVE_EXCLUDES(mutex_);

@@ -14,7 +14,8 @@ namespace {
 constexpr std::size_t kRegistrationsMax = 1000;
 constexpr std::size_t kStrayGuardsMax = 1000;
 
-// Precedes the first write, so that a drained instance never publishes its Addr.
+// Precedes the first write, so that a drained instance never publishes its Addr. A single new instance saves
+// this round trip, unless it turns out to have an override.
 Task<std::vector<Status>> read_overrides(Core& core, const std::shared_ptr<ReadPermissions>& permissions,
                                          const KeyKeeper::Keys& keys, OpBatcher& batcher, std::stop_token stop) {
   const auto override_of = [&keys](std::size_t i) -> OwnOverride& {
@@ -28,7 +29,7 @@ Task<std::vector<Status>> read_overrides(Core& core, const std::shared_ptr<ReadP
     const bool forbidden = co_await permissions->forbid(core, own.key(), stop);
     if (forbidden) {
       own.on_forbidden();
-    } else {
+    } else if (keys.size() > 1 || !own.assume_missing()) {
       reading.push_back(i);
       reads.push_back(op::get(own.key()));
     }

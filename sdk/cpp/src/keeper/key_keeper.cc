@@ -150,6 +150,8 @@ Task<void> KeyKeeper::look(Batch& batch) {
   Batch reading;
   std::vector<Op> reads;
   for (const EntryPtr& entry : batch) {
+    // A new key is rarely there, and its write checks that. Several keys share a read, so they would gain little.
+    if (std::exchange(entry->untried, false) && batch.size() == 1) entry->look = false;
     if (!entry->look) continue;
     reading.push_back(entry);
     reads.push_back(op::get(entry->key->key()));
@@ -183,6 +185,7 @@ void KeyKeeper::on_found(Entry& entry, const RangeResult& found, std::uint64_t e
 
 Task<void> KeyKeeper::write(Batch batch) {
   std::vector<std::uint64_t> versions;
+  std::vector<bool> assumes;
   std::vector<Op> puts;
   for (const EntryPtr& entry : batch) {
     LeasedKey& key = *entry->key;
@@ -190,6 +193,9 @@ Task<void> KeyKeeper::write(Batch batch) {
     key.may_exist_ = true;
     versions.push_back(value.version);
     Txn txn;
+    const auto missing = key.take_assumption();
+    assumes.push_back(missing.has_value());
+    if (missing) txn.when(compare::mod_revision(*missing) == 0);
     txn.when(compare::mod_revision(key.key()) == entry->mod_revision)
         .then(op::put(key.key(), std::move(value.text), {.lease = session_->lease()}));
     puts.push_back(op::txn(std::move(txn)));
@@ -202,11 +208,13 @@ Task<void> KeyKeeper::write(Batch batch) {
     const Result<OpResult>& result = results[i];
     // Once the key has changed, a put that expects it to exist can no longer be applied.
     if (batcher_.unanswered() != unanswered && (entry.mod_revision == 0 || !result)) entry.uncertain = true;
-    if (!result) failed(entry, result.error());
+    // A refusal may concern only the assumption, which the next write does not have.
+    if (!result && !(assumes[i] && refused_for_content(result.error()))) failed(entry, result.error());
     // The compare fails if another client was faster, or if an earlier attempt was applied.
     entry.look = !result || !result->txn()->succeeded;
     if (entry.look) continue;
     entry.mod_revision = number(result->txn()->revision);
+    if (assumes[i]) entry.key->on_assumption_held(result->txn()->revision, epoch);
     stored(entry, versions[i], epoch);
   }
 }

@@ -52,6 +52,7 @@ class KeyKeeper final : public SessionOwner, public std::enable_shared_from_this
     std::weak_ptr<Entry> predecessor;
     LeasedKey::Goal goal = LeasedKey::Goal::kWait;  // as of the last scan
 
+    bool untried = true;                          // no request was sent for it yet
     bool look = true;                             // the key may differ from what is known: read it
     std::int64_t mod_revision = 0;                // as last seen; 0: missing
     std::optional<std::uint64_t> stored_version;  // unset: a write is due

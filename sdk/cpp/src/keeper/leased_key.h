@@ -55,6 +55,9 @@ class LeasedKey {
   virtual std::optional<Value> last_value() { return std::nullopt; }  // to store just before the removal
   // The key has another lease. Returns true to leave it to that owner permanently, and false to overwrite it.
   virtual bool yields_to(const KeyValue& other) = 0;
+  // Returns another key that value() assumes to be missing, or nothing. The next write fails unless that is true.
+  virtual std::optional<std::string> take_assumption() { return std::nullopt; }
+  virtual void on_assumption_held(Revision /*revision*/, std::uint64_t /*epoch*/) {}
 
   virtual void on_stored(std::uint64_t version) = 0;
   virtual void on_lost(Loss loss, const std::string& why) = 0;

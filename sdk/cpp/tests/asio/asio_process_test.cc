@@ -276,6 +276,7 @@ TEST_F(Asio, RegistrationsAndInformers) {
   EXPECT_EQ(informer.snapshot().size(), 2U);
   ASSERT_TRUE(run<void>(ops::sync, catalog));
   EXPECT_EQ(catalog.snapshot()->services.at("orders")->instances.size(), 2U);
+  ASSERT_TRUE(client_.del("/services/orders/other"));
 
   EXPECT_TRUE(run<void>(ops::drain, self, conclave::DrainOptions{.grace = 1ms}));
   EXPECT_EQ(conclave::testing::keys_below(client_, options.prefix), 0);
