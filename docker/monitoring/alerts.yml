@@ -219,3 +219,23 @@ groups:
         annotations:
           summary: 'The gateway {{ $labels.instance }} cannot follow the cluster, and serves stale data or errors.'
           action: Run conclavectl doctor, and check the gateway's log for connection and permission errors.
+
+      # Every gateway reports the same losses.
+      - alert: ConclaveInstancesLost
+        expr: max by (job, service_name) (conclave_gateway_lost_instances) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $value }} instance(s){{ with $labels.service_name }} of {{ . }}{{ end }} expired without draining in the
+            last 10 minutes.
+          action: Find the service and ID in a gateway's log. Check whether the instance crashed or cannot reach the cluster.
+
+      - alert: ConclaveInstancesUnprobed
+        expr: conclave_gateway_unprobed_instances > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The gateway {{ $labels.instance }} reports {{ $value }} instance(s) whose active checks do not run.'
+          action: >-
+            Run a gateway whose --check-networks contains their addresses, or add one if the gateways are overloaded.
+            Until then, the instances keep their last health.

@@ -290,3 +290,27 @@ tests:
       - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveGatewayStale", alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveInstancesLost
+    interval: 1m
+    input_series:
+      # A service has no series before its first loss.
+      - {series: 'conclave_gateway_lost_instances{job="open", instance="a", service_name="pay"}', values: _x10 1x9 stale}
+      - {series: 'conclave_gateway_lost_instances{job="open", instance="b", service_name="pay"}', values: _x10 1x9 stale}
+      - {series: 'conclave_gateway_lost_instances{job="open", instance="a", service_name="earlier"}', values: 1x8 stale}
+      - {series: 'conclave_gateway_lost_instances{job="open", instance="a"}', values: 0x30}
+      - {series: 'conclave_gateway_lost_instances{job="secure", instance="c"}', values: 0x9 1x9 0x10}
+    promql_expr_test:
+      - expr: count by (job, service_name) (ALERTS{alertname="ConclaveInstancesLost", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{job="open", service_name="pay"}', value: 1}, {labels: '{job="secure"}', value: 1}]
+
+  - name: ConclaveInstancesUnprobed
+    interval: 1m
+    input_series:
+      - {series: 'conclave_gateway_unprobed_instances{job="gateway", instance="bad"}', values: 1x30}
+      - {series: 'conclave_gateway_unprobed_instances{job="gateway", instance="good"}', values: 0 2500 0x28}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveInstancesUnprobed", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
