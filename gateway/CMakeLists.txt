@@ -5,7 +5,7 @@ find_package(nlohmann_json 3.10 REQUIRED)
 conclave_library(gateway_catalog SOURCES view/catalog.cc DEPS probe sdk LIBS absl::flat_hash_map absl::strings)
 add_subdirectory(dns)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc access/*.cc agent/*.cc checks/*.cc http/*.cc support/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc access/*.cc agent/*.cc checks/*.cc definition/*.cc http/*.cc support/*.cc)
 conclave_library(gateway SOURCES ${sources} view/definition_view.cc view/key_table.cc view/views.cc
   DEPS gateway_catalog gateway_dns probe sdk serve
   LIBS absl::random_random absl::synchronization nlohmann_json::nlohmann_json)

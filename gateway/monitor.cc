@@ -2,10 +2,11 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/substitute.h>
-#include <absl/synchronization/notification.h>
 
 #include <algorithm>
 #include <utility>
+
+#include "gateway/support/pause.h"
 
 namespace gateway {
 namespace {
@@ -146,14 +147,12 @@ std::vector<Route> monitoring_routes(std::function<Traffic()> traffic) {
 
 std::jthread start_monitor(const Backend& backend, std::deque<KeyView>& keys, bool anonymous_dns, const Log& log) {
   return std::jthread([&backend, &keys, anonymous_dns, log](const std::stop_token& stop) {
-    absl::Notification stopped;
-    const std::stop_callback on_stop(stop, [&] { stopped.Notify(); });
     std::string logged;
     bool loaded = false;
     std::uint64_t losses = 0;
     // The first rounds are short, so that the gateway is soon ready.
-    for (absl::Duration pause = absl::Milliseconds(20); !stopped.WaitForNotificationWithTimeout(pause);
-         pause = std::min(pause * 2, absl::Seconds(1))) {
+    for (std::chrono::milliseconds pause(20); pause_for(pause, stop);
+         pause = std::min(pause * 2, std::chrono::milliseconds(1000))) {
       const conclave::Status reached = backend.callers.refresh({.timeout = std::chrono::seconds(3), .stop = stop});
       for (KeyView& view : keys) view.refresh();
       if (why_not_ready(backend).empty() && !std::exchange(loaded, true)) log(describe_load(backend));

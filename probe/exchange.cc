@@ -176,6 +176,10 @@ Outcome Exchange::outcome(CURLcode code, bool delayed) const {
   return {local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed, health(code)};
 }
 
+bool is_response(const Health& failure) {
+  return failure.reason.starts_with("HTTP status") || failure.reason.find("gRPC") != std::string::npos;
+}
+
 Health Exchange::health(CURLcode code) const {
   if (header_bytes_ > kHeaderBytesMax) return Health::critical("the response headers are too large");
   if (code != CURLE_OK && code != CURLE_WRITE_ERROR) return Health::critical(curl_easy_strerror(code));

@@ -25,6 +25,9 @@ struct Outcome {
   conclave::Health health = {};  // the same cause gives the same reason, which has no URL and no text of the target
 };
 
+// Whether the failure is a response of the target, which is therefore still running.
+bool is_response(const conclave::Health& failure);
+
 class Runner {
  public:
   // Without networks, any address is allowed. Tests replace getaddrinfo() with `lookup`. Throws std::system_error

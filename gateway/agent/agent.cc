@@ -35,6 +35,8 @@ void keep_results(Checks& checks, const Checks& before, const Record& record) {
 
 void Agent::register_service(Definition definition, bool replace_checks) {
   conclave::Instance& instance = definition.instance;
+  may_qualify_ = stored_id(instance.id) == instance.id && !definition.checks.ttl && !definition.checks.empty();
+  instance.id = stored_id_;
   instance.start = kGatewayStart;
   instance.started_ms = absl::ToUnixMillis(absl::Now());
   conclave::encode_service_record(instance).or_throw();  // validates
@@ -54,6 +56,10 @@ void Agent::register_service(Definition definition, bool replace_checks) {
 
 void Agent::deregister_service(const std::string& id) {
   const StoredDefinition stored = require_definition(id);
+  // If the request arrives again, it must not remove the instance that has the plain ID.
+  if (stored.instance.id != id) {
+    for (const StoredDefinition& holder : definitions_.find(id)) store_rival(holder, stored);
+  }
   remove(stored, records_.read(stored));
 }
 
@@ -110,6 +116,19 @@ void Agent::heartbeat(const std::string& check_id, const conclave::Health& healt
   write_record(definition, record, lease);
 }
 
+std::optional<StoredDefinition> Agent::find(const std::string& id) {
+  return requester_.choose(definitions_.find(stored_id(id)), conclave::AuthAccess::kRead);
+}
+
+const std::string& Agent::stored_id(const std::string& id) {
+  if (!stored_id_.empty()) return stored_id_;
+  const std::string qualified = qualified_id(id);
+  const bool exists = std::ranges::any_of(definitions_.find(qualified), [&](const Definition& found) {
+    return found.registered_from == requester_.host && requester_.may(kWrite, found.instance);
+  });
+  return stored_id_ = exists ? qualified : id;
+}
+
 std::vector<StoredDefinition> Agent::find_by_check(const std::string& check_id, const std::string& service) const {
   return definitions_.find_by_check(check_id, [&](const conclave::Instance& owner) {
     return owner.service == service || requester_.may(kWrite, owner);
@@ -129,7 +148,7 @@ std::optional<StoredDefinition> Agent::select(std::vector<StoredDefinition> cand
 }
 
 StoredDefinition Agent::require_definition(const std::string& id) {
-  auto stored = select(definitions_.find(id));
+  auto stored = select(definitions_.find(stored_id(id)));
   if (!stored) refuse_unknown_id(id);
   return std::move(*stored);
 }
@@ -174,15 +193,24 @@ void Agent::claim(Definition& claimant, const Record& record) {
   }
 }
 
-void Agent::refuse_claim(const Definition& claimant, const StoredDefinition& holder) {
+void Agent::store_rival(const StoredDefinition& holder, const Definition& rival) {
   Definition marked = holder;
-  add_rival(marked, claimant);
+  add_rival(marked, rival);
   if (requester_.may(kWrite, holder.instance)) definitions_.save(marked, holder);
+}
+
+void Agent::refuse_claim(const Definition& claimant, const StoredDefinition& holder) {
+  // Spring's default ID is the same on every host. Without heartbeats, the next attempt can use another one.
+  if (may_qualify_ && holder.registered_from != requester_.host) {
+    stored_id_ = qualified_id(stored_id_);
+    refuse_concurrent_change(claimant.instance.id);
+  }
+  store_rival(holder, claimant);
   const conclave::Instance& held = holder.instance;
   refuse_taken(
       held.id == claimant.instance.id ? "ID " + excerpt(held.id) : "CheckID " + excerpt(holder.checks.ttl.value().id),
       (held.service == claimant.instance.service ? "at " + excerpt(held.address) : "of another service") +
-          " until it expires, fails its active checks or is deregistered");
+          " until it expires, stops responding or is deregistered");
 }
 
 void Agent::redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record) {

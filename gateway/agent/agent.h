@@ -32,18 +32,22 @@ class Agent {
   // `probed` are the definitions with an active check of this ID.
   void deregister_check(const std::string& check_id, std::vector<StoredDefinition> probed);
   void heartbeat(const std::string& check_id, const conclave::Health& health);
+  std::optional<StoredDefinition> find(const std::string& id);
 
   // The revisions of the last changes, or zero.
   conclave::Revision record_written() const { return records_.written(); }
   conclave::Revision definition_written() const { return definitions_.written(); }
 
  private:
+  std::string qualified_id(const std::string& id) const { return id + "@" + requester_.host; }
+  const std::string& stored_id(const std::string& id);  // qualified, if the caller's host has such an instance
   std::vector<StoredDefinition> find_by_check(const std::string& check_id, const std::string& service = "") const;
   std::optional<StoredDefinition> select(std::vector<StoredDefinition> candidates);  // checks the caller's rights
   StoredDefinition require_definition(const std::string& id);
   void require_access(const Definition& definition) const;
   Record read_own_record(const Definition& definition) const;  // refuses that of another program
 
+  void store_rival(const StoredDefinition& holder, const Definition& rival);
   void claim(Definition& claimant, const Record& record);
   [[noreturn]] void refuse_claim(const Definition& claimant, const StoredDefinition& holder);
   void redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record);
@@ -54,6 +58,8 @@ class Agent {
   RecordStore records_;
   Requester requester_;
   const Log log_;
+  std::string stored_id_;  // kept between attempts
+  bool may_qualify_ = false;
 };
 
 }  // namespace gateway

@@ -4,7 +4,7 @@
 
 #include "conclave/lease.h"
 #include "conclave/range_pager.h"
-#include "gateway/agent/definition_format.h"
+#include "gateway/definition/format.h"
 #include "gateway/support/text.h"
 
 namespace gateway {

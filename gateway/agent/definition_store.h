@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "conclave/client.h"
-#include "gateway/agent/definition.h"
+#include "gateway/definition/definition.h"
 
 namespace gateway {
 

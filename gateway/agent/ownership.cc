@@ -4,6 +4,7 @@
 
 #include "conclave/service_record.h"
 #include "gateway/support/text.h"
+#include "probe/runner.h"
 
 namespace gateway {
 namespace {
@@ -51,7 +52,9 @@ bool yields_to(const Definition& claimant, const Definition& holder, const Recor
     return true;  // it has restarted
   if (holder.checks.empty() || (holder.checks.ttl && !record.exists()) || record.is_foreign()) return true;
   const auto& active = holder.checks.active;
-  return !active.empty() && std::ranges::count(active, 0, &ActiveCheck::failing_since_ms) == 0;
+  return !active.empty() && std::ranges::all_of(active, [](const ActiveCheck& check) {
+    return check.failing_since_ms != 0 && !probe::is_response(check.health);
+  });
 }
 
 // The address of an instance may be a host name, or differ from the source of its requests, so both count.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "conclave/client.h"
-#include "gateway/agent/definition.h"
+#include "gateway/definition/definition.h"
 
 namespace gateway {
 

@@ -180,19 +180,6 @@ std::string tagged_addresses_json(const conclave::Instance& instance) try {
   return "";
 }
 
-conclave::HealthLevel parse_status(const std::string& text) {
-  for (const auto level :
-       {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
-    if (absl::EqualsIgnoreCase(text, status_name(level))) return level;
-  }
-  refuse(Code::kInvalidArgument, "Status must be passing, warning or critical, not " + excerpt(text));
-}
-
-const char* status_name(conclave::HealthLevel level) {
-  if (level == conclave::HealthLevel::kPassing) return "passing";
-  return level == conclave::HealthLevel::kWarning ? "warning" : "critical";
-}
-
 std::string storable_note(const std::string& text) {
   return std::string(conclave::truncate_utf8(conclave::is_utf8(text) ? text : absl::CHexEscape(text), kNoteBytesMax));
 }

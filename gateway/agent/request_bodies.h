@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "gateway/agent/definition.h"
+#include "gateway/definition/format.h"
 
 namespace gateway {
 
@@ -18,8 +18,6 @@ void add_checks(Checks& checks, const Checks& added);  // replaces those with th
 inline constexpr const char* kTaggedAddressesKey = "consul-tagged-addresses";
 std::string tagged_addresses_json(const conclave::Instance& instance);  // empty if it is absent or malformed
 
-conclave::HealthLevel parse_status(const std::string& text);
-const char* status_name(conclave::HealthLevel level);
 std::string storable_note(const std::string& text);  // short, and valid UTF-8
 
 }  // namespace gateway

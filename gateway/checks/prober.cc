@@ -2,8 +2,9 @@
 
 #include <utility>
 
-#include "gateway/agent/definition_format.h"
 #include "gateway/checks/results.h"
+#include "gateway/definition/format.h"
+#include "gateway/support/pause.h"
 
 namespace gateway {
 namespace {
@@ -48,7 +49,7 @@ void Prober::run(const std::stop_token& stop) {
   std::unique_ptr<Roster> roster;
   std::shared_ptr<const DefinitionTable> assigned;
   TimePoint next_join;
-  for (; !stop.stop_requested(); std::this_thread::sleep_for(kScheduleTick)) {
+  while (pause_for(kScheduleTick, stop)) {
     const auto catalog = services_.catalog();
     if (!catalog || (!roster && site_.networks.empty() && catalog->definitions()->services.empty())) continue;
     try {

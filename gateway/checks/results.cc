@@ -3,9 +3,10 @@
 #include <absl/time/clock.h>
 
 #include "conclave/service_record.h"
-#include "gateway/agent/definition_format.h"
 #include "gateway/agent/definition_store.h"
 #include "gateway/agent/record_store.h"
+#include "gateway/definition/format.h"
+#include "probe/runner.h"
 
 namespace gateway {
 namespace {
@@ -26,10 +27,12 @@ void require_result_permission(const conclave::Client& client, const conclave::C
   if (!result) throw conclave::Exception(result.error());
 }
 
-// A check keeps its first reason, because the symptoms of one failure often alternate.
+// A check keeps its first reason, because the symptoms of one failure often alternate. Whether the instance responds
+// decides whether another may take its ID.
 bool has_effect(const ActiveCheck& check, const conclave::Health& health) {
   return health.level != check.health.level || ends_registration(check, health) ||
-         (health.level == conclave::HealthLevel::kCritical && check.failing_since_ms == 0);
+         (health.level == conclave::HealthLevel::kCritical &&
+          (check.failing_since_ms == 0 || probe::is_response(health) != probe::is_response(check.health)));
 }
 
 void store_result(const conclave::Client& client, const std::string& prober, const Definition& probed,
@@ -45,7 +48,8 @@ void store_result(const conclave::Client& client, const std::string& prober, con
   const bool ends = ends_registration(*own, health);
   if (changed && !ends) {
     own->health = health;
-    own->failing_since_ms = health.level == conclave::HealthLevel::kCritical ? absl::ToUnixMillis(absl::Now()) : 0;
+    if (own->failing_since_ms == 0) own->failing_since_ms = absl::ToUnixMillis(absl::Now());
+    if (health.level != conclave::HealthLevel::kCritical) own->failing_since_ms = 0;
   }
   // Only a heartbeat restores an instance whose TTL has expired.
   const bool listed = !record.is_foreign() && (record.exists() || !stored->checks.ttl);

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "conclave/client.h"
-#include "gateway/agent/definition.h"
+#include "gateway/definition/definition.h"
 #include "gateway/support/text.h"
 
 namespace gateway {

@@ -7,7 +7,7 @@
 
 #include "conclave/informer.h"
 #include "conclave/session.h"
-#include "gateway/agent/definition.h"
+#include "gateway/definition/definition.h"
 #include "probe/networks.h"
 
 namespace gateway {

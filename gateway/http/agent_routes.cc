@@ -42,8 +42,12 @@ void require_own_registry(const Call& call) {
     refuse(Code::kUnimplemented, "registration is not supported with --registry-prefix");
 }
 
-Requester requester_of(const Call& call) {
-  return {call.caller, call.backend.hosts.name_of(call.request.peer), call.query.text("service")};
+Agent agent_of(const Call& call) {
+  const Backend& backend = call.backend;
+  return {backend.client,
+          backend.callers.client_of(call.caller),
+          {call.caller, backend.hosts.name_of(call.request.peer), call.query.text("service")},
+          backend.log};
 }
 
 conclave::Instance current_state(const Catalog& catalog, const Definition& definition) {
@@ -82,8 +86,7 @@ Completion agent_services(const Call& call) {
 Completion agent_service(const Call& call) {
   require_own_registry(call);
   const auto catalog = call.backend.services.require_catalog();
-  const auto found =
-      requester_of(call).choose(DefinitionStore(call.backend.client).find(call.argument), conclave::AuthAccess::kRead);
+  const auto found = agent_of(call).find(call.argument);
   if (!found || !call.may_see(found->instance.service)) refuse_unknown_id(call.argument);
   return {.json = lone_service_json(current_state(*catalog, *found))};
 }
@@ -113,10 +116,11 @@ Completion agent_checks(const Call& call) { return list_definitions(call, check_
 
 // The operations are idempotent, so they are also repeated if a failover leaves their outcome unknown.
 Completion with_agent(const Call& call, const std::function<void(Agent&)>& operation, bool removes = false) {
-  constexpr int kAttemptsMax = 5;
+  constexpr int kAttemptsMax = 40;  // replicas that stop together all change the holder of their ID
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
   require_own_registry(call);
   call.backend.services.require_catalog();
-  Agent agent(call.backend.client, call.backend.callers.client_of(call.caller), requester_of(call), call.backend.log);
+  Agent agent = agent_of(call);
   // Only a removal shows in the catalog without a change of the record.
   const auto done = [&] {
     return Completion{"", agent.record_written(), removes ? agent.definition_written() : conclave::Revision{}};
@@ -131,7 +135,7 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
       const bool transient = error.code == Code::kAborted ||
                              error.detail.cause == conclave::ErrorCause::kLeaseNotFound ||
                              error.outcome == conclave::Outcome::kMayHaveHappened;
-      if (!transient || attempt == kAttemptsMax) throw;
+      if (!transient || attempt == kAttemptsMax || std::chrono::steady_clock::now() > deadline) throw;
     }
   }
 }

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "conclave/service_catalog.h"
-#include "gateway/agent/definition.h"
+#include "gateway/definition/definition.h"
 
 namespace gateway {
 

@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "gateway/agent/definition_format.h"
+#include "gateway/definition/format.h"
+#include "gateway/support/pause.h"
 #include "gateway/support/text.h"
 
 namespace gateway {
@@ -40,8 +41,7 @@ void DefinitionView::run(const std::stop_token& stop) {
     const auto start = std::chrono::steady_clock::now();
     refresh();
     // A stream of changes takes at most a fifth of a core.
-    std::this_thread::sleep_for(
-        std::min<std::chrono::nanoseconds>(4 * (std::chrono::steady_clock::now() - start), 4 * kTick));
+    pause_for(std::min<std::chrono::nanoseconds>(4 * (std::chrono::steady_clock::now() - start), 4 * kTick), stop);
     const absl::MutexLock lock(&wake_mutex_);
     wake_mutex_.AwaitWithTimeout(absl::Condition(&woken_), absl::FromChrono(kTick));
     woken_ = false;

@@ -5,11 +5,13 @@ import http.server
 import json
 import queue
 import signal
+import socket
 import ssl
 import tempfile
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from certificates import Authority
 from cluster import Cluster
@@ -272,16 +274,36 @@ class Results(ChecksTest):
         until(lambda: "old" not in self.ctl("get", "--prefix", "/", "--keys-only"))
         self.assertEqual(len(self.stored()), 2)
 
-    def test_only_a_failing_instance_yields_its_id(self):
+    def test_only_an_instance_that_does_not_respond_yields_its_id(self):
         successor = self.body("a", "127.0.0.2", HTTP=f"http://{self.enterContext(Backend('127.0.0.2')).address}/")
         self.register("a")
-        self.expect_passing("a")
-        self.put(REGISTER, successor, 409, source="127.0.0.2")
-        self.backend.statuses["/a"] = 500
-        self.expect_passing()
+        for status, state in [(200, "passing"), (500, "critical")]:
+            self.backend.statuses["/a"] = status
+            self.expect("a", state)
+            self.put(REGISTER, successor, 409)  # from the holder's host, so their requests cannot be told apart
+        self.backend.server_close()
+        self.expect("a", "critical", "connect")
         self.put(REGISTER, successor, source="127.0.0.2")
         self.expect_passing("a")
         self.assertIn("127.0.0.2", self.ctl("get", "/services/web/a"))
+
+    def test_replicas_with_the_same_id_are_all_listed(self):
+        def send(path, status=200):
+            with ThreadPoolExecutor(len(bodies)) as pool:
+                list(pool.map(lambda host: self.put(path, bodies[host], status, source=host), bodies))
+
+        bodies = {host: self.body("a", host, HTTP=f"http://{self.enterContext(Backend(host)).address}/")
+                  for host in (f"127.0.0.{number}" for number in range(2, 10))}
+        for _ in range(2):
+            send(REGISTER)
+        found = {host: self.gateway.get("/v1/agent/service/a", source=host).json for host in bodies}
+        self.assertEqual([entry["Address"] for entry in found.values()], list(bodies))
+        first, = (host for host in bodies if found[host]["ID"] == "a")
+        del bodies[first]
+        self.expect_passing("a", *(f"a@{host}@{socket.gethostname()}" for host in bodies))
+        for status in (200, 409):
+            send("/v1/agent/service/deregister/a", status)
+        self.expect_passing("a")
 
 
 class Probers(ChecksTest):

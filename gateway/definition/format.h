@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "gateway/agent/definition.h"
+#include "gateway/definition/definition.h"
 
 namespace gateway {
 
@@ -13,6 +13,9 @@ inline constexpr const char* kDefinitionPrefix = "/gateway/v1/instances/";
 std::string definition_key(const std::string& id, bool scoped, const std::string& service);
 std::string definition_key(const Definition& definition);
 std::string check_key(const std::string& check_id, bool scoped, const std::string& service);
+
+conclave::HealthLevel parse_status(const std::string& text);
+const char* status_name(conclave::HealthLevel level);
 
 std::string encode_definition(const Definition& definition);
 StoredDefinition decode_definition(const conclave::KeyValue& kv);  // throws kDataLoss

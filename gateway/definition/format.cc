@@ -1,11 +1,11 @@
-#include "gateway/agent/definition_format.h"
+#include "gateway/definition/format.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 
 #include <nlohmann/json.hpp>
 
 #include "conclave/service_record.h"
-#include "gateway/agent/request_bodies.h"
 #include "gateway/support/text.h"
 
 namespace gateway {
@@ -62,6 +62,19 @@ ActiveCheck decode_active_check(const nlohmann::json& value) {
 }
 
 }  // namespace
+
+conclave::HealthLevel parse_status(const std::string& text) {
+  for (const auto level :
+       {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
+    if (absl::EqualsIgnoreCase(text, status_name(level))) return level;
+  }
+  refuse(Code::kInvalidArgument, "Status must be passing, warning or critical, not " + excerpt(text));
+}
+
+const char* status_name(conclave::HealthLevel level) {
+  if (level == conclave::HealthLevel::kPassing) return "passing";
+  return level == conclave::HealthLevel::kWarning ? "warning" : "critical";
+}
 
 std::string definition_key(const std::string& id, bool scoped, const std::string& service) {
   return kDefinitionPrefix + id + (scoped ? "/" + service : "");
