@@ -1,6 +1,7 @@
 """Runs conclavectl gateway and sends it HTTP requests."""
 import http.client
 import json
+import os
 import re
 import signal
 import ssl
@@ -62,8 +63,8 @@ class Gateway:
         self.process.wait(TIMEOUT)
 
     def log(self) -> str:
-        self.stderr.seek(0)
-        return self.stderr.read()
+        file = self.stderr.fileno()  # the gateway shares its offset
+        return os.pread(file, os.fstat(file).st_size, 0).decode()
 
     def request(self, method: str, path: str, body: object = None, source: str = "127.0.0.1", **headers: str) -> Response:
         """Sends a body that is not bytes as JSON. An underscore in the name of a header stands for a dash."""
