@@ -112,7 +112,9 @@ Rcode Handler::resolve(const Query& query, bool may_wait) {
 
 void Handler::add_records(const Pool& pool, const Query& query) {
   if (pool.type == LDNS_RR_TYPE_SRV) return add_srv_records(pool, query);
-  for (std::size_t i = 0, first = pick_first(pool); i < pool.endpoints.size(); ++i) {
+  const bool alias = pool.type == LDNS_RR_TYPE_CNAME;
+  if (alias) writer_.forbid_caching();  // it would hide the SRV records
+  for (std::size_t i = 0, first = pick_first(pool); i < (alias ? 1 : pool.endpoints.size()); ++i) {
     const Endpoint& endpoint = pool.endpoints[(first + i) % pool.endpoints.size()];
     if (!writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, endpoint.type, endpoint.host)) break;
   }

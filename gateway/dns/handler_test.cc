@@ -259,6 +259,13 @@ TEST_F(DnsHandler, HostNamesBecomeAddresses) {
   EXPECT_EQ(fake->lookups, 2);
 }
 
+TEST_F(DnsHandler, NamesThatOnlyTheClientKnowsGiveOneAlias) {
+  set("db", {{.address = "a.example"}, {.address = "b.example"}});
+  for (const char* type : {"A", "AAAA"})
+    EXPECT_THAT(records_of(ldns_pkt_answer(send(encode_query("db.service.conclave", type)).get())),
+                ElementsAre(testing::MatchesRegex("db.service.conclave. 0 IN CNAME [ab].example.")));
+}
+
 TEST_F(DnsHandler, DoesNotLookUpNamesInItsOwnDomain) {
   set("db", {{.address = "db.service.conclave"}, {.address = "DB.service.Conclave."}});
   expect_no_records("db.service", "A", LDNS_RCODE_NOERROR);

@@ -48,7 +48,7 @@ void HostCache::store(const std::string& name, serve::Resolver::Result result) {
   auto& [host, next_lookup] = entries_[name];
   // After any other error, the last addresses stay in use.
   if (result.error == 0 || result.error == EAI_NONAME || result.error == EAI_NODATA)
-    host = {.addresses = found, .known = true};
+    host = {.addresses = found, .known = true, .missing = result.error != 0};
   host.wait_until = {};
   next_lookup = Clock::now() + (result.error == 0 ? kRefreshInterval : kRetryInterval);
 }

@@ -19,6 +19,7 @@ class HostCache {
   struct Host {
     std::vector<std::string> addresses = {};  // sorted, with IPv4 first
     bool known = false;                       // a lookup has found the addresses, or that there are none
+    bool missing = false;                     // the system's resolver does not know the name
     Clock::time_point wait_until = {};        // if in the future, queries wait for the lookup in flight
   };
 

@@ -71,7 +71,7 @@ std::vector<Endpoint> ServiceNames::endpoints_of(const std::string& address, Clo
   std::vector<Endpoint> resolved;
   for (const std::string& ip : host.addresses)
     if (auto found = endpoint_of(ip)) resolved.push_back(std::move(*found));
-  if (resolved.empty()) return {*endpoint};
+  if (resolved.empty() && (host.missing || pool.type == LDNS_RR_TYPE_SRV)) return {*endpoint};
   if (pool.type == LDNS_RR_TYPE_SRV) resolved.resize(1);  // more records would multiply the instance's share
   return resolved;
 }
@@ -99,6 +99,11 @@ Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ld
     }
   }
   pool.failed &= !has_ip_address;
+  // The client's resolver may know names that the gateway's does not.
+  if (!has_ip_address && (type == LDNS_RR_TYPE_A || type == LDNS_RR_TYPE_AAAA)) {
+    Pool aliases = build_pool(service, tag, LDNS_RR_TYPE_CNAME);
+    if (!aliases.endpoints.empty()) return aliases;
+  }
   set_srv_weights(pool, weights);
   if (type == LDNS_RR_TYPE_SRV) set_same_host_distances(pool.endpoints);
   std::partial_sum(weights.begin(), weights.end(), std::back_inserter(pool.cumulative_weights));
