@@ -1,6 +1,5 @@
 #include "gateway/monitor.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/substitute.h>
 
 #include <algorithm>
@@ -62,14 +61,11 @@ bool may_name_services(const Backend& backend) {
 std::map<std::string, int> count_recent_losses(const std::vector<conclave::LostInstance>& losses, bool named) {
   constexpr std::chrono::minutes kRecent{10};
   constexpr std::size_t kServicesMax = 100;
-  constexpr std::size_t kNameBytesMax = 128;
-  const auto is_plain = [](unsigned char c) { return absl::ascii_isprint(c) && c != '"' && c != '\\'; };
   std::map<std::string, int> counts{{"", 0}};
   for (const conclave::LostInstance& loss : losses) {
     if (loss.age >= kRecent) continue;
-    const std::string labels = "{service_name=\"" + loss.service + "\"}";
-    const bool fits = loss.service.size() <= kNameBytesMax && std::ranges::all_of(loss.service, is_plain) &&
-                      (counts.size() <= kServicesMax || counts.contains(labels));
+    const std::string labels = "{service_name=\"" + loss.service + "\"}";  // valid names need no escaping
+    const bool fits = counts.size() <= kServicesMax || counts.contains(labels);
     ++counts[named && fits ? labels : ""];
   }
   return counts;

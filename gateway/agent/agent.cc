@@ -20,6 +20,12 @@ bool has_same_record(const Definition& a, const Definition& b) {
   return a.instance.service == b.instance.service && a.instance.id == b.instance.id;
 }
 
+Checks current_checks(const Definition& definition, const Record& record) {
+  Checks checks = definition.checks;
+  if (checks.ttl && !record.exists()) checks.ttl->health = definition.expired().health;
+  return checks;
+}
+
 // Checks that stay the same keep their results.
 void keep_results(Checks& checks, const Checks& before, const Record& record) {
   if (checks.ttl && before.ttl && record.lease != conclave::LeaseId{})
@@ -35,7 +41,7 @@ void keep_results(Checks& checks, const Checks& before, const Record& record) {
 
 void Agent::register_service(Definition definition, bool replace_checks) {
   conclave::Instance& instance = definition.instance;
-  may_qualify_ = stored_id(instance.id) == instance.id && !definition.checks.ttl && !definition.checks.empty();
+  may_qualify_ = stored_id(instance.id) == instance.id && definition.checks.only_active();
   instance.id = stored_id_;
   instance.start = kGatewayStart;
   instance.started_ms = absl::ToUnixMillis(absl::Now());
@@ -48,7 +54,7 @@ void Agent::register_service(Definition definition, bool replace_checks) {
   if (before && before->instance.address == instance.address) {
     instance.draining = before->instance.draining;
     definition.maintenance_reason = before->maintenance_reason;
-    if (definition.checks.empty() && !replace_checks) definition.checks = before->checks;
+    if (definition.checks.empty() && !replace_checks) definition.checks = current_checks(*before, record);
     if (record.exists()) instance.started_ms = record.instance.started_ms;
   }
   redefine(std::move(definition), before, record);
@@ -56,10 +62,6 @@ void Agent::register_service(Definition definition, bool replace_checks) {
 
 void Agent::deregister_service(const std::string& id) {
   const StoredDefinition stored = require_definition(id);
-  // If the request arrives again, it must not remove the instance that has the plain ID.
-  if (stored.instance.id != id) {
-    for (const StoredDefinition& holder : definitions_.find(id)) store_rival(holder, stored);
-  }
   remove(stored, records_.read(stored));
 }
 
@@ -79,7 +81,7 @@ void Agent::register_check(const std::string& id, const std::function<void(Defin
   const StoredDefinition before = require_definition(id);
   const Record record = read_own_record(before);
   Definition definition = before;
-  if (definition.checks.ttl && !record.exists()) definition.checks.ttl->health = before.expired().health;
+  definition.checks = current_checks(before, record);
   edit(definition);
   redefine(std::move(definition), before, record);
 }
@@ -89,6 +91,7 @@ void Agent::deregister_check(const std::string& check_id, std::vector<StoredDefi
   auto before = select(std::move(probed));
   if (before) before = definitions_.reload(*before);
   if (!before || !before->checks.has(check_id)) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
+  if (!before->checks.ttl || before->checks.ttl->id != check_id) refuse_other_replica(*before);
   Definition definition = *before;
   definition.checks.remove(check_id);
   const Record record = read_own_record(*before);
@@ -150,7 +153,18 @@ std::optional<StoredDefinition> Agent::select(std::vector<StoredDefinition> cand
 StoredDefinition Agent::require_definition(const std::string& id) {
   auto stored = select(definitions_.find(stored_id(id)));
   if (!stored) refuse_unknown_id(id);
+  if (stored->checks.only_active() && !id.ends_with("@" + stored->registered_from) && !is_unresponsive(*stored))
+    refuse_other_replica(*stored);
   return std::move(*stored);
+}
+
+// The request may come from a replica with the same ID or CheckID whose own registration is gone.
+void Agent::refuse_other_replica(const Definition& definition) const {
+  if (names_service_ || requester_.host == definition.registered_from || requester_.host == definition.instance.address)
+    return;
+  refuse(Code::kAlreadyExists,
+         "the instance " + excerpt(definition.instance.id) +
+             " registered from another host; to change it, add ?service=" + definition.instance.service);
 }
 
 void Agent::require_access(const Definition& definition) const {
@@ -179,7 +193,9 @@ void Agent::claim(Definition& claimant, const Record& record) {
     if (holder.scoped ? same : shared) claimant.scoped = true;
     if (shared) continue;
     const Record held = same ? record : records_.read(holder);
-    if (!yields_to(claimant, holder, held) || (held.exists() && !requester_.may(kWrite, holder.instance)))
+    // A holder that is only starting or pausing would never notice that it was replaced.
+    const std::chrono::minutes grace(may_qualify_beside(holder) ? 5 : 0);
+    if (!yields_to(claimant, holder, held, grace) || (held.exists() && !requester_.may(kWrite, holder.instance)))
       refuse_claim(claimant, holder);
     inherit_rivals(claimant, holder);
     if (!same || holder.instance.address != claimant.instance.address) replaced.emplace_back(holder, held);
@@ -193,31 +209,27 @@ void Agent::claim(Definition& claimant, const Record& record) {
   }
 }
 
-void Agent::store_rival(const StoredDefinition& holder, const Definition& rival) {
-  Definition marked = holder;
-  add_rival(marked, rival);
-  if (requester_.may(kWrite, holder.instance)) definitions_.save(marked, holder);
-}
-
 void Agent::refuse_claim(const Definition& claimant, const StoredDefinition& holder) {
   // Spring's default ID is the same on every host. Without heartbeats, the next attempt can use another one.
-  if (may_qualify_ && holder.registered_from != requester_.host) {
+  if (may_qualify_beside(holder)) {
     stored_id_ = qualified_id(stored_id_);
     refuse_concurrent_change(claimant.instance.id);
   }
-  store_rival(holder, claimant);
+  Definition marked = holder;
+  add_rival(marked, claimant);
+  if (requester_.may(kWrite, holder.instance)) definitions_.save(marked, holder);
   const conclave::Instance& held = holder.instance;
   refuse_taken(
       held.id == claimant.instance.id ? "ID " + excerpt(held.id) : "CheckID " + excerpt(holder.checks.ttl.value().id),
       (held.service == claimant.instance.service ? "at " + excerpt(held.address) : "of another service") +
-          " until it expires, stops responding or is deregistered");
+          " until it expires or is deregistered");
 }
 
 void Agent::redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record) {
   claim(definition, record);
   if (before && before->instance.address == definition.instance.address)
     keep_results(definition.checks, before->checks, record);
-  const StoredDefinition saved = definitions_.save(definition, before);
+  const StoredDefinition saved = definitions_.save(definition, before, record.revision);
   if (before && before->lease == saved.lease) definitions_.renew(saved);
   const auto& check = definition.checks.ttl;
   write_record(saved, record, check ? records_.renew(record, check->ttl, /*redefined=*/true) : conclave::LeaseId{});

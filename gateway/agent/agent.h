@@ -44,10 +44,13 @@ class Agent {
   std::vector<StoredDefinition> find_by_check(const std::string& check_id, const std::string& service = "") const;
   std::optional<StoredDefinition> select(std::vector<StoredDefinition> candidates);  // checks the caller's rights
   StoredDefinition require_definition(const std::string& id);
+  void refuse_other_replica(const Definition& definition) const;
   void require_access(const Definition& definition) const;
   Record read_own_record(const Definition& definition) const;  // refuses that of another program
 
-  void store_rival(const StoredDefinition& holder, const Definition& rival);
+  bool may_qualify_beside(const Definition& holder) const {
+    return may_qualify_ && holder.registered_from != requester_.host;
+  }
   void claim(Definition& claimant, const Record& record);
   [[noreturn]] void refuse_claim(const Definition& claimant, const StoredDefinition& holder);
   void redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record);
@@ -57,6 +60,7 @@ class Agent {
   DefinitionStore definitions_;
   RecordStore records_;
   Requester requester_;
+  const bool names_service_ = !requester_.service.empty();
   const Log log_;
   std::string stored_id_;  // kept between attempts
   bool may_qualify_ = false;

@@ -4,6 +4,7 @@
 
 #include "conclave/lease.h"
 #include "conclave/range_pager.h"
+#include "conclave/service_record.h"
 #include "gateway/definition/format.h"
 #include "gateway/support/text.h"
 
@@ -86,7 +87,8 @@ void DefinitionStore::for_each(const std::function<void(const Definition&)>& vis
   }
 }
 
-StoredDefinition DefinitionStore::save(const Definition& definition, const std::optional<StoredDefinition>& before) {
+StoredDefinition DefinitionStore::save(const Definition& definition, const std::optional<StoredDefinition>& before,
+                                       std::optional<conclave::Revision> record_revision) {
   const std::string key = definition_key(definition);
   const std::string value = encode_definition(definition);
   const bool keeps_lease = before && lifetime_of(*before) == lifetime_of(definition) &&
@@ -99,6 +101,8 @@ StoredDefinition DefinitionStore::save(const Definition& definition, const std::
   const conclave::LeaseId lease = keeps_lease ? before->lease : granted;
 
   conclave::Txn change;
+  if (record_revision)
+    change.when(conclave::compare::mod_revision(conclave::service_record_key(definition.instance)) == *record_revision);
   std::set<std::string> obsolete;
   if (before) {
     obsolete = keys_of(*before);

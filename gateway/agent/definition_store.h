@@ -25,8 +25,10 @@ class DefinitionStore {
   std::optional<StoredDefinition> reload(const Definition& definition) const;
   void for_each(const std::function<void(const Definition&)>& visit) const;
 
-  // Writes nothing if nothing changes. The keys that `before` does not have must be free.
-  StoredDefinition save(const Definition& definition, const std::optional<StoredDefinition>& before);
+  // Writes nothing if nothing changes. The keys that `before` does not have must be free, and the service record
+  // must still have `record_revision`.
+  StoredDefinition save(const Definition& definition, const std::optional<StoredDefinition>& before,
+                        std::optional<conclave::Revision> record_revision = std::nullopt);
   void renew(const StoredDefinition& stored) const;
   void remove(const StoredDefinition& stored);
 

@@ -1,5 +1,7 @@
 #include "gateway/agent/ownership.h"
 
+#include <absl/time/clock.h>
+
 #include <tuple>
 
 #include "conclave/service_record.h"
@@ -45,15 +47,19 @@ bool Requester::may_share(const Definition& claimant, const Definition& holder) 
           (!holder.registered_by.empty() && holder.registered_by != claimant.registered_by));
 }
 
-bool yields_to(const Definition& claimant, const Definition& holder, const Record& record) {
+bool yields_to(const Definition& claimant, const Definition& holder, const Record& record, std::chrono::seconds grace) {
   const conclave::Instance& now = claimant.instance;
   const conclave::Instance& old = holder.instance;
   if (now.service == old.service && now.address == old.address && (now.id == old.id || now.port == old.port))
     return true;  // it has restarted
-  if (holder.checks.empty() || (holder.checks.ttl && !record.exists()) || record.is_foreign()) return true;
-  const auto& active = holder.checks.active;
-  return !active.empty() && std::ranges::all_of(active, [](const ActiveCheck& check) {
-    return check.failing_since_ms != 0 && !probe::is_response(check.health);
+  if (holder.checks.empty() || record.is_foreign()) return true;
+  return holder.checks.ttl ? !record.exists() : is_unresponsive(holder, grace);
+}
+
+bool is_unresponsive(const Definition& definition, std::chrono::seconds time) {
+  const auto since = time.count() == 0 ? INT64_MAX : absl::ToUnixMillis(absl::Now() - absl::FromChrono(time));
+  return std::ranges::all_of(definition.checks.active, [&](const ActiveCheck& check) {
+    return check.failing_since_ms != 0 && check.failing_since_ms <= since && !probe::is_response(check.health);
   });
 }
 

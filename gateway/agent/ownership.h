@@ -23,8 +23,11 @@ struct Requester {
   bool may_share(const Definition& claimant, const Definition& holder) const;
 };
 
-// Whether `holder`, whose record is `record`, loses its ID or CheckID to `claimant`.
-bool yields_to(const Definition& claimant, const Definition& holder, const Record& record);
+// Whether `holder`, whose record is `record`, loses its ID or CheckID to `claimant`. With only active checks, it
+// must have failed for `grace`.
+bool yields_to(const Definition& claimant, const Definition& holder, const Record& record, std::chrono::seconds grace);
+// Whether all active checks have failed for `time`, and now get no response.
+bool is_unresponsive(const Definition& definition, std::chrono::seconds time = {});
 void add_rival(Definition& holder, const Definition& rival);
 void inherit_rivals(Definition& successor, const Definition& holder);
 

@@ -19,7 +19,10 @@ constexpr const char* kCheckKinds = "a check needs one of TTL, HTTP, TCP and GRP
 
 // Empty for a check of another kind.
 std::string read_check_url(BodyFields& fields) {
-  const auto url = [](const std::string& scheme, const std::string& place) {
+  const auto url = [](const std::string& scheme, std::string place) {
+    // Fabio also puts IPv4 addresses in brackets.
+    if (const std::size_t end = place.find(']'); place.starts_with('[') && end < place.find(':'))
+      place.erase(end, 1).erase(0, 1);
     return place.empty() ? "" : scheme + (place.starts_with(':') ? "localhost" : "") + place;
   };
   std::string http = fields.text("HTTP");
@@ -65,6 +68,7 @@ Checks read_check(BodyFields fields, const std::string& default_id, const std::s
     named.retention = std::max<std::chrono::seconds>(named.retention, std::chrono::minutes(1));
   Checks read;
   if (const auto ttl = fields.duration("TTL", kCheckPeriodMax); ttl.count() != 0) {
+    if (!read_check_url(fields).empty()) refuse(Code::kInvalidArgument, std::string(kCheckKinds) + ", not several");
     fields.take("Timeout");  // it has no effect on a TTL check in Consul either
     if (named.retention.count() == 0) named.retention = kDefaultRetention;
     read.ttl = {std::move(named), ttl};

@@ -25,7 +25,16 @@ Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite 
       runner_(site_.networks),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
-void Prober::accept(const std::string& address, ActiveCheck& check) const {
+void Prober::accept(const std::string& address, Checks& checks) const {
+  for (ActiveCheck& check : checks.active) {
+    require_allowed(address, check);
+    check.gateway_host = site_.host;
+    check.networks = site_.networks.text();
+  }
+  if (!checks.active.empty()) require_result_permission(client_);
+}
+
+void Prober::require_allowed(const std::string& address, const ActiveCheck& check) const {
   if (site_.networks.empty())
     refuse(
         Code::kInvalidArgument,
@@ -40,9 +49,6 @@ void Prober::accept(const std::string& address, ActiveCheck& check) const {
   if (probe::is_ip_address(address) && !site_.networks.allows(address))
     refuse(Code::kInvalidArgument, "cannot check " + excerpt(address) +
                                        ": the address is outside the gateway's --check-networks, or link-local");
-  require_result_permission(client_);
-  check.gateway_host = site_.host;
-  check.networks = site_.networks.text();
 }
 
 void Prober::run(const std::stop_token& stop) {
@@ -99,7 +105,8 @@ void Prober::assign(const DefinitionTable& table, const Roster& roster, bool ros
   }
 }
 
-// At the limit, the checks that have waited longest go first.
+// At the limit, the checks that have waited longest go first. Hosts that are down hold a slot for the whole timeout,
+// so failing checks leave some to the others.
 void Prober::start_due(const std::string& own_key) {
   const absl::MutexLock lock(&mutex_);
   const TimePoint now = std::chrono::steady_clock::now();
@@ -117,9 +124,10 @@ void Prober::start_due(const std::string& own_key) {
   probed_ = static_cast<std::size_t>(std::unique(probed.begin(), probed.end()) - probed.begin());
   unprobed_ = static_cast<std::size_t>(std::unique(unprobed.begin(), unprobed.end()) - unprobed.begin());
   std::ranges::sort(due, {}, &Job::due);
-  due.resize(std::min(due.size(), kProbesInFlightMax - in_flight_));
-  in_flight_ += due.size();
   for (const SharedJob& job : due) {
+    const bool failing = job->check->health.level == conclave::HealthLevel::kCritical;
+    if (in_flight_ >= kProbesInFlightMax - (failing ? kProbesInFlightMax / 4 : 0)) continue;
+    ++in_flight_;
     job->busy = true;
     job->due = std::max(job->due, now - kScheduleTick) + job->check->interval;
     runner_.start(job->definition->instance.address, job->check->target,

@@ -23,8 +23,8 @@ class Prober {
  public:
   Prober(conclave::Client client, const ServiceView& services, ProberSite site, Log log);
 
-  // Throws unless this gateway may run `check` for an instance at `address`, and fills in the gateway's site. Blocks.
-  void accept(const std::string& address, ActiveCheck& check) const;
+  // Throws unless this gateway may run the checks of an instance at `address`, and fills in the gateway's site. Blocks.
+  void accept(const std::string& address, Checks& checks) const;
 
   std::size_t probed() const { return probed_; }      // instances, by this gateway
   std::size_t unprobed() const { return unprobed_; }  // instances without a prober, or overdue at this one
@@ -44,6 +44,7 @@ class Prober {
   };
   using SharedJob = std::shared_ptr<Job>;
 
+  void require_allowed(const std::string& address, const ActiveCheck& check) const;
   void run(const std::stop_token& stop);
   void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
   void start_due(const std::string& own_key);

@@ -41,6 +41,7 @@ struct Checks {
   std::vector<ActiveCheck> active = {};
 
   bool empty() const { return !ttl && active.empty(); }
+  bool only_active() const { return !ttl && !active.empty(); }
   bool has(const std::string& id) const {
     return (ttl && ttl->id == id) || std::ranges::count(active, id, &ActiveCheck::id) != 0;
   }

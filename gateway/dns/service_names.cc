@@ -116,7 +116,8 @@ const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, 
     entries_.clear();
     cached_items_ = 0;
   }
-  if (const Service* service = catalog.find(name)) return &pool_of(*service, "", type);
+  const Service* named = catalog.find(name);
+  if (named != nullptr && !named->list->instances.empty()) return &pool_of(*named, "", type);
 
   const bool below_tcp = name.ends_with(kTcpSuffix);
   const std::string stem = below_tcp ? name.substr(0, name.size() - kTcpSuffix.size()) : name;
@@ -128,7 +129,7 @@ const Pool* ServiceNames::find(const Catalog& catalog, const std::string& name, 
   }
 
   // Any dot can separate the tag from the service. The longest service name that has the tag wins.
-  bool exists = name == kTcpSuffix.substr(1);
+  bool exists = named != nullptr || name == kTcpSuffix.substr(1);
   for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1)) {
     const Service* service = catalog.find(name.substr(dot + 1));
     const std::string tag = name.substr(0, dot);

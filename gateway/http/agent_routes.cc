@@ -116,7 +116,7 @@ Completion agent_checks(const Call& call) { return list_definitions(call, check_
 
 // The operations are idempotent, so they are also repeated if a failover leaves their outcome unknown.
 Completion with_agent(const Call& call, const std::function<void(Agent&)>& operation, bool removes = false) {
-  constexpr int kAttemptsMax = 40;  // replicas that stop together all change the holder of their ID
+  constexpr int kAttemptsMax = 20;  // the first results of eight checks can each abort a registration
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
   require_own_registry(call);
   call.backend.services.require_catalog();
@@ -150,7 +150,7 @@ Completion register_service(const Call& call) {
     refuse(Code::kAlreadyExists,
            "Name differs only in letter case from " + excerpt(listed->name) + "; use that spelling");
   return with_agent(call, [&](Agent& agent) {
-    for (ActiveCheck& check : definition.checks.active) call.backend.prober.accept(definition.instance.address, check);
+    call.backend.prober.accept(definition.instance.address, definition.checks);
     agent.register_service(definition, call.query.flag("replace-existing-checks"));
     call.backend.hosts.warn_if_unreachable(definition.instance);
   });
@@ -171,7 +171,7 @@ Completion set_maintenance(const Call& call) {
 Completion register_check(const Call& call) {
   auto parsed = parse_check_registration(call.request.body);
   const auto add = [&](Definition& definition) {
-    for (ActiveCheck& check : parsed.second.active) call.backend.prober.accept(definition.instance.address, check);
+    call.backend.prober.accept(definition.instance.address, parsed.second);
     add_checks(definition.checks, parsed.second);
   };
   return with_agent(call, [&](Agent& agent) { agent.register_check(parsed.first, add); });
@@ -180,7 +180,7 @@ Completion register_check(const Call& call) {
 // The IDs of active checks need not be unique, and have no keys.
 Completion deregister_check(const Call& call) {
   call.backend.services.require_catalog();
-  call.backend.services.sync().run(std::chrono::steady_clock::now());
+  call.backend.services.sync().run(std::chrono::steady_clock::now(), {});
   const auto table = call.backend.services.catalog()->definitions();
   std::vector<StoredDefinition> probed;
   for (const auto& [service, definitions] : table->services) {

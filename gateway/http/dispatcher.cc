@@ -38,10 +38,10 @@ serve::HttpResponse error_response(const conclave::Error& error) {
     return text_response(403, "Permission denied: " + error.message);
   if (error.outcome == conclave::Outcome::kMayHaveHappened)
     return text_response(503, error.message + "; the change may have been made, and is safe to repeat");
-  static const std::map<Code, unsigned> statuses = {{Code::kInvalidArgument, 400},   {Code::kNotFound, 404},
-                                                    {Code::kAlreadyExists, 409},     {Code::kAborted, 409},
-                                                    {Code::kResourceExhausted, 429}, {Code::kUnimplemented, 501},
-                                                    {Code::kUnavailable, 503},       {Code::kDeadlineExceeded, 503}};
+  static const std::map<Code, unsigned> statuses = {
+      {Code::kInvalidArgument, 400}, {Code::kNotFound, 404},          {Code::kAlreadyExists, 409},
+      {Code::kAborted, 409},         {Code::kResourceExhausted, 429}, {Code::kUnimplemented, 501},
+      {Code::kUnavailable, 503},     {Code::kDeadlineExceeded, 503},  {Code::kCancelled, 503}};
   return text_response(statuses.contains(error.code) ? statuses.at(error.code) : 500, error.message);
 }
 
@@ -74,6 +74,7 @@ void Dispatcher::handle(serve::Exchange exchange) {
 }
 
 void Dispatcher::stop() {
+  stopping_.request_stop();
   waiters_.stop();
   for (WorkQueue* queue : {&logins_, &writes_, &large_reads_, &listings_, &syncs_}) queue->stop();
 }
@@ -151,7 +152,7 @@ void Dispatcher::read(const SharedRequest& request) {
 }
 
 void Dispatcher::sync(const SharedRequest& request) {
-  request->sync->run(request->arrived);
+  request->sync->run(request->arrived, stopping_.get_token());
   identify(request);
 }
 

@@ -53,6 +53,7 @@ class Dispatcher {
   const Log log_;
   std::array<std::atomic<std::uint64_t>, 600> responses_ = {};
   std::atomic<Clock::time_point> last_logged_{};
+  std::stop_source stopping_;
   BodyCache bodies_;
   // Separate, so that neither wrong passwords nor long lists delay heartbeats.
   WorkQueue logins_{4};

@@ -54,7 +54,7 @@ Catalog::Catalog(const conclave::CatalogSnapshot& snapshot, const Catalog* previ
   positions_.reserve(snapshot.services.size());
   for (const auto& [name, list] : snapshot.services) add(name, list, previous);
   for (const auto& [name, defined] : definitions_->services) {
-    if (!positions_.contains(name)) add(name, no_instances, previous);  // it must not hide a live one in another case
+    if (find(name) == nullptr) add(name, no_instances, previous);  // it must not hide a live one in another case
   }
   if (previous == nullptr || kept_ != previous->services_.size()) return;
   removal_index_ = previous->removal_index_;

@@ -22,9 +22,9 @@ DefinitionView::DefinitionView(conclave::Client client, Publish publish)
       }()),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
-conclave::Status DefinitionView::sync() {
-  if (source_.staleness().count() != 0 && is_denied()) return {};
-  conclave::Status synced = source_.sync();
+conclave::Status DefinitionView::sync(const std::stop_token& stop) {
+  if (source_.staleness().count() != 0 && is_denied(stop)) return {};
+  conclave::Status synced = source_.sync({.stop = stop});
   refresh();
   return synced;
 }

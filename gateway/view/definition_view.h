@@ -18,12 +18,12 @@ class DefinitionView {
   using Publish = std::function<void(std::shared_ptr<const DefinitionTable>)>;
   DefinitionView(conclave::Client client, Publish publish);
 
-  conclave::Status sync();  // publishes every change that was committed before the call
+  conclave::Status sync(const std::stop_token& stop);  // publishes every change that was committed before the call
 
  private:
   void run(const std::stop_token& stop);
   void wake();
-  bool is_denied(const std::stop_token& stop = {}) const;
+  bool is_denied(const std::stop_token& stop) const;
   void refresh();
 
   const conclave::Client client_;

@@ -31,9 +31,9 @@ void ServiceView::refresh(std::shared_ptr<const DefinitionTable> table) {
   on_change_();
 }
 
-conclave::Status ServiceView::catch_up() {
-  conclave::Status synced = source_.sync();
-  if (synced && definitions_) synced = definitions_->sync();
+conclave::Status ServiceView::catch_up(const std::stop_token& stop) {
+  conclave::Status synced = source_.sync({.stop = stop});
+  if (synced && definitions_) synced = definitions_->sync(stop);
   refresh();
   return synced;
 }
@@ -64,8 +64,8 @@ KeyView::~KeyView() {
   active_ = false;
 }
 
-conclave::Status KeyView::catch_up() {
-  conclave::Status synced = source_.sync();
+conclave::Status KeyView::catch_up(const std::stop_token& stop) {
+  conclave::Status synced = source_.sync({.stop = stop});
   refresh();
   if (synced && table()->resets() != source_.snapshot().resets())
     return conclave::fail(Code::kUnavailable, "the cluster came back without keys below " + excerpt(prefix_));

@@ -30,10 +30,10 @@ class ServiceView {
 
  private:
   void refresh(std::shared_ptr<const DefinitionTable> table = nullptr);  // by default, with the last table
-  conclave::Status catch_up();
+  conclave::Status catch_up(const std::stop_token& stop);
 
   const std::function<void()> on_change_;
-  const SharedSync sync_{[this] { return catch_up(); }};
+  const SharedSync sync_{[this](const std::stop_token& stop) { return catch_up(stop); }};
   Published<Catalog> catalog_;
   absl::Mutex mutex_;
   std::shared_ptr<const conclave::CatalogSnapshot> snapshot_ ABSL_GUARDED_BY(mutex_);
@@ -61,9 +61,9 @@ class KeyView {
   const SharedSync& sync() const { return sync_; }
 
  private:
-  conclave::Status catch_up();
+  conclave::Status catch_up(const std::stop_token& stop);
 
-  const SharedSync sync_{[this] { return catch_up(); }};
+  const SharedSync sync_{[this](const std::stop_token& stop) { return catch_up(stop); }};
   const std::string prefix_;
   const Hooks hooks_;
   Published<KeyTable> table_;

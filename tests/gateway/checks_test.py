@@ -3,6 +3,7 @@ import collections
 import contextlib
 import http.server
 import json
+import os
 import queue
 import signal
 import socket
@@ -284,6 +285,12 @@ class Results(ChecksTest):
         self.backend.server_close()
         self.expect("a", "critical", "connect")
         self.put(REGISTER, successor, source="127.0.0.2")
+        self.assertEqual(len(self.stored()), 2)  # the holder may only be starting
+        self.put("/v1/agent/service/deregister/a", source="127.0.0.2")
+        definition = json.loads(self.ctl("get", "/gateway/v1/instances/a", "--print-value-only"))
+        definition["active_checks"][0]["failing_since_ms"] -= 300_000
+        self.ctl("put", "/gateway/v1/instances/a", json.dumps(definition))
+        self.put(REGISTER, successor, source="127.0.0.2")
         self.expect_passing("a")
         self.assertIn("127.0.0.2", self.ctl("get", "/services/web/a"))
 
@@ -301,9 +308,36 @@ class Results(ChecksTest):
         first, = (host for host in bodies if found[host]["ID"] == "a")
         del bodies[first]
         self.expect_passing("a", *(f"a@{host}@{socket.gethostname()}" for host in bodies))
-        for status in (200, 409):
-            send("/v1/agent/service/deregister/a", status)
+        removed, _ = bodies.popitem()
+        self.put(f"/v1/agent/service/deregister/{found[removed]['ID']}")
+        self.put("/v1/agent/service/deregister/a", None, 409, "?service=web", source=removed)
+        for path, status in [("service/deregister/a", 200), ("service/deregister/a", 409), ("check/deregister/service:a", 409)]:
+            send(f"/v1/agent/{path}", status)
         self.expect_passing("a")
+        self.put("/v1/agent/service/deregister/a?service=web")
+        self.expect_passing()
+
+    def test_heartbeats_decide_whether_an_instance_with_both_kinds_of_checks_is_alive(self):
+        body = self.body("a", HTTP=f"http://[127.0.0.1]:{self.backend.server_port}/a", CheckID="service:a")  # Fabio's spelling
+        self.put(REGISTER, body | {"Checks": [{"CheckID": "beat", "TTL": "5m", "Status": "passing"}]})
+        self.expect_passing("a")
+        self.ctl("del", "/services/web/a")  # as its expiry would
+        self.put(REGISTER, body | {"Check": None})
+        self.assertIn("TTL expired", self.ctl("get", "/services/web/a"))
+        self.backend.server_close()
+        self.expect("a", "critical", "connect")
+        self.put(REGISTER, body | {"Name": "other"}, 409)
+
+    def test_hanging_checks_leave_slots_for_the_others(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", reserve_port()), backlog=2000))
+        check = {"HTTP": f"http://127.0.0.1:{silent.getsockname()[1]}/", "Interval": "1s", "Timeout": "60s"}
+        self.register("a", Status="passing")
+        before = len(os.listdir(f"/proc/{self.gateway.process.pid}/fd"))
+        for number in range(130):
+            self.put(REGISTER, self.body(str(number)) | {"Check": None, "Checks": [check] * 8})
+        until(lambda: self.gateway.metric("probed_instances") == 131)
+        self.backend.wait_for_probes("a", count=2)
+        self.assertAlmostEqual(len(os.listdir(f"/proc/{self.gateway.process.pid}/fd")) - before, 750, delta=50)
 
 
 class Probers(ChecksTest):

@@ -1,6 +1,8 @@
 """Instances that crash, restart and move, and teams that use the same IDs."""
 import json
+import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from accounts import FAST_HASHES, add_user, enable_auth, password, prefix
@@ -70,6 +72,22 @@ class Succession(GatewayTest):
             self.assertEqual(self.listed("crashed", started_later), critical)
             self.assertEqual(self.send(OLD, "service/deregister/crashed"), 200)
             self.assertNotIn("crashed", started_later.get("/v1/catalog/services?consistent").json)
+
+    def test_an_expired_service_hides_no_live_one(self):
+        for name in ("Api", "v1.api"):
+            self.register(OLD, name, Check=TTL)
+            self.ctl("del", f"/services/{name}/{name}")
+            until(lambda name=name: self.listed(name) == [(name, OLD, "critical")])
+        self.assertEqual(self.register(NEW, "api", Tags=["v1"]), 200)
+        self.assertEqual(self.listed("Api?consistent"), [("api", NEW, "passing")])
+        query = ["dig", "+short", "@127.0.0.1", "-p", str(self.gateway.dns_port), "v1.api.service.conclave"]
+        self.assertEqual(subprocess.check_output(query, text=True).split(), [NEW])
+
+    def test_one_of_two_concurrent_registrations_gets_the_id(self):
+        with ThreadPoolExecutor(2) as pool:
+            for number in range(30):
+                sent = [pool.submit(self.register, host, "raced", ID=f"raced-{number}", Check=TTL) for host in (OLD, NEW)]
+                self.assertEqual(sorted(future.result() for future in sent), [200, 409])
 
     def test_the_end_of_the_retention_wakes_watchers(self):
         self.register(OLD, "retained", Check=TTL)
