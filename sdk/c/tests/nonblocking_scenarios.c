@@ -230,6 +230,8 @@ void start_leases(const char* endpoint) {
   RUN(lease_grant, client, 600, -1, NULL, on_lease);
   const int64_t lease = pending.lease;
   CHECK(lease != 0 && pending.value == 600);
+  /* The leader reads its clock once per step, so a query in the step of the grant returns the whole TTL. */
+  RUN(lease_grant, client, 60, -1, NULL, on_lease);
   RUN(lease_time_to_live, client, lease, -1, NULL, on_lease);
   CHECK(pending.lease == lease && pending.value > 500 && pending.value < 600);
   conclave_stop* stop = conclave_stop_new();
