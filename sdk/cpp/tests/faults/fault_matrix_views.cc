@@ -90,7 +90,7 @@ class DiscoveryProbe : public Probe {
   void meanwhile(const Client& other) override { add(other); }
   Seen look(Verdict, const Client& other, Clock::time_point until) override {
     Seen seen;
-    add(other);
+    add(other, /*weight=*/0);  // a usable instance would displace one of those that a restore has removed
     if (!reached([&] { return discovery_->snapshot()->instances.size() == static_cast<std::size_t>(count_); }, until))
       seen.trouble = "it does not follow";
     if (emptied_) seen.trouble = "the list was empty";
@@ -99,10 +99,11 @@ class DiscoveryProbe : public Probe {
   }
 
  private:
-  void add(const Client& other) {
+  void add(const Client& other, int weight = 100) {
     const std::string id = "i" + std::to_string(++count_);
     write(other, "/services/listed/" + id,
-          R"({"v": 1, "id": ")" + id + R"(", "service": "listed", "address": "10.0.0.1", "port": 80})");
+          R"({"v": 1, "id": ")" + id + R"(", "service": "listed", "address": "10.0.0.1", "port": 80, "weight": )" +
+              std::to_string(weight) + "}");
   }
   int count_ = 0;
   std::atomic<bool> emptied_ = false;

@@ -86,6 +86,8 @@ func consul(otherAddress string) {
 	services, _, err := client.Catalog().Services(nil)
 	must(err)
 	equal("[blue]", services["shop"])
+	equal("TTL expired", await(api.HealthCritical)[0].Checks[0].Output)
+	must(client.Agent().ServiceDeregister("shop"))
 	await("")
 
 	keys, _, err := client.KV().Keys("config/shop/", "/", nil)
