@@ -55,7 +55,10 @@ void InformerCore::on_list(Listing all) {
   Lock lock(mutex_);
   const bool waiting = news_.has_value();
   news_ = InformerNews{.whole = true, .changed = {}, .revision = all.revision, .resets = all.resets};
-  for (const KeyValue& kv : all.keys()) news_->changed.emplace(kv.key, kv);
+  for (KeyValue& kv : all.keys()) {
+    auto& now = news_->changed[kv.key];
+    now = std::move(kv);
+  }
   if (!waiting) came(lock);
 }
 
@@ -100,6 +103,7 @@ void InformerCore::take_in() {
   for (auto& [key, kv] : news.changed) {
     Decoded& one = decoded.emplace_back(Decoded{.key = key, .object = std::nullopt});
     if (kv) one.object = decode(*kv);
+    kv.reset();  // a large listing is not held in both forms
   }
   publish(news, std::move(decoded));
 }
