@@ -36,7 +36,7 @@ from cluster import eventually
 from ctl_harness import SERVER, TIMEOUT, Ctl
 from gateway_harness import Gateway
 from ports import reserve_port
-from server import b64
+from server import b64, unb64
 
 Registry = dict[str, list[str]]  # addresses by service
 MIN_RATIO, MAX_DELAY_SECONDS, MAX_MEMORY_MB = 3, 1, 400
@@ -64,6 +64,17 @@ def record(service: str, address: str, version: str = "") -> dict[str, Any]:
     return {"key": b64(f"/services/{service}/{address}"), "value": b64(json.dumps(value))}
 
 
+def definition(service: str, address: str) -> dict[str, Any]:
+    """What a registration through Consul's API stores beside the record."""
+    instance = json.loads(unb64(record(service, address)["value"])) | {
+        "id": address, "service": service, "start": "gateway", "started_ms": int(time.time() * 1000), "zone": "", "weight": 100,
+        "Addr": f"{address}:8080", "Metadata": None, "health": {"level": "passing", "reason": ""}, "draining": False}
+    check = {"id": f"service:{address}", "name": f"Service '{service}' check", "notes": "", "ttl_s": 30, "retention_s": 600}
+    value = {"version": 1, "record": instance, "warning_weight": 100, "maintenance_reason": "", "registered_from": address,
+             "rivals": [], "check": check}
+    return {"key": b64(f"/gateway/v1/instances/{address}"), "value": b64(json.dumps(value, separators=(",", ":")))}
+
+
 def http(port: int, path: str, put: object = None) -> bytes:
     with closing(HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)) as connection:
         connection.request("PUT" if put else "GET", path, json.dumps(put) if put else None)
@@ -73,13 +84,14 @@ def http(port: int, path: str, put: object = None) -> bytes:
 
 
 @contextmanager
-def running_gateway(registry: Registry) -> Iterator[tuple[Member, Gateway]]:
+def running_gateway(registry: Registry, defined: bool = False) -> Iterator[tuple[Member, Gateway]]:
     with running_cluster(SERVER + " {flags}", 1) as (member,):
-        puts = [{"request_put": record(service, address)} for service in registry for address in registry[service]]
+        puts = [{"request_put": make(service, address)} for make in ((record, definition) if defined else (record,))
+                for service in registry for address in registry[service]]
         for first in range(0, len(puts), 128):
             member.call("kv/txn", success=puts[first:first + 128])
         with Gateway(Ctl([member])) as gateway:
-            expect("instances", gateway.metric("instances"), len(puts))
+            expect("instances", gateway.metric("instances"), sum(map(len, registry.values())))
             yield member, gateway
 
 
@@ -198,8 +210,10 @@ def measure_scale(scale: float, rounds: int) -> Report:
     report, registry = Report(scale), make_registry(round(1000 * scale), 100)
     say(f"scale {scale:g}")
     spread = list(registry) * 5
-    for name, watched in (("spread over the services", spread), ("all on the changed service", spread[:1] * len(spread))):
-        with running_gateway(registry) as (member, gateway):
+    for name, watched, defined in (("spread over the services", spread, False),
+                                   ("all on the changed service", spread[:1] * len(spread), False),
+                                   ("spread, with Consul registrations", spread, True)):
+        with running_gateway(registry, defined) as (member, gateway):
             delay = max(change_delays(member, gateway, registry, watched, rounds))
             peak_kb = int(Path(f"/proc/{gateway.process.pid}/status").read_text().split("VmHWM:")[1].split()[0])
         report.add(f"Change visible, queries {name}", delay * 1000, "ms", limit=MAX_DELAY_SECONDS * 1000)

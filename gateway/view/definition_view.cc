@@ -1,5 +1,7 @@
 #include "gateway/view/definition_view.h"
 
+#include <malloc.h>
+
 #include <utility>
 
 #include "gateway/definition/format.h"
@@ -63,7 +65,10 @@ void DefinitionView::refresh() {
   const auto snapshot = source_.snapshot();
   if (!snapshot.ready()) return;
   const bool loaded = std::exchange(resets_, snapshot.resets()) != snapshot.resets() || !table_;
-  if (loaded) settling_ = snapshot.revision();
+  if (loaded) {
+    settling_ = snapshot.revision();
+    ::malloc_trim(0);  // the freed listing is in an arena that the threads for requests do not use
+  }
   DefinitionTable next{.revision = snapshot.revision(), .settled = loaded ? settling_ : table_->settled};
   if (const auto now = std::chrono::steady_clock::now(); now >= settles_at_) {
     next.settled = std::exchange(settling_, next.revision);
