@@ -62,6 +62,11 @@ void Agent::register_service(Definition definition, bool replace_checks) {
 
 void Agent::deregister_service(const std::string& id) {
   const StoredDefinition stored = require_definition(id);
+  // A later holder does not list this user if this instance was hidden from it, or stored without a user.
+  if (Definition leaving = stored; !names_service_) {
+    leaving.registered_by = requester_.caller.credentials.user;
+    share(leaving, find_holders(leaving));
+  }
   remove(stored, records_.read(stored));
 }
 
@@ -160,11 +165,14 @@ StoredDefinition Agent::require_definition(const std::string& id) {
 
 // The request may come from a replica with the same ID or CheckID whose own registration is gone.
 void Agent::refuse_other_replica(const Definition& definition) const {
-  if (names_service_ || requester_.host == definition.registered_from || requester_.host == definition.instance.address)
-    return;
-  refuse(Code::kAlreadyExists,
-         "the instance " + excerpt(definition.instance.id) +
-             " registered from another host; to change it, add ?service=" + definition.instance.service);
+  const bool same_host =
+      requester_.host == definition.registered_from || requester_.host == definition.instance.address;
+  const std::string& user = requester_.caller.credentials.user;
+  const bool same_user = user.empty() || definition.registered_by.empty() || user == definition.registered_by;
+  if (names_service_ || (same_host && same_user)) return;
+  refuse(Code::kAlreadyExists, "the instance " + excerpt(definition.instance.id) +
+                                   " registered from another host or as another user; to change it, add ?service=" +
+                                   definition.instance.service);
 }
 
 void Agent::require_access(const Definition& definition) const {
@@ -179,13 +187,18 @@ Record Agent::read_own_record(const Definition& definition) const {
   return record;
 }
 
-// Takes the ID and the TTL check's ID from their holders, or shares them. Nothing is removed unless all holders yield.
-void Agent::claim(Definition& claimant, const Record& record) {
+std::vector<StoredDefinition> Agent::find_holders(const Definition& claimant) const {
   std::vector<StoredDefinition> holders = definitions_.find(claimant.instance.id);
   if (const auto& check = claimant.checks.ttl) {
     std::ranges::copy_if(find_by_check(check->id, claimant.instance.service), std::back_inserter(holders),
                          [&](const Definition& holder) { return holder.instance.id != claimant.instance.id; });
   }
+  return holders;
+}
+
+// Takes the ID and the TTL check's ID from their holders, or shares them. Nothing is removed unless all holders yield.
+void Agent::claim(Definition& claimant, const Record& record) {
+  const std::vector<StoredDefinition> holders = find_holders(claimant);
   std::vector<std::pair<StoredDefinition, Record>> replaced;
   for (const StoredDefinition& holder : holders) {
     const bool same = has_same_record(holder, claimant);
@@ -200,12 +213,23 @@ void Agent::claim(Definition& claimant, const Record& record) {
     inherit_rivals(claimant, holder);
     if (!same || holder.instance.address != claimant.instance.address) replaced.emplace_back(holder, held);
   }
+  share(claimant, holders);
   const auto name = [](const conclave::Instance& of) {
     return excerpt(of.service + "/" + of.id) + " at " + excerpt(of.host_port());
   };
   for (const auto& [holder, held] : replaced) {
     if (!has_same_record(holder, claimant)) remove(holder, held);
     log_("the instance " + name(claimant.instance) + " replaces " + name(holder.instance));
+  }
+}
+
+void Agent::share(Definition& claimant, const std::vector<StoredDefinition>& holders) {
+  for (const StoredDefinition& holder : holders) {
+    if (!requester_.may_share(claimant, holder)) continue;
+    add_sharing_user(claimant, holder.registered_by);
+    Definition marked = holder;
+    add_sharing_user(marked, claimant.registered_by);
+    if (marked.shared_with != holder.shared_with) definitions_.save(marked, holder);
   }
 }
 

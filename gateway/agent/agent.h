@@ -51,7 +51,9 @@ class Agent {
   bool may_qualify_beside(const Definition& holder) const {
     return may_qualify_ && holder.registered_from != requester_.host;
   }
+  std::vector<StoredDefinition> find_holders(const Definition& claimant) const;  // of its ID or its TTL check's ID
   void claim(Definition& claimant, const Record& record);
+  void share(Definition& claimant, const std::vector<StoredDefinition>& holders);  // each side notes the other's user
   [[noreturn]] void refuse_claim(const Definition& claimant, const StoredDefinition& holder);
   void redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record);
   void write_record(const StoredDefinition& definition, const Record& before, conclave::LeaseId lease);

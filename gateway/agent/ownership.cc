@@ -27,7 +27,10 @@ bool Requester::may(conclave::AuthAccess access, const conclave::Instance& insta
 
 std::optional<StoredDefinition> Requester::choose(std::vector<StoredDefinition> candidates,
                                                   conclave::AuthAccess access) const {
-  std::erase_if(candidates, [&](const Definition& one) { return !service.empty() && one.instance.service != service; });
+  std::erase_if(candidates, [&](const Definition& one) {
+    return service.empty() ? std::ranges::count(one.shared_with, caller.credentials.user) != 0
+                           : one.instance.service != service;
+  });
   if (candidates.empty()) return std::nullopt;
   const auto rank = [&](const Definition& one) {
     // A definition without a user, from before users were stored or enabled, may well be the caller's.
@@ -69,7 +72,17 @@ void add_rival(Definition& holder, const Definition& rival) {
   add_rival_host(holder, rival.registered_from);
 }
 
+// A full list stays as it is, so that identical registrations still write nothing.
+void add_sharing_user(Definition& definition, const std::string& user) {
+  constexpr std::size_t kUsersMax = 32;
+  auto& users = definition.shared_with;
+  if (!user.empty() && user != definition.registered_by && users.size() < kUsersMax &&
+      std::ranges::count(users, user) == 0)
+    users.insert(std::ranges::upper_bound(users, user), user);
+}
+
 void inherit_rivals(Definition& successor, const Definition& holder) {
+  for (const std::string& user : holder.shared_with) add_sharing_user(successor, user);
   for (const std::string& host : holder.rivals) add_rival_host(successor, host);
   if (holder.instance.address != successor.instance.address) add_rival(successor, holder);
 }

@@ -17,7 +17,7 @@ struct Requester {
 
   bool may(conclave::AuthAccess access, const conclave::Instance& instance) const;
   // Prefers a candidate that the caller has `access` to, then one that its user registered, then one from its host.
-  // Throws if that leaves several.
+  // Throws if that leaves several. Without `service`, it ignores those whose `shared_with` lists the user.
   std::optional<StoredDefinition> choose(std::vector<StoredDefinition> candidates, conclave::AuthAccess access) const;
   // Whether two instances can have the same ID or CheckID, because their users tell them apart.
   bool may_share(const Definition& claimant, const Definition& holder) const;
@@ -29,6 +29,7 @@ bool yields_to(const Definition& claimant, const Definition& holder, const Recor
 // Whether all active checks have failed for `time`, and now get no response.
 bool is_unresponsive(const Definition& definition, std::chrono::seconds time = {});
 void add_rival(Definition& holder, const Definition& rival);
+void add_sharing_user(Definition& definition, const std::string& user);
 void inherit_rivals(Definition& successor, const Definition& holder);
 
 }  // namespace gateway

@@ -60,6 +60,8 @@ struct Definition {
   std::string registered_by = {};    // the caller's user
   // The hosts of instances that were refused this ID or CheckID, or lost it. They must not act on this instance.
   std::vector<std::string> rivals = {};
+  // The other users that have had the same ID or CheckID. Their requests mean their own instance, even once it is gone.
+  std::vector<std::string> shared_with = {};
   bool scoped = false;  // another user has the same ID or CheckID, so its keys include the service
 
   // The instance as it is listed while it has no record.

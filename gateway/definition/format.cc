@@ -100,6 +100,7 @@ std::string encode_definition(const Definition& definition) {
       {"registered_from", definition.registered_from},
       {"rivals", definition.rivals}};
   if (!definition.registered_by.empty()) value["registered_by"] = definition.registered_by;
+  if (!definition.shared_with.empty()) value["shared_with"] = definition.shared_with;
   if (ttl) value["check"] = encode_check(*ttl, !active.empty(), {{"ttl_s", ttl->ttl.count()}});
   for (const ActiveCheck& check : active) value["active_checks"].push_back(encode_active_check(check));
   return value.dump();
@@ -118,6 +119,7 @@ StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
                         .registered_from = value.at("registered_from"),
                         .registered_by = value.value("registered_by", ""),
                         .rivals = value.at("rivals"),
+                        .shared_with = value.value("shared_with", std::vector<std::string>()),
                         .scoped = id != name};
   if (definition_key(definition) != kv.key) throw std::runtime_error("its key names another service");
   if (const auto check = value.find("check"); check != value.end())

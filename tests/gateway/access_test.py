@@ -82,6 +82,9 @@ class Access(GatewayTest):
         for path, sent in [(REGISTER, body | {"Name": "orders-eu"}), ("/v1/agent/service/deregister/two", None)]:
             self.assertEqual(self.gateway.put(path, sent, **token("orders-eu")).status, 200)  # its own instance with that ID
         self.assertEqual([list(self.gateway.get("/v1/agent/services", **token(user)).json) for user in ("orders", "orders-eu")], [["two"], []])
+        self.refused(self.gateway.put("/v1/agent/service/deregister/two", **token("orders-eu")), 404, "?service=")
+        for path, sent in [("/v1/agent/service/deregister/two", None), (REGISTER, body)]:  # the ID is then no longer shared
+            self.assertEqual(self.gateway.put(path, sent, **token("orders")).status, 200)
         for path, sent in [("service/register", body), ("check/pass/service:two", None), ("service/maintenance/two?enable=true", None),
                            ("check/deregister/service:two", None), ("check/register", {"ServiceID": "two", "Name": "c", "TTL": "5m"}),
                            ("service/deregister/two", None)]:

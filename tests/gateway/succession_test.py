@@ -164,6 +164,41 @@ class Teams(GatewayTest):
                     self.agent("red", f"service/deregister/{red['ID']}")
                     self.assertEqual(self.ctl(*self.options, "get", "--prefix", "/gateway/"), "")
 
+    def test_a_late_request_does_not_reach_the_instance_of_another_user(self):
+        for users in (("red", "root"), ("root", "red"), ("red", "blue"), ("blue", "red")):
+            with self.subTest(users):
+                late, = set(users) - {"red"}
+                bodies = {user: {"Name": name, "ID": "same", "Port": 80, "Check": TTL} for user, name in (("red", "red"), (late, "blue"))}
+                for user in users:
+                    self.agent(user, "service/register", bodies[user])
+                self.agent(late, "service/deregister/same")
+                for _ in range(2):
+                    self.refused(self.send(late, "agent/check/fail/service:same"), 500, "register the service again")
+                    self.refused(self.send(late, "agent/service/deregister/same"), 404, "Unknown service ID")
+                    self.assertEqual(self.states(), {"red": "passing"})
+                    self.agent("red", "service/register", bodies["red"])
+                self.agent("root", "service/deregister/same?service=red")
+
+    def test_a_late_heartbeat_does_not_reach_an_instance_that_registered_later(self):
+        bodies = {user: {"Name": user, "Port": 80, "Check": TTL | {"CheckID": "alive"}} for user in ("red", "root")}
+        for user, body in bodies.items():
+            self.agent(user, "service/register", body)
+        self.agent("red", "service/deregister/red")
+        self.agent("red", "service/register", bodies["red"])
+        self.addCleanup(self.agent, "red", "service/deregister/red")
+        self.agent("root", "service/deregister/root")
+        self.refused(self.send("root", "agent/check/fail/alive"), 500, "register the service again")
+
+    def test_a_repeated_removal_keeps_the_active_check_of_another_user(self):
+        self.addCleanup(until, lambda: not self.ctl(*self.options, "get", "--prefix", "/gateway/"))
+        self.gateway = self.enterContext(Gateway(self.ctl, *self.options, "--check-networks=127.0.0.0/8"))
+        for user in ("red", "root"):
+            check = {"CheckID": "port", "TCP": f"127.0.0.1:{self.gateway.port}", "Interval": "1h", "Status": "passing"}
+            self.agent(user, "service/register", {"Name": user, "Port": 80, "Check": check})
+            self.addCleanup(self.agent, user, f"service/deregister/{user}")
+        self.agent("root", "check/deregister/port")
+        self.refused(self.send("root", "agent/check/deregister/port"), 409, "?service=red")
+
     def test_an_operator_names_the_service_of_a_shared_id(self):
         for team in ("red", "blue"):
             self.agent(team, "service/register", {"Name": team, "ID": "shared", "Port": 80})
