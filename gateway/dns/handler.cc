@@ -28,8 +28,8 @@ void encode_srv(const Endpoint& endpoint, int weight, const std::string& encoded
   ldns_write_uint16(&data[0], 1);  // the priority
   ldns_write_uint16(&data[2], weight);
   ldns_write_uint16(&data[4], endpoint.port);
-  if (endpoint.type == LDNS_RR_TYPE_CNAME) {
-    data += endpoint.host;
+  if (!endpoint.name.empty()) {
+    data += endpoint.name;
     return;
   }
   data += static_cast<char>(2 * endpoint.host.size());
@@ -51,7 +51,8 @@ Handler::Handler(DnsOptions options, HostCache& hosts)
     : options_(std::move(options)),
       domain_(normalize_domain(options_.domain)),
       encoded_domain_(encode_host_name(domain_.substr(1)).value_or("")),
-      names_(hosts),
+      names_(hosts, ServiceNames::Targets::kHostNames),
+      address_names_(hosts, ServiceNames::Targets::kAddresses),
       writer_(options_.ttl.count()) {
   if (options_.ttl.count() < 0 || options_.ttl.count() > INT32_MAX)
     throw std::invalid_argument("invalid DNS TTL: expected 0 to " + std::to_string(INT32_MAX) + " seconds");
@@ -88,6 +89,7 @@ Rcode Handler::resolve(const Query& query, bool may_wait) {
   if (options_.refused()) return Rcode::kRefused;
 
   const ldns_rr_type type = query.type;
+  const bool by_address = name.ends_with("._tcp.addr");
   Rcode rcode = Rcode::kNxDomain;
   if (name.empty() || name == ".service" || name == ".addr" || name == ".ns") {
     rcode = Rcode::kNoError;
@@ -96,10 +98,10 @@ Rcode Handler::resolve(const Query& query, bool may_wait) {
     if (name.empty() && type == LDNS_RR_TYPE_NS)
       writer_.add(Section::kAnswer, ResponseWriter::kQuestionName, type, "\2ns" + encoded_domain_);
     if (name == ".ns") add_own_address(type);
-  } else if (remove_suffix(name, ".service")) {
-    if (const Pool* pool = names_.find(*catalog, std::string(name.substr(1)), type)) {
+  } else if (remove_suffix(name, by_address ? ".addr" : ".service")) {
+    if (const Pool* pool = (by_address ? address_names_ : names_).find(*catalog, std::string(name.substr(1)), type)) {
       waiting_ = may_wait && pool->waiting;
-      if (waiting_ || pool->failed) return Rcode::kServFail;
+      if (waiting_ || (by_address && pool->failed)) return Rcode::kServFail;  // proxies keep their servers
       rcode = Rcode::kNoError;
       add_records(*pool, query);
     }
@@ -112,7 +114,7 @@ Rcode Handler::resolve(const Query& query, bool may_wait) {
 
 void Handler::add_records(const Pool& pool, const Query& query) {
   if (pool.type == LDNS_RR_TYPE_SRV) return add_srv_records(pool, query);
-  const bool alias = pool.type == LDNS_RR_TYPE_CNAME;
+  const bool alias = pool.type == LDNS_RR_TYPE_CNAME && !pool.endpoints.empty();
   if (alias) writer_.forbid_caching();  // it would hide the SRV records
   for (std::size_t i = 0, first = pick_first(pool); i < (alias ? 1 : pool.endpoints.size()); ++i) {
     const Endpoint& endpoint = pool.endpoints[(first + i) % pool.endpoints.size()];

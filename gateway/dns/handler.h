@@ -41,6 +41,7 @@ class Handler {
   std::string domain_;  // in the form of Query::name
   std::string encoded_domain_;
   ServiceNames names_;
+  ServiceNames address_names_;  // below _tcp.addr.DOMAIN
   ResponseWriter writer_;
   bool waiting_ = false;
   std::mt19937_64 random_;

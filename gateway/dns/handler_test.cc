@@ -120,15 +120,19 @@ class DnsHandler : public ::testing::Test {
     return {packet, ldns_pkt_free};
   }
 
+  Strings records(const std::string& name, const char* type = "A", std::uint16_t edns_size = 0) {
+    return records_of(ldns_pkt_answer(send(encode_query(name, type, edns_size)).get()));
+  }
+
   // The answers for NAME.conclave, each as "TYPE DATA".
   Strings answers(const std::string& name, const char* type = "A", std::uint16_t edns_size = 8192) {
-    Strings records = records_of(ldns_pkt_answer(send(encode_query(name + ".conclave", type, edns_size)).get()));
+    Strings found = records(name + ".conclave", type, edns_size);
     const std::string start = name + ".conclave. 7 IN ";
-    for (std::string& record : records) {
+    for (std::string& record : found) {
       EXPECT_THAT(record, StartsWith(start));
       record.erase(0, start.size());
     }
-    return records;
+    return found;
   }
 
   std::string status(const std::string& query) {
@@ -252,24 +256,37 @@ TEST_F(DnsHandler, HostNamesBecomeAddresses) {
              {.address = "drained", .draining = true}});
   EXPECT_THAT(answers("db.service"), UnorderedElementsAre("A 10.0.0.1", "A 10.0.0.2", "A 10.0.0.3"));
   EXPECT_THAT(answers("db.service", "AAAA"), ElementsAre("AAAA ::1"));
-  EXPECT_THAT(answers("db.service", "SRV", 1232),
-              UnorderedElementsAre("SRV 1 1 0 0a000001.addr.conclave.", "SRV 1 1 0 0a000002.addr.conclave.",
-                                   "SRV 1 1 0 unknown.example."));
+  EXPECT_THAT(
+      answers("db.service", "SRV", 1232),
+      UnorderedElementsAre("SRV 1 1 0 0a000001.addr.conclave.", "SRV 1 1 0 a.example.", "SRV 1 1 0 unknown.example."));
   expect_no_records("db.service", "CNAME", LDNS_RCODE_NOERROR);
   EXPECT_EQ(fake->lookups, 2);
 }
 
+TEST_F(DnsHandler, OnlyTheAddrFormReplacesHostNamesInTargets) {
+  for (const char* name : {"a.example", "b.example"}) fake->set(name, {{"10.0.0.1", "10.0.0.2"}});
+  set("db.eu", {{.address = "a.example"}, {.address = "b.example"}, {.address = "unknown"}});
+  EXPECT_THAT(records_of(ldns_pkt_additional(send(encode_query("_db.eu._tcp.service.conclave", "SRV")).get())),
+              UnorderedElementsAre("a.example. 7 IN A 10.0.0.1", "b.example. 7 IN A 10.0.0.1"));
+  EXPECT_THAT(answers("_db.eu._tcp.addr", "SRV", 1232),
+              UnorderedElementsAre("SRV 1 512 0 0a000001.addr.conclave.", "SRV 1 256 0 unknown."));
+  for (const char* parent : {"_tcp.addr", "eu._tcp.addr"}) expect_no_records(parent, "A", LDNS_RCODE_NOERROR);
+  for (const char* name : {"db.eu.addr", "_web._tcp.addr"}) expect_no_records(name, "SRV", LDNS_RCODE_NXDOMAIN);
+  EXPECT_EQ(status(encode_query("a.example", "A")), "REFUSED");
+}
+
 TEST_F(DnsHandler, NamesThatOnlyTheClientKnowsGiveOneAlias) {
   set("db", {{.address = "a.example"}, {.address = "b.example"}});
-  for (const char* type : {"A", "AAAA"})
-    EXPECT_THAT(records_of(ldns_pkt_answer(send(encode_query("db.service.conclave", type)).get())),
+  for (const char* type : {"A", "AAAA", "CNAME"})
+    EXPECT_THAT(records("db.service.conclave", type),
                 ElementsAre(testing::MatchesRegex("db.service.conclave. 0 IN CNAME [ab].example.")));
 }
 
 TEST_F(DnsHandler, DoesNotLookUpNamesInItsOwnDomain) {
-  set("db", {{.address = "db.service.conclave"}, {.address = "DB.service.Conclave."}});
-  expect_no_records("db.service", "A", LDNS_RCODE_NOERROR);
-  EXPECT_THAT(answers("db.service", "SRV", 0), ElementsAre("SRV 1 1 0 db.service.conclave."));
+  set("alias", {{.address = "db.service.conclave"}, {.address = "DB.service.Conclave."}});
+  EXPECT_THAT(records("alias.service.conclave"),
+              ElementsAre("alias.service.conclave. 0 IN CNAME db.service.conclave."));
+  EXPECT_THAT(answers("alias.service", "SRV", 0), ElementsAre("SRV 1 1 0 db.service.conclave."));
   EXPECT_EQ(fake->lookups, 0);
 }
 
@@ -284,9 +301,12 @@ TEST_F(DnsHandler, ALateLookupAffectsOnlyItsInstance) {
   EXPECT_FALSE(handler->respond(query, Transport::kUdp, false).empty());
   EXPECT_THAT(answers("mixed.service"), ElementsAre("A 10.0.0.1"));
   expect_no_records("mixed.service", "AAAA", LDNS_RCODE_NOERROR);
-  EXPECT_EQ(status(query), "SERVFAIL");
+  EXPECT_THAT(records("db.service.conclave"), ElementsAre("db.service.conclave. 0 IN CNAME slow."));
+  EXPECT_THAT(answers("db.service", "SRV", 0), ElementsAre("SRV 1 1 0 slow."));
+  EXPECT_EQ(status(encode_query("_db._tcp.addr.conclave", "SRV")), "SERVFAIL");
   fake->released.Notify();
-  EXPECT_TRUE(eventually([&] { return answers("db.service") == Strings{"A 10.0.0.2"}; }));
+  EXPECT_TRUE(
+      eventually([&] { return records("db.service.conclave") == Strings{"db.service.conclave. 7 IN A 10.0.0.2"}; }));
   EXPECT_EQ(fake->lookups, 2);
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "gateway/dns/message.h"
+#include "probe/networks.h"
 
 namespace gateway::dns {
 namespace {
@@ -12,11 +13,15 @@ namespace {
 constexpr int kLookupThreads = 16;
 constexpr std::size_t kMaxHosts = 100'000, kMaxHostAddresses = 16;
 constexpr std::chrono::seconds kRefreshInterval{10}, kRetryInterval{2}, kUnusedLifetime{600};
+constexpr const char* kOwnHostPlaceholder = "127.0.1.1";  // for the host's own name, in /etc/hosts of Debian and Ubuntu
 
 }  // namespace
 
 HostCache::HostCache(const DnsOptions& options, serve::Resolver::Lookup lookup)
-    : domain_(normalize_domain(options.domain)), warnings_(options), resolver_(kLookupThreads, std::move(lookup)) {}
+    : domain_(normalize_domain(options.domain)),
+      serves_other_hosts_(!probe::is_local_host(options.listen.host)),
+      warnings_(options),
+      resolver_(kLookupThreads, std::move(lookup)) {}
 
 HostCache::Host HostCache::find(const std::string& name, Clock::time_point now) {
   if (in_domain(name, domain_)) return {.known = true};
@@ -36,19 +41,22 @@ HostCache::Host HostCache::find(const std::string& name, Clock::time_point now) 
 }
 
 void HostCache::store(const std::string& name, serve::Resolver::Result result) {
-  const bool loops = in_domain(result.canonical_name, domain_);
-  if (loops) result.addresses.clear();
-  if (result.addresses.empty())
-    warnings_.add("DNS cannot resolve the instance address \"" + name +
-                  "\": " + (loops ? "it leads to a name within --domain" : ::gai_strerror(result.error)));
   auto& found = result.addresses;
+  std::string problem = ::gai_strerror(result.error);
+  if (in_domain(result.canonical_name, domain_)) {
+    found.clear();
+    problem = "it leads to a name within --domain";
+  } else if (serves_other_hosts_ && std::erase(found, kOwnHostPlaceholder) != 0) {
+    problem = std::string("other hosts cannot reach ") + kOwnHostPlaceholder + "; correct /etc/hosts";
+  }
+  if (found.empty()) warnings_.add("DNS cannot resolve the instance address \"" + name + "\": " + problem);
   std::ranges::sort(found, {}, [](const std::string& ip) { return std::pair(ip.find(':') != std::string::npos, ip); });
   found.resize(std::min(found.size(), kMaxHostAddresses));
   const absl::MutexLock lock(&mutex_);
   auto& [host, next_lookup] = entries_[name];
   // After any other error, the last addresses stay in use.
   if (result.error == 0 || result.error == EAI_NONAME || result.error == EAI_NODATA)
-    host = {.addresses = found, .known = true, .missing = result.error != 0};
+    host = {.addresses = found, .known = true};
   host.wait_until = {};
   next_lookup = Clock::now() + (result.error == 0 ? kRefreshInterval : kRetryInterval);
 }

@@ -19,7 +19,6 @@ class HostCache {
   struct Host {
     std::vector<std::string> addresses = {};  // sorted, with IPv4 first
     bool known = false;                       // a lookup has found the addresses, or that there are none
-    bool missing = false;                     // the system's resolver does not know the name
     Clock::time_point wait_until = {};        // if in the future, queries wait for the lookup in flight
   };
 
@@ -36,6 +35,7 @@ class HostCache {
   void store(const std::string& name, serve::Resolver::Result result);
 
   const std::string domain_;
+  const bool serves_other_hosts_;
   Warnings warnings_;
   absl::Mutex mutex_;
   absl::flat_hash_map<std::string, Entry> entries_ ABSL_GUARDED_BY(mutex_);

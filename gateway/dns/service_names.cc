@@ -13,7 +13,7 @@
 namespace gateway::dns {
 namespace {
 
-constexpr std::size_t kMaxCachedItems = 1'000'000;  // endpoints and tags, of about 50 bytes each
+constexpr std::size_t kMaxCachedItems = 500'000;  // endpoints and tags, of about 100 bytes each
 constexpr std::size_t kItemsPerContainer = 8;
 constexpr std::string_view kTcpSuffix = "._tcp";
 
@@ -32,12 +32,17 @@ void set_srv_weights(Pool& pool, const std::vector<std::uint64_t>& weights) {
   }
 }
 
+std::pair<std::string_view, ldns_rr_type> target_of(const Endpoint& endpoint) {
+  if (endpoint.name.empty()) return {endpoint.host, endpoint.type};
+  return {endpoint.name, LDNS_RR_TYPE_CNAME};
+}
+
 // Lets a response that starts at any endpoint attach each address once, without a lookup per record.
 void set_same_host_distances(std::vector<Endpoint>& endpoints) {
   absl::flat_hash_map<std::pair<std::string_view, ldns_rr_type>, std::size_t> last_seen;
   for (std::size_t i = 0; i < 2 * endpoints.size(); ++i) {
     Endpoint& endpoint = endpoints[i % endpoints.size()];
-    endpoint.same_host_distance = i - std::exchange(last_seen[{endpoint.host, endpoint.type}], i);
+    endpoint.same_host_distance = i - std::exchange(last_seen[target_of(endpoint)], i);
   }
 }
 
@@ -71,8 +76,11 @@ std::vector<Endpoint> ServiceNames::endpoints_of(const std::string& address, Clo
   std::vector<Endpoint> resolved;
   for (const std::string& ip : host.addresses)
     if (auto found = endpoint_of(ip)) resolved.push_back(std::move(*found));
-  if (resolved.empty() && (host.missing || pool.type == LDNS_RR_TYPE_SRV)) return {*endpoint};
-  if (pool.type == LDNS_RR_TYPE_SRV) resolved.resize(1);  // more records would multiply the instance's share
+  if (resolved.empty()) resolved.push_back(*endpoint);
+  if (pool.type == LDNS_RR_TYPE_SRV) {
+    resolved.resize(1);  // more records would multiply the instance's share
+    if (targets_ == Targets::kHostNames || resolved[0].type == LDNS_RR_TYPE_CNAME) resolved[0].name = endpoint->host;
+  }
   return resolved;
 }
 
@@ -89,8 +97,9 @@ Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ld
     if (type != LDNS_RR_TYPE_SRV) std::erase_if(endpoints, [&](const Endpoint& each) { return each.type != type; });
     for (Endpoint& endpoint : endpoints) {
       if (type == LDNS_RR_TYPE_SRV) endpoint.port = instance.port;
+      const auto [target, target_type] = target_of(endpoint);
       const auto [position, added] =
-          positions.try_emplace({endpoint.host, endpoint.type, endpoint.port}, weights.size());
+          positions.try_emplace({std::string(target), target_type, endpoint.port}, weights.size());
       if (added) {
         pool.endpoints.push_back(std::move(endpoint));
         weights.push_back(0);
@@ -99,6 +108,10 @@ Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ld
     }
   }
   pool.failed &= !has_ip_address;
+  if (has_ip_address && type == LDNS_RR_TYPE_CNAME) {
+    pool.endpoints.clear();
+    weights.clear();
+  }
   // The client's resolver may know names that the gateway's does not.
   if (!has_ip_address && (type == LDNS_RR_TYPE_A || type == LDNS_RR_TYPE_AAAA)) {
     Pool aliases = build_pool(service, tag, LDNS_RR_TYPE_CNAME);
@@ -152,7 +165,8 @@ const Pool& ServiceNames::pool_of(const Service& service, const std::string& tag
     const Pool& ipv4 = pool_of(service, tag, LDNS_RR_TYPE_A);
     return ipv4.endpoints.empty() && !ipv4.waiting ? pool_of(service, tag, LDNS_RR_TYPE_AAAA) : ipv4;
   }
-  if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_SRV) return empty_;
+  if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_SRV && type != LDNS_RR_TYPE_CNAME)
+    return empty_;
   const auto [found, added] = entry_of(service).pools.try_emplace({tag, type});
   Pool& pool = found->second;
   if (added || (pool.expiry && Clock::now() >= *pool.expiry)) {

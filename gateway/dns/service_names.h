@@ -21,11 +21,12 @@ constexpr int kHaproxyWeightUnit = 256;  // HAProxy divides SRV weights by this,
 
 struct Endpoint {
   std::string host = {};  // the data of a record of `type`
-  ldns_rr_type type{};    // A or AAAA, or CNAME for an SRV target that does not resolve
+  ldns_rr_type type{};    // A or AAAA, or CNAME for a host name without addresses
   std::uint16_t port = 0;
   std::uint16_t reduced_weight = 0;  // in lowest terms
   std::uint16_t haproxy_weight = 0;
   std::uint32_t same_host_distance = 0;  // back to the previous endpoint with this host, wrapping around the pool
+  std::string name = {};                 // the encoded host name, if that is the SRV target
 };
 
 std::optional<Endpoint> endpoint_of(const std::string& address);  // nothing unless it is an IP address or a host name
@@ -44,7 +45,11 @@ struct Pool {
 
 class ServiceNames {
  public:
-  explicit ServiceNames(HostCache& hosts) : hosts_(hosts) {}
+  // The SRV targets of instances with a host name. A client may need the name to verify a certificate, while a proxy
+  // that asks only the gateway could not resolve it.
+  enum class Targets : std::uint8_t { kHostNames, kAddresses };
+
+  ServiceNames(HostCache& hosts, Targets targets) : hosts_(hosts), targets_(targets) {}
 
   // `name` is NAME, TAG.NAME or _NAME._tcp, in lower case. Returns null if neither it nor a name below it exists.
   // The result is valid until the next call.
@@ -70,6 +75,7 @@ class ServiceNames {
   const NameSet& parents_of_services(const Catalog& catalog);
 
   HostCache& hosts_;
+  const Targets targets_;
   absl::flat_hash_map<std::string, Entry> entries_;  // by service
   std::size_t cached_items_ = 0;                     // added since entries_ was last cleared
   NameSet parents_;

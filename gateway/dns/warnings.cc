@@ -32,8 +32,8 @@ void check_names(const Service& service, const std::string& domain, Warnings& wa
     if (tag.find_first_of("=/:") == std::string::npos) check(tag + "." + service.name);
   for (const conclave::Instance& instance : service.list->instances)
     if (in_domain(instance.address, domain))
-      warnings.add("service " + quote(service.name) + ": DNS does not resolve the address " + quote(instance.address) +
-                   ", which is within --domain; register an IP address or another host name");
+      warnings.add("service " + quote(service.name) + ": DNS can return only an alias for the address " +
+                   quote(instance.address) + ", which is within --domain; register an IP address or another host name");
 }
 
 }  // namespace gateway::dns

@@ -46,7 +46,8 @@ SEEDS: dict[str, list[bytes]] = {
                            for record in (b"\x0a\x01k\x10\x02\x18\x02\x20\x01\x2a\x01v", b"\x08\x07\x10\x3c")],
     "gateway_dns_fuzz": [
         dns_query(name + b"conclave", kind, edns)
-        for name in (b"", b"web.service.", b"V1.2.web.service.", b"a.b.service.", b"_a.b._tcp.service.", b"0a000001.addr.")
+        for name in (b"", b"web.service.", b"V1.2.web.service.", b"a.b.service.", b"_a.b._tcp.service.", b"0a000001.addr.",
+                     b"_web._tcp.addr.")
         for kind in (1, 6, 28, 33) for edns in (False, True)  # A, SOA, AAAA, SRV
     ],
     "http1_fuzz": [

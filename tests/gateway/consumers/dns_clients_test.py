@@ -17,8 +17,8 @@ from namespaces import isolate, run
 from ports import reserve_port
 from programs import ProgramTest, conda, fetch, installed, snippet
 
-WEB, SRV = "web.service.conclave", "_web._tcp.service.conclave"
-HOSTS = "127.0.0.1 localhost\n127.0.0.2 dual.test\nfd00::2 dual.test\n127.0.0.3 short\n"
+WEB, SRV, ADDR = "web.service.conclave", "_web._tcp.service.conclave", "_web._tcp.addr.conclave"
+HOSTS = "127.0.0.1 localhost\n127.0.0.2 dual.test\nfd00::2 dual.test\n127.0.0.3 short\n127.0.1.1 own\n"
 
 
 class Backend(http.server.BaseHTTPRequestHandler):
@@ -86,6 +86,18 @@ class DnsClients(ProgramTest):
                 self.assert_shares(self.reach(self.srv_nginx(snippet("upstream", server)), 3), (10, 30, 60))
                 self.assert_shares(self.reach(self.haproxy(server), 3), (10, 30, 60))
 
+    def test_nginx_alternates_between_two_gateways(self):
+        first, second = self.gateway({"127.0.0.1": 100, "dual.test": 100, "short": 100}), self.gateway({})
+        upstream = snippet("upstream", first).replace("resolver ", f"resolver 127.0.0.1:{second.dns_port} ")
+        self.assert_shares(self.reach(self.srv_nginx(upstream), 3), (20, 20, 20))
+
+    def test_both_proxies_also_work_with_the_service_name(self):
+        """As in the manual of 0.3.0."""
+        gateway = self.gateway({"127.0.0.1": 25, "127.0.0.2": 75})
+        upstream = snippet("upstream", gateway).replace("addr.conclave", "service.conclave")
+        for port in (self.srv_nginx(upstream), self.haproxy(gateway, "service.conclave")):
+            self.assert_shares(self.reach(port, 2), (25, 75))
+
     def test_the_first_query_through_a_resolver_finds_a_host_name(self):
         for hosts, addresses in ((["dual.test"], [2]), (["127.0.0.1", "dual.test", "short"], [1, 2, 3])):
             for name in ("dnsmasq", "unbound"):
@@ -96,8 +108,10 @@ class DnsClients(ProgramTest):
                     self.assertEqual(answers(server, "conclave", "NS"), ["ns.conclave."])
                     self.assertEqual(answers(server, WEB, "AAAA"), ["fd00::2"])
                     for service in (WEB, SRV):
-                        self.assertEqual([answers(server, record.split()[3]) for record in answers(server, service, "SRV")],
-                                         [[f"127.0.0.{host}"] for host in addresses])
+                        self.assertEqual([record.split()[3] for record in answers(server, service, "SRV")],
+                                         ["7f000001.addr.conclave." if host == "127.0.0.1" else f"{host}." for host in hosts])
+                    self.assertEqual([answers(server, record.split()[3]) for record in answers(server, ADDR, "SRV")],
+                                     [[f"127.0.0.{host}"] for host in addresses])
 
     def test_a_silent_name_server_delays_neither_other_queries_nor_the_exit(self):
         with socket.socket(type=socket.SOCK_DGRAM) as silent:
@@ -106,7 +120,8 @@ class DnsClients(ProgramTest):
             register(self.members[0], "db", "a", "short")
             for transport in ("+notcp", "+tcp"):
                 with Gateway(self.ctl) as gateway:
-                    self.assertIn("status: SERVFAIL", dig(gateway, transport, WEB))
+                    self.assertEqual(answers(gateway, transport, WEB), ["silent.test."])
+                    self.assertIn("status: SERVFAIL", dig(gateway, transport, ADDR, "SRV"))
                     self.assertEqual(answers(gateway, transport, "db.service.conclave"), ["127.0.0.3"])
                     self.assertNotIn("silent.test", gateway.log(), "the lookup has ended")
             self.assertTrue(select.select([silent], [], [], 0)[0])
@@ -117,7 +132,13 @@ class DnsClients(ProgramTest):
         self.assertEqual(answers(gateway, WEB), ["127.0.0.1"])
         eventually(lambda: gateway.log().count("within --domain") == 2, TIMEOUT, "a warning for each name")
         self.ctl("del", "/services/web/127.0.0.1")
-        eventually(lambda: not answers(gateway, WEB), TIMEOUT, "no address")
+        eventually(lambda: answers(gateway, WEB) in ([f"{WEB}."], ["web."]), TIMEOUT, "an alias without an address")
+
+    def test_other_hosts_do_not_get_the_placeholder_for_the_gateways_host(self):
+        self.assertEqual(answers(self.gateway({"own": 100}), WEB), ["127.0.1.1"])
+        gateway = self.gateway({}, "--dns-listen=:0")
+        self.assertEqual(answers(gateway, WEB), ["own."])
+        self.assertIn("cannot reach 127.0.1.1", gateway.log())
 
 
 if __name__ == "__main__":

@@ -150,7 +150,7 @@ class ProgramTest(ClusterTest):
         eventually(lambda: gateway.get("/v1/health/service/web?passing").json, TIMEOUT, "an instance")
         return gateway
 
-    def haproxy(self, gateway: Gateway) -> int:
+    def haproxy(self, gateway: Gateway, zone: str = "addr.conclave") -> int:
         port = reserve_port()
         self.start(installed("haproxy"), "-f", self.write("haproxy.cfg", f"""
             global
@@ -164,7 +164,7 @@ class ProgramTest(ClusterTest):
             frontend test
               bind 127.0.0.1:{port}
               default_backend web
-            {snippet("server-template", gateway)}"""))
+            {snippet("server-template", gateway).replace("addr.conclave", zone)}"""))
         return port
 
     def nginx(self, program: str, location: str, upstream: str = "") -> int:
