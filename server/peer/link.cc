@@ -32,10 +32,16 @@ bool Link::push(Bytes frame) {
     const bool fits = frames_ == 0 || (frames_ < limits.queue_frames_max && bytes_ + bytes <= limits.queue_bytes_max);
     taken = up_ && fits && bytes <= limits.frame_bytes_max;
     if (taken) {
-      queue_.push_back(std::move(frame));
-      ++frames_;
-      bytes_ += bytes;
-      wake = !std::exchange(busy_, true);
+      using Written = DirectWriter::Written;
+      const Written written = busy_ ? Written::kNothing : direct_->write(lane_, frame);
+      if (written == Written::kNothing) {
+        queue_.push_back(std::move(frame));
+        ++frames_;
+        bytes_ += bytes;
+      } else {
+        meters_.sent_bytes.add(static_cast<double>(kFrameHeaderBytes + bytes));
+      }
+      wake = written != Written::kAll && !std::exchange(busy_, true);
     }
   }
   if (!taken) meters_.sent_failures.add();
@@ -174,6 +180,8 @@ void Link::start_wire(Dialed dialed) {
   up_since_ = SteadyClock::now();
   wire_ = std::make_shared<Wire>(core_.timing, std::move(dialed.stream), lane_, static_cast<Wire::Owner&>(*this));
   wire_->start();
+  MutexLock lock(mutex_);
+  direct_ = wire_->direct();
 }
 
 void Link::connected(Dialed dialed) {

@@ -93,6 +93,7 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   Mutex mutex_;
   bool up_ GUARDED_BY(mutex_) = false;
   bool busy_ GUARDED_BY(mutex_) = false;  // a write is posted or under way: it will find what is pushed
+  std::shared_ptr<DirectWriter> direct_ GUARDED_BY(mutex_);  // of `wire_`, while `up_`
   std::deque<Bytes> queue_ GUARDED_BY(mutex_);
   size_t frames_ GUARDED_BY(mutex_) = 0;  // of the queue and of the batch that is being written
   size_t bytes_ GUARDED_BY(mutex_) = 0;

@@ -27,7 +27,7 @@ void Link::renewed(Result<Dialed> result) {
     return close_if_rejected();
   }
   replacement_ = std::move(*result);
-  if (!wire_->writing()) switch_to_replacement();
+  switch_to_replacement();
 }
 
 void Link::close_if_rejected() {
@@ -35,11 +35,10 @@ void Link::close_if_rejected() {
   if (const auto rejection = wire_->tls()->recheck()) break_off(rejection->reason);
 }
 
-// Only between two batches.
 void Link::switch_to_replacement() {
+  if (!wire_->retire()) return;
   if (retired_) retired_->close();
   retired_ = std::move(wire_);
-  retired_->retire();
   start_wire(std::move(*replacement_));
   replacement_.reset();
   wire_->write();

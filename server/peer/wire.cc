@@ -38,7 +38,11 @@ void Wire::start() { read(); }
 // --- Writing
 
 void Wire::write() {
-  if (owner_ == nullptr || writing_ || !fill()) return;
+  if (owner_ == nullptr || writing_) return;
+  if (!fill()) {
+    if (tls() == nullptr) direct_->lend(stream_->socket().native_handle());  // a TLS session is not thread-safe
+    return;
+  }
   writing_ = true;
   write_some();
 }
@@ -49,7 +53,9 @@ bool Wire::fill() {
   buffers_.clear();
   next_buffer_ = 0;
   batch_bytes_ = 0;
-  if (!owner_->take(batch_) && !ping_due_) return false;
+  unfinished_ += direct_->reclaim();
+  if (!owner_->take(batch_) && !ping_due_ && unfinished_.empty()) return false;
+  if (!unfinished_.empty()) buffers_.push_back(asio::buffer(unfinished_));
   CHECK(batch_.size() <= kWriteBatchFrames, batch_.size());
   // Reserved, because the buffers point into it.
   heads_.reserve((batch_.size() + 1) * kFrameHeaderBytes + kPingBytes);
@@ -93,6 +99,7 @@ void Wire::advance(size_t bytes) {
     return write_some();
   }
   writing_ = false;
+  unfinished_.clear();
   owner_->written(batch_, batch_bytes_);
   write();
 }
@@ -123,9 +130,11 @@ void Wire::on_pong(uint64_t token) {
 // The other side's kernel acknowledged more. That says nothing of the process behind it, which the control lane
 // watches; but a connection that bulk data flows through is no dead one, however late the pong behind the data.
 bool Wire::progressed() {
+  const uint64_t written =
+      written_ + direct_->bytes_written();  // first: a concurrent write must not count as acknowledged
   int unacknowledged = 0;
   if (::ioctl(stream_->socket().native_handle(), SIOCOUTQ, &unacknowledged) != 0) return false;
-  const uint64_t acknowledged = written_ - std::min<uint64_t>(written_, static_cast<uint64_t>(unacknowledged));
+  const uint64_t acknowledged = written - std::min<uint64_t>(written, static_cast<uint64_t>(unacknowledged));
   const bool more = acknowledged > acknowledged_;
   acknowledged_ = std::max(acknowledged_, acknowledged);
   return more;
@@ -158,13 +167,17 @@ void Wire::close(bool flush) {
     stream_->try_write({buffers_.data(), buffers_.data() + buffers_.size()});
   }
   owner_ = nullptr;
+  (void)direct_->reclaim();
   stream_->close();
 }
 
-void Wire::retire() {
-  CHECK(!writing_);
+bool Wire::retire() {
+  if (writing_) return false;
+  unfinished_ += direct_->reclaim();
+  if (!unfinished_.empty()) return false;  // its sender has asked for a write()
   owner_ = nullptr;
   stream_->shutdown_send();
+  return true;
 }
 
 }  // namespace peer

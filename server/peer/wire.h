@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "peer/core.h"
+#include "peer/direct_writer.h"
 #include "peer/frame.h"
 #include "peer/stream.h"
 
@@ -36,9 +37,11 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
   void forgive(TimePoint now) { last_sign_ = now; }
   // The owner hears nothing any more. A last attempt to pass on what is at hand when `flush`.
   void close(bool flush = false);
-  // Between batches only. Like close(), but the socket stays open until close(), so that written frames still arrive.
-  void retire();
-  bool writing() const { return writing_; }
+  // Like close(), but the socket stays open until close(), so that written frames still arrive. False if a frame is
+  // unfinished: call it again from Owner::written().
+  [[nodiscard]] bool retire();
+  // Stays valid after the wire has ended, and then writes nothing.
+  const std::shared_ptr<DirectWriter>& direct() const { return direct_; }
   http::TlsSession* tls() const { return stream_->tls(); }
 
  private:
@@ -63,6 +66,8 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
   bool writing_ = false;
   bool ping_due_ = false;
   bool pong_awaited_ = false;
+  const std::shared_ptr<DirectWriter> direct_ = std::make_shared<DirectWriter>();
+  Bytes unfinished_;  // of a frame that `direct_` began
   std::vector<Bytes> batch_;
   Bytes heads_;  // of the batch, a ping before it
   std::vector<boost::asio::const_buffer> buffers_;
