@@ -174,6 +174,7 @@ class Chaos {
     for (uint64_t member = 1; member <= kMembers && !is_restless(); ++member) {
       if (!cluster_.is_up(member) || random_.below(4) != 0) continue;
       cluster_.node(member).disconnected(leader);
+      cluster_.node(member).let_commit_wait(other % 2 == 0);
       cluster_.take(member);
     }
     const uint64_t kind = random_.below(8);

@@ -26,7 +26,8 @@ enum class MessageType : uint8_t {
   kVote = 1,                // log_index, log_term: the end of the candidate's log; forced: the leader asked for it
   kVoteResponse = 2,        // reject
   kAppend = 3,              // log_index, log_term: the entry before `entries`; commit
-  kAppendResponse = 4,      // log_index: the last that matches; or reject with log_index and hint; commit
+  kAppendResponse = 4,      // log_index: the last that matches; or reject with log_index and hint; commit;
+                            // read_round: kCommitMayWait or 0
   kHeartbeat = 5,           // commit (never above what the receiver is known to have), read_round
   kHeartbeatResponse = 6,   // read_round as received; log_index: the log's end, durable or not; hint_index: the last
                             // that was or would be acknowledged; commit
@@ -37,6 +38,10 @@ enum class MessageType : uint8_t {
   kReadIndexResponse = 11,  // read_round as received; log_index: answers that batch and all before it
   kSnapshot = 12,           // log_index, log_term: the leader has a snapshot of this state; its content is fetched
 };
+
+// Nothing on the sender waits for entries, so a new commit index needs no message of its own. Releases before 0.4.0
+// ignore the field that carries this, whereas they would reject a new flag.
+constexpr uint64_t kCommitMayWait = 1;
 
 struct Message {
   MessageType type = MessageType::kHeartbeat;

@@ -129,6 +129,13 @@ class Node {
   // heartbeats. True if this member now suspects that its leader has crashed.
   bool disconnected(uint64_t peer);
 
+  // Follower: whether its acknowledgements allow the leader to hold a new commit index back until its next append.
+  void let_commit_wait(bool allowed) { commit_may_wait_ = allowed; }
+  // Leader: some member has allowed that, and lacks the commit index. It gets it after announce_commit(), or with the
+  // next heartbeat.
+  bool withholds_commit() const;
+  void announce_commit() { commit_announced_ = commit_; }
+
   std::optional<Ready> take_ready();  // empty when idle
   void persisted(BatchNumber batch);  // this hand-over, and all before it, are durable
   void applied(uint64_t index);       // everything up to here is applied (in the caller's own sense)
@@ -302,6 +309,8 @@ class Node {
   uint64_t leader_ = kNobody;
   uint64_t now_ = 0;           // ticks since the start
   uint64_t leader_heard_ = 0;  // follower: when, of leader_
+  bool commit_may_wait_ = false;
+  uint64_t commit_announced_ = 0;
   uint64_t acknowledged_ = 0;  // follower: to leader_ in this term: the logs agree through here
   uint32_t ticks_ = 0;         // since the last heartbeat sent (leader), heard of, or vote given
   uint32_t election_timeout_ticks_ = 0;

@@ -30,6 +30,7 @@ struct Progress {
   uint64_t next = 1;   // the next to send; above match
   uint64_t commit_sent = 0;
   uint64_t commit_known = 0;                 // there
+  bool commit_may_wait = false;              // see kCommitMayWait
   uint64_t read_round = 0;                   // the last round of heartbeats it has answered
   bool probe_sent = false;                   // kProbe: waiting for the answer
   bool check_due = false;                    // send an empty append to detect loss

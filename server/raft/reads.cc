@@ -1,5 +1,7 @@
 // Linearizable reads: the leader confirms that it still leads after they arrived (dissertation, 6.4); other members ask
 // it for the index.
+#include <utility>
+
 #include "raft/node.h"
 #include "raft/quorum.h"
 
@@ -46,6 +48,8 @@ void Node::start_and_answer_reads() {
 
 void Node::on_read_index(const Message& message) {
   if (role_ != Role::kLeader || !progress_.contains(message.from)) return;
+  // Its reads will wait for the commit index, whatever an older acknowledgement that is still in flight says.
+  if (std::exchange(progress_.at(message.from).commit_may_wait, false)) announce_commit();
   // The sender was still in this term after its reads arrived, and so is this leader. If the two form a quorum, no
   // later leader can have committed anything before those reads, and a round of heartbeats would prove no more.
   std::vector<uint64_t> in_term;

@@ -98,6 +98,7 @@ void Node::acknowledge(uint64_t index) {
   Message message = message_to(leader_, MessageType::kAppendResponse);
   message.log_index = index;
   message.commit = commit_;
+  message.read_round = commit_may_wait_ ? kCommitMayWait : 0;
   acknowledged_ = std::max(acknowledged_, index);
   messages_after_sync_.push_back(std::move(message));
 }
@@ -110,6 +111,7 @@ Status Node::on_append_response(const Message& message) {
     return {};
   }
   if (message.log_index > log_.last_index()) return refused(message, "acknowledges entries beyond the leader's log");
+  progress->commit_may_wait = message.read_round == kCommitMayWait;
   arrived(message.from, *progress, message.log_index);
   return {};
 }
@@ -166,6 +168,12 @@ void Node::send_appends(uint64_t to, Progress& progress) {
   }
 }
 
+bool Node::withholds_commit() const {
+  return commit_announced_ < commit_ && std::ranges::any_of(progress_, [this](const auto& member) {
+           return member.second.commit_may_wait && member.second.commit_sent < commit_;
+         });
+}
+
 bool Node::is_paused(const Progress& progress) const {
   if (progress.state == Progress::State::kProbe) return progress.probe_sent;
   return progress.inflight.size() >= config_.inflight_messages_max ||
@@ -181,7 +189,8 @@ void Node::send_appends_from(const Log& source, uint64_t to, Progress& progress)
     const bool probing = progress.state == Progress::State::kProbe;
     const bool paused = is_paused(progress);
     const bool has_entries = !paused && progress.next <= source.last_index();
-    const bool has_news = !paused && (has_entries || probing || progress.commit_sent < commit_);
+    const bool commit_due = progress.commit_sent < (progress.commit_may_wait ? commit_announced_ : commit_);
+    const bool has_news = !paused && (has_entries || probing || commit_due);
     const bool check_due = std::exchange(progress.check_due, false);
     if (!has_news && !check_due) return;
     Message message = message_to(to, MessageType::kAppend);

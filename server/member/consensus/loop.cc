@@ -150,6 +150,7 @@ Time Loop::step() {
   persisted_in_.drain(persisted_);
   if (!persisted_.empty()) node_.persisted(persisted_.back());
   take_applied(now);
+  commit_notices_.begin_step(are_entries_awaited(), now);
   take_messages();  // before the clock: after a pause they tell of a leader that a tick would miss
   own_calls_in_.drain(calls_);
   for (const Call& call : calls_) call(now);
@@ -161,6 +162,7 @@ Time Loop::step() {
   take_proposals(now);
   propose_due(now);
   hand_over(now);
+  commit_notices_.end_step(now);
   reads_.finish(applied_index_);
   finish_transfer(now);
   forward_.flush();
@@ -248,9 +250,6 @@ void Loop::take_applied(Time now) {
 void Loop::hand_over(Time now) {
   while (auto ready = node_.take_ready()) {
     if (ready->soft_state) take_soft_state(*ready->soft_state);
-    for (const raft::Message& message : ready->messages_now) {
-      if (!send(parts_.network, message) && message.type == raft::MessageType::kHeartbeat) ++heartbeats_dropped_;
-    }
     if (ready->snapshot) release_committed(now);  // they must reach the apply stage before the new store does
     if (ready->persists()) {
       WalStage::Job job;
@@ -261,9 +260,14 @@ void Loop::hand_over(Time now) {
       job.messages = std::move(ready->messages_after_sync);
       parts_.persist(std::move(job));
     }
+    // Sending takes this thread's time, and a write waits for the local sync but only for the faster followers.
+    for (const raft::Message& message : ready->messages_now) {
+      if (!send(parts_.network, message) && message.type == raft::MessageType::kHeartbeat) ++heartbeats_dropped_;
+    }
     if (!ready->committed.empty()) {
       leases_.committed(ready->committed.back());
       committed_.add(std::move(ready->committed), now);
+      if (committed_.due() == kNow) node_.announce_commit();  // followers would apply these at once too
     }
     reads_.take(*ready);
     // An older snapshot may not know the member that it is for.
@@ -327,7 +331,7 @@ void Loop::publish() {
 Time Loop::next_time() const {
   if (!forwarded_later_.empty()) return kNow;
   const Time leases = leases_paused() ? kWhenWoken : leases_.next();  // propose_due()
-  return std::min({next_tick_, committed_.due(), std::max(leases, kNow + Time(1))});
+  return std::min({next_tick_, committed_.due(), commit_notices_.due(), std::max(leases, kNow + Time(1))});
 }
 
 }  // namespace member

@@ -14,6 +14,7 @@
 #include "base/network.h"
 #include "base/world.h"
 #include "member/consensus/commit_buffer.h"
+#include "member/consensus/commit_notices.h"
 #include "member/consensus/forward.h"
 #include "member/consensus/lease_requests.h"
 #include "member/consensus/parked.h"
@@ -166,6 +167,7 @@ class Loop final : public Stage {
   LeaseRequests lease_requests_;
   Parked parked_;
   CommitBuffer committed_;
+  CommitNotices commit_notices_{node_};
   bool try_parked_ = true;  // somebody may take them now: a leader was found, or some time has passed
   Inbox<Command> proposals_in_;
   Inbox<raft::BatchNumber> persisted_in_;

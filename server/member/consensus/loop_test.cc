@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/memory_disk.h"
+#include "raft/wire.h"
 #include "tests/sim/clock.h"
 
 namespace member {
@@ -16,6 +17,7 @@ struct AnswersWire final : Network {
   uint16_t peer_format(uint64_t) const override { return kFormatAuth; }
   void require_format(uint16_t) override {}
   bool send(uint64_t, Lane lane, Bytes bytes) override {
+    if (lane == Lane::kAppend) replication = *raft::decode(as_bytes(bytes));
     if (lane != Lane::kForward) return true;
     conclavepb::PeerFrame frame;
     EXPECT_TRUE(frame.ParseFromString(bytes));
@@ -27,6 +29,7 @@ struct AnswersWire final : Network {
   }
   std::map<std::string, size_t> answers;
   std::vector<uint64_t> proposals;
+  raft::Message replication;  // the last append or append response
 };
 
 // Of two voters; the other one is the test's.
@@ -42,6 +45,7 @@ class LoopTest : public testing::Test {
                .network = &wire_,
                .persist =
                    [this](WalStage::Job job) {
+                     for (const raft::Message& message : job.messages) wire_.replication = message;
                      if (job.batch) loop_.persisted(*job.batch);
                    },
                .commit = [this](std::vector<LogEntry> entries) { committed_ = std::move(entries); },
@@ -277,6 +281,81 @@ TEST_F(BusyFollowerTest, AppliesAtOnceForAWatcher) {
   has_watchers_ = true;
   commit_put();
   EXPECT_EQ(held(), 0U);
+}
+
+TEST_F(BusyFollowerTest, LetsTheCommitIndexWaitOnlyIfNothingHasWaitedLately) {
+  EXPECT_EQ(wire_.replication.read_round, raft::kCommitMayWait);
+  for (const bool watched : {true, false}) {
+    has_watchers_ = watched;
+    commit_put();
+    EXPECT_EQ(wire_.replication.read_round, 0U);
+  }
+  clock_.advance(CommitNotices::kPromptFor);
+  commit_put();
+  EXPECT_EQ(wire_.replication.read_round, raft::kCommitMayWait);
+}
+
+class BusyLeaderTest : public LoopTest {
+ protected:
+  void SetUp() override {
+    put_.mutable_put()->set_key("k");
+    lead();
+    for (int i = 0; i < 150; ++i) {
+      clock_.advance(std::chrono::milliseconds(1));
+      commit(put_);
+    }
+    ASSERT_EQ(withheld(), 1U);
+  }
+  void acknowledge(uint64_t may_wait) {
+    const RaftStatus status = loop_.status();
+    loop_.receive({.type = raft::MessageType::kAppendResponse,
+                   .from = 2,
+                   .to = 1,
+                   .term = status.term,
+                   .log_index = status.last_index,
+                   .read_round = may_wait});
+    loop_.step();
+  }
+  void commit(const conclavepb::Entry& entry, uint64_t may_wait = raft::kCommitMayWait) {
+    ASSERT_TRUE(loop_.propose({.data = std::make_shared<Bytes>(entry.SerializeAsString())}));
+    loop_.step();
+    acknowledge(may_wait);
+    ASSERT_EQ(loop_.status().commit_index, loop_.status().last_index);
+  }
+  uint64_t withheld() const { return loop_.status().commit_index - wire_.replication.commit; }
+
+  conclavepb::Entry put_;
+};
+
+TEST_F(BusyLeaderTest, SendsTheLastCommitIndexWhenTheDelayEnds) {
+  EXPECT_EQ(loop_.step(), clock_.monotonic() + CommitNotices::kDelayMax);
+  clock_.advance(CommitNotices::kDelayMax);
+  EXPECT_GT(loop_.step(), clock_.monotonic() + CommitNotices::kDelayMax);
+  EXPECT_EQ(withheld(), 0U);
+}
+
+TEST_F(BusyLeaderTest, SendsItAtOnceToAFollowerThatWaitsOrIsOfAnEarlierRelease) {
+  commit(put_, 0);
+  EXPECT_EQ(withheld(), 0U);
+}
+
+TEST_F(BusyLeaderTest, SendsItAtOnceForALinearizableRead) {
+  loop_.receive({.type = raft::MessageType::kReadIndex, .from = 2, .to = 1, .term = loop_.status().term});
+  acknowledge(raft::kCommitMayWait);  // the read has overtaken it
+  EXPECT_EQ(withheld(), 0U);
+}
+
+TEST_F(BusyLeaderTest, SendsItAtOnceForAChangeOfPermissions) {
+  conclavepb::Entry change;
+  change.mutable_auth_change();
+  commit(change);
+  EXPECT_EQ(withheld(), 0U);
+}
+
+TEST_F(BusyLeaderTest, SendsItAtOnceAfterTheLoadHasEnded) {
+  clock_.advance(2 * CommitBuffer::kWindow);
+  commit(put_);
+  EXPECT_EQ(withheld(), 0U);
 }
 
 }  // namespace
