@@ -24,6 +24,8 @@ class File {
   // A hint that promises nothing about durability: begin to write this range out (and wait for that), so that a later
   // sync finds little to do and other files' syncs do not queue behind it. An error counts as one of sync().
   virtual Status write_out(uint64_t /*offset*/, uint64_t /*length*/, bool /*wait*/) { return {}; }
+  // A hint: drop this range from the page cache, as far as it has been written out.
+  virtual void evict(uint64_t /*offset*/, uint64_t /*length*/) {}
   virtual Status truncate(uint64_t size) = 0;
   virtual Status allocate(uint64_t size) = 0;  // reserves space up to `size` and sets the size (zeros); never shrinks
   virtual Result<uint64_t> size() = 0;

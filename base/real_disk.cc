@@ -140,6 +140,10 @@ class RealFile : public File {
     return {};
   }
 
+  void evict(uint64_t offset, uint64_t length) override {
+    (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(length), POSIX_FADV_DONTNEED);
+  }
+
   Status truncate(uint64_t size) override {
     if (uninterrupted([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) < 0) {
       return failed("truncate", path_);

@@ -1,6 +1,7 @@
 #include "snapshot/reader.h"
 
 #include "base/crc32c.h"
+#include "snapshot/bulk_file.h"
 
 namespace snapshot {
 
@@ -9,7 +10,7 @@ tl::unexpected<Error> Reader::damaged(const std::string& what) const {
 }
 
 Result<std::unique_ptr<Reader>> Reader::open(Disk& disk, const std::string& path, std::optional<uint64_t> bytes) {
-  TRY_ASSIGN(auto file, disk.open(path, OpenMode::kRead));
+  TRY_ASSIGN(auto file, open_bulk_file(disk, path, OpenMode::kRead));
   if (!bytes) {
     TRY_ASSIGN(bytes, file->size());
   }

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "snapshot/bulk_file.h"
 
 namespace snapshot {
 
@@ -9,7 +10,7 @@ Writer::Writer(std::unique_ptr<File> file, Output output)
     : file_(std::move(file)), output_(std::move(output)), chunk_(kChunkHeaderBytes, '\0') {}
 
 Result<std::unique_ptr<Writer>> Writer::create(Disk& disk, const std::string& path, const Manifest& manifest) {
-  TRY_ASSIGN(auto file, disk.open(path, OpenMode::kCreate));
+  TRY_ASSIGN(auto file, open_bulk_file(disk, path, OpenMode::kCreate));
   TRY(file->truncate(0));
   std::unique_ptr<Writer> writer(new Writer(std::move(file), nullptr));
   TRY(writer->begin(manifest));
@@ -78,7 +79,7 @@ Status Writer::write(BytesView bytes) {
   TRY(file_ ? file_->write(offset_, bytes) : output_(bytes));
   crc_ = crc32c(bytes, crc_);
   offset_ += bytes.size();
-  return file_ ? write_behind_.advance(*file_, offset_) : Status();
+  return {};
 }
 
 }  // namespace snapshot

@@ -11,7 +11,6 @@
 
 #include "base/disk.h"
 #include "snapshot/format.h"
-#include "snapshot/write_behind.h"
 
 namespace snapshot {
 
@@ -58,7 +57,6 @@ class Writer {
 
   std::unique_ptr<File> file_;  // either this or output_
   Output output_;
-  WriteBehind write_behind_;
   uint64_t offset_ = 0;
   uint32_t crc_ = 0;  // of everything written
   Counts counts_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "snapshot/bulk_file.h"
+
 namespace member {
 namespace {
 
@@ -11,14 +13,14 @@ constexpr uint64_t kBackupBlockBytes = 512;  // the file is whole blocks and the
 
 Result<std::unique_ptr<BackupFile>> BackupFile::create(Disk& disk, const std::string& path, uint64_t snapshot_bytes) {
   std::unique_ptr<BackupFile> backup(new BackupFile(disk, path, snapshot_bytes));
-  TRY_ASSIGN(backup->file_, disk.open(path, OpenMode::kCreateNew));
+  TRY_ASSIGN(backup->file_, snapshot::open_bulk_file(disk, path, OpenMode::kCreateNew));
   return backup;
 }
 
 Status BackupFile::append(const Bytes& piece) {
   if (piece.empty()) return ::fail(Code::kDataLoss, "the snapshot file was truncated while being read");
   TRY(write(piece));
-  if (!is_complete()) return write_behind_.advance(*file_, written_);
+  if (!is_complete()) return {};
   TRY(write(Bytes((kBackupBlockBytes - written_ % kBackupBlockBytes) % kBackupBlockBytes, '\0')));
   TRY(file_->write(written_, as_bytes(written_hash_.sum())));
   written_ += Sha256::kBytes;

@@ -9,7 +9,6 @@
 #include "member/snapshots/live_hash.h"
 #include "member/snapshots/sha256.h"
 #include "snapshot/reader.h"
-#include "snapshot/write_behind.h"
 
 namespace member {
 
@@ -39,7 +38,6 @@ class BackupFile {
   const std::string path_;
   const uint64_t snapshot_bytes_;
   std::unique_ptr<File> file_;
-  snapshot::WriteBehind write_behind_;
   uint64_t written_ = 0;
   uint64_t read_ = 0;
   Sha256 written_hash_;

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "member/data/snapshot_files.h"
 #include "raft/wire.h"
+#include "snapshot/bulk_file.h"
 
 namespace member {
 
@@ -15,7 +16,7 @@ BacklogFile::BacklogFile(Disk& disk, std::string data_dir, std::unique_ptr<File>
 Result<BacklogFile> BacklogFile::create(Disk& disk, const std::string& data_dir) {
   TRY(create_folder(disk, snapshot_folder(data_dir)));
   const std::string path = snapshot_folder(data_dir) + "/backlog.tmp";
-  TRY_ASSIGN(auto file, disk.open(path, OpenMode::kCreate));
+  TRY_ASSIGN(auto file, snapshot::open_bulk_file(disk, path, OpenMode::kCreate));
   TRY(disk.remove(path));
   return BacklogFile(disk, data_dir, std::move(file));
 }
@@ -36,7 +37,7 @@ Status BacklogFile::append(const raft::Log& run) {
   TRY(file_->write(bytes_, as_bytes(encoded)));
   runs_[run.last_index()] = {.offset = bytes_, .bytes = encoded.size(), .crc = crc32c(as_bytes(encoded))};
   bytes_ += encoded.size();
-  return write_behind_.advance(*file_, bytes_);
+  return {};
 }
 
 Result<raft::Log> BacklogFile::read(uint64_t index) const {

@@ -9,7 +9,6 @@
 
 #include "base/disk.h"
 #include "raft/log.h"
-#include "snapshot/write_behind.h"
 
 namespace member {
 
@@ -34,7 +33,6 @@ class BacklogFile {
   Disk* disk_;
   std::string data_dir_;
   std::unique_ptr<File> file_;
-  snapshot::WriteBehind write_behind_;
   std::map<uint64_t, Extent> runs_;  // by last index
   uint64_t bytes_ = 0;
 };

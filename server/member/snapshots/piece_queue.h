@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/disk.h"
-#include "snapshot/write_behind.h"
+#include "snapshot/bulk_file.h"
 
 namespace member {
 
@@ -23,17 +23,14 @@ class PieceQueue {
 
   // Later bytes go to a file. It is unlinked at once, so its space is released even after a crash.
   Status spill(Disk& disk, const std::string& path) {
-    TRY_ASSIGN(file_, disk.open(path, OpenMode::kCreate));
+    TRY_ASSIGN(file_, snapshot::open_bulk_file(disk, path, OpenMode::kCreate));
     file_begin_ = pushed_;
     return disk.remove(path);
   }
 
   Status push(BytesView bytes) {
     const uint64_t offset = std::exchange(pushed_, pushed_ + bytes.size());
-    if (file_) {
-      TRY(file_->write(offset - file_begin_, bytes));
-      return write_behind_.advance(*file_, pushed_ - file_begin_);
-    }
+    if (file_) return file_->write(offset - file_begin_, bytes);
     while (!bytes.empty()) {
       if (memory_.empty() || memory_.back().size() == kPieceBytes) memory_.emplace_back().reserve(kPieceBytes);
       const size_t count = std::min(bytes.size(), kPieceBytes - memory_.back().size());
@@ -61,7 +58,6 @@ class PieceQueue {
  private:
   std::deque<Bytes> memory_;
   std::unique_ptr<File> file_;
-  snapshot::WriteBehind write_behind_;
   uint64_t file_begin_ = 0;  // the offset in the snapshot of the file's first byte
   uint64_t pushed_ = 0;
   uint64_t taken_ = 0;

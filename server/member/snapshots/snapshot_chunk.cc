@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "member/data/snapshot_files.h"
+#include "snapshot/bulk_file.h"
 
 namespace member {
 namespace {
@@ -73,7 +74,7 @@ Result<SnapshotChunks::Open*> SnapshotChunks::open(const Generation& snapshot) {
   for (Open& open : open_) {
     if (open.snapshot == snapshot) return &open;
   }
-  TRY_ASSIGN(auto file, disk_.open(snapshot_path(data_dir_, snapshot), OpenMode::kRead));
+  TRY_ASSIGN(auto file, snapshot::open_bulk_file(disk_, snapshot_path(data_dir_, snapshot), OpenMode::kRead));
   TRY_ASSIGN(const uint64_t bytes, file->size());
   if (open_.size() == kFilesMax) {
     open_.erase(

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "member/data/snapshot_files.h"
+#include "snapshot/bulk_file.h"
 
 namespace member {
 namespace {
@@ -28,11 +29,10 @@ Status SnapshotFetch::open() {
   for (const Generation& other : incoming) {
     if (other != options_.snapshot) TRY(disk_.remove(incoming_path(options_.data_dir, other)));
   }
-  TRY_ASSIGN(file_, disk_.open(path_, OpenMode::kCreate));
+  TRY_ASSIGN(file_, snapshot::open_bulk_file(disk_, path_, OpenMode::kCreate));
   TRY(disk_.sync_directory(snapshot_folder(options_.data_dir)));
   TRY_ASSIGN(const uint64_t size, file_->size());
   written_ = next_ = size;
-  write_behind_ = snapshot::WriteBehind(size);
   return {};
 }
 
@@ -79,8 +79,6 @@ Time SnapshotFetch::step(Time now, std::vector<Outgoing>& out) {
     note(verify(), now);
     return state_ == State::kVerifying || state_ == State::kFetching ? kNow : kWhenWoken;
   }
-  note(write_behind_.advance(*file_, written_), now);
-  if (state_ == State::kFailed) return kWhenWoken;
   ask(now, out);
   Time next = kWhenWoken;
   for (const Asked& asked : asked_) next = std::min(next, asked.until);
@@ -192,7 +190,6 @@ Status SnapshotFetch::start_over(const Error& why) {
   state_ = State::kFetching;
   TRY(file_->truncate(0));
   written_ = next_ = 0;
-  write_behind_ = snapshot::WriteBehind();
   return {};
 }
 

@@ -19,7 +19,6 @@
 #include "base/disk.h"
 #include "member/snapshots/snapshot_chunk.h"
 #include "snapshot/reader.h"
-#include "snapshot/write_behind.h"
 
 namespace member {
 
@@ -86,7 +85,6 @@ class SnapshotFetch {
   Error error_;
   std::unique_ptr<File> file_;
   uint64_t written_ = 0;
-  snapshot::WriteBehind write_behind_;
   std::optional<uint64_t> file_bytes_;  // known from the first answer on
   std::vector<Asked> asked_;            // at most `window`
   std::map<uint64_t, Bytes> early_;     // arrived before its turn; at most `window`
