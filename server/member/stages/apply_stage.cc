@@ -61,7 +61,10 @@ Time ApplyStage::step() {
   }
   if (!waiting_.empty()) {
     const int64_t before = parts_.applier.store().stats().size_in_use_bytes;
+    const bool was_behind = checkpoint_is_behind();
     if (const Time retry = apply_batch(); retry != kNow) return retry;
+    // Large writes would otherwise fill the -wal before the checkpoint stage looks again.
+    if (!was_behind && checkpoint_is_behind()) parts_.checkpoint_needed();
     const int64_t after = parts_.applier.store().stats().size_in_use_bytes;
     urgent_goal_bytes_ = std::max(after - kUrgentReclaimFactor * (after - before), parts_.urgent_compaction_bytes);
     urgent_slices_left_ = kUrgentSlicesMax;
