@@ -5,6 +5,10 @@
 #include <cstdint>
 #include <cstring>
 
+#ifdef __x86_64__
+#include <tmmintrin.h>
+#endif
+
 namespace http {
 namespace {
 
@@ -73,11 +77,39 @@ bool decode(const Values& values, bool padded, std::string_view text, std::strin
   return (bad & kBad) == 0;
 }
 
+#ifdef __x86_64__
+// Encodes 12 bytes at a time, as long as 16 can be read. Returns how many bytes it has encoded.
+__attribute__((target("ssse3"))) size_t encode_blocks(const unsigned char* from, size_t size, char* to) {
+  using Words = uint32_t __attribute__((vector_size(16)));
+  using Chars = signed char __attribute__((vector_size(16)));
+  const __m128i groups_to_words = _mm_setr_epi8(2, 1, 0, -1, 5, 4, 3, -1, 8, 7, 6, -1, 11, 10, 9, -1);
+  size_t done = 0;
+  for (; size - done >= 16; done += 12, to += 16) {
+    const __m128i block = _mm_loadu_si128(reinterpret_cast<const __m128i*>(from + done));
+    const auto bits = reinterpret_cast<Words>(_mm_shuffle_epi8(block, groups_to_words));
+    const auto digits = reinterpret_cast<Chars>(bits >> 18 | (bits >> 4 & 0x3f00) | (bits << 10 & 0x3f0000) |
+                                                (bits << 24 & 0x3f000000));
+    // Each term skips one gap in the alphabet.
+    const Chars offsets = 'A' + ((digits > 25) & ('a' - 'Z' - 1)) + ((digits > 51) & ('0' - 'z' - 1)) +
+                          ((digits > 61) & ('+' - '9' - 1)) + ((digits > 62) & ('/' - '+' - 1));
+    const Chars text = digits + offsets;
+    std::memcpy(to, &text, sizeof text);
+  }
+  return done;
+}
+#endif
+
 }  // namespace
 
 char* write_base64(char* to, std::string_view bytes) {
   const auto* from = reinterpret_cast<const unsigned char*>(bytes.data());
   size_t size = bytes.size();
+#ifdef __x86_64__
+  const size_t done = __builtin_cpu_supports("ssse3") ? encode_blocks(from, size, to) : 0;
+  from += done;
+  size -= done;
+  to += done / 3 * 4;
+#endif
   for (; size >= 3; size -= 3, from += 3, to += 4) {
     const uint32_t bits = static_cast<uint32_t>(from[0]) << 16 | static_cast<uint32_t>(from[1]) << 8 | from[2];
     std::memcpy(to, kPairs.at[bits >> 12], 2);

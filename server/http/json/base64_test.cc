@@ -26,6 +26,13 @@ TEST(Base64, EncodesStandardPadded) {
   EXPECT_EQ(encoded(std::string_view("\0\xff\x10", 3)), "AP8Q");
 }
 
+TEST(Base64, LongInputUsesTheWholeStandardAlphabet) {
+  std::string text = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  for (size_t shift = 0; shift < text.size(); ++shift, text = text.substr(1) + text[0]) {
+    EXPECT_EQ(encoded(decoded(text)), text);
+  }
+}
+
 TEST(Base64, EveryLengthAndByteComesBack) {
   std::string bytes;
   for (int i = 0; i < 600; ++i) {

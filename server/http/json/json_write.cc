@@ -7,6 +7,7 @@
 #include "base/json_string.h"
 #include "http/json/base64.h"
 #include "http/json/json_table.h"
+#include "http/json/key_value.h"
 
 namespace http::json {
 namespace {
@@ -22,6 +23,9 @@ class Writer {
   explicit Writer(std::string& out) : out_(out) {}
 
   void message(const Message& message, const Table& table) {
+    if (table.prototype == &mvccpb::KeyValue::default_instance()) {
+      return append_key_value(out_, static_cast<const mvccpb::KeyValue&>(message));
+    }
     out_ += '{';
     const size_t empty = out_.size();
     for (const Field& field : table.fields) {
@@ -51,7 +55,7 @@ class Writer {
     out_.append(text);
   }
 
-  // Key, number and closing quote in one piece: these are most of what a key-value pair consists of.
+  // Key, number and closing quote in one piece.
   template <class Integer>
   void quoted_number(const Field& field, Integer value, size_t empty) {
     char piece[96];

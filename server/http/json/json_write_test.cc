@@ -36,6 +36,23 @@ TEST(JsonWrite, IntegersOf64BitsAreStringsAndNamesAreSnakeCase) {
                                R"("prev_kv":{"key":"YQ==","create_revision":"5","value":"AP8="}})");
 }
 
+TEST(JsonWrite, KeyValuesFromEmptyToLongest) {
+  ASSERT_EQ(mvccpb::KeyValue::descriptor()->field_count(), 6) << "append_key_value() must write every field";
+  mvccpb::KeyValue kv;
+  EXPECT_EQ(written(kv), "{}");
+  constexpr int64_t kLeast = std::numeric_limits<int64_t>::min();
+  kv.set_lease(kLeast);
+  EXPECT_EQ(written(kv), R"({"lease":"-9223372036854775808"})");
+  kv.set_key("k");
+  kv.set_create_revision(kLeast + 1);
+  kv.set_mod_revision(kLeast + 2);
+  kv.set_version(kLeast + 3);
+  kv.set_value("v");
+  EXPECT_EQ(written(kv),
+            R"({"key":"aw==","create_revision":"-9223372036854775807","mod_revision":"-9223372036854775806",)"
+            R"("version":"-9223372036854775805","value":"dg==","lease":"-9223372036854775808"})");
+}
+
 TEST(JsonWrite, EnumsByNameOrElseByNumber) {
   etcdserverpb::WatchResponse response;
   response.add_events()->mutable_kv()->set_key("k");

@@ -72,6 +72,20 @@ TEST(Base64, RefusesInvalidText) {
   EXPECT_EQ(*base64_decode("YWI="), "ab");
 }
 
+TEST(Base64, ChecksEveryCharacterAtEveryPosition) {
+  constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  for (const std::size_t size : {20, 24, 36, 40}) {
+    for (std::size_t position = 0; position + 1 < size; ++position) {
+      for (int character = 0; character < 256; ++character) {
+        std::string text(kAlphabet.substr(0, size));
+        text[position] = static_cast<char>(character);
+        const auto bytes = base64_decode(text);
+        ASSERT_EQ(bytes ? base64_encode(*bytes) : "", kAlphabet.find(text[position]) == kAlphabet.npos ? "" : text);
+      }
+    }
+  }
+}
+
 TEST(Base64, KeepsAllBytes) {
   std::string bytes;
   for (int i = 0; i < 256; ++i) bytes += static_cast<char>(i);
