@@ -3,6 +3,9 @@
 // A waiter watches the second key ahead of it, and so learns that it is next while the last one still holds the lock.
 // It then watches the whole range, which shows both that key's deletion and that its own key still exists. The lock
 // therefore changes hands without a read.
+//
+// No key can appear ahead of a waiter, so a stale read is enough to choose the key to watch. It saves the cluster a
+// round of heartbeats. Every other conclusion needs a linearizable read.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -34,6 +37,8 @@ class QueueWaiter final : public Waiter {
   Txn delete_stale_key() const;
   bool sees_own_key() const { return hold_.key().starts_with(hold_.name().range); }  // false for a read lock
   bool is_contender(const KeyValue& kv) const;
+  Next read_locally(Revision at_least);
+  bool shows_contender_ahead(const TxnResult& result) const;
   Next await(const KeyValue& kv, bool last, Revision read_at);
 
   Hold& hold_;
@@ -43,6 +48,7 @@ class QueueWaiter final : public Waiter {
   std::string awaited_;
   bool next_in_line_ = false;  // no other key is ahead, and the range is watched
   Revision watch_from_{};
+  std::int64_t local_from_ = 0;  // if not 0, the next read is serializable, and counts from this revision on
 };
 
 // Adopting the key of an earlier hold would take over its place in the queue, its token and its value.
@@ -86,6 +92,7 @@ Txn QueueWaiter::request() const {
   if (step_ == Step::kReadPredecessor) {
     older.order = SortOrder::kDescend;
     older.limit = 2;
+    older.serializable = local_from_ != 0;
   }
   txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(op::range(std::move(older)));
   return txn;
@@ -93,6 +100,9 @@ Txn QueueWaiter::request() const {
 
 // A data key fails the wait only once it is the oldest key: until then, the holder that wrote it may still delete it.
 Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
+  const std::int64_t local_from = std::exchange(local_from_, 0);
+  if (local_from != 0 && (number(result.revision) < local_from || !shows_contender_ahead(result)))
+    return Next::kRequest;
   const Step step = std::exchange(step_, Step::kReadPredecessor);
   if (step == Step::kDeleteStale || (step == Step::kEnqueue && found_stale_key(result))) {
     step_ = step == Step::kEnqueue ? Step::kDeleteStale : Step::kEnqueue;
@@ -122,7 +132,7 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   if (step != Step::kReadPredecessor) set_blocker(older);
   if (step == Step::kEnqueue) {
     const bool only_other = sees_own_key() && (*range)->count == 2 && is_contender(older);
-    return only_other ? await(older, true, result.revision) : Next::kRequest;
+    return only_other ? await(older, true, result.revision) : read_locally(result.revision);
   }
   if (auto checked = check_not_below(hold_.name(), older.key); !checked) return fail(std::move(checked.error()));
   if (step != Step::kReadPredecessor || !sees_own_key()) return await(older, false, result.revision);
@@ -132,6 +142,17 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
 
 bool QueueWaiter::is_contender(const KeyValue& kv) const {
   return !is_marker_key(kv) && !is_data_key(kv) && check_not_below(hold_.name(), kv.key).has_value();
+}
+
+Waiter::Next QueueWaiter::read_locally(Revision at_least) {
+  local_from_ = number(at_least);
+  return Next::kRequest;
+}
+
+bool QueueWaiter::shows_contender_ahead(const TxnResult& result) const {
+  const KeyValue ahead = key_in(result, 0);
+  return result.succeeded && !ahead.key.empty() && number(ahead.create_revision) < hold_.revision() &&
+         is_contender(ahead);
 }
 
 Waiter::Next QueueWaiter::await(const KeyValue& kv, bool last, Revision read_at) {
@@ -152,7 +173,9 @@ Waiter::Next QueueWaiter::on_batch(const WatchBatch& batch) {
   const auto deletes = [&batch](const std::string& key) {
     return std::ranges::any_of(batch.events, [&key](const Event& event) { return event.kv.key == key; });
   };
-  if (!next_in_line_ || batch.gap || deletes(hold_.key())) return Next::kRequest;
+  if (batch.gap || deletes(hold_.key())) return Next::kRequest;
+  // A reader watches the last key ahead of it, so its next read usually acquires the lock.
+  if (!next_in_line_) return sees_own_key() ? read_locally(batch.revision) : Next::kRequest;
   if (!deletes(awaited_)) return Next::kWatch;
   hold_.existed_at(batch.revision);
   return Next::kAcquired;
