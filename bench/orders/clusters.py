@@ -3,8 +3,10 @@ import json
 import re
 import shlex
 import socket
+import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -23,6 +25,24 @@ class Cluster(NamedTuple):
     version: str  # as the running server reports it
 
 
+class Links(NamedTuple):
+    """The network between the servers."""
+    proxy: Path  # delay_proxy
+    delay_ms: float  # in each direction
+
+    def route(self, cleanup: ExitStack, port: int) -> int:
+        """Returns the port through which the other servers reach `port`."""
+        if not self.delay_ms:
+            return port
+        front: int = reserve_port()
+        command = [str(argument) for argument in (self.proxy, round(1000 * self.delay_ms), front, port)]
+        process = cleanup.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
+        cleanup.callback(process.kill)
+        if not process.stdout or not process.stdout.readline():
+            raise RuntimeError(f"{self.proxy} did not start")
+        return front
+
+
 def get_json(server: Server, path: str) -> Any:
     with closing(server.connect()) as connection:
         connection.request("GET", path)
@@ -30,8 +50,9 @@ def get_json(server: Server, path: str) -> Any:
 
 
 @contextmanager
-def etcd_compatible(program: Path) -> Iterator[Cluster]:
-    with running_cluster(shlex.quote(str(program)) + " {flags}", SIZE) as members:
+def etcd_compatible(program: Path, links: Links) -> Iterator[Cluster]:
+    template = shlex.quote(str(program)) + " {flags}"
+    with ExitStack() as proxies, running_cluster(template, SIZE, partial(links.route, proxies)) as members:
         settle(members)
         release = re.search(r'conclave_build_info{.*?version="(.*?)"', members[0].metrics())
         version = f"Conclave {release[1]}" if release else "etcd " + get_json(members[0], "/version")["etcdserver"]
@@ -65,15 +86,17 @@ def zookeeper_command(server: Peer, word: bytes) -> str:
 
 
 @contextmanager
-def zookeeper() -> Iterator[Cluster]:
+def zookeeper(links: Links) -> Iterator[Cluster]:
     """The endpoint is the leader. The tick and the two limits are those of Debian's zoo.cfg."""
     with ExitStack() as cleanup:
         servers = {number: cleanup.push(Peer("java")) for number in range(1, SIZE + 1)}
+        routes = {number: links.route(cleanup, server.peer_port) for number, server in servers.items()}
         for number, server in servers.items():
+            ports = routes | {number: server.peer_port}  # a server listens on its own entry
             settings = ["tickTime=2000", "initLimit=10", "syncLimit=5", f"dataDir={server.folder}",
                         "clientPortAddress=127.0.0.1", f"clientPort={server.port}", "maxClientCnxns=0",
                         "admin.enableServer=false", "4lw.commands.whitelist=srvr,envi",
-                        *(f"server.{n}=127.0.0.1:{peer.peer_port}:{peer.gossip_port}" for n, peer in servers.items())]
+                        *(f"server.{n}=127.0.0.1:{ports[n]}:{peer.gossip_port}" for n, peer in servers.items())]
             server.write("myid", str(number))
             server.flags = ["-cp", ZOOKEEPER_JAR, "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                             server.write("zoo.cfg", "\n".join(settings))]

@@ -24,8 +24,8 @@ import clusters
 from client_builds import build_go_client, build_released_client
 
 # A workload's name ends in its number of threads. A target is the least ratio of the SDK on Conclave to Go on etcd.
-TARGETS = {"order-1": 2, "order-64": 4, "fused-1": None, "fused-64": None, "hot-16": 3, "hot-128": 3, "put-64": 4,
-           "get-1": 3, "get-64": 4, "list-1": 2}
+TARGETS = {"order-1": 2.5, "order-64": 4, "fused-1": None, "fused-64": None, "hot-16": 3.5, "hot-128": 3.5,
+           "put-64": 4.5, "get-1": 3, "get-64": 4, "list-1": 3}
 LATENCIES = ["discover-1", "churn-1"]
 COMMON = ["order-1", "order-64", "reuse-1", "reuse-64", "hot-16", *LATENCIES]  # what every system can run
 UNITS = {"rate": "operations/s", "cpu": "µs of client CPU per operation", "median": MS, "p99": MS}
@@ -43,12 +43,14 @@ class Stack:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=Path, default="build", metavar="DIRECTORY",
-                        help="has bin/conclave and bench/orders_client; default: build")
+                        help="has bin/conclave and the programs in bench/; default: build")
     parser.add_argument("--peers", type=Path, default="build/peers", metavar="DIRECTORY",
                         help="from peers.sh; default: build/peers")
     parser.add_argument("--release", type=Path, metavar="DIRECTORY",
                         help="add the SDK and server that `scripts/build-release 0.2.0 conclave conclave_sdk` built there")
     parser.add_argument("--all-systems", action="store_true", help="add ZooKeeper and Consul")
+    parser.add_argument("--delay", type=float, default=0, metavar="MS",
+                        help="between the servers, in each direction; leaves out Consul and the targets")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
     parser.add_argument("--seconds", type=float, default=3, help="of one measurement, times 10 for discover-1; default: 3")
     parser.add_argument("--warm-up", type=float, default=1, metavar="SECONDS", help="default: 1")
@@ -62,23 +64,27 @@ def parse_arguments() -> argparse.Namespace:
         parser.error(f"unknown workload for these systems: {', '.join(unknown)}")
     if min(args.rounds, args.seconds, args.warm_up, args.jvm_warm_up) <= 0:
         parser.error("the number of rounds and all durations must be positive")
+    if not 0 <= args.delay <= 100:
+        parser.error("--delay must be between 0 and 100")
     args.workloads = args.workloads or (COMMON if args.all_systems else list(TARGETS))
     return args
 
 
 def build_stacks(args: argparse.Namespace) -> dict[str, Stack]:
     def stack(client: list[str | Path], server: Path) -> Stack:
-        return Stack(client, partial(clusters.etcd_compatible, server), args.warm_up)
+        return Stack(client, partial(clusters.etcd_compatible, server, links), args.warm_up)
 
     programs, conclave = args.build.resolve() / "bench", args.build / "bin/conclave"
+    links = clusters.Links(programs / "delay_proxy", args.delay)
     go = build_go_client(programs)
     stacks = {SDK: stack([programs / "orders_client"], conclave), ETCD: stack([go, "etcd"], args.peers / "etcd")}
     if args.release:
         client = build_released_client(HERE / "client.cc", args.release, programs / "orders_released_client")
         stacks["Release"] = stack([client], args.release / "bin/conclave")
     if args.all_systems:
-        stacks["ZooKeeper"] = Stack([go, "zookeeper"], clusters.zookeeper, args.jvm_warm_up)
-        stacks["Consul"] = Stack([go, "consul"], partial(clusters.consul, args.peers / "consul"), args.warm_up)
+        stacks["ZooKeeper"] = Stack([go, "zookeeper"], partial(clusters.zookeeper, links), args.jvm_warm_up)
+        if not args.delay:  # Consul's servers learn each other's ports by gossip, which bypasses the proxies
+            stacks["Consul"] = Stack([go, "consul"], partial(clusters.consul, args.peers / "consul"), args.warm_up)
     else:
         stacks[GO_ON_CONCLAVE] = stack([go, "etcd"], conclave)
     return stacks
@@ -145,7 +151,7 @@ def main() -> int:
         for key, row in rows.items():
             if key.endswith(":cpu"):
                 continue
-            target, reached = TARGETS.get(workload), lead(row, ETCD)
+            target, reached = None if args.delay else TARGETS.get(workload), lead(row, ETCD)
             below = bool(target and reached and reached < target)
             missed |= below
             cells = [f"`{key.removesuffix(':rate')}`{noise_warning(row)}", *(cell(table, key, name) for name in stacks),
@@ -154,8 +160,11 @@ def main() -> int:
             print(f"| {' | '.join(cells)} |", flush=True)
         if args.json:
             versions = {name: stack.version for name, stack in stacks.items()}
-            args.json.write_text(json.dumps({"versions": versions, "rows": table}, indent=1) + "\n")
+            results = {"versions": versions, "delay_ms": args.delay, "rows": table}
+            args.json.write_text(json.dumps(results, indent=1) + "\n")
     print(f"\nMedians of {args.rounds} round(s); client CPU time per operation in parentheses.")
+    if args.delay:
+        print(f"Traffic between the servers was delayed by {args.delay:g} ms in each direction.")
     print("; ".join(f"{name}: {stack.version}" for name, stack in stacks.items()) + ".")
     return 1 if missed or any(None in row["median"].values() for row in table.values()) else 0
 

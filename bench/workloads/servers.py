@@ -2,7 +2,7 @@
 import re
 import shlex
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from http.client import HTTPException
 from pathlib import Path
@@ -89,16 +89,18 @@ class Member(Server):
 
 
 @contextmanager
-def running_cluster(template: str, size: int) -> Iterator[list[Member]]:
+def running_cluster(template: str, size: int, route: Callable[[int], int] = lambda port: port) -> Iterator[list[Member]]:
+    """`route` returns the port through which the other members reach a peer port."""
     with ExitStack() as cleanup:
         members = [cleanup.push(Member(template, f"m{index}")) for index in range(size)]
         if "{tls}" in template:
             authority = Authority(members[0].folder)
             for member in members:
                 member.use_tls(authority)
-        peers = ",".join(f"{member.name}={member.scheme}://127.0.0.1:{member.peer_port}" for member in members)
+        urls = {member.name: f"{member.scheme}://127.0.0.1:{route(member.peer_port)}" for member in members}
+        peers = ",".join(f"{name}={url}" for name, url in urls.items())
         for member in members:
-            member.flags += ["--initial-cluster", peers]
+            member.flags += ["--initial-cluster", peers, "--initial-advertise-peer-urls", urls[member.name]]
             member.start(wait=False)
         for member in members:
             member.wait_ready()
