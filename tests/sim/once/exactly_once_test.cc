@@ -185,9 +185,11 @@ TEST(ExactlyOnce, AForcedStartAppliesTheLoggedWritesAndThenEndsTheIdentities) {
     Scenario scenario({});
     ASSERT_TRUE(await_once_enabled(scenario));
     const Bytes client = registered_client(scenario, 0);
-    const int64_t revision = client_is_in_store ? scenario.fill(120, 2000) : 1;  // enough for a checkpoint
+    // Ends with a checkpoint, so that the following writes do not cause one.
+    const int64_t revision = client_is_in_store ? scenario.fill(1, 240'000) : 1;
     const auto applied = [revision](int later) { return "applied at " + std::to_string(revision + later); };
     scenario.run_for(seconds(1));
+    ASSERT_EQ(scenario.member(0).state().store.wal_bytes == 0, client_is_in_store);
     ASSERT_EQ(once_result(scenario, 0, numbered_put(client, 1)), applied(1));
     ASSERT_EQ(once_result(scenario, 0, numbered_put(client, 2)), applied(2));
     ASSERT_TRUE(scenario.await_equal());
