@@ -27,11 +27,14 @@ void HandlerQueue::push(std::function<void()> handler) {
 void HandlerQueue::dispatch(std::function<void()> handler) {
   if (!bypass_) return push(std::move(handler));
   ++bypassing_handlers;
+  std::exception_ptr thrown;
   try {
     handler();
   } catch (...) {
-    push([thrown = std::current_exception()] { std::rethrow_exception(thrown); });  // the pool logs and counts it
+    thrown = std::current_exception();
   }
+  // The pool logs and counts it. It gets the only reference, because ThreadSanitizer cannot see the reference count.
+  if (thrown) push([owned = std::move(thrown)] { std::rethrow_exception(owned); });
   handler = nullptr;  // it may own the client's last object
   --bypassing_handlers;
 }
