@@ -25,7 +25,8 @@ class FreeDescriptors {
  public:
   explicit FreeDescriptors(int count) {
     EXPECT_EQ(::getrlimit(RLIMIT_NOFILE, &before_), 0);
-    const rlimit low{.rlim_cur = 256, .rlim_max = before_.rlim_max};
+    // Another thread may still be closing descriptors, so "none" allows only the numbers of the standard streams.
+    const rlimit low{.rlim_cur = count == 0 ? 3U : 256U, .rlim_max = before_.rlim_max};
     EXPECT_EQ(::setrlimit(RLIMIT_NOFILE, &low), 0);
     for (int fd = 0; (fd = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;) taken_.push_back(fd);
     for (int i = 0; i < count; ++i) release_one();
