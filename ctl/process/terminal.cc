@@ -54,6 +54,13 @@ bool ControllingTerminal::lend(pid_t to) const {
   return has_shell;
 }
 
+void reserve_continue_signal() {
+  sigset_t signals;
+  ::sigemptyset(&signals);
+  ::sigaddset(&signals, SIGCONT);
+  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+}
+
 void stop_job(int number, bool whole_group) {
   const ScopedDisposition stops(number, SIG_DFL);
   ::kill(whole_group ? 0 : ::getpid(), number);

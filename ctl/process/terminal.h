@@ -25,6 +25,10 @@ class ControllingTerminal {
   const int descriptor_;
 };
 
+// Blocks SIGCONT outside lend(). If another thread took the signal, lend() would stop the job again instead of
+// returning. Call it before any thread starts: SDK callbacks run with the signal mask that they inherit.
+void reserve_continue_signal();
+
 // Sends a stop signal to this process or its whole group, bypassing its handler. Returns when the process continues.
 void stop_job(int number, bool whole_group);
 

@@ -1,5 +1,6 @@
 """The process tree of a wrapped command: termination, suspension and the terminal."""
 import contextlib
+import fcntl
 import os
 import shlex
 import signal
@@ -196,6 +197,19 @@ class JobControl(ClusterTest):
         service = shlex.join([*self.ctl.command, "service", "register", "bg", "h:1", "--drain-time=200ms", "--", "cat"])
         for job in (self.locked(self.READ), service):
             self.type(job + " & wait $!\n", "Stopped")
+            self.kill_job()
+
+    def test_job_that_stopped_during_a_callback_can_be_killed(self):
+        for attempt in range(8):  # The kernel chooses the thread that gets SIGCONT.
+            reader, log = os.pipe()
+            self.addCleanup(os.close, reader)
+            self.addCleanup(os.close, log)
+            size = os.write(log, bytes(fcntl.fcntl(log, fcntl.F_GETPIPE_SZ)))  # blocks the callback that logs the registration
+            get = shlex.join([*self.ctl.command, "get", f"/services/busy/{attempt}"])
+            job = [*self.ctl.command, "service", "register", "busy", "h:1", f"--id={attempt}", "--drain-time=0s", "--",
+                   "sh", "-c", f'until [ -n "$({get})" ]; do :; done; exec cat']
+            self.type(f"{shlex.join(job)} 2>/proc/{os.getpid()}/fd/{log} & wait $!; echo waited$((1))\n", "waited1")
+            os.read(reader, size)
             self.kill_job()
 
     def test_script_gets_the_terminal_back(self):
