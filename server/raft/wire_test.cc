@@ -101,6 +101,21 @@ TEST(Wire, TheBytesOfVersionOne) {
   EXPECT_EQ(encoded(message), expected);
 }
 
+TEST(Wire, CommitMayWaitUsesTheLayoutOfVersionOne) {
+  Bytes golden("\x01\x04\x00\x00", 4);
+  for (const uint64_t number : {1, 2, 3, 5, 0, 4, 0, 0, 1}) append_integer(golden, number);
+  append_integer(golden, uint32_t{0});
+  const Message message{.type = MessageType::kAppendResponse,
+                        .from = 1,
+                        .to = 2,
+                        .term = 3,
+                        .log_index = 5,
+                        .commit = 4,
+                        .read_round = kCommitMayWait};
+  EXPECT_EQ(encoded(message), golden);
+  expect_equal(decode(as_bytes(golden)).value(), message);
+}
+
 TEST(Wire, RefusesWhatIsCutOffOrTooLong) {
   const Bytes bytes = encoded(append_message());
   for (size_t length = 0; length < bytes.size(); ++length) {
