@@ -8,7 +8,6 @@ void CommitNotices::begin_step(bool awaited, Time now) {
   if (awaited) prompt_until_ = now + kPromptFor;
   node_.let_commit_wait(now >= prompt_until_);
   if (now < due_) return;
-  if (withholding_) dprintf(2, "WITHHELD\n");  // EXP
   node_.announce_commit();
   due_ = kWhenWoken;
   withholding_ = false;
