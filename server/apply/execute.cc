@@ -1,6 +1,8 @@
 #include "apply/execute.h"
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 
 #include "apply/authorize.h"
 #include "apply/entry_version.h"
@@ -266,7 +268,9 @@ Status check_command(const Bytes& data) {
 Result<Executed> execute(Batch& batch, const LogEntry& log, const Responses& responses) {
   if (log.data->empty()) return Executed{};  // the no-op with which a leader begins its term
   if (log.type == EntryType::kMembership) return execute_membership(batch, log);
-  Entry entry;
+  alignas(std::max_align_t) std::array<char, 4096> block;  // enough for the messages of a usual transaction
+  google::protobuf::Arena arena(block.data(), block.size());
+  Entry& entry = *google::protobuf::Arena::CreateMessage<Entry>(&arena);
   if (!parse_nested(*log.data, &entry)) return ::fail(cannot_read(log));
   if (entry.version() > kEntryVersion) {
     return ::fail(Code::kFailedPrecondition, "entry " + std::to_string(log.index) + " of the log has version " +

@@ -13,6 +13,7 @@ namespace http {
 namespace {
 
 constexpr std::string_view kResendLine = R"({"resend":true})";
+constexpr size_t kUsualLineBytes = 512;
 
 // The outcome of one call: its text, or the encoded response of a write. That is not copied, because its memory is
 // accounted for until it is destroyed.
@@ -57,6 +58,7 @@ class BatchResponses final : public ReplyTarget {
   void answer_now(uint64_t call, const Message& response) override {
     if (kinds_[call].read_only && !reserve(response.ByteSizeLong())) return give_up(call);
     std::string line;
+    line.reserve(kUsualLineBytes);
     json::append(line, response);
     finish(call, {std::move(line)}, Code::kOk);
   }

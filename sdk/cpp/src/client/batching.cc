@@ -17,9 +17,9 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr int kUnbatchedInFlight = 4;  // calls
-constexpr std::chrono::milliseconds kGather{2};
-constexpr std::size_t kBatchCallsMax = 64;
+constexpr int kUnbatchedInFlight = 4;            // calls
+constexpr std::chrono::milliseconds kGather{4};  // about the latency of a write under load
+constexpr std::size_t kBatchCallsMax = 32;       // the member works on one batch while the next is filled
 
 }  // namespace
 

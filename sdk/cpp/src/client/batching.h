@@ -1,5 +1,5 @@
 // Sends concurrent KV calls to a member in one request (POST /v3/kv/batch), which saves most of their system calls on
-// both sides. A call waits for others only while several are in flight to its member, and for at most 2 ms.
+// both sides. A call waits for others only while several are in flight to its member, and for at most 4 ms.
 //
 // The calls stay independent: each has its own response, deadline and outcome. Thread-safe.
 #pragma once
