@@ -41,6 +41,17 @@ TEST(CostlyWrites, AKeepaliveWaitsOnlyForEntriesThatConcernItsLease) {
   EXPECT_EQ(granted->value().value(), kTtl);
 }
 
+TEST(CostlyWrites, ALargeWriteStartsACheckpointAtOnce) {
+  constexpr size_t kThreshold = 256 << 10;
+  Scenario scenario({.options = [](member::Options& options) { options.checkpoint_from_bytes = kThreshold; }});
+  const size_t leader = scenario.await_leader();
+  for (int i = 0; i < 5; ++i) {
+    scenario.must(leader, command::put("k", std::string(kThreshold, 'x')));
+    scenario.run_for(milliseconds(100));  // less than the checkpoint stage's polling interval
+    EXPECT_LT(scenario.member(leader).state().store.wal_bytes, kThreshold) << i;
+  }
+}
+
 TEST(CostlyWrites, AllMembersTogetherExceedTheQuotaByAFewWindows) {
   constexpr int64_t kQuota = 2 << 20;
   constexpr size_t kValueBytes = 50'000;
