@@ -9,7 +9,6 @@
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/process/guard.h"
-#include "ctl/process/terminal.h"
 
 namespace ctl {
 namespace {
@@ -29,7 +28,6 @@ int main(int argc, char** argv) {
   std::setlocale(LC_CTYPE, "C.UTF-8");  // for the display width of table cells
   try {
     ctl::run_if_guard(argc, argv);
-    ctl::reserve_continue_signal();
     ctl::run_command_line({argv + 1, argv + argc});
     ctl::flush_output();
     return static_cast<int>(ctl::Exit::kSuccess);

@@ -213,7 +213,7 @@ conclave::Result<GuardHandle> spawn_guard(std::vector<std::string> command,
 }
 
 void run_if_guard(int argc, char** argv) {
-  if (argc < 4 || std::strcmp(argv[0], kGuardName) != 0) return;
+  if (argc < 4 || std::strcmp(argv[0], kGuardName) != 0) return reserve_continue_signal();
   Guard(std::stoi(argv[1]), argv + 3, std::strcmp(argv[2], "fg") == 0).run();
   ::_exit(0);
 }

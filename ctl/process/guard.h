@@ -53,6 +53,7 @@ conclave::Result<GuardHandle> spawn_guard(std::vector<std::string> command,
                                           const std::map<std::string, std::string>& variables, bool foreground);
 
 // Does not return if this process was started by spawn_guard().
+// In any other process, it sets the signal mask that a wrapper needs, so it must precede the start of any thread.
 void run_if_guard(int argc, char** argv);
 
 }  // namespace ctl
