@@ -46,17 +46,20 @@ class Backend(http.server.ThreadingHTTPServer):
     """`statuses` has the status of a path, or a queue for which its requests wait."""
 
     request_queue_size = 128
+    started = False
 
     def __init__(self, host="127.0.0.1", tls=None):
-        super().__init__((host, reserve_port()), Handler)
+        super().__init__((host, reserve_port(host)), Handler)
         self.statuses, self.requests = {}, collections.defaultdict(list)
         self.address = f"{host}:{self.server_port}"
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+        self.started = True
 
     def server_close(self):
-        self.shutdown()
+        if self.started:  # A failed bind also calls this, and shutdown() would then wait forever.
+            self.shutdown()
         super().server_close()
 
     def wait_for_probes(self, *names, count=1):
