@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -26,9 +27,6 @@ class Administration : public ::testing::TestWithParam<const char*> {
  protected:
   ClientOptions options() const { return {.endpoints = {server.endpoint()}, .call_timeout = 30s}; }
   bool is_etcd_3_4() const { return member.status().or_throw().version.starts_with("3.4."); }
-  void fill() const {
-    for (int i = 0; i < 4; ++i) client.put("large" + std::to_string(i), std::string(1'000'000, 'x')).or_throw();
-  }
 
   testing::TestServer server{testing::with_fast_hashing({.program = GetParam()})};
   Client client = Client::open(options()).or_throw();
@@ -37,6 +35,10 @@ class Administration : public ::testing::TestWithParam<const char*> {
 };
 INSTANTIATE_TEST_SUITE_P(Servers, Administration, ::testing::Values("", CONCLAVE_ETCD),
                          [](const auto& server) { return server.index == 0 ? "default" : "etcd"; });
+
+void fill(const Client& client) {
+  for (int i = 0; i < 4; ++i) client.put("large" + std::to_string(i), std::string(1'000'000, 'x')).or_throw();
+}
 
 std::string unused_peer_url() { return "http://127.0.0.1:" + std::to_string(testing::reserve_port()); }
 
@@ -121,7 +123,7 @@ TEST_P(Administration, FetchesPagesWithoutLoggingIn) {
 }
 
 TEST_P(Administration, StreamsASnapshot) {
-  fill();
+  fill(client);
   std::uint64_t received = 0;
   std::uint64_t announced = 0;
   const auto count = [&](std::string_view bytes, std::uint64_t total) {
@@ -145,7 +147,15 @@ TEST_P(Administration, StreamsASnapshot) {
 }
 
 TEST_P(Administration, APausedStreamReadsNothingAndBlocksNoOtherCall) {
-  fill();
+  fill(client);
+  // etcd 3.4's gateway can cut off a large response that starts during another (grpc-go issue 5358). Its second
+  // download therefore comes from another server, through the same transport.
+  std::optional<testing::TestServer> other;
+  if (is_etcd_3_4()) {
+    other.emplace(testing::with_fast_hashing({.program = GetParam()}));
+    member = Maintenance::open(options(), other->endpoint()).or_throw();
+    fill(member.client());
+  }
   const auto bytes = std::make_shared<std::atomic<std::size_t>>(0);
   const auto done = std::make_shared<std::atomic<bool>>(false);
   server.pause();
