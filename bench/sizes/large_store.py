@@ -5,7 +5,7 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from workloads.measurements import expect
@@ -33,10 +33,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def evict_from_page_cache(directory: str) -> None:
-    """A small store fits in the page cache and a large one may not. Their restart times compare only if both are cold."""
+    """A small store fits in the page cache and a large one may not. Their times compare only if both are cold."""
     for path in Path(directory).rglob("*"):
         if path.is_file():
-            with path.open("rb") as file:
+            with suppress(FileNotFoundError), path.open("rb") as file:  # a running member removes old files
                 os.fdatasync(file.fileno())
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
@@ -143,6 +143,7 @@ class LargeStore:
         old.kill()
         shutil.rmtree(old.folder)
         os.sync()
+        evict_from_page_cache(target.folder)  # the source of the snapshot
         with self.phase("new member", self.args.join_writes * 1e6 / JOIN_PUT_BYTES, JOIN_PUT_BYTES):
             urls = {member.name: f"http://127.0.0.1:{member.peer_port}" for member in [*self.members, new]}
             added = target.call("cluster/member/add", peerURLs=[urls[new.name]], isLearner=True)["member"]["ID"]
