@@ -40,7 +40,7 @@ class Hold(Resource):
 
     @property
     def held(self) -> bool:
-        """False once it is lost or released. Reads the clock, so it is accurate even directly after a pause."""
+        """False once it is lost or released. Reads the clock, so it detects an expiry even directly after a pause."""
         pointer = self._pointer
         return pointer is not None and self._is_open() and bool(self._function("held")(pointer))
 
