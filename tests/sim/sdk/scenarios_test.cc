@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include <set>
+#include <stop_token>
+#include <vector>
 
 #include "client/core.h"
 #include "conclave/barrier.h"
@@ -67,6 +69,25 @@ TEST(Scenario, AnEnterThatLosesItsSessionDoesNotClaimThatNothingHappened) {
 
 conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
 
+TEST(Scenario, ABlockedLostCallbackDoesNotDelayTheOtherLockOfItsSession) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const auto first = conclave::Mutex(session, "first").lock().or_throw();
+    const auto second = conclave::Mutex(session, "second").lock().or_throw();
+    std::vector<Time> fired;
+    const auto block = [&] {
+      fired.push_back(sim.scheduler.now());
+      sim.scheduler.run_for(2s);
+    };
+    const std::stop_callback on_first(first.lost(), block);
+    const std::stop_callback on_second(second.lost(), block);
+    sim.network.hold_requests(0, true);  // the session expires, and no watch reports the keys' deletion
+    ASSERT_TRUE(sim.scheduler.run_until([&] { return fired.size() == 2; }, 1min));
+    sim.network.hold_requests(0, false);
+    EXPECT_LT(fired[1] - fired[0], 100ms);
+  });
+}
+
 TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {
   play([](Simulation& sim, const conclave::Client& client) {
     const auto session = conclave::Session::open(client).or_throw();
@@ -127,6 +148,59 @@ TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
     sim.network.lose_next_read();
     sim.network.lose_next_read();  // its first copy; the second needs the budget
     EXPECT_TRUE(client.get("key", {.call = {.timeout = 10min}}));
+  });
+}
+
+// Three copies follow within 3 s, and the others at 13, 26 and 52 s.
+TEST(Scenario, ALongCallOutlastsSilentConnectionsToItsOnlyEndpoint) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const auto seconds_since = [&sim](Time began) { return (sim.scheduler.now() - began) / 1s; };
+    for (int i = 0; i < 6; ++i) sim.network.lose_next_read();
+    const Time read_at = sim.scheduler.now();
+    EXPECT_TRUE(client.get("key", {.call = {.timeout = 2min}}));
+    EXPECT_EQ(seconds_since(read_at), 52);
+
+    for (int i = 0; i < 4; ++i) sim.network.lose_next_response();
+    const Time written_at = sim.scheduler.now();
+    EXPECT_TRUE(client.commit(put("value"), {.timeout = 2min}));
+    EXPECT_EQ(seconds_since(written_at), 13);
+    EXPECT_EQ(sim.history().changes("data").size(), 1U);
+  });
+}
+
+TEST(Scenario, AReadWhoseResponseStopsAfterItsHeadersIsRepeated) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    sim.network.lose_next_read_after_headers();
+    const Time began = sim.scheduler.now();
+    EXPECT_TRUE(client.get("key", {.call = {.timeout = 2min}}));
+    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 10);
+  });
+}
+
+TEST(Scenario, ALateCopyOfAWriteWaitsForTheRetryBudget) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.put("data", "first"));
+    for (int i = 0; i < 4; ++i) sim.network.lose_next_request();
+    auto& budget = conclave::internal::Access::core(client).budget();
+    sim.after(5s, [&] {
+      while (budget.take(conclave::internal::TimePoint(sim.scheduler.now()))) {
+      }
+    });
+    EXPECT_TRUE(client.commit(put("second"), {.timeout = 10min}));
+    EXPECT_EQ(sim.history().changes("data").size(), 2U);
+  });
+}
+
+TEST(Scenario, AWriteOutlastsTwoStalledHandshakes) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.put("data", "first"));
+    conclave::internal::Access::core(client).endpoints().member(0)->forget_idle();
+    sim.network.handshake = 1h;
+    sim.after(5s, [&sim] { sim.network.handshake = {}; });
+    const Time began = sim.scheduler.now();
+    EXPECT_TRUE(client.commit(put("second"), {.timeout = 2min}));
+    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 13);
+    EXPECT_EQ(sim.history().changes("data").size(), 2U);
   });
 }
 

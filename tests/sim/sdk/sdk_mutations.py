@@ -40,7 +40,7 @@ TABLE = [
     Mutation("commit_after_key_is_gone", "a commit takes the previous commit's write for its own", SCENARIOS, [
         (SRC + "fallback/marked_writer.cc", "    if (gone_) co_return fail(key_gone_);\n", ""),
     ]),
-    Mutation("lost_fires_in_sequence", "a blocked lost() callback of one lock delays those of its session's others", SDK, [
+    Mutation("lost_fires_in_sequence", "a blocked lost() callback of one lock delays those of its session's others", SCENARIOS, [
         (SRC + "lock/ownership.cc", "  session_->core().firing().fire(lost_);\n  end();", "  lost_.request_stop();\n  end();"),
     ]),
     Mutation("session_shares_its_token", "a blocked callback on Session::lost() delays the locks' lost()", SDK, [
@@ -101,6 +101,9 @@ TABLE = [
     ]),
     Mutation("refused_hedge_is_final", "a read on a silent connection is not repeated after the retry budget refills", SCENARIOS, [
         (SRC + "client/rpc.cc", "      return wait_on(attempt_);  // the budget refills", "      return;"),
+    ]),
+    Mutation("second_handshake_is_final", "a write waits for a stalled handshake until its deadline", SCENARIOS, [
+        (SRC + "client/rpc.cc", "if (hedges_ > 1 && !late) return", "if (hedges_ > 1) return"),
     ]),
     # --- Exactly-once writes
     Mutation("abandoned_list_not_sent", "an abandoned write is applied after a later one", SCENARIOS + SDK, [

@@ -1,6 +1,7 @@
 #include "client/rpc.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "client/core.h"
@@ -19,7 +20,9 @@ constexpr std::chrono::milliseconds kAttemptMin{300};
 constexpr std::chrono::milliseconds kTooLate{5};         // less than this left: another attempt is no use
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 constexpr std::chrono::seconds kHedgeAfter{1};
-constexpr int kHedgesMax = 3;
+constexpr int kHedgesMax = 3;  // at the pace of kHedgeAfter
+constexpr std::chrono::seconds kLateHedgeMin{10};
+constexpr std::chrono::seconds kLateHedgeMax{60};
 constexpr std::chrono::seconds kBudgetWaitMax{10};
 constexpr std::chrono::microseconds kUploadTimePerByte{10};  // on a slow link
 constexpr int kSizeAllowanceDivisor = 25;                    // of the call's timeout
@@ -39,6 +42,13 @@ std::chrono::microseconds upload_time(const Request& request) { return kUploadTi
 std::chrono::nanoseconds usual_attempt_max(Purpose purpose, std::chrono::milliseconds call_timeout) {
   if (purpose == Purpose::kApplication || call_timeout > kTimeoutMax) return std::chrono::nanoseconds::max();
   return purpose == Purpose::kRefresh ? call_timeout / 2 : call_timeout;
+}
+
+// Each later copy replaces an earlier one, so their interval doubles to let a slow member complete one.
+TimePoint next_hedge(Purpose purpose, int hedges, TimePoint started_at) {
+  const TimePoint now = BootClock::now();
+  if (hedges < kHedgesMax) return now + (purpose == Purpose::kLogin ? 2 * kHedgeAfter : kHedgeAfter);
+  return now + std::clamp<std::chrono::nanoseconds>(now - started_at, kLateHedgeMin, kLateHedgeMax);
 }
 
 }  // namespace
@@ -140,7 +150,7 @@ void Call::wait_on(int attempt, TimePoint latest) {
   TimePoint until = std::min(attempt_until_, latest);
   if (core_->endpoints().size() > 1 || until > policy_.deadline)
     until = std::min(until, after(core_->tuning().call_quiet + probe_slack()));
-  if (may_hedge()) until = std::min(until, after(is_login() ? 2 * kHedgeAfter : kHedgeAfter) + size_allowance());
+  if (may_hedge()) until = std::min(until, next_hedge(policy_.purpose, hedges_, started_at_) + size_allowance());
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(until, [self = shared_from_this(), attempt] { self->on_timer(attempt); });
 }
@@ -154,8 +164,9 @@ std::chrono::nanoseconds Call::size_allowance() const {
 
 // A login is slow and expensive on a healthy member too, so it is sent at most twice.
 bool Call::may_hedge() const {
-  if (core_->endpoints().size() > 1 || hedges_ == kHedgesMax || BootClock::now() >= policy_.deadline) return false;
-  return policy_.purpose != Purpose::kRefresh && !request_.method.expensive && !(is_login() && overtaken_sent());
+  if (core_->endpoints().size() > 1 || BootClock::now() >= policy_.deadline) return false;
+  if (is_login() && (hedges_ >= kHedgesMax || overtaken_sent())) return false;
+  return policy_.purpose != Purpose::kRefresh && !request_.method.expensive;
 }
 
 // If the member responds to probes, this request's connection may be dead. Keepalives and logins have their own pace.
@@ -179,34 +190,50 @@ bool Call::overtaken_sent() const {
   return std::ranges::any_of(overtaken_, [](const auto& earlier) { return earlier.second.exchange->sent(); });
 }
 
+// A copy would compete with a transfer for the link. A response may pause for a while, unless a copy is `owed`.
+bool Call::awaits_transfer(bool owed) {
+  const TimePoint now = BootClock::now();
+  const auto downloads = [](const auto& earlier) {
+    return earlier.second.exchange->responding() && earlier.second.exchange->transferring();
+  };
+  if (transferring() || std::ranges::any_of(overtaken_, downloads)) {
+    progress_at_ = now;
+    return true;
+  }
+  return !owed && exchange_ && exchange_->responding() && now - std::max(sent_at_, progress_at_) < kLateHedgeMin;
+}
+
 // A single endpoint may be a load balancer, so a probe says nothing about the member behind this connection. The
 // request is repeated on a new connection instead. The earlier attempt continues, because its member may only be slow.
 void Call::hedge(std::unique_lock<std::mutex>& lock) {
-  if (transferring()) return wait_on(attempt_);  // a copy would compete for the link
-  ++hedges_;
+  // Only another request can tell the outcome of an identified write, so it always gets one copy.
+  const bool owed = request_.method.optional && hedges_ == 0;
+  if (awaits_transfer(owed)) return wait_on(attempt_);
+  const bool late = ++hedges_ > kHedgesMax;
   const bool write = request_.effect != Effect::kNone;
   forget_idle_connections();
-  // These must not be sent twice without need. Their handshake is abandoned only once, because it may only be slow.
+  // These must not be sent twice without need. Their second handshake gets more time, because it may only be slow.
   if (((write && !uncertain_) || is_login()) && exchange_ && !exchange_->sent()) {
-    if (hedges_ > 1) return wait_on(attempt_);
+    if (hedges_ > 1 && !late) return wait_on(attempt_);
     given_up_unsent();
   }
   if (exchange_) {
-    // Only another request can tell the outcome of an identified write, so it always gets one copy.
-    const bool owed = request_.method.optional && hedges_ == 1;
-    if (request_.effect == Effect::kOnce || (!owed && exchange_->responding())) return;
+    if (request_.effect == Effect::kOnce) return;
     // The budget may take a minute to refill, which is too long to wait on a connection that may be dead.
     const bool overdue = hedges_ == 1 && BootClock::now() - sent_at_ >= kBudgetWaitMax;
     if (!owed && !overdue && exchange_->sent() && !take_retry(BootClock::now())) {
       --hedges_;
       // A write that fails is abandoned, which yields its outcome and adds less load than a copy.
-      if (request_.method.optional &&
+      if (request_.method.optional && !late &&
           BootClock::now() - sent_at_ >= std::min(core_->call_timeout(), kCommitWaitMax) / 2)
         return give_up(lock, "timed out waiting for a response", false);
       return wait_on(attempt_);  // the budget refills
     }
     uncertain_ = uncertain_ || write;
     overtaken_.emplace(attempt_, Overtaken{std::exchange(exchange_, nullptr), endpoint_});
+    // Keeps the oldest attempt for a slow member, and the latest ones for dead connections.
+    if (late && std::ssize(overtaken_) > kHedgesMax)
+      overtaken_.extract(std::next(overtaken_.begin())).mapped().exchange->cancel();
   }
   ++attempt_;
   lock.unlock();

@@ -58,6 +58,7 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   TimePoint hedge_after_probe_from() const;
   void forget_idle_connections() const;
   bool overtaken_sent() const;
+  bool awaits_transfer(bool owed);
   void hedge(std::unique_lock<std::mutex>& lock);
   // `dead`: not only slow.
   void give_up(std::unique_lock<std::mutex>& lock, const std::string& why, bool dead);
@@ -85,6 +86,7 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   std::uint64_t tried_ = 0;    // members of this round
   TimePoint sent_at_{};        // of that attempt
   TimePoint attempt_until_{};  // it is given up then
+  TimePoint progress_at_{};    // when a transfer was last seen to make progress
   bool logged_in_again_ = false;
   bool uncertain_ = false;
   Error last_error_;

@@ -136,6 +136,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     response_delay_ = {};
     const Kind kind = kind_of(request.path, request.head);
     if (const Loss loss = network_.scripted_loss(kind); loss != Loss::kNone) {
+      if (loss == Loss::kResponseBody) to_client({.status = internal::kHttpOk}, {});
       scripted_ = downstream_cut_ = true;
       upstream_cut_ = loss == Loss::kRequest;
       request_delayed_ = loss == Loss::kLateRequest;

@@ -44,6 +44,7 @@ class ClientNetwork {
     scripts_.push_back({Kind::kTxn, Loss::kLateRequest});
   }
   void lose_next_read() { scripts_.push_back({Kind::kRange, Loss::kRequest}); }
+  void lose_next_read_after_headers() { scripts_.push_back({Kind::kRange, Loss::kResponseBody}); }
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
 
@@ -56,7 +57,7 @@ class ClientNetwork {
   class Dialer;
   class Transport;
   enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon };
-  enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kLateRequest };
+  enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kResponseBody, kLateRequest };
   struct Script {
     Kind kind;
     Loss loss;
