@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "client/core.h"
+#include "client/rpc.h"
 #include "codec/codec.h"
 #include "conclave/async.h"
 #include "conclave/candidate.h"

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/login.h"
 #include "client/proxy_reply.h"
 #include "codec/codec.h"
 

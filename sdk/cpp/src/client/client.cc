@@ -7,6 +7,7 @@
 #include "client/core.h"
 #include "client/endpoint_urls.h"
 #include "client/prepared_txn.h"
+#include "client/secrets.h"
 #include "codec/codec.h"
 #include "http/transport.h"
 #include "runtime/blocking.h"

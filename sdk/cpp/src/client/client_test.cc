@@ -13,6 +13,7 @@
 #include <string>
 #include <thread>
 
+#include "client/attempt_failure.h"
 #include "client/core.h"
 #include "client/endpoints.h"
 #include "conclave/shutdown.h"

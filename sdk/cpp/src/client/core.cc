@@ -8,6 +8,11 @@
 
 #include "client/calls/waits.h"
 #include "client/identity/once_call.h"
+#include "client/login.h"
+#include "client/member_follower.h"
+#include "client/probes.h"
+#include "client/rpc.h"
+#include "client/secrets.h"
 #include "client/stderr_log.h"
 #include "codec/codec.h"
 #include "runtime/blocking.h"
@@ -75,7 +80,10 @@ Core::Core(ClientOptions options, std::shared_ptr<Secrets> secrets, std::shared_
       log_queue_(std::make_unique<CallbackQueue>(callbacks_, "log")),
       call_queue_(std::make_unique<CallbackQueue>(callbacks_, "on_call")),
       connection_(*this, std::move(options.on_state), std::make_unique<CallbackQueue>(callbacks_, "on_state")),
-      follower_(options.follow_members ? std::make_unique<MemberFollower>(*this, endpoints_.active()) : nullptr) {}
+      follower_(options.follow_members ? std::make_unique<MemberFollower>(*this, endpoints_.active()) : nullptr),
+      probes_(std::make_shared<Probes>(endpoints_, *loop_, login_.get())) {}
+
+Core::~Core() = default;
 
 std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
   return std::make_unique<CallbackQueue>(callbacks_, std::move(name));

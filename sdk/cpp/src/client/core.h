@@ -16,19 +16,16 @@
 
 #include "client/batching.h"
 #include "client/calls/call_limiter.h"
+#include "client/calls/pending_call.h"
+#include "client/calls/request.h"
 #include "client/connection.h"
 #include "client/denials.h"
 #include "client/endpoints.h"
 #include "client/history.h"
 #include "client/identity/identity.h"
 #include "client/leader_search.h"
-#include "client/login.h"
-#include "client/member_follower.h"
 #include "client/metrics.h"
 #include "client/pending_releases.h"
-#include "client/probes.h"
-#include "client/rpc.h"
-#include "client/secrets.h"
 #include "client/throttle.h"
 #include "codec/key_space.h"
 #include "conclave/call.h"
@@ -47,8 +44,15 @@
 
 namespace conclave::inline v1::internal {
 
+class Login;
+class MemberFollower;
+class Probes;
+class Secrets;
 class SessionSource;
 class WatchHub;
+
+// Which thread passes a call's report to ClientOptions::on_call.
+enum class Reporter : std::uint8_t { kCallbackThread, kCaller };
 
 // Filled on first use by watch_hub(), so that Core does not depend on the watch layer.
 struct WatchHubSlot {
@@ -81,6 +85,7 @@ class Core : public std::enable_shared_from_this<Core> {
   static std::shared_ptr<Core> create(ClientOptions options, std::shared_ptr<Secrets> secrets,
                                       std::shared_ptr<Transport> transport);
   Core(ClientOptions options, std::shared_ptr<Secrets> secrets, std::shared_ptr<Transport> transport);
+  ~Core();
 
   const KeySpace& keys() const { return keys_; }
   std::chrono::milliseconds call_timeout() const { return call_timeout_; }
@@ -210,7 +215,7 @@ class Core : public std::enable_shared_from_this<Core> {
   const std::unique_ptr<Firing> firing_ = platform().start_firing();
   const std::unique_ptr<Loop> loop_ = platform().start_loop("conclave-timer");  // its thread may use all of the above
   const std::shared_ptr<Operations> operations_ = std::make_shared<Operations>(*loop_);
-  const std::shared_ptr<Probes> probes_ = std::make_shared<Probes>(endpoints_, *loop_, login_.get());
+  const std::shared_ptr<Probes> probes_;
 };
 
 class Handle {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/core.h"
+#include "client/probes.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/secrets.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 

@@ -10,12 +10,15 @@
 #include <optional>
 #include <string>
 
-#include "client/rpc.h"
-#include "client/secrets.h"
+#include "client/calls/request.h"
 #include "http/transport.h"
 #include "runtime/clock.h"
+#include "runtime/retry.h"
 
 namespace conclave::inline v1::internal {
+
+class Core;
+class Secrets;
 
 class Login : public Authorization, public std::enable_shared_from_this<Login> {
  public:

@@ -4,6 +4,7 @@
 
 #include "client/core.h"
 #include "client/endpoint_urls.h"
+#include "client/probes.h"
 #include "client/proxy_reply.h"
 #include "codec/codec.h"
 

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "client/calls/waits.h"
+#include "client/login.h"
+#include "client/secrets.h"
 
 namespace conclave::inline v1::internal {
 

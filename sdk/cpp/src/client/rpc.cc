@@ -6,6 +6,7 @@
 
 #include "client/core.h"
 #include "client/identity/envelope.h"
+#include "client/login.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 

@@ -25,9 +25,6 @@ namespace conclave::inline v1::internal {
 
 class Core;
 
-// Which thread passes a call's report to ClientOptions::on_call.
-enum class Reporter : std::uint8_t { kCallbackThread, kCaller };
-
 class Call final : public PendingCall, public std::enable_shared_from_this<Call> {
  public:
   Call(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/calls/waits.h"
+#include "client/login.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/login.h"
 #include "codec/codec.h"
 #include "lock/contenders.h"
 #include "runtime/weak_call.h"

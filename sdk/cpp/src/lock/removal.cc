@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/calls/kv_tasks.h"
+#include "client/login.h"
 
 namespace conclave::inline v1::internal {
 

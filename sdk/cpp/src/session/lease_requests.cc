@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/calls/waits.h"
+#include "client/login.h"
 #include "codec/codec.h"
 #include "runtime/random.h"
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/attempt_failure.h"
+#include "client/login.h"
 #include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/login.h"
 #include "client/proxy_reply.h"
 #include "codec/codec.h"
 #include "watch/watch_core.h"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/codec.h"
+#include "watch/watch_hub.h"
 
 namespace conclave::inline v1::internal {
 
@@ -32,6 +33,8 @@ WatchCore::WatchCore(std::shared_ptr<Core> core, WatchOptions options, std::uint
       fresh_at_(BootClock::now()) {}
 
 WatchCore::~WatchCore() { watch_hub(*core_).forget(this); }
+
+void WatchCore::update_hub() { watch_hub(*core_).update(shared_from_this()); }
 
 void WatchCore::start() {
   core_->history().readable(options_.key, false);
@@ -215,7 +218,7 @@ std::optional<WatchBatch> WatchCore::try_next() {
   if (!paused_ || queue_bytes_ > core_->tuning().watch_queue_bytes / 2) return batch;
   paused_ = false;
   lock.unlock();
-  watch_hub(*core_).update(shared_from_this());
+  update_hub();
   return batch;
 }
 

@@ -18,7 +18,6 @@
 #include "client/core.h"
 #include "conclave/watch.h"
 #include "watch/interruptions.h"
-#include "watch/watch_hub.h"
 #include "watch/watch_reader.h"
 
 namespace conclave::inline v1::internal {
@@ -80,9 +79,10 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
       std::scoped_lock lock(mutex_);
       change(after);
     }
-    if (after.wish) watch_hub(*core_).update(shared_from_this());
+    if (after.wish) update_hub();
     if (after.notify) notify();
   }
+  void update_hub();
 
   // With the mutex held:
   void stop(After& after, Error why);

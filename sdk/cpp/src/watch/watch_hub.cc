@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/probes.h"
 #include "codec/method.h"
 #include "runtime/weak_call.h"
 #include "watch/stream_reader.h"

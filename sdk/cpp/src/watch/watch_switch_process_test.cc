@@ -10,6 +10,7 @@
 #include "support/test_server.h"
 #include "support/test_wait.h"
 #include "watch/watch_core.h"
+#include "watch/watch_hub.h"
 
 namespace conclave::watch_switch_test {
 namespace {

@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "client/login.h"
 #include "conclave/mutex.h"
 #include "conclave/watch.h"
 #include "sdk/cpp/tests/faults/scripted_proxy.h"

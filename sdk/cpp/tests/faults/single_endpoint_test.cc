@@ -4,6 +4,7 @@
 
 #include <future>
 
+#include "client/login.h"
 #include "conclave/cluster_admin.h"
 #include "conclave/maintenance.h"
 #include "conclave/text.h"

@@ -3,11 +3,13 @@
 #include <string>
 #include <utility>
 
+#include "client/attempt_failure.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "client/identity/rebuild.h"
 #include "client/identity/registration.h"
 #include "client/identity/settle.h"
+#include "client/rpc.h"
 #include "codec/codec.h"
 #include "runtime/inline_strand.h"
 
