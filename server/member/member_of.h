@@ -15,6 +15,7 @@
 #include "member/alarms/quota.h"
 #include "member/alarms/write_queue.h"
 #include "member/consensus/backlog_stage.h"
+#include "member/consensus/loop.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/data_folder.h"
 #include "member/data/founding.h"

@@ -18,6 +18,7 @@
 #include "member/consensus/forward.h"
 #include "member/consensus/lease_requests.h"
 #include "member/consensus/parked.h"
+#include "member/consensus/raft_status.h"
 #include "member/consensus/wal_stage.h"
 #include "member/data/local_view.h"
 #include "member/runtime/failure.h"
@@ -37,20 +38,6 @@ struct AppliedNote {
   std::vector<int64_t> revocations_refused;  // of leases that are over: to be tried again
   bool attributes = false;                   // a member has told of itself
   uint64_t store_bytes = 0;
-};
-
-// A look at the Raft core from any thread.
-struct RaftStatus {
-  uint64_t leader = raft::kNobody;
-  raft::Role role = raft::Role::kFollower;
-  uint64_t term = 0;
-  uint64_t commit_index = 0;
-  uint64_t applied_index = 0;
-  uint64_t last_index = 0;
-  uint64_t leader_changes = 0;
-  bool is_learner = false;
-  uint64_t heartbeats_dropped = 0;
-  uint64_t leases_expired = 0;  // while this member led
 };
 
 class Loop final : public Stage {
