@@ -11,8 +11,8 @@ inline uint64_t stride_from(const char* variable) {
   return text == nullptr ? 1 : std::max<uint64_t>(1, std::strtoull(text, nullptr, 10));
 }
 
-// CONCLAVE_SAMPLE_STRIDE, by default 1: a test with many similar rounds runs one in so many. CI's release build runs
-// all.
+// CONCLAVE_SAMPLE_STRIDE, by default 1: a test with many similar rounds runs one in so many. The CI stage "seeds"
+// runs all rounds of the tests with the label cpu or sim, so a test that uses this file needs one of those labels.
 inline uint64_t sample_stride() { return stride_from("CONCLAVE_SAMPLE_STRIDE"); }
 
 // How many of `rounds` to run.

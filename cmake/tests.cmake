@@ -3,6 +3,7 @@
 # The programs that the sanitizer stages build.
 add_custom_target(threads_tests)
 add_custom_target(memory_tests)
+add_custom_target(sdk_memory_tests)  # a subset of memory_tests
 add_custom_target(fuzzers)
 
 # Scheduling. Most tests wait for timers, so ctest runs several per core. Two kinds are restricted and start first:
@@ -16,13 +17,14 @@ set(CONCLAVE_CPU_BOUND RESOURCE_GROUPS cpu:1 COST 500)
 set(CONCLAVE_EXCLUSIVE RESOURCE_LOCK cluster COST 1000)
 
 # conclave_test(NAME SOURCES ... [DEPS ...] [LIBS ...] [LABELS ...] [TIMEOUT seconds] [PER_FILE prefix]
-#               [SERIAL Suite.Case ...])
+#               [SERIAL Suite.Case ...] [STRESS Suite.Case ...])
 #
 # A GoogleTest program. With PER_FILE, each x_test.cc runs in its own process, as the test <prefix>x_test.
 # SERIAL cases assert tight real-time bounds. They run as the test NAME_serial, with no other test beside them.
+# STRESS cases have margins that a shared machine can miss. They run alone too, as NAME_stress, with the label stress.
 # Without CONCLAVE_TESTS the target exists but is neither built nor run.
 function(conclave_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS;SERIAL" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS;SERIAL;STRESS" ${ARGN})
   find_package(GTest REQUIRED)
   conclave_program(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} LIBS ${ARG_LIBS} conclave_test_main GTest::gmock)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -41,7 +43,12 @@ function(conclave_test name)
   endif()
   if(NOT "${ARG_LABELS}" MATCHES "process|slow")
     list(APPEND ARG_LABELS unit)
+  endif()
+  if("${ARG_LABELS}" MATCHES "unit|sdk_process" AND NOT "slow" IN_LIST ARG_LABELS)
     add_dependencies(memory_tests ${name})
+    if(name MATCHES "^(sim_)?sdk_")
+      add_dependencies(sdk_memory_tests ${name})
+    endif()
   endif()
   set(scheduling "")
   set(command $<TARGET_FILE:${name}>)
@@ -51,11 +58,17 @@ function(conclave_test name)
   endif()
 
   set(tests "")
-  if(ARG_SERIAL)
-    list(JOIN ARG_SERIAL ":" cases)
-    add_test(NAME ${name}_serial COMMAND ${command} --gtest_filter=${cases})
-    set_tests_properties(${name}_serial PROPERTIES RUN_SERIAL ON COST 2000)
-    list(APPEND tests ${name}_serial)
+  foreach(kind SERIAL STRESS)
+    if(ARG_${kind})
+      string(TOLOWER ${name}_${kind} test)
+      list(JOIN ARG_${kind} ":" cases)
+      add_test(NAME ${test} COMMAND ${command} --gtest_filter=${cases})
+      set_tests_properties(${test} PROPERTIES RUN_SERIAL ON COST 2000)
+      list(APPEND tests ${test})
+    endif()
+  endforeach()
+  if(tests)
+    string(JOIN ":" cases ${ARG_SERIAL} ${ARG_STRESS})
     list(APPEND command --gtest_filter=-${cases})
   endif()
   if(ARG_PER_FILE)
@@ -71,6 +84,9 @@ function(conclave_test name)
   endif()
   set_tests_properties(${tests} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}" ${scheduling}
     FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")
+  if(ARG_STRESS)
+    set_property(TEST ${name}_stress APPEND PROPERTY LABELS stress)
+  endif()
 endfunction()
 
 # conclave_long_test(NAME COMMAND...): runs only under scripts/test --all (ctest -C long), with the machine to itself.
@@ -119,5 +135,5 @@ function(conclave_fuzzer name)
   add_dependencies(fuzzers ${name})
   add_test(NAME ${name} COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/fuzz/seeds.py 20 $<TARGET_FILE:${name}>
                                 -max_len=65536 -rss_limit_mb=2048 -print_final_stats=1)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 3600 LABELS fuzz)  # it may have to wait for idle processor time
+  set_tests_properties(${name} PROPERTIES LABELS fuzz)
 endfunction()

@@ -1,9 +1,11 @@
-"""Runs clang-tidy on the files named on standard input: tidy.py BUILD_DIRECTORY.
+"""Runs clang-tidy on the files named on standard input: tidy.py BUILD_DIRECTORY [--unused-using].
 
 clang-tidy spends most of its time in library headers, so files are checked in batches. A batch is the concatenated text of
 similar files, which keeps checks working that only look at the main file. A batch that fails, because of a finding or
 because its files define the same local name, is split. Only failures of single files are reported.
 Files that passed before with the same inputs are not checked again (tidy_cache.py).
+
+In a batch, a use in one file hides an unused using-declaration in another. --unused-using runs only that check, file by file.
 """
 import json
 import os
@@ -20,7 +22,6 @@ from tidy_cache import TidyCache
 BATCH_FILES = 24
 # These compile only after a header that the application chooses, so they are checked through the files that include them.
 DEPENDENT_HEADERS = {"asio.h"}
-# In a batch, a use in one file would hide an unused declaration in another, so this check also runs on single files.
 USING_CHECK = "--checks=-*,misc-unused-using-decls"
 USING_DECLARATION = re.compile(r"\busing\s+(?!namespace\b)[\w:<>, ]+(operator[^;]+)?;")
 
@@ -33,23 +34,22 @@ def read_flags(build: Path) -> dict[Path, list[str]]:
 
 
 class Tidy:
-    def __init__(self, build: Path, files: list[Path]) -> None:
-        self.build, self.files, self.flags = build, files, read_flags(build)
+    def __init__(self, build: Path, files: list[Path], options: list[str]) -> None:
+        self.build, self.files, self.options, self.flags = build, files, options, read_flags(build)
         self.hosts = {file: self.nearest_source(file) if file.suffix == ".h" else file for file in files}
         # A header with a source file of the same name is checked through that file.
-        self.units = [file for file in files if file.name not in DEPENDENT_HEADERS
-                      and (file.suffix != ".h" or {file.with_suffix(".cc"), file.with_suffix(".c")}.isdisjoint(files))]
-        self.cache = TidyCache({file: self.flags[self.hosts[file]] for file in self.units if self.hosts[file] in self.flags},
-                               set(files))
+        units = [file for file in files if file.name not in DEPENDENT_HEADERS
+                 and (file.suffix != ".h" or {file.with_suffix(".cc"), file.with_suffix(".c")}.isdisjoint(files))]
+        self.cache = TidyCache({file: self.flags[self.hosts[file]] for file in units if self.hosts[file] in self.flags},
+                               set(files), options)
+        self.unchecked = [file for file in units if not self.cache.has_passed(file)]
 
     def nearest_source(self, header: Path) -> Path:
         return max(self.flags, key=lambda source: (len(os.path.commonpath([source, header])), source.suffix == ".cc"))
 
     def batches(self) -> list[list[Path]]:
         groups: dict[object, list[Path]] = {}
-        for file in self.units:
-            if self.cache.has_passed(file):
-                continue
+        for file in self.unchecked:
             host = self.hosts[file]
             is_test = any("GTEST" in flag for flag in self.flags.get(host, []))
             kind = file.relative_to(Path.cwd()).parts[0], host.suffix, is_test
@@ -63,7 +63,7 @@ class Tidy:
     def run(self, file: Path, *options: str) -> str:
         """Returns the findings, or an empty string."""
         reported = json.dumps([{"name": os.path.relpath(name)} for name in (*self.files, file)])
-        done = subprocess.run(["clang-tidy", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
+        done = subprocess.run(["clang-tidy", "--quiet", "--warnings-as-errors=*", "--header-filter=.*", *self.options,
                                f"--line-filter={reported}", file, *options], capture_output=True, text=True, check=False)
         return f"{done.stdout}{done.stderr}{file}: clang-tidy failed\n" if done.returncode else ""
 
@@ -75,27 +75,27 @@ class Tidy:
             return self.run(Path(batch.name), "--", *dict.fromkeys(flags))
 
     def check(self, files: list[Path]) -> str:
-        if len(files) == 1:
-            return self.record(files[0], self.run(files[0], f"-p={self.build}"))
-        if failure := self.run_together(files):
-            cause = next((line for line in failure.splitlines() if "error: " in line), "").partition("error: ")[2]
+        findings = self.run(files[0], f"-p={self.build}") if len(files) == 1 else self.run_together(files)
+        if not findings:
+            for file in files:
+                self.cache.add(file)
+        elif len(files) > 1:
+            cause = next((line for line in findings.splitlines() if "error: " in line), "").partition("error: ")[2]
             print(f"tidy: splitting a batch of {len(files)} files: {cause}", flush=True)
             return self.check(files[:len(files) // 2]) + self.check(files[len(files) // 2:])
-        return "".join(self.record(file, self.check_using_declarations(file)) for file in files)
-
-    def record(self, file: Path, findings: str) -> str:
-        if not findings:
-            self.cache.add(file)
         return findings
-
-    def check_using_declarations(self, file: Path) -> str:
-        return self.run(file, f"-p={self.build}", USING_CHECK) if USING_DECLARATION.search(file.read_text()) else ""
 
 
 def main() -> int:
-    tidy = Tidy(Path(sys.argv[1]).resolve(), [Path(line).resolve() for line in sys.stdin.read().splitlines()])
+    build, files = Path(sys.argv[1]).resolve(), [Path(line).resolve() for line in sys.stdin.read().splitlines()]
+    if sys.argv[2:] == ["--unused-using"]:
+        tidy = Tidy(build, files, [USING_CHECK])
+        batches = [[file] for file in tidy.unchecked if USING_DECLARATION.search(file.read_text())]
+    else:
+        tidy = Tidy(build, files, [])
+        batches = tidy.batches()
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        findings = "".join(pool.map(tidy.check, tidy.batches()))
+        findings = "".join(pool.map(tidy.check, batches))
     print(findings, end="")
     return 1 if findings else 0
 

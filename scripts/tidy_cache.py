@@ -36,8 +36,8 @@ def included_files(scanner: Path, flags: dict[Path, list[str]]) -> dict[Path, li
 
 
 class TidyCache:
-    def __init__(self, flags: dict[Path, list[str]], reported: set[Path]) -> None:
-        """`flags` has the files to check; findings count only in the `reported` files."""
+    def __init__(self, flags: dict[Path, list[str]], reported: set[Path], options: list[str]) -> None:
+        """`flags` has the files to check; findings count only in the `reported` files. `options` are clang-tidy's."""
         directory = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "conclave/tidy"
         directory.mkdir(parents=True, exist_ok=True)
         for entry in directory.glob("*.passed"):
@@ -57,7 +57,7 @@ class TidyCache:
         self.inputs = included_files(program.with_name("clang-scan-deps"), flags)
         self.entries: dict[Path, Path] = {}
         for file, names in self.inputs.items():
-            key = "\n".join([*tools, *flags[file], *map(describe, names)]).replace(str(Path.cwd()), ".")
+            key = "\n".join([*tools, *options, *flags[file], *map(describe, names)]).replace(str(Path.cwd()), ".")
             self.entries[file] = directory / f"{hashlib.sha256(key.encode()).hexdigest()}.passed"
 
     def has_passed(self, file: Path) -> bool:

@@ -1,4 +1,4 @@
-# Runs the stages of .ci/run in parallel. See docs/internals/testing.md.
+# Runs the stages of both tiers of .ci/run in parallel. See docs/internals/testing.md.
 name: CI
 
 on:
@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [tests, clients, packaging, browser, tooling, cpprestsdk, tsan, asan, lint, fuzz]
+        stage: [lint, tests, tooling, asan-sdk, stress, seeds, clients, packaging, browser, cpprestsdk, tsan, asan-rest, fuzz, unused-using]
     container:
       image: golang:1.26-bookworm # Debian 12 with Go and git; .ci/run installs the rest
       # Tests need orphaned processes to be reaped. The sanitizers need ptrace and personality.

@@ -10,12 +10,10 @@ conclave_compile_quickly(conclave_sdk_test_support)
 
 # Like conclave_test, for tests that start build/bin/conclave or the program named by CONCLAVE_TEST_SERVER.
 # Those labelled sdk_process also run under ASan, and against etcd if CONCLAVE_ETCD is set.
-add_custom_target(sdk_process_tests)
 function(conclave_sdk_process_test name)
   conclave_test(${name} ${ARGN} DEPS sdk_test_support LABELS process)
   add_dependencies(${name} conclave)
   if("sdk_process" IN_LIST ARGN)
-    add_dependencies(sdk_process_tests ${name})
     set_property(GLOBAL APPEND PROPERTY CONCLAVE_SDK_PROCESS_TESTS ${name})
   endif()
 endfunction()
@@ -39,9 +37,10 @@ list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
   SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
          Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
-         Session.EndsQuicklyWithoutAServer Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst)
+         Session.EndsQuicklyWithoutAServer
+  STRESS Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
-  SERIAL Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
+  STRESS Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
 
 file(GLOB writes CONFIGURE_DEPENDS tests/writes/*_test.cc)
 find_package(spdlog REQUIRED)
@@ -84,7 +83,7 @@ endif()
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
-conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc)
+conclave_sdk_process_test(sdk_black_hole_process_test SOURCES tests/faults/black_hole_test.cc LABELS stress)
 set_tests_properties(sdk_black_hole_process_test PROPERTIES RUN_SERIAL ON COST 2000)  # its margin is 20 ms
 conclave_sdk_process_test(sdk_soak_process_test SOURCES tests/faults/soak_test.cc)
 set_tests_properties(sdk_mutex_contention_test PROPERTIES ${CONCLAVE_EXCLUSIVE})

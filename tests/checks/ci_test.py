@@ -5,6 +5,7 @@ import re
 import select
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -15,13 +16,16 @@ cmake_minimum_required(VERSION 3.25)
 project(miniature NONE)
 enable_testing()
 include(cmake/tests.cmake)
-add_custom_target(sdk_process_tests)
-foreach(label unit fuzz sdk_process threads threads_cluster transport stress clients packaging browser tooling)
+foreach(label unit sim fuzz sdk_process threads threads_cluster transport stress clients packaging browser tooling)
   add_test(NAME ${label} COMMAND true)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
 endforeach()
+add_test(NAME sdk_stress COMMAND true)
+set_tests_properties(sdk_stress PROPERTIES LABELS "sdk_process;stress")
 """
 UNQUOTED_VARIABLE = "#!/bin/sh\nls $1\n"
+UNGUARDED_ACCESS = ('struct __attribute__((capability("mutex"))) Mutex {}; '
+                    "struct Counter { Mutex mutex; int count __attribute__((guarded_by(mutex))); void add() { ++count; } };\n")
 
 
 class CiTest(unittest.TestCase):
@@ -58,11 +62,14 @@ class CiTest(unittest.TestCase):
         return self.run_ci(f"""if({when})
             add_test(NAME planted COMMAND sh -c {json.dumps(script)})
             set_tests_properties(planted PROPERTIES LABELS threads TIMEOUT {timeout})
-            endif()""")
+            endif()""", stages=("tests", "tsan"))
 
-    def expect_failure(self, result, stages, cause):
+    def ran(self, step):
+        return re.findall(r"Test +#\d+: (\w+)", (self.root / f"build/ci/{step}.log").read_text())
+
+    def expect_failure(self, result, step, cause):
         self.assertEqual(result.returncode, 1, result.stdout)
-        self.assertEqual(result.stdout.splitlines()[-1], f"ci: failed: {stages}")
+        self.assertEqual(result.stdout.splitlines()[-1], f"ci: failed: {step}")
         self.assertIn(cause, result.stdout)
 
     def test_passes_and_names_skipped_tests(self):
@@ -71,41 +78,89 @@ class CiTest(unittest.TestCase):
         self.assertIn("\nSKIPPED: planted: no privilege\n", result.stdout)
 
     def test_named_stages_only(self):
-        result = self.run_ci("add_test(NAME planted COMMAND false)", stages=("lint", "fuzz"))
+        result = self.run_ci("add_test(NAME planted COMMAND false)", stages=("fuzz", "lint", "fuzz"))
         self.assertEqual(result.returncode, 0, result.stdout)
         self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout), ["packages", "lint", "fuzz-build", "fuzz"])
 
-    def test_each_test_of_the_release_build_runs_in_one_stage(self):
+    def test_first_tier(self):
         result = self.run_ci()
         self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertEqual(re.findall(r"ci: (\S+): ok", result.stdout),
+                         ["packages", "lint", "tests", "tooling", "asan-sdk-build", "asan-sdk"])
+        self.assertEqual(result.stdout.count("100% tests passed"), 3)
+
+    def test_stops_at_the_first_failure(self):
+        result = self.run_ci("add_test(NAME planted COMMAND false)")
+        self.expect_failure(result, "tests", "\nci: not run: tooling asan-sdk\n")
+        self.assertCountEqual(os.listdir(self.root / "build/ci"), ["packages.log", "lint.log", "tests.log"])
+
+    def test_each_test_of_the_release_build_runs_in_one_stage(self):
+        result = self.run_ci(stages=("full",))
+        self.assertEqual(result.returncode, 0, result.stdout)
         declared = subprocess.check_output(["ctest", "--test-dir", self.root / "build", "-N"], text=True)
-        self.assertCountEqual(re.findall(r"Test +#\d+: (\w+)", result.stdout), re.findall(r"Test +#\d+: (\w+)", declared))
-        for suite in ("clients", "packaging", "browser", "tooling"):
-            self.assertIn(f": {suite} ...", (self.root / f"build/ci/{suite}.log").read_text())
+        suites = ("stress", "clients", "packaging", "browser", "tooling")
+        self.assertCountEqual([test for step in ("tests", *suites) for test in self.ran(step)],
+                              re.findall(r"Test +#\d+: (\w+)", declared))
+        for suite in suites:
+            self.assertIn(suite, self.ran(suite))
 
-    def test_default_run_leaves_out_stress_tests_outside_ci(self):
+    def test_the_asan_stages_divide_the_tests(self):
+        result = self.run_ci("add_test(NAME sim_sdk_test COMMAND true)\nset_property(TEST sim_sdk_test PROPERTY LABELS unit)",
+                             stages=("asan",))
+        self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertEqual([sorted(self.ran(step)) for step in ("asan-sdk", "asan-rest", "asan-rest-stress")],
+                         [["sdk_process", "sim_sdk_test"], ["unit"], ["sdk_stress"]])
+
+    def test_a_test_without_a_stage_is_reported(self):
+        self.write("scripts/test", (ROOT / "scripts/test").read_text().replace("further='", "further='new_suite|"))
+        self.write("CMakeLists.txt", PROJECT + """
+            conclave_long_test(long_test true)
+            add_test(NAME configuration CONFIGURATIONS nightly COMMAND true)
+            foreach(name disabled label setup)
+              add_test(NAME ${name} COMMAND true)
+            endforeach()
+            set_property(TEST disabled PROPERTY DISABLED ON)
+            set_property(TEST label PROPERTY LABELS new_suite)
+            set_property(TEST setup PROPERTY FIXTURES_SETUP program)
+            if(CONCLAVE_SANITIZE)
+              add_test(NAME sanitizer_only COMMAND true)
+            elseif(CONCLAVE_TRANSPORT)
+              add_test(NAME transport_only COMMAND true)
+            endif()""")
+        result = subprocess.run([sys.executable, ROOT / "tests/checks/stages_test.py", self.root], capture_output=True,
+                                text=True, timeout=200, check=False)
+        self.assertEqual(result.returncode, 1, result.stdout)
+        self.assertEqual(re.findall(r"ERROR: (\w+) belongs to no stage", result.stderr),
+                         ["configuration", "disabled", "label", "sanitizer_only", "transport_only"], result.stderr)
+        self.assertIn("ERROR: setup sets up a fixture", result.stderr)
+
+    def test_default_run_is_the_same_in_ci(self):
         self.write("CMakeLists.txt", PROJECT)
-        output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ""}, text=True, timeout=200)
-        self.assertCountEqual(re.findall(r"Test +#\d+: (\w+)", output),
-                              ["unit", "fuzz", "sdk_process", "threads", "threads_cluster", "transport"])
+        for ci in ("", "true"):
+            output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ci}, text=True, timeout=200)
+            self.assertCountEqual(re.findall(r"Test +#\d+: (\w+)", output),
+                                  ["unit", "sim", "fuzz", "sdk_process", "threads", "threads_cluster", "transport"])
 
-    def test_only_the_sanitizer_stages_take_a_sample(self):
-        result = self.run_ci("""add_test(NAME planted COMMAND sh -c "! printenv CONCLAVE_SAMPLE_STRIDE")
-            set_tests_properties(planted PROPERTIES LABELS threads)""", stages=("tests", "tsan"), CONCLAVE_SAMPLE_STRIDE="9")
-        self.expect_failure(result, "tsan", "planted (Failed)")
+    def test_the_stage_seeds_runs_every_seed(self):
+        self.write("record", f"echo ${{CONCLAVE_SAMPLE_STRIDE:-1}} ${{CONCLAVE_FAULT_STRIDE:-1}} >>{self.root}/strides\n")
+        result = self.run_ci(f"""add_test(NAME planted COMMAND sh {self.root}/record)
+            set_tests_properties(planted PROPERTIES LABELS "cpu;threads")""", stages=("tests", "seeds", "tsan"),
+                             CONCLAVE_SAMPLE_STRIDE="9", CONCLAVE_FAULT_STRIDE="9")
+        self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertEqual((self.root / "strides").read_text().splitlines(), ["5 15", "1 5", "5 1"])
 
-    def test_failure_of_a_build_beside_the_suites(self):
+    def test_failure_of_a_build(self):
         result = self.run_ci("if(CONCLAVE_FUZZ)\nmessage(FATAL_ERROR planted)\nendif()", stages=("browser", "fuzz"))
         self.expect_failure(result, "fuzz-build", "planted")
         self.assertNotIn("ci: fuzz:", result.stdout)
 
-    def test_interrupt_stops_the_suite_and_the_build_beside_it(self):
+    def test_interrupt_stops_the_step(self):
         os.mkfifo(self.root / "running")
         self.write("block", f"exec >{self.root}/running; echo; exec sleep 300\n")
         self.write("CMakeLists.txt", PROJECT + f"execute_process(COMMAND sh {self.root}/block)")
         with subprocess.Popen([self.root / ".ci/run", "browser", "fuzz"], stdout=subprocess.DEVNULL) as ci, \
                 (self.root / "running").open() as running:
-            self.assertEqual(running.read(2), "\n\n")
+            self.assertEqual(running.read(1), "\n")
             ci.terminate()
             self.assertEqual(ci.wait(100), 130)
             self.assertEqual(select.select([running], [], [], 100)[0], [running], "a step still holds the pipe open")
@@ -113,12 +168,12 @@ class CiTest(unittest.TestCase):
     def test_unknown_stage_lists_the_stages_and_the_workflow_has_them_all(self):
         workflow = re.search(r"stage: \[(.*)\]", (ROOT / ".github/workflows/ci.yml").read_text())[1].replace(",", "")
         result = self.run_ci(stages=("lint", "test"))
-        self.assertEqual((result.returncode, result.stdout), (2, f"ci: unknown stage 'test'; the stages are: {workflow}\n"))
+        self.assertEqual((result.returncode, result.stdout), (2, f"ci: unknown stage 'test'; use 'full' or any of: {workflow}\n"))
 
     def test_missing_toolchain_fails_in_ci_only(self):
-        result = self.run_ci('conclave_skip_tests("Go is not installed" planted SCRIPTS CMakeLists.txt)',
-                             stages=("tests", "asan"))
-        self.expect_failure(result, "tests asan", "ERROR: planted: Go is not installed")
+        for stage in ("tests", "asan-rest"):
+            result = self.run_ci('conclave_skip_tests("Go is not installed" planted SCRIPTS CMakeLists.txt)', stages=(stage,))
+            self.expect_failure(result, stage, "ERROR: planted: Go is not installed")
         output = subprocess.check_output([self.root / "scripts/test"], env={**os.environ, "CI": ""}, text=True, timeout=200)
         self.assertIn("\nSKIPPED: planted: Go is not installed\n", output)
         self.assertIn(f'REQUIRED_FILES "{self.root}/CMakeLists.txt"', (self.root / "build/CTestTestfile.cmake").read_text())
@@ -136,12 +191,12 @@ class CiTest(unittest.TestCase):
         result = self.run_ci("""if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)
             add_test(NAME sdk_planted COMMAND false)
             set_tests_properties(sdk_planted PROPERTIES LABELS transport)
-            endif()""")
+            endif()""", stages=("tests", "cpprestsdk"))
         self.expect_failure(result, "cpprestsdk", "sdk_planted (Failed)")
         self.assertNotIn("CONCLAVE_TRANSPORT", (self.root / "build/CMakeCache.txt").read_text())
 
     def test_empty_label(self):
-        result = self.run_ci("set_property(TEST fuzz PROPERTY LABELS renamed)")
+        result = self.run_ci("set_property(TEST fuzz PROPERTY LABELS renamed)", stages=("fuzz",))
         self.expect_failure(result, "fuzz", "No tests were found")
 
     def test_failure_on_the_first_run_only(self):
@@ -178,11 +233,11 @@ class CiTest(unittest.TestCase):
         clean = {"a.h": "#pragma once\nnamespace lib { int f(); }\n", "alone.h": "#pragma once\n",
                  "a.cc": '#include "a.h"\n', "b.cc": '#include "a.h"\nusing lib::f;\nint g() { return f(); }\n'}
 
-        def lint(changes):
+        def lint(changes, *options):
             for name, text in clean.items():
                 self.write(f"src/{name}", text + changes.get(name, ""))
-            return subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, timeout=200, check=False,
-                                  env={**os.environ, "XDG_CACHE_HOME": str(self.root / "build/cache")})
+            return subprocess.run([self.root / "scripts/lint", *options], capture_output=True, text=True, timeout=200,
+                                  check=False, env={**os.environ, "XDG_CACHE_HOME": str(self.root / "build/cache")})
 
         result = lint({})
         self.assertEqual((result.returncode, result.stdout), (0, ""), result.stderr)
@@ -190,11 +245,17 @@ class CiTest(unittest.TestCase):
             result = lint(dict.fromkeys(("a.cc", "b.cc"), "static int same_name = 0;\n"))
             self.assertEqual((result.returncode, "splitting" in result.stdout), (0, not cached), result.stdout)
         for name, text, check in (*((name, "int* pointer = 0;\n", "modernize-use-nullptr") for name in clean),
-                                  ("a.cc", "using lib::f;\n", "misc-unused-using-decls")):
+                                  *((name, UNGUARDED_ACCESS, "thread-safety-analysis") for name in clean)):
             result = lint({name: text})
             self.assertEqual(result.returncode, 1, (name, result.stdout))
             self.assertRegex(result.stdout, rf"src/{name}:{clean[name].count(chr(10)) + 1}:\d+: error: .*{check}")
         self.assertEqual(lint({name: text}).returncode, 1, "a failure was cached")
+        unused = {"a.cc": "using lib::f;\n", "b.cc": "// changed, so that it is in the batch\n"}
+        self.assertEqual(lint({}, "--unused-using").returncode, 0)
+        self.assertEqual(lint(unused).returncode, 0, "b.cc no longer hides it, so the separate pass is not needed")
+        result = lint(unused, "--unused-using")
+        self.assertEqual(result.returncode, 1, "the result of the other pass was reused")
+        self.assertRegex(result.stdout, r"src/a.cc:2:\d+: error: .*misc-unused-using-decls")
         self.write(".clang-tidy", "Checks: modernize-use-trailing-return-type\n")
         self.assertIn("trailing-return-type", lint({}).stdout)
 
