@@ -37,6 +37,7 @@ class CiTest(unittest.TestCase):
         self.write("scripts/install-deps", "#!/bin/sh\n")
         self.write(".gitignore", "build\n")
         self.write("old.sh", UNQUOTED_VARIABLE)
+        self.write("old.h", "#pragma once\n")
         self.git("init")
         self.commit()
         self.git("tag", "first")
@@ -56,7 +57,8 @@ class CiTest(unittest.TestCase):
     def run_ci(self, cmake="", stages=(), **environment):
         self.write("CMakeLists.txt", PROJECT + cmake)
         return subprocess.run([self.root / ".ci/run", *stages], env={**os.environ, **environment}, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200, check=False)
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200,
+                              check=False)
 
     def run_with_test(self, script, when="TRUE", timeout=60):
         return self.run_ci(f"""if({when})
@@ -91,7 +93,7 @@ class CiTest(unittest.TestCase):
 
     def test_stops_at_the_first_failure(self):
         result = self.run_ci("add_test(NAME planted COMMAND false)")
-        self.expect_failure(result, "tests", "\nci: not run: tooling asan-sdk\n")
+        self.expect_failure(result, "tests", "\nci: to continue after a fix: .ci/run tests tooling asan-sdk\n")
         self.assertCountEqual(os.listdir(self.root / "build/ci"), ["packages.log", "lint.log", "tests.log"])
 
     def test_each_test_of_the_release_build_runs_in_one_stage(self):
@@ -212,6 +214,17 @@ class CiTest(unittest.TestCase):
         self.assertEqual(result.returncode, 1)
         self.assertIn("time limit", result.stdout)
 
+    def test_time_limit_stops_a_running_step(self):
+        self.write("scripts/install-deps", "#!/bin/sh\nexec sleep 300\n")
+        self.expect_failure(self.run_ci(CONCLAVE_CI_SECONDS="2"), "packages", "the time limit of 2 s was reached")
+
+    def test_installation_can_prompt_for_a_password(self):
+        self.write("scripts/install-deps", "#!/bin/sh\n[ -e password ] || head -n 1 /dev/tty >password\n")
+        self.write("CMakeLists.txt", PROJECT)
+        subprocess.run(["script", "-qec", ".ci/run fuzz", os.devnull], cwd=self.root, input=b"secret\n", capture_output=True,
+                       env={**os.environ, "CONCLAVE_CI_SECONDS": "60"}, timeout=200, check=True)
+        self.assertEqual((self.root / "password").read_text(), "secret\n")
+
     def test_lint_finding_in_a_new_file_but_not_in_a_moved_one(self):
         self.git("mv", "old.sh", "moved.sh")
         self.commit()
@@ -256,6 +269,8 @@ class CiTest(unittest.TestCase):
         result = lint(unused, "--unused-using")
         self.assertEqual(result.returncode, 1, "the result of the other pass was reused")
         self.assertRegex(result.stdout, r"src/a.cc:2:\d+: error: .*misc-unused-using-decls")
+        self.write("old.h", UNGUARDED_ACCESS)
+        self.assertRegex(lint({"a.cc": '#include "../old.h"\n', "b.cc": "\n"}).stdout, r"old.h:1:\d+: error: .*thread-safety")
         self.write(".clang-tidy", "Checks: modernize-use-trailing-return-type\n")
         self.assertIn("trailing-return-type", lint({}).stdout)
 

@@ -10,11 +10,11 @@ import sys
 import tempfile
 from pathlib import Path
 
+COMPILERS = "" if shutil.which("clang++") else "-DCMAKE_C_COMPILER=cc -DCMAKE_CXX_COMPILER=c++"  # .ci/run installs Clang
 REPLACEMENTS = {
     "install-deps": "",
     "lint": "",
-    # The default compilers are enough to declare the tests.
-    "build": '[ -e "$1.log" ] || cmake --preset "$1" -DCMAKE_C_COMPILER=cc -DCMAKE_CXX_COMPILER=c++ >"$1.log"',
+    "build": f'[ -e "$1.log" ] || cmake --preset "$1" {COMPILERS} >"$1.log"',
     # ctest does not list the tests of other CONFIGURATIONS, so the declarations come from its input.
     "run-tests": 'find "$1" -name CTestTestfile.cmake -exec cat {} + >>declarations\n'
                  'ctest --show-only=json-v1 --test-dir "$@" >"$(mktemp selection.XXXXXX)"',
