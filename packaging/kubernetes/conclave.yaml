@@ -65,7 +65,7 @@ kind: StatefulSet
 metadata:
   name: "conclave"
   labels: {app.kubernetes.io/name: "conclave"}
-  annotations: {conclave-pod-hash: "b376a76c2a9f14c5"}  # Shows Helm whether an upgrade restarts pods.
+  annotations: {conclave-pod-hash: "f570b5bc0b44fb09"}  # Shows Helm whether an upgrade restarts pods.
 spec:
   serviceName: conclave-members
   replicas: 3  # Changing this number does not change the cluster's membership.
@@ -193,7 +193,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: conclave-setup-7a0b8038
+  name: conclave-setup-34237459
   labels: {app.kubernetes.io/name: conclave-setup}
 spec:
   backoffLimit: 10
