@@ -132,8 +132,24 @@ TEST(ClosingClient, RepeatsItsReleaseAtMostTwiceIfTheClusterIsSlow) {
     sim.network.hold_requests(0, true);
     const std::size_t sent = sim.network.requests();
     ASSERT_TRUE(conclave::Client(client).close());
+    const std::size_t closed = sim.network.requests();
+    EXPECT_LE(closed - sent, 3U);
     internal::Access::core(client).shut_down();
-    EXPECT_LE(sim.network.requests() - sent, 3U);
+    EXPECT_LE(sim.network.requests() - closed, 3U);
+  });
+}
+
+TEST(ClosingClient, ReleasesItsResultsInTheDestructorIfACallbackClosedIt) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const NextResult result(sim, client);
+    conclave::nonblocking::del(client, "password", {.prev_kv = true}, [&client](const auto& deleted) {
+      EXPECT_TRUE(deleted);
+      EXPECT_TRUE(conclave::Client(client).close());
+    });
+    sim.scheduler.run_for(1s);
+    ASSERT_TRUE(result.stored());
+    internal::Access::core(client).shut_down();
+    EXPECT_FALSE(result.stored());
   });
 }
 
@@ -182,6 +198,22 @@ TEST(IdleClient, SkipsTheConfirmationIfTheTimeoutAllowsOnlyOneRoundTrip) {
       const auto done = client.commit(put("periodic"), {.timeout = 220ms});
       EXPECT_TRUE(done) << to_string(done.error());
     }
+  });
+}
+
+TEST(IdleClient, ConfirmsItsIdAlthoughItsLastWriteWasSlow) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.put("other", "first"));
+    sim.members->kill(0);
+    conclave::nonblocking::put(client, "other", "slow", {}, [](const auto& done) { EXPECT_TRUE(done); });
+    sim.scheduler.run_for(2s);
+    sim.members->recover(0);
+    sim.scheduler.run_for(10s);
+    sim.members->evict_clients();
+    sim.scheduler.run_for(1s);
+    sim.network.lose_next_response();
+    const auto done = client.commit(put("value"));
+    EXPECT_TRUE(done) << to_string(done.error());
   });
 }
 

@@ -279,7 +279,7 @@ Status Core::close(const CallOptions& call) {
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
   const Limit farewell(after(kFarewell));
-  if (!on_own_thread() && wait_idle(farewell) && !closed_) release_results_now(*this, farewell);  // or close() has
+  if (!on_own_thread() && wait_idle(farewell)) release_results_now(*this, farewell);  // unless close() has succeeded
   flush_log();
   closed_ = true;
   end_.request_stop();  // the calls that the shutdown itself cancels are not worth a warning

@@ -12,6 +12,8 @@ constexpr std::chrono::seconds kRecheckPauseMax{60};
 // A burst of new clients can evict an ID within seconds. Recipes promise an outcome even then, so they confirm sooner.
 constexpr int kRecipePauseDivisor = 5;
 constexpr int kRoundTripsToConfirm = 3;  // the confirmation, the write and a margin
+// One write that waited for a failover says little about the next, so the estimate at most doubles above this.
+constexpr std::chrono::nanoseconds kPlausibleRoundTrip = std::chrono::milliseconds(250);
 std::atomic<bool> fallback_forced{false};
 }  // namespace
 
@@ -176,7 +178,8 @@ void Identity::finish(const Ticket& ticket, End end) {
 
 void Identity::confirm(const Ticket& ticket) {
   used_at_ = BootClock::now();
-  round_trip_ = used_at_ - ticket.issued_at;
+  round_trip_ =
+      std::min<std::chrono::nanoseconds>(used_at_ - ticket.issued_at, std::max(2 * round_trip_, kPlausibleRoundTrip));
   numbers_.cluster_floor = std::max(numbers_.cluster_floor, ticket.floor);
   if (ticket.abandonments <= numbers_.confirmed) return;
   numbers_.confirmed = ticket.abandonments;
