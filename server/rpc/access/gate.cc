@@ -7,6 +7,7 @@
 #include "auth/errors.h"
 #include "base/log.h"
 #include "rpc/access/guarded_stream.h"
+#include "rpc/access/quarantine.h"
 
 namespace rpc {
 namespace {
@@ -146,7 +147,9 @@ void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
   }
   if (!verdict.status) {
     record({verdict.caller.user, call.info.peer->address, method.name, plan, verdict.status});
-    return call.reply.send(::fail(verdict.status.error()));
+    const Error& error = verdict.status.error();
+    if (error.code == Code::kUnavailable) return refer_elsewhere(method.name, call.reply, error);
+    return call.reply.send(::fail(error));
   }
   call.info.user = verdict.caller.user;
   call.info.auth_revision = verdict.caller.revision;

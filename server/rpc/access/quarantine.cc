@@ -21,17 +21,19 @@ bool is_diagnostic(const std::string& method) {
 
 }  // namespace
 
+void refer_elsewhere(const std::string& method, http::Reply& reply, const Error& reason) {
+  if (method == "/etcdserverpb.KV/Range" || is_diagnostic(method)) return reply.send(::fail(reason));
+  reply.fail(Code::kUnavailable, reply.codec() == http::Codec::kJson ? kNotAppliedForSdk : kNotAppliedForGoClients);
+}
+
 http::UnaryHandler Quarantine::wrap(const std::string& method, http::UnaryHandler handler) {
   if (is_diagnostic(method)) return handler;
-  const bool reads = method == "/etcdserverpb.KV/Range";
-  return [this, reads, handler = std::move(handler)](http::UnaryCall&& call) {
+  return [this, method, handler = std::move(handler)](http::UnaryCall&& call) {
     const Status serving = member_->serving();
     if (serving) return handler(std::move(call));
     // With a full disk, serializable reads are still served, and a write gets an error that names the cause.
     if (member_->data_trusted() && member_->state().out_of_space) return handler(std::move(call));
-    if (reads) return call.reply.send(::fail(serving.error()));
-    const bool json = call.reply.codec() == http::Codec::kJson;
-    call.reply.fail(Code::kUnavailable, json ? kNotAppliedForSdk : kNotAppliedForGoClients);
+    refer_elsewhere(method, call.reply, serving.error());
   };
 }
 

@@ -12,6 +12,9 @@
 
 namespace rpc {
 
+// Refuses a call that this member cannot serve and has not begun, so that its client sends it to another member.
+void refer_elsewhere(const std::string& method, http::Reply& reply, const Error& reason);
+
 class Quarantine final : public http::Interceptor {
  public:
   void guard(const member::Member& member) { member_ = &member; }  // before the first request

@@ -31,6 +31,7 @@ class FakeMember final : public member::Member {
   std::vector<std::pair<uint64_t, std::function<void(Status)>>> transfers;
   std::vector<std::pair<int64_t, member::KeptAlive>> kept_alive;  // those that renew_at_once() could not answer
   std::vector<Error> damages;
+  std::optional<member::Stall> stalled;
   Bytes saved;  // a snapshot
   auth::Authority authority{*auth::State::parse("")};
   auth::Sessions tokens{std::chrono::minutes(5)};
@@ -46,6 +47,7 @@ class FakeMember final : public member::Member {
   }
 
   conclavepb::OnceStatusResponse once_status() const override { return {}; }
+  std::optional<member::Stall> stall() const override { return stalled; }
   Status connect() override { return {}; }
   void start() override {}
   void refuse() override {}

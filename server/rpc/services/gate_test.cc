@@ -115,6 +115,18 @@ TEST_F(GateTest, ALaggingMemberCatchesUpBeforeItRefusesAToken) {
   EXPECT_EQ(caught->error.value().code, Code::kUnauthenticated);
 }
 
+TEST_F(GateTest, AMemberThatStallsWhileItCatchesUpSaysThatAWriteWasNotApplied) {
+  enable();
+  const std::string method = "/etcdserverpb.KV/Put";
+  handler = gate.wrap(method, [this](http::UnaryCall call) { started = std::move(call); });
+  const auto caught = std::make_shared<Caught>();
+  handler({std::make_unique<etcdserverpb::PutRequest>(), info("token"), {caught, 1}});
+  member.stalled = member::Stall{.message = "member is stalled", .refuses_clients = true};
+  catch_up();
+  EXPECT_FALSE(started);
+  EXPECT_EQ(caught->error.value().message, "etcdserver: not capable");
+}
+
 TEST_F(GateTest, AReadIsRefusedIfItsDataMayBeNewerThanARevocation) {
   const auto anonymous = start("");
   enable();
