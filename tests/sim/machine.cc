@@ -18,9 +18,7 @@ Machine::Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDi
     const bool reads_database = call.operation == MemoryDisk::Operation::kRead && call.path.ends_with("/store.db");
     const uint64_t call_us = std::max(disk_speed.call_us, reads_database ? disk_speed.database_read_us : 0);
     const uint64_t at_most = slow ? disk_speed.slow_sync_us : is_sync ? disk_speed.sync_us : call_us;
-    const bool of_store = call.path.find("/store.db") != std::string::npos;
-    const uint64_t at_least = is_sync ? disk_speed.sync_min_us + (of_store ? disk_speed.store_sync_min_us : 0) : 0;
-    const auto took = std::chrono::microseconds(random_.below(at_most) + 1 + at_least) *
+    const auto took = std::chrono::microseconds(random_.below(at_most) + 1 + extra_sync_us(call)) *
                       (running_ != nullptr ? running_->slowdown : 1);
     if (disk_time_ == DiskTime::kOfTheWorld) {
       clock_.advance(took);
@@ -29,6 +27,15 @@ Machine::Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDi
     }
     if (running_ != nullptr) running_->calls_end_at.push_back(local_clock_.monotonic());
   });
+}
+
+uint64_t Machine::extra_sync_us(const MemoryDisk::Call& call) {
+  const bool of_store = call.path.find("/store.db") != std::string::npos;
+  if (of_store && call.operation == MemoryDisk::Operation::kWrite) unsynced_store_bytes_ += call.bytes;
+  if (call.operation != MemoryDisk::Operation::kSync) return 0;
+  if (!of_store) return disk_speed.sync_min_us;
+  const uint64_t kilobytes = std::exchange(unsynced_store_bytes_, 0) / 1024;
+  return disk_speed.sync_min_us + disk_speed.store_sync_min_us + kilobytes * disk_speed.store_sync_us_per_kb;
 }
 
 Status Machine::open(const member::Options& options, const Connections& connections) {

@@ -27,9 +27,10 @@ class Machine {
     uint64_t sync_us = 500;
     uint64_t slow_sync_us = 20'000;
     uint64_t slow_one_in = 50;
-    uint64_t sync_min_us = 0;        // added to every sync
-    uint64_t store_sync_min_us = 0;  // added to the syncs of the store's files
-    uint64_t database_read_us = 0;   // if above call_us: store.db is not in the page cache
+    uint64_t sync_min_us = 0;           // added to every sync
+    uint64_t store_sync_min_us = 0;     // added to the syncs of the store's files
+    uint64_t store_sync_us_per_kb = 0;  // likewise, for what was written to them since the last one
+    uint64_t database_read_us = 0;      // if above call_us: store.db is not in the page cache
   };
 
   Machine(SimClock& clock, SeededRandom& random, std::unique_ptr<MemoryDisk> disk, DiskTime disk_time);
@@ -96,6 +97,9 @@ class Machine {
     }
   };
 
+  uint64_t extra_sync_us(const MemoryDisk::Call& call);
+
+  uint64_t unsynced_store_bytes_ = 0;
   SimClock& clock_;
   SeededRandom& random_;
   const DiskTime disk_time_;

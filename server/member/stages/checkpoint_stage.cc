@@ -81,7 +81,6 @@ Time CheckpointStage::copy() {
 Time CheckpointStage::end() {
   std::exchange(store_, nullptr)->end_checkpoint();
   at_ = At::kIdle;
-  ++finished_passes_;
   WalStage::Job job;
   job.retention = {.store_index = mark_.applied, .entries = parts_.entries_kept, .bytes = parts_.bytes_kept};
   parts_.log(std::move(job));
@@ -102,6 +101,7 @@ Time CheckpointStage::end() {
 }
 
 void CheckpointStage::resume() {
+  ++finished_;
   if (std::exchange(out_of_space_, false)) {
     parts_.failure.out_of_space(false);
     log_info("the disk of the store has space again; accepting writes");

@@ -43,7 +43,7 @@ class CheckpointStage final : public Stage {
   const char* name() const override { return "checkpoint"; }
   // Any thread.
   bool awaits_log() const { return awaits_log_.load(); }  // to sync a mark
-  uint64_t finished_passes() const { return finished_passes_.load(); }
+  uint64_t finished() const { return finished_.load(); }  // checkpoints, each up to its paused pass
 
  private:
   enum class At { kIdle, kWaitsForMark, kWaitsForDone };
@@ -67,7 +67,7 @@ class CheckpointStage final : public Stage {
   bool out_of_space_ = false;  // apply is paused, and the database file cannot grow
   std::atomic<bool> mark_durable_{false};
   std::atomic<bool> awaits_log_{false};
-  std::atomic<uint64_t> finished_passes_{0};
+  std::atomic<uint64_t> finished_{0};
 };
 
 }  // namespace member

@@ -118,8 +118,8 @@ bool StallMonitor::sample(const RaftStatus& raft) {
 }
 
 void StallMonitor::sample_checkpoint(Time standstill) {
-  const uint64_t passes = parts_.checkpoint.finished_passes();
-  if (std::exchange(checkpoint_passes_, passes) != passes) checkpoint_standstills_ = {checkpoint_standstills_[1], {}};
+  const uint64_t count = parts_.checkpoint.finished();
+  if (std::exchange(checkpoints_, count) != count) checkpoint_standstills_ = {checkpoint_standstills_[1], {}};
   checkpoint_standstills_[1] = std::max(checkpoint_standstills_[1], standstill);
 }
 

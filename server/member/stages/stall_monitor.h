@@ -85,8 +85,8 @@ class StallMonitor final : public Stage {
   std::vector<WorkTimer> stages_;  // one for each of Parts::all
   Time recent_delay_{};
   Time served_at_{};  // the last sample at which clients were accepted
-  uint64_t checkpoint_passes_ = 0;
-  std::array<Time, 2> checkpoint_standstills_{};  // the longest of the last finished pass, and of the one after it
+  uint64_t checkpoints_ = 0;
+  std::array<Time, 2> checkpoint_standstills_{};  // the longest of the last checkpoint, and of the one after it
 
   std::atomic<bool> refuses_clients_{false};
   mutable Mutex mutex_;

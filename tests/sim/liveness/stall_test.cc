@@ -124,12 +124,13 @@ TEST(Stall, AFollowerThatFallsEverFurtherBehindRefusesClientsUntilItRecovers) {
   EXPECT_TRUE(scenario.until([&] { return !refuses(); }, 300s));  // the link's queue still drains slowly
 }
 
-TEST(Stall, StoresThatAreEquallySlowAtDifferentTimesCauseNoRepeatedElections) {
+// The members have equal disks, but their checkpoints do not coincide.
+void expect_no_repeated_elections(const Machine::DiskSpeed& speed) {
   Scenario scenario({});
   for (size_t node = 0; node < scenario.cluster.size(); ++node) {
     scenario.stop(node);
     member::Options& options = scenario.cluster.node(node).options;
-    options.checkpoint_from_bytes = (5 + node) << 20U;  // so that the checkpoints do not coincide
+    options.checkpoint_from_bytes = (5 + node) << 20U;
     options.store_wal_bytes_max = 32 << 20;
     scenario.start(node);
   }
@@ -137,13 +138,21 @@ TEST(Stall, StoresThatAreEquallySlowAtDifferentTimesCauseNoRepeatedElections) {
   ASSERT_TRUE(scenario.await_equal());
   const uint64_t term = scenario.member(first).term();
   for (size_t node = 0; node < scenario.cluster.size(); ++node) {
-    scenario.cluster.node(node).machine->disk_speed.store_sync_min_us = 4'000'000;
+    scenario.cluster.node(node).machine->disk_speed = speed;
   }
   for (int second = 0; second < 300; ++second) {
     write_until(scenario, scenario.ready_leader().value_or(first), 1s, [] { return false; });
   }
   EXPECT_LE(scenario.member(first).term(), term + 1);  // the first checkpoint has nothing to be compared with
   EXPECT_GT(scenario.published(first).revision, 1000);
+}
+
+TEST(Stall, StoresThatAreEquallySlowAtDifferentTimesCauseNoRepeatedElections) {
+  expect_no_repeated_elections({.store_sync_min_us = 4'000'000});
+}
+
+TEST(Stall, StoresThatAreEquallyThrottledCauseNoRepeatedElections) {
+  expect_no_repeated_elections({.store_sync_us_per_kb = 3200});  // only the first pass of a checkpoint is slow
 }
 
 TEST(Stall, MembersThatAllHangKeepTheirLeaderAndTheirClients) {
