@@ -132,10 +132,8 @@ TEST(ClosingClient, RepeatsItsReleaseAtMostTwiceIfTheClusterIsSlow) {
     sim.network.hold_requests(0, true);
     const std::size_t sent = sim.network.requests();
     ASSERT_TRUE(conclave::Client(client).close());
-    const std::size_t closed = sim.network.requests();
-    EXPECT_LE(closed - sent, 3U);
     internal::Access::core(client).shut_down();
-    EXPECT_LE(sim.network.requests() - closed, 3U);
+    EXPECT_LE(sim.network.requests() - sent, 3U);
   });
 }
 

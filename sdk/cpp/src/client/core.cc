@@ -268,7 +268,7 @@ Status Core::close(const CallOptions& call) {
   const Limit limit(call, call_timeout_);
   const Limit release_limit = limit.until(after(kCloseWaitsForSettling));
   if (wait_idle(limit)) {
-    release_results_now(*this, release_limit);
+    release_sent_ = release_results_now(*this, release_limit);
     return {};
   }
   return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
@@ -279,7 +279,7 @@ Status Core::close(const CallOptions& call) {
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
   const Limit farewell(after(kFarewell));
-  if (!on_own_thread() && wait_idle(farewell)) release_results_now(*this, farewell);  // unless close() has succeeded
+  if (!on_own_thread() && wait_idle(farewell) && !release_sent_) release_results_now(*this, farewell);
   flush_log();
   closed_ = true;
   end_.request_stop();  // the calls that the shutdown itself cancels are not worth a warning

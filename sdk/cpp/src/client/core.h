@@ -202,6 +202,7 @@ class Core : public std::enable_shared_from_this<Core> {
 
   std::atomic<bool> closed_{false};
   std::atomic<bool> stopped_{false};
+  std::atomic<bool> release_sent_{false};  // by close(), so the destructor sends no other
   std::atomic<bool> warned_{false};
   std::stop_source end_;
   std::atomic<int> busy_{0};

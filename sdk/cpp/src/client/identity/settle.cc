@@ -112,15 +112,16 @@ void release_results_when_idle(Core& core) {
   if (!core.closed() && core.identity().begin_releasing()) core.spawn(release_after_idling(core));
 }
 
-void release_results_now(Core& core, const Limit& limit) {
-  if (limit.expired() || limit.stopped()) return;
+bool release_results_now(Core& core, const Limit& limit) {
+  if (limit.expired() || limit.stopped()) return false;
   const std::optional<Ticket> ticket = core.identity().take_release();
-  if (!ticket) return;
+  if (!ticket) return false;
   CallPolicy policy(Purpose::kCleanup, limit.deadline);
   policy.attempt_max = std::max<std::chrono::nanoseconds>((limit.deadline - BootClock::now()) / kClosingReleaseAttempts,
                                                           kHurriedAttempt);
   policy.attempts_overlap = true;
   (void)run_blocking(wait_for(core, start_release(core, *ticket, policy)->ended.get_token(), limit));
+  return true;
 }
 
 }  // namespace conclave::inline v1::internal

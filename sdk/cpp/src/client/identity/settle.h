@@ -30,6 +30,7 @@ void settle_in_background(Core& core);
 void release_results_when_idle(Core& core);
 
 // Releases them now, for a client that is closing. Blocks until that has succeeded or failed, or until the limit.
-void release_results_now(Core& core, const Limit& limit);
+// Returns false if it sent nothing.
+bool release_results_now(Core& core, const Limit& limit);
 
 }  // namespace conclave::inline v1::internal
