@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/calls/call.h"
 #include "client/core.h"
-#include "client/rpc.h"
 #include "codec/codec.h"
 #include "conclave/async.h"
 #include "conclave/candidate.h"

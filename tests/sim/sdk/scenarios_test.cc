@@ -151,19 +151,19 @@ TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
   });
 }
 
-// Three copies follow within 3 s, and the others at 13, 26 and 52 s.
+// The copies follow after 1, 3, 7, 15, 23 and 31 s.
 TEST(Scenario, ALongCallOutlastsSilentConnectionsToItsOnlyEndpoint) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
     const auto seconds_since = [&sim](Time began) { return (sim.scheduler.now() - began) / 1s; };
     for (int i = 0; i < 6; ++i) sim.network.lose_next_read();
     const Time read_at = sim.scheduler.now();
     EXPECT_TRUE(client.get("key", {.call = {.timeout = 2min}}));
-    EXPECT_EQ(seconds_since(read_at), 52);
+    EXPECT_EQ(seconds_since(read_at), 31);
 
     for (int i = 0; i < 4; ++i) sim.network.lose_next_response();
     const Time written_at = sim.scheduler.now();
     EXPECT_TRUE(client.commit(put("value"), {.timeout = 2min}));
-    EXPECT_EQ(seconds_since(written_at), 13);
+    EXPECT_EQ(seconds_since(written_at), 15);
     EXPECT_EQ(sim.history().changes("data").size(), 1U);
   });
 }
@@ -173,7 +173,7 @@ TEST(Scenario, AReadWhoseResponseStopsAfterItsHeadersIsRepeated) {
     sim.network.lose_next_read_after_headers();
     const Time began = sim.scheduler.now();
     EXPECT_TRUE(client.get("key", {.call = {.timeout = 2min}}));
-    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 10);
+    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 1);
   });
 }
 
@@ -199,7 +199,7 @@ TEST(Scenario, AWriteOutlastsTwoStalledHandshakes) {
     sim.after(5s, [&sim] { sim.network.handshake = {}; });
     const Time began = sim.scheduler.now();
     EXPECT_TRUE(client.commit(put("second"), {.timeout = 2min}));
-    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 13);
+    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 7);
     EXPECT_EQ(sim.history().changes("data").size(), 2U);
   });
 }

@@ -96,14 +96,17 @@ TABLE = [
          "  refuse_all({.code = Code::kInternal, .outcome = Outcome::kNeverWorks, .message = \"a message is too large\"});"),
     ]),
     Mutation("timeout_blames_member", "a caller's deadline marks a healthy member as failed", SDK, [
-        (SRC + "client/rpc.cc", "  core_->connection().unanswered(endpoint_, sent_at_);\n  finish(lock, fail(out_of_time(unsent)));",
-         "  core_->endpoints().bad(endpoint_, \"timed out\", sent_at_);\n  finish(lock, fail(out_of_time(unsent)));"),
+        (SRC + "client/calls/call.cc", "core_->connection().unanswered(attempt.endpoint, attempt.started_at);",
+         "core_->endpoints().bad(attempt.endpoint, \"timed out\", attempt.started_at);"),
     ]),
-    Mutation("refused_hedge_is_final", "a read on a silent connection is not repeated after the retry budget refills", SCENARIOS, [
-        (SRC + "client/rpc.cc", "      return wait_on(attempt_);  // the budget refills", "      return;"),
+    Mutation("refused_copy_is_final", "without retry budget, a read on a silent connection is never repeated", SCENARIOS, [
+        (SRC + "client/calls/retry_machine.cc", "now >= silent_since_ + policy_.delay_max;", "false;"),
     ]),
-    Mutation("second_handshake_is_final", "a write waits for a stalled handshake until its deadline", SCENARIOS, [
-        (SRC + "client/rpc.cc", "if (hedges_ > 1 && !late) return", "if (hedges_ > 1) return"),
+    Mutation("handshake_is_final", "a write waits for a stalled handshake until its deadline", SCENARIOS, [
+        (SRC + "client/calls/retry_machine.cc", "actions.abort = Actions::Abort::kIfUnsent;", ""),
+    ]),
+    Mutation("login_has_no_copy", "all calls wait for a login that was lost", SDK, [
+        (SRC + "client/calls/retry_policy.cc", "policy.first_delay = 2 * usual_delay;", "policy.first_delay = kLoginMax;"),
     ]),
     # --- Exactly-once writes
     Mutation("abandoned_list_not_sent", "an abandoned write is applied after a later one", SCENARIOS + SDK, [

@@ -1,9 +1,9 @@
 // The connection to a cluster: a cheap copy, safe to use from all threads.
 //
-// The client leaves a member that crashes or is silent for 1.3 s. It repeats reads and writes until their deadline, and
-// the cluster applies each write once. A cluster without exactly-once writes, such as etcd, gets a write only once, and
-// a lost response gives kMayHaveHappened. Repeats of requests that reached a live member are at most a tenth of the
-// calls of a minute plus ten; beyond that, a call fails early.
+// The client leaves a member that crashes, is silent for 1.3 s or is much slower than another. It repeats reads and
+// writes until their deadline, and the cluster applies each write once. A cluster without exactly-once writes, such as
+// etcd, gets a write only once, and a lost response gives kMayHaveHappened. Repeats of requests that reached a live
+// member are at most a tenth of the calls of a minute plus ten; beyond that, a call fails early.
 //
 // Descriptors close on exec. A forked child can open a Client of its own; with the cpprestsdk transport, only if its
 // parent has made no call yet.

@@ -26,13 +26,12 @@ AttemptFailure transport_failure(Error error, const Request& request, const Http
 }
 
 // A background unlock has no caller to report to, and giving up would leave the lock taken while its session lives.
-AttemptFailure proxy_failure(Error error, const CallPolicy& policy) {
+AttemptFailure proxy_failure(Error error, bool insists) {
   const bool member_failed = error.code != Code::kInvalidArgument;
   const bool forwarded = error.outcome != Outcome::kNeverWorks;
-  const bool insists = member_failed && policy.survives_close() && policy.deadline == kNever;
   return {.error = std::move(error),
           .evidence = member_failed ? Evidence::kFailed : Evidence::kNone,
-          .retry = forwarded || insists ? Retry::kBudgeted : Retry::kNever,
+          .retry = forwarded || (insists && member_failed) ? Retry::kBudgeted : Retry::kNever,
           .may_have_happened = forwarded};
 }
 
@@ -40,14 +39,13 @@ AttemptFailure proxy_failure(Error error, const CallPolicy& policy) {
 bool lacks_route(int status) { return status == 404 || status == 405 || status == 501; }
 
 // A response that was not `sent` is the error of a failed login.
-AttemptFailure member_failure(Error error, bool sent, bool has_login) {
+AttemptFailure member_failure(Error error, bool sent) {
   const Code code = error.code;
   const bool refused = error.detail.cause == ErrorCause::kMemberCannotServe;  // before any proposal
   const bool transient = code == Code::kUnavailable || code == Code::kDeadlineExceeded;
   AttemptFailure failure{.error = std::move(error), .evidence = sent ? Evidence::kHealthy : Evidence::kNone};
   if (transient) failure.evidence = Evidence::kFailed;
   if (refused || transient) failure.retry = refused && transient ? Retry::kFree : Retry::kBudgeted;
-  if (has_login && Login::concerns(failure.error)) failure.retry = Retry::kAfterLogin;
   failure.may_have_happened =
       !refused && (transient || code == Code::kUnknown || code == Code::kInternal || code == Code::kCancelled);
   return failure;
@@ -55,7 +53,7 @@ AttemptFailure member_failure(Error error, bool sent, bool has_login) {
 
 }  // namespace
 
-AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, const CallPolicy& policy,
+AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, bool insists,
                                 const HttpReply& reply) {
   const std::string endpoint = core.endpoints().url(member);
   if (reply.status == 0 || !reply.failure.empty())
@@ -71,8 +69,30 @@ AttemptFailure classify_failure(Core& core, std::size_t member, const Request& r
   }
   if (!from_member && request.method.name() == method::kRegister.name())
     return {.error = std::move(error)};  // see request_id()
-  return from_member ? member_failure(std::move(error), reply.sent, core.login() != nullptr)
-                     : proxy_failure(std::move(error), policy);
+  return from_member ? member_failure(std::move(error), reply.sent) : proxy_failure(std::move(error), insists);
+}
+
+AttemptFailure foreign_response(Core& core, std::size_t member) {
+  const std::string url = core.endpoints().url(member);
+  core.log(LogLevel::kError, url + " belongs to another cluster; skipping this endpoint");
+  const Error error{.code = Code::kUnavailable, .message = "the member belongs to another cluster", .endpoint = url};
+  core.endpoints().bad(member, error.message);
+  return {.error = error, .retry = Retry::kBudgeted, .may_have_happened = true};
+}
+
+// Probes decide whether the member has failed.
+AttemptFailure aborted_attempt(Core& core, std::size_t member, bool unsent) {
+  if (unsent) return {.error = connect_timeout(core, member), .retry = Retry::kFree};
+  return {
+      .error = {.code = Code::kUnavailable, .message = kStoppedResponding, .endpoint = core.endpoints().url(member)},
+      .retry = Retry::kFreeElsewhere,
+      .may_have_happened = true};
+}
+
+Error response_timeout(Core& core, std::size_t member) {
+  return {.code = Code::kDeadlineExceeded,
+          .message = "timed out waiting for a response",
+          .endpoint = core.endpoints().url(member)};
 }
 
 Error expired_before_sending() {

@@ -14,18 +14,12 @@ class Core;
 
 struct AttemptFailure {
   // What the attempt says about its member.
-  enum class Evidence : std::uint8_t {
-    kNone,
-    kHealthy,
-    kFailed,
-    kSilent,  // since the attempt was sent
-  };
+  enum class Evidence : std::uint8_t { kNone, kHealthy, kFailed };
 
   // How the request is repeated, if nothing can have happened or its effect allows it. The retry budget is for members
   // that respond. Where none is reached, the back-off is enough.
   enum class Retry : std::uint8_t {
     kNever,
-    kAfterLogin,  // once; the member does not know the token
     kBudgeted,
     kFreeElsewhere,  // the member went away, which must not cost the calls that another can serve
     kFree,
@@ -37,10 +31,15 @@ struct AttemptFailure {
   bool may_have_happened = false;
 };
 
-AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, const CallPolicy& policy,
+// `insists`: see RetryPolicy.
+AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, bool insists,
                                 const HttpReply& reply);
+AttemptFailure foreign_response(Core& core,
+                                std::size_t member);  // from another cluster; logs it and marks the member as failed
+AttemptFailure aborted_attempt(Core& core, std::size_t member, bool unsent);
 
 Error expired_before_sending();
+Error response_timeout(Core& core, std::size_t member);
 Error connect_timeout(Core& core, std::size_t member);
 Error login_timeout(Core& core, std::size_t member);
 Error identity_timeout(Core& core);  // of a write that waited for another call's registration, or for earlier writes

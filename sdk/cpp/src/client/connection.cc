@@ -93,6 +93,23 @@ void Connection::unanswered(std::size_t member, TimePoint sent_at) {
                   }));
 }
 
+void Connection::suspect(std::size_t member, TimePoint since, bool sent, BootClock::duration timeout,
+                         const Probes::Then& then) {
+  const auto rank = weak_call(&core_, [member, since, then](Core& core, Probes::Finding finding) {
+    if (finding == Probes::Finding::kSilent) {
+      core.endpoints().member(member)->forget_idle();  // perhaps only the connections are dead
+      core.endpoints().bad(member, kStoppedResponding, since);
+    }
+    if (finding == Probes::Finding::kNoLeader) core.endpoints().bad(member, Probes::describe(finding), since);
+    then(finding);
+  });
+  if (sent) {
+    core_.probes().ask(member, std::chrono::ceil<std::chrono::milliseconds>(timeout), rank);
+  } else if (BootClock::now() >= since + core_.tuning().unresponsive()) {
+    rank(Probes::Finding::kSilent);
+  }
+}
+
 void Connection::probe_if_silent(std::size_t member, TimePoint since) {
   probe_planned_ &= ~endpoint_bit(member);
   if (core_.endpoints().responded_at(member) > since) return;

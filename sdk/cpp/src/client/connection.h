@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "client/probes.h"
 #include "conclave/client.h"
 #include "runtime/callbacks.h"
 #include "runtime/clock.h"
@@ -16,6 +17,8 @@
 namespace conclave::inline v1::internal {
 
 class Core;
+
+inline constexpr const char* kStoppedResponding = "the member stopped responding";
 
 class Connection {
  public:
@@ -30,6 +33,9 @@ class Connection {
   // An attempt that began at `sent_at` was abandoned without a response, at a time that its caller chose. That is no
   // failure, so the member is probed unless it responds to another call. Does not block.
   void unanswered(std::size_t member, TimePoint sent_at);
+  // An attempt that began at `since` is silent. Probes its member, marks it as failed if it is, and passes the finding
+  // on. A probe would need a new connection too, so the handshake of an attempt that is not `sent` takes its place.
+  void suspect(std::size_t member, TimePoint since, bool sent, BootClock::duration timeout, const Probes::Then& then);
   // While a view hands out a copy from disk it holds one of these.
   std::shared_ptr<void> serving_from_cache();
   void end();  // nobody is told any more

@@ -1,18 +1,19 @@
 #include "client/core.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "client/calls/call.h"
 #include "client/calls/waits.h"
 #include "client/identity/once_call.h"
 #include "client/identity/settle.h"
 #include "client/login.h"
 #include "client/member_follower.h"
 #include "client/probes.h"
-#include "client/rpc.h"
 #include "client/secrets.h"
 #include "client/stderr_log.h"
 #include "codec/codec.h"
@@ -35,6 +36,7 @@ constexpr std::chrono::milliseconds kFarewell{150};
 constexpr std::chrono::milliseconds kLogFlush{25};
 
 constexpr std::size_t kPendingCallsMax = 65536;
+constexpr std::chrono::milliseconds kStepTimeoutMax{10000};
 
 std::shared_ptr<Login> login_of(const ClientOptions& options, const std::shared_ptr<Secrets>& secrets) {
   return options.user.empty() ? nullptr : std::make_shared<Login>(options.user, secrets);
@@ -86,6 +88,10 @@ Core::Core(ClientOptions options, std::shared_ptr<Secrets> secrets, std::shared_
 
 Core::~Core() = default;
 
+std::chrono::milliseconds Core::step_timeout() const { return std::min(call_timeout_, kStepTimeoutMax); }
+
+TimePoint Core::cache_due() const { return after((call_timeout_ > kTimeoutMax ? step_timeout() : call_timeout_) / 2); }
+
 std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
   return std::make_unique<CallbackQueue>(callbacks_, std::move(name));
 }
@@ -135,6 +141,8 @@ std::shared_ptr<PendingCall> Core::start(Result<Request> request, const CallPoli
   std::shared_ptr<PendingCall> call;
   if (OnceCall::serves(*request)) {
     call = std::make_shared<OnceCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
+  } else if (TaskCall::needs_login(*this, *request)) {
+    call = std::make_shared<TaskCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
   } else {
     call = std::make_shared<Call>(shared_from_this(), std::move(*request), policy, std::move(finished));
   }

@@ -89,6 +89,9 @@ class Core : public std::enable_shared_from_this<Core> {
 
   const KeySpace& keys() const { return keys_; }
   std::chrono::milliseconds call_timeout() const { return call_timeout_; }
+  // call_timeout() may be unlimited. This one is not, for a wait after which the SDK tries another way.
+  std::chrono::milliseconds step_timeout() const;
+  TimePoint cache_due() const;  // when a view that is still waiting for the cluster turns to its file
   Tuning& tuning() { return tuning_; }
   Loop& loop() { return *loop_; }
   Firing& firing() { return *firing_; }

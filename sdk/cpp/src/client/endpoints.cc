@@ -10,21 +10,18 @@
 namespace conclave::inline v1::internal {
 
 namespace {
-constexpr std::chrono::milliseconds kLeftAloneMin{250};
-constexpr std::chrono::milliseconds kLeftAloneMax{5000};
-constexpr int kDoublingsMax = 5;
 constexpr std::chrono::seconds kMoveSettles{1};  // responses from the previous member do not undo a move
-
-std::size_t random_index(std::uint64_t set) {
-  const std::vector<std::size_t> indexes = endpoint_indexes(set);
-  return indexes[random_below(indexes.size())];
-}
 }  // namespace
 
 std::vector<std::size_t> endpoint_indexes(std::uint64_t set) {
   std::vector<std::size_t> indexes;
   for (; set != 0; set &= set - 1) indexes.push_back(static_cast<std::size_t>(std::countr_zero(set)));
   return indexes;
+}
+
+std::size_t pick_endpoint(std::uint64_t set, std::uint64_t random) {
+  const std::vector<std::size_t> indexes = endpoint_indexes(set);
+  return indexes[random % indexes.size()];
 }
 
 Endpoints::Endpoints(const std::vector<std::string>& urls, Credentials credentials,
@@ -62,19 +59,34 @@ std::optional<std::size_t> Endpoints::next_in(std::uint64_t set, std::size_t fro
 
 std::size_t Endpoints::choose(std::uint64_t tried) {
   std::scoped_lock lock(mutex_);
-  const auto now = BootClock::now();
   const std::uint64_t untried = active() & ~tried;
-  std::uint64_t ready = untried;
-  for (std::size_t i = 0; i < entries_.size(); ++i)
-    if (entries_[i].bad_until > now) ready &= ~endpoint_bit(i);
-  return next_in(ready != 0 ? ready : untried, current_).value_or(current_);
+  const std::uint64_t healthy = untried & ~failing_;
+  return next_in(healthy != 0 ? healthy : untried, current_).value_or(current_);
+}
+
+Endpoints::Ranking Endpoints::ranking() const {
+  std::scoped_lock lock(mutex_);
+  return {.active = active(), .healthy = active() & ~failing_, .in_use = current_};
 }
 
 void Endpoints::move_to(std::size_t i) {
   std::scoped_lock lock(mutex_);
-  if ((active() & ~failing_ & endpoint_bit(i)) == 0) return;
+  if ((active() & ~failing_ & endpoint_bit(i)) == 0 || latencies_.avoids(i, BootClock::now())) return;
   current_ = i;
   moved_at_ = BootClock::now();
+}
+
+void Endpoints::measured(std::size_t i, TimePoint sent_at) {
+  if (size() == 1) return;
+  const TimePoint now = BootClock::now();
+  std::scoped_lock lock(mutex_);
+  const std::uint64_t healthy = active() & ~failing_;
+  const auto [target, left] = latencies_.record(i, sent_at, now, healthy, random_number());
+  if (!target || (healthy & endpoint_bit(*target)) == 0) return;
+  current_ = *target;
+  moved_at_ = now;
+  if (left && logger_)
+    logger_(LogLevel::kInfo, "member " + entries_[*left].url + " is slow; continuing with " + entries_[current_].url);
 }
 
 template <class Change>
@@ -125,8 +137,6 @@ void Endpoints::clear_failure(std::size_t i) {
   entries_[i].last_error.reset();
   if ((failing_ & endpoint_bit(i)) == 0) return;
   Entry& entry = entries_[i];
-  entry.failures = 0;
-  entry.bad_until = {};
   failing_ &= ~endpoint_bit(i);
   const auto outage = entry.outages.recovered(BootClock::now());
   if (outage && logger_)
@@ -186,15 +196,13 @@ void Endpoints::bad(std::size_t i, std::string_view cause, TimePoint since) {
     if (!is_active(i)) return;
     Entry& entry = entries_[i];
     if ((active() & ~failing_) == endpoint_bit(i) && entry.responded_at > since) return;
-    const auto now = BootClock::now();
-    entry.bad_until = now + std::min(kLeftAloneMax, kLeftAloneMin * (1 << std::min(entry.failures, kDoublingsMax)));
-    ++entry.failures;
     entry.cluster = 0;
     failing_ |= endpoint_bit(i);
     const std::uint64_t healthy = active() & ~failing_;
     const bool was_in_use = current_ == i;
     // If every client took the next member, a rolling restart would gather them all on the last one.
-    if (was_in_use) current_ = healthy != 0 ? random_index(healthy) : next_in(active(), i + 1).value_or(i);
+    if (was_in_use)
+      current_ = healthy != 0 ? pick_endpoint(healthy, random_number()) : next_in(active(), i + 1).value_or(i);
     log_failure(i, explained, was_in_use);
     connected_ = connected_ && healthy != 0;
   });
@@ -208,7 +216,7 @@ void Endpoints::unanswered(std::size_t i, TimePoint sent_at, std::chrono::millis
   const std::uint64_t others = active() & ~failing_ & ~endpoint_bit(i);
   if (current_ != i || others == 0 || now - since < limit) return;
   since = kNever;
-  current_ = random_index(others);
+  current_ = pick_endpoint(others, random_number());
   moved_at_ = now;
 }
 

@@ -1,4 +1,4 @@
-// The members a client knows, which of them to use next, and which to leave alone for a while. Safe from all threads.
+// The members a client knows, which of them to use next, and which have failed. Safe from all threads.
 #pragma once
 
 #include <atomic>
@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/latency_ranking.h"
 #include "client/outage_log.h"
 #include "conclave/client.h"
 #include "http/transport.h"
@@ -26,10 +27,17 @@ constexpr std::size_t kEndpointsMax = 64;
 // A set of endpoints has one bit for each index.
 constexpr std::uint64_t endpoint_bit(std::size_t i) { return std::uint64_t{1} << i; }
 std::vector<std::size_t> endpoint_indexes(std::uint64_t set);
+std::size_t pick_endpoint(std::uint64_t set, std::uint64_t random);  // `set` must not be empty
 
 // An index stays valid for the life of the object. Only active endpoints are chosen; reports on others are ignored.
 class Endpoints {
  public:
+  struct Ranking {
+    std::uint64_t active = 1;
+    std::uint64_t healthy = active;
+    std::size_t in_use = 0;
+  };
+
   // 1 to kEndpointsMax URLs, which become the active endpoints.
   explicit Endpoints(const std::vector<std::string>& urls, Credentials credentials = {},
                      std::shared_ptr<Transport> transport = system_transport());
@@ -45,13 +53,16 @@ class Endpoints {
   std::optional<std::size_t> find_or_add(const std::string& url, std::uint64_t keep);
   void set_active(std::uint64_t set);  // an empty set is ignored
 
-  // The one in use, or the next that is not in `tried` (a bit for each) and not left alone; if need be one that is.
+  // The one in use, or the next that is not in `tried` (a bit for each) and not failing; if need be one that is.
   std::size_t choose(std::uint64_t tried);
-  void move_to(std::size_t i);  // makes it the one in use, unless it is failing
+  Ranking ranking() const;
+  void move_to(std::size_t i);                      // makes it the one in use, unless it is failing or slow
+  void measured(std::size_t i, TimePoint sent_at);  // a small call has succeeded; a slow member may be left
   bool any_untried(std::uint64_t tried) const { return (active() & ~tried) != 0; }
 
-  // It did not respond, or cannot work: others come first for a while. `since` is the start of a wait that failed. If
-  // the last healthy member has responded after that, only one connection is dead, and the report is ignored.
+  // It did not respond, or cannot work: others come first until it recovers. `since` is the start of a wait that
+  // failed. If the last healthy member has responded after that, only one connection is dead, and the report is
+  // ignored.
   void bad(std::size_t i, std::string_view cause, TimePoint since = kNever);
   // A caller stopped waiting for a request sent at `sent_at`. The member has not failed, but it may respond to probes
   // only. Once its requests have been unanswered for `limit`, a healthy member becomes the one in use.
@@ -83,11 +94,9 @@ class Endpoints {
   struct Entry {
     std::string url = {};
     std::shared_ptr<Member> member = nullptr;
-    TimePoint bad_until{};
     TimePoint responded_at{};
     TimePoint unanswered_since = kNever;  // of the requests that were abandoned after the last response
-    int failures = 0;
-    std::uint64_t cluster = 0;  // as it reported last, if it still answers
+    std::uint64_t cluster = 0;            // as it reported last, if it still answers
     OutageLog outages = {};
     std::optional<Error> last_error = {};
   };
@@ -110,7 +119,8 @@ class Endpoints {
   std::vector<Entry> entries_;
   std::atomic<std::uint64_t> active_{0};
   std::size_t current_ = 0;
-  TimePoint moved_at_{};  // by move_to() or unanswered()
+  TimePoint moved_at_{};  // by move_to(), measured() or unanswered()
+  LatencyRanking latencies_;
   std::size_t last_reused_ = 0;
   bool connected_ = false;
   std::uint64_t failing_ = 0;

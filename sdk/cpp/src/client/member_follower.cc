@@ -82,7 +82,7 @@ void MemberFollower::apply(const Reply& list) {
 
 void MemberFollower::probe(std::size_t endpoint) {
   core_.probes().ask(
-      endpoint, core_.call_timeout(),
+      endpoint, core_.step_timeout(),
       [this, weak = core_.weak_from_this(), endpoint, url = core_.endpoints().url(endpoint)](Probes::Finding finding) {
         const auto core = weak.lock();
         if (!core) return;

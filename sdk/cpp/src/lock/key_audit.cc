@@ -95,7 +95,6 @@ void KeyAudit::send(SessionCore& session, Result<Request> request, Handler handl
   Core& core = session.core();
   if (!session.held() || core.closed()) return;
   CallPolicy policy(Purpose::kRecipe, after(core.call_timeout()));
-  policy.attempt_max = core.call_timeout() / 2;
   policy.pause_max = kAuditRetryPauseMax;
   core.start(std::move(request), policy,
              [&core, weak = session_, handler = std::move(handler)](Result<Reply> reply) {  // the call holds `core`

@@ -15,10 +15,12 @@ constexpr std::int64_t kRetriesAlways = 10;
 constexpr std::int64_t kCallsPerRetry = 10;
 }  // namespace
 
-std::chrono::milliseconds Backoff::next() {
+std::chrono::milliseconds Backoff::next() { return next(random_number()); }
+
+std::chrono::milliseconds Backoff::next(std::uint64_t random) {
   const auto limit = std::min(max_, kBackoffMin * (1 << std::min(attempt_, kBackoffDoublingsMax)));
   ++attempt_;
-  return std::chrono::milliseconds(random_below(static_cast<std::uint64_t>(limit.count()) + 1));
+  return std::chrono::milliseconds(random % (static_cast<std::uint64_t>(limit.count()) + 1));
 }
 
 void pause_until(TimePoint until, const std::stop_token& stop) {
@@ -44,9 +46,20 @@ void RetryBudget::called(TimePoint now) {
   ++slot(now).calls;
 }
 
+bool RetryBudget::available(TimePoint now) {
+  std::scoped_lock lock(mutex_);
+  return has_room(now);
+}
+
 bool RetryBudget::take(TimePoint now) {
   std::scoped_lock lock(mutex_);
-  Slot& current = slot(now);
+  if (!has_room(now)) return false;
+  ++slot(now).retries;
+  return true;
+}
+
+bool RetryBudget::has_room(TimePoint now) {
+  const Slot& current = slot(now);
   std::int64_t calls = 0;
   std::int64_t retries = 0;
   for (const Slot& slot : slots_) {
@@ -54,9 +67,7 @@ bool RetryBudget::take(TimePoint now) {
     calls += slot.calls;
     retries += slot.retries;
   }
-  if (retries >= kRetriesAlways + calls / kCallsPerRetry) return false;
-  ++current.retries;
-  return true;
+  return retries < kRetriesAlways + calls / kCallsPerRetry;
 }
 
 }  // namespace conclave::inline v1::internal

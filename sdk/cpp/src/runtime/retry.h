@@ -16,6 +16,7 @@ class Backoff {
  public:
   explicit Backoff(std::chrono::milliseconds max = std::chrono::milliseconds(2000)) : max_(max) {}
   std::chrono::milliseconds next();
+  std::chrono::milliseconds next(std::uint64_t random);
   void reset() { attempt_ = 0; }
 
  private:
@@ -30,6 +31,7 @@ void pause_until(TimePoint until, const std::stop_token& stop);
 class RetryBudget {
  public:
   void called(TimePoint now);
+  bool available(TimePoint now);
   bool take(TimePoint now);  // false: this retry would be over the budget
 
  private:
@@ -39,7 +41,9 @@ class RetryBudget {
     std::int64_t calls = 0;
     std::int64_t retries = 0;
   };
+  // With the mutex held:
   Slot& slot(TimePoint now);
+  bool has_room(TimePoint now);
 
   std::mutex mutex_;
   std::array<Slot, kSlots> slots_;

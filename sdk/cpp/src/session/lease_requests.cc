@@ -47,7 +47,7 @@ Result<Request> lease_request(const Method& method, LeaseId lease) {
 CallPolicy paced_for_ttl(Purpose purpose, std::chrono::seconds ttl, TimePoint deadline) {
   const std::chrono::milliseconds millis = ttl;
   CallPolicy policy(purpose, deadline);
-  policy.attempt_max = std::max(millis / 6, kLeaseAttemptMin);
+  policy.delay_max = std::max(millis / 6, kLeaseAttemptMin);
   policy.pause_max = std::max(millis / 20, std::chrono::milliseconds(50));
   return policy;
 }

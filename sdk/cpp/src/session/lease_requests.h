@@ -21,7 +21,7 @@ std::string lease_name(LeaseId lease);  // hexadecimal, as etcdctl prints it
 Json lease_body(LeaseId lease);
 Result<Request> lease_request(const Method& method, LeaseId lease);  // a keepalive or a revocation
 
-// With attempts and pauses that are short enough for `ttl`.
+// With delays and pauses that are short enough for `ttl`.
 CallPolicy paced_for_ttl(Purpose purpose, std::chrono::seconds ttl, TimePoint deadline);
 
 enum class Urgency : std::uint8_t {

@@ -131,33 +131,25 @@ TEST(ProxyReply, OfEverySecondBackendDoesNotSelectTheFallback) {
   EXPECT_TRUE(internal::Access::core(client).identity().supported());
 }
 
-TEST(SlowLogin, IsAwaitedWhileItsMemberIsHealthy) {
+TEST(SlowLogin, IsRepeatedWithoutBlamingItsMember) {
   std::atomic<int> logins = 0;
-  std::atomic<int> checks = 0;
-  std::atomic<bool> healthy = true;
   const auto script = [&](const std::string& request) {
-    if (request.starts_with("GET /health")) {
-      ++checks;
-      return healthy ? Response{200, R"({"health":"true"})"} : Response{503, R"({"health":"false"})"};
-    }
+    if (request.starts_with("GET /health")) return Response{200, R"({"health":"true"})"};
     if (request.starts_with("POST /v3/auth/authenticate") && ++logins == 1) return Response{};
     return Response{200, kGranted};
   };
   const ScriptedProxy first(script);
   const ScriptedProxy second(script);
   const Client client =
-      Client::open({.endpoints = {first.url(), second.url()}, .call_timeout = 2s, .user = "app", .password = "x"})
-          .or_throw();
+      Client::open({.endpoints = {first.url(), second.url()}, .user = "app", .password = "x"}).or_throw();
   internal::Access::core(client).tuning().probe = 2s;
-  const auto put = client.put("k", "v");
+  const auto put = client.put("k", "v", {.call = {.timeout = 300ms}});
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().message, "cannot log in: timed out");
   EXPECT_EQ(put.error().outcome, Outcome::kNothingHappened);
-  ASSERT_TRUE(eventually([&] { return checks >= 2; }, 20s));
-  EXPECT_EQ(logins, 1);
+  EXPECT_TRUE(client.get("k", {.call = {.timeout = 30s}}));
+  EXPECT_EQ(logins, 2);
   EXPECT_EQ(internal::Access::core(client).endpoints().failing(), 0U);
-  healthy = false;
-  EXPECT_TRUE(client.put("k", "v", {.call = {.timeout = 30s}}));
 }
 
 TEST(SlowLogin, LimitsTheWaitingRequests) {

@@ -42,27 +42,27 @@ Result<Request> delete_request(const KeySpace& keys, std::string_view key, const
 Result<Request> txn_request(const KeySpace& keys, const Txn& txn, Effect effect);  // kNone if it only reads
 Result<Request> json_request(const Method& method, const Result<Json>& body, Effect effect);
 
-// Only kApplication counts against the retry budget.
+// choose_retry_policy() has the details.
 enum class Purpose : std::uint8_t {
-  kApplication,
-  kRecipe,     // may wait without limit, so an attempt ends after the call timeout
-  kRefresh,    // its owner repeats it after a failure: time for two attempts, which never overlap
-  kKeepalive,  // its attempts overlap
-  kCleanup,    // as kRecipe, and also while the client closes
-  kLogin,      // also while the client closes; once sent, it is awaited beyond the deadline while its member is healthy
+  kApplication,  // the only one that counts against the retry budget
+  kRecipe,
+  kRefresh,  // its owner repeats it after a failure
+  kKeepalive,
+  kCleanup,  // also while the client closes
+  kLogin,    // likewise; the deadline ends only the retries after failures
 };
 
 struct CallPolicy {
-  CallPolicy(Purpose given, TimePoint until)
-      : purpose(given), deadline(until), attempts_overlap(given == Purpose::kKeepalive) {}
+  CallPolicy(Purpose given, TimePoint until) : purpose(given), deadline(until) {}
 
   bool survives_close() const { return purpose == Purpose::kCleanup || purpose == Purpose::kLogin; }
 
   Purpose purpose;
   TimePoint deadline;
-  bool attempts_overlap;                                // a timed-out attempt continues beside the next one
-  std::optional<std::chrono::nanoseconds> attempt_max;  // unset: as the purpose says
-  std::chrono::milliseconds pause_max{2000};            // between two attempts
+  // The silence before the first copy, and before any copy. Unset: as the purpose says.
+  std::optional<std::chrono::nanoseconds> first_delay;
+  std::optional<std::chrono::nanoseconds> delay_max;
+  std::chrono::milliseconds pause_max{2000};  // after a failure
 };
 
 struct Reply {

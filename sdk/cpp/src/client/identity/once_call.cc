@@ -10,9 +10,7 @@
 #include "client/identity/rebuild.h"
 #include "client/identity/registration.h"
 #include "client/identity/settle.h"
-#include "client/rpc.h"
 #include "codec/codec.h"
-#include "runtime/inline_strand.h"
 
 namespace conclave::inline v1::internal {
 
@@ -41,47 +39,17 @@ void mark_not_applied(Error& error) {
     error.outcome = error.code == Code::kNotFound ? Outcome::kNeverWorks : usual_outcome(error.code);
 }
 
-struct EndedCall {
-  Wakeup wakeup;
-  Result<Reply> reply;
-};
-
 }  // namespace
 
 bool OnceCall::serves(const Request& request) {
   return (request.method.operation != nullptr && request.effect != Effect::kNone) || is_registration(request);
 }
 
-OnceCall::OnceCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done)
-    : core_(std::move(core)), request_(std::move(request)), policy_(policy), done_(std::move(done)) {
-  report_.method = request_.method.name();
-}
-
-void OnceCall::start() {
-  run_inline(run(), [self = shared_from_this()](Result<Reply> result) { self->finish(std::move(result)); });
-}
-
-void OnceCall::cancel(Error why) {
-  {
-    const MutexGuard lock(mutex_);
-    if (!why_) why_ = std::move(why);
-  }
-  cancelled_.request_stop();
-}
-
-Error OnceCall::why_cancelled() const {
-  const MutexGuard lock(mutex_);
-  return why_.value_or(Core::closed_error());
-}
-
 void OnceCall::finish(Result<Reply> result) {
   if (result) result->uncertain = result->uncertain || uncertain_;
   if (!result && uncertain_) result.error().outcome = Outcome::kMayHaveHappened;
-  if (!result) report_.error = result.error();
-  report_.duration = BootClock::now() - started_at_;
   release_results_when_idle(*core_);
-  const Finished done = std::move(done_);
-  done(*this, std::move(result));
+  TaskCall::finish(std::move(result));
 }
 
 Task<Result<Reply>> OnceCall::run() {
@@ -266,23 +234,6 @@ CallPolicy OnceCall::unbudgeted() const {
   CallPolicy policy = policy_;
   if (policy.purpose == Purpose::kApplication) policy.purpose = Purpose::kRecipe;
   return policy;
-}
-
-Task<Result<Reply>> OnceCall::send(Request request, CallPolicy policy) {
-  if (cancelled_.stop_requested()) co_return fail(why_cancelled());
-  const auto ended = std::make_shared<EndedCall>();
-  PendingCall::Finished done = [ended](const PendingCall& /*unused*/, Result<Reply> reply) {
-    ended->reply = std::move(reply);
-    ended->wakeup.wake();
-  };
-  const auto call = std::make_shared<Call>(core_, std::move(request), policy, std::move(done));
-  call->start();
-  const auto cancel_call = [this, &call] { std::shared_ptr(call)->cancel(why_cancelled()); };  // that may end this task
-  const std::stop_callback on_cancel(cancelled_.get_token(), cancel_call);
-  co_await ended->wakeup.wait();
-  report_.attempts += call->report().attempts;
-  if (call->report().attempts > 0) report_.endpoint = call->report().endpoint;
-  co_return std::move(ended->reply);
 }
 
 }  // namespace conclave::inline v1::internal

@@ -15,18 +15,17 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::seconds kReleaseInterval{5};  // the timeout of a background release, and the pause if it fails
-constexpr int kFailedReleasesMax = 30;      // then the next write or the end of the client releases the results
-constexpr int kClosingReleaseAttempts = 3;  // each can become a log entry
-constexpr std::chrono::milliseconds kHurriedAttempt{50};  // fits three times into the wait of a client's destructor
+constexpr int kFailedReleasesMax = 30;   // then the next write or the end of the client releases the results
+constexpr int kClosingDelayDivisor = 4;  // allows three attempts, each of which can become a log entry
+constexpr std::chrono::milliseconds kHurriedDelay{40};  // fits three attempts into the wait of a client's destructor
 
 // The member in use has probably stalled, and the process may be about to exit. The first call therefore moves on to
-// other members and connections long before a failover would. Its attempts overlap, because the link may be slow.
+// other members and connections long before a failover would.
 Task<void> settle_until_confirmed(Core& core) {
   Backoff backoff;
   for (bool hurried = true; core.identity().continue_settling(); hurried = false) {
     CallPolicy policy(Purpose::kCleanup, after(hurried ? kCloseWaitsForSettling : core.call_timeout()));
-    if (hurried) policy.attempt_max = kHurriedAttempt;
-    policy.attempts_overlap = hurried;
+    if (hurried) policy.first_delay = kHurriedDelay;
     const Status settled = co_await settle_abandoned(core, policy, std::stop_token());
     if (settled || hurried) continue;
     const Status paused = co_await pause_for(core, backoff.next(), Limit());
@@ -117,9 +116,8 @@ bool release_results_now(Core& core, const Limit& limit) {
   const std::optional<Ticket> ticket = core.identity().take_release();
   if (!ticket) return false;
   CallPolicy policy(Purpose::kCleanup, limit.deadline);
-  policy.attempt_max = std::max<std::chrono::nanoseconds>((limit.deadline - BootClock::now()) / kClosingReleaseAttempts,
-                                                          kHurriedAttempt);
-  policy.attempts_overlap = true;
+  policy.first_delay =
+      std::max<std::chrono::nanoseconds>((limit.deadline - BootClock::now()) / kClosingDelayDivisor, kHurriedDelay);
   (void)run_blocking(wait_for(core, start_release(core, *ticket, policy)->ended.get_token(), limit));
   return true;
 }
