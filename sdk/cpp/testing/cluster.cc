@@ -117,7 +117,7 @@ std::vector<std::string> Cluster::Impl::command() const {
 }
 
 Status Cluster::Impl::start(const std::vector<Member*>& members) {
-  const auto until = Steady::now() + options_.start_timeout;
+  const auto until = Steady::now() + std::min<std::chrono::milliseconds>(options_.start_timeout, internal::kTimeoutMax);
   for (Member* member : members) member->spawn(command());
   for (Member* member : members)
     if (auto started = wait(*member, until); !started) return started;
@@ -152,7 +152,7 @@ Result<Json> Cluster::Impl::call(const std::string& path, const Json& body) cons
 
 // Whom the majority names: one that was cut off may take itself for the leader for a while.
 Result<Member*> Cluster::Impl::leader() const {
-  const auto until = Steady::now() + options_.start_timeout;
+  const auto until = Steady::now() + std::min<std::chrono::milliseconds>(options_.start_timeout, internal::kTimeoutMax);
   while (Steady::now() < until) {
     std::map<std::uint64_t, Member*> by_id;
     std::map<std::uint64_t, std::size_t> votes;

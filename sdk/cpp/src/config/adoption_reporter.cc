@@ -136,7 +136,7 @@ void AdoptionReporter::wait(TimePoint deadline, const std::stop_token& stop) {
            standing_ == Standing::kRefused;
   };
   (void)run_blocking(
-      wait_until(*core_, progress_, settled, Limit(deadline, stop).until(after(2 * core_->call_timeout()))));
+      wait_until(*core_, progress_, settled, Limit(deadline, stop).until(after(2 * core_->step_timeout()))));
 }
 
 AdoptionReporter::Standing AdoptionReporter::standing() const {

@@ -109,7 +109,8 @@ Status Reloader::Impl::open() {
   const TimePoint deadline = deadline_of(hooks_.call, core().call_timeout());
   // Disk copies are used when no member gave a good set within half of the time.
   const bool has_file = !hooks_.cache_file.empty();
-  TimePoint until = has_file && deadline != kNever ? now + (deadline - now) / 2 : deadline;
+  TimePoint until = deadline;
+  if (has_file) until = deadline == kNever ? core().cache_due() : now + (deadline - now) / 2;
   std::optional<Error> why;
   while (true) {
     bool has_news = false;

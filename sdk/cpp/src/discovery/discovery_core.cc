@@ -74,7 +74,7 @@ DiscoveryCore::DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions option
 void DiscoveryCore::start() {
   feed_->start();
   if (options_.cache_file.empty()) return;
-  core_->loop().at(after(core_->call_timeout() / 2), [weak = weak_from_this()] {
+  core_->loop().at(core_->cache_due(), [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self || self->snapshot()->source != ViewSource::kNone) return;
     self->disk_->post(weak_call(self.get(), &DiscoveryCore::load));
@@ -196,8 +196,7 @@ Task<Status> DiscoveryCore::wait_ready(Limit limit) {
   };
   if (!options_.cache_file.empty()) {
     const TimePoint now = BootClock::now();
-    const TimePoint half =
-        limit.deadline == kNever ? after(core_->call_timeout() / 2) : now + (limit.deadline - now) / 2;
+    const TimePoint half = limit.deadline == kNever ? core_->cache_due() : now + (limit.deadline - now) / 2;
     const Status first_half = co_await wait_until(*core_, changed_, decided, limit.until(half));
     const auto read_cache = [self = shared_from_this()] {
       self->load();

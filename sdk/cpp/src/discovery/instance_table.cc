@@ -152,7 +152,7 @@ void InstanceTable::protect(TimePoint now) {
   for (auto& [key, gone] : gone_) {
     if (!gone.suggests_expiry || gone.at + kExpiryWindow <= now) continue;
     news = !std::exchange(gone.mass_expiry, true) || news;
-    gone.kept_until = gone.at + protection_.keep_for;
+    gone.kept_until = gone.at + std::min<std::chrono::milliseconds>(protection_.keep_for, kTimeoutMax);
   }
   if (news)
     complaints_.push_back(service_ + ": " + std::to_string(expired) + " of " + std::to_string(all) +

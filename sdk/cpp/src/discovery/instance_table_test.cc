@@ -52,6 +52,13 @@ std::string seen(InstanceTable& table, TimePoint now = kStart) {
   return ids;
 }
 
+TEST(InstanceTable, KeepsThemWithoutALimit) {
+  InstanceTable table("pay", {.keep_for = std::chrono::milliseconds::max()});
+  table.set_records(records("abcdef"), kStart);
+  table.apply_records(events(EventType::kDelete, records("abcd")), kStart + 1s);
+  EXPECT_EQ(seen(table, kStart + 24h), "ABCDef");
+}
+
 TEST(InstanceTable, KeepsThoseThatExpireTogetherForAWhile) {
   InstanceTable table("pay", {});
   table.set_records(records("abcdef"), kStart);

@@ -50,7 +50,7 @@ class QueuePush {
     const auto touched = co_await commit_repeatable(core_, touch, limit_);
     if (touched) co_return Status();
     const auto has_events = [](const WatchBatch& batch) { return !batch.events.empty(); };
-    const auto found = co_await find_change(core_, item, limit_.until(after(core_.call_timeout())), has_events);
+    const auto found = co_await find_change(core_, item, limit_.until(after(core_.step_timeout())), has_events);
     if (found) co_return Status();
     stored.error().message += "; to retry safely, push needs read and write permission for " + receipts_;
     co_return fail(std::move(stored.error()));
@@ -75,7 +75,7 @@ class QueuePush {
   Task<Result<bool>> attempt(ReceiptKeyCache::Entry known) const {
     const Compare valid = compare::create_revision(receipts_) == known.created;
     const auto now = BootClock::now();
-    const auto share = std::min<BootClock::duration>((limit_.deadline - now) / 2, core_.call_timeout());
+    const auto share = std::min<BootClock::duration>((limit_.deadline - now) / 2, core_.step_timeout());
     const Txn push = Txn().when(valid).then(op::put(key_, value_), op::put(receipts_, id_));
     auto sent = co_await commit_txn(core_, push, Effect::kOnce, limit_.until(now + share), Purpose::kApplication);
     if (sent && sent->result.succeeded) cache_->set({.created = known.created, .seen = sent->result.revision});

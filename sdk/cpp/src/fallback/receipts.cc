@@ -60,7 +60,7 @@ Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit lim
   int silent_searches = 0;
   while (true) {
     if (!watch) watch.emplace(core, options);
-    auto batch = co_await (*watch)->next(limit.until(after(core.call_timeout() / 2)));
+    auto batch = co_await (*watch)->next(limit.until(after(core.step_timeout() / 2)));
     if (batch && wanted && !wanted(*batch)) {
       if (!batch->events.empty()) options.from = Revision{number(batch->revision) + 1};
       continue;
