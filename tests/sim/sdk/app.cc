@@ -19,8 +19,10 @@ App::App(Simulation& simulation, std::size_t number)
 void App::open_client() {
   conclave::ClientOptions options{.log = [this](const conclave::LogLine& line) { on_log(line); }};
   const std::size_t size = sim.plan.cluster.size;
-  const std::size_t first = sim.dice.below(size);
-  const std::size_t endpoints = sim.dice.one_in(6) ? 1 : size;
+  std::size_t first = sim.dice.below(size);
+  const std::size_t endpoints = sim.plan.endpoints.value_or(sim.dice.one_in(6) ? 1 : size);
+  if (endpoints == 1 && first == sim.plan.doomed_member) ++first;
+  options.call_timeout = sim.plan.call_timeout;
   for (std::size_t i = 0; i < endpoints; ++i) options.endpoints.push_back(ClientNetwork::url((first + i) % size));
   if (sim.plan.cluster.authentication) {
     options.user = kUser;

@@ -92,8 +92,7 @@ void CallState::check_error(const conclave::Error& error) {
 bool CallState::may_be_uncertain(const conclave::Error& error) const {
   const Plan& plan = app.sim.plan;
   std::optional<std::chrono::milliseconds> timeout = timeout_;
-  if (!timeout && std::ranges::count(kWaitingOperations, operation_) == 0)
-    timeout = conclave::ClientOptions().call_timeout;
+  if (!timeout && std::ranges::count(kWaitingOperations, operation_) == 0) timeout = plan.call_timeout;
   const auto lasted =
       std::chrono::ceil<std::chrono::milliseconds>(record.ended.time - record.began.time + kLastAttemptMin);
   if ((timeout && lasted >= *timeout) || stop_.stop_requested() || app.ending()) return true;

@@ -29,6 +29,8 @@ void Faults::start() {
   repeat(Fault::kCutStream, often, [this] { sim_.network.cut_a_stream(); });
   if (sim_.plan.has(Fault::kRestore))
     sim_.after(sim_.dice.between({}, sim_.plan.load_time / 2), [this] { back_up_and_restore(); });
+  if (const auto doomed = sim_.plan.doomed_member)
+    sim_.after(sim_.dice.between({}, sim_.plan.load_time), [this, doomed] { doom_member(*doomed); });
 }
 
 void Faults::repeat(Fault fault, Time interval_max, const Work& inject) {
@@ -42,7 +44,7 @@ void Faults::repeat(Fault fault, Time interval_max, const Work& inject) {
 
 void Faults::break_member(void (Members::*fault)(std::size_t)) {
   const std::size_t member = sim_.dice.below(broken_.size());
-  if (broken_[member]) return;
+  if (broken_[member] || member == sim_.plan.doomed_member) return;
   broken_[member] = true;
   sim_.journal.note("at m" + std::to_string(member));
   (*sim_.members.*fault)(member);
@@ -56,6 +58,21 @@ void Faults::recover_member(std::size_t member) {
   sim_.journal.note("m" + std::to_string(member) + " recovers");
   sim_.members->recover(member);
   sim_.network.hold_requests(member, false);
+}
+
+void Faults::doom_member(std::size_t member) {
+  using enum Members::Defect;
+  sim_.journal.count("fault: member never heals");
+  if (sim_.dice.one_in(4)) {
+    const auto fault = sim_.dice.pick({&Members::freeze, &Members::power_off, &Members::isolate});
+    sim_.journal.note("m" + std::to_string(member) + " is permanently frozen, powered off or isolated");
+    (*sim_.members.*fault)(member);
+    sim_.network.hold_requests(member, fault == &Members::freeze);
+    return;
+  }
+  const auto defect = sim_.dice.pick({kSlowDisk, kHungLog, kHungStore, kHungRaft, kCannotSend, kCannotReceive});
+  sim_.journal.note("m" + std::to_string(member) + " gets defect " + std::to_string(static_cast<int>(defect)));
+  sim_.members->impair(member, defect);
 }
 
 void Faults::pause_client() {
@@ -97,7 +114,7 @@ bool Faults::healed() {
     sim_.members->permit(Members::Permission::kReadWrite);
     return false;
   }
-  return sim_.members->converged() && sim_.scheduler.now() > sim_.network.last_arrival() + 50ms;
+  return sim_.members->converged(sim_.plan.doomed_member) && sim_.scheduler.now() > sim_.network.last_arrival() + 50ms;
 }
 
 }  // namespace sim::sdk

@@ -14,13 +14,14 @@ class Faults {
   Faults(Simulation& sim, std::function<App&()> any_app, Work replace_app);
 
   void start();
-  void heal();    // call it when the load has ended
+  void heal();    // all but the doomed member; call it when the load has ended
   bool healed();  // the permission is back, and all delayed requests have arrived
 
  private:
   void repeat(Fault fault, Time interval_max, const Work& inject);
   void break_member(void (Members::*fault)(std::size_t));
   void recover_member(std::size_t member);
+  void doom_member(std::size_t member);
   void pause_client();
   void revoke_permission();
   void compact();

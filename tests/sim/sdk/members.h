@@ -61,6 +61,7 @@ class Members {
   };
   enum class Reach : std::uint8_t { kListening, kRefusing, kSilent };
   enum class Permission : std::uint8_t { kNone, kRead, kReadWrite };
+  enum class Defect : std::uint8_t { kSlowDisk, kHungLog, kHungStore, kHungRaft, kCannotSend, kCannotReceive };
 
   // Returns a cluster that has a leader.
   static std::unique_ptr<Members> start(const Options& options);
@@ -82,6 +83,8 @@ class Members {
   virtual void power_off(std::size_t member) = 0;  // its connections fall silent
   virtual void isolate(std::size_t member) = 0;    // from the other members only
   virtual void recover(std::size_t member) = 0;
+  // A fault that lasts until the member restarts, while it still responds to clients. A slow disk takes 200 ms to sync.
+  virtual void impair(std::size_t member, Defect defect) = 0;
 
   // An operator's requests. Each is sent once, without waiting, and has no effect if there is no leader.
   virtual void write(const std::vector<Edit>& edits) = 0;
@@ -95,11 +98,12 @@ class Members {
   // member may have a fault.
   virtual void restore(bool new_cluster_id) = 0;
 
-  virtual const std::deque<History>& histories() const = 0;  // the current one last
-  virtual bool converged() = 0;  // all members are up and have applied their whole, equal logs
+  virtual const std::deque<History>& histories() const = 0;       // the current one last
+  virtual bool converged(std::optional<std::size_t> except) = 0;  // all others are up and have applied equal logs
   // These describe the leader's state, and return nothing if there is no leader.
   virtual std::optional<std::size_t> leases() = 0;
   virtual std::optional<Permission> permission() = 0;
+  virtual std::optional<std::size_t> leader() = 0;
 
   virtual std::uint64_t trace() const = 0;  // a hash of all steps
   virtual std::string failure() const = 0;  // empty unless a member could not start

@@ -64,6 +64,9 @@ Plan Plan::of(std::uint64_t seed, const std::string& workload) {
       plan.restore_keeps_cluster_id = false;
   }
   plan.idles_early = dice.one_in(3);
+  plan.call_timeout = dice.pick<std::chrono::milliseconds>({5s, 5s, 2s, 1min, std::chrono::milliseconds::max()});
+  if (severity >= 2 && plan.cluster.size > 1 && !plan.has(Fault::kRestore) && dice.one_in(3))
+    plan.doomed_member = dice.below(plan.cluster.size);
   return plan;
 }
 
@@ -72,7 +75,7 @@ bool Plan::has_message_faults() const {
 }
 
 bool Plan::reliable() const {
-  return !has_message_faults() && (faults.empty() || *faults.begin() >= kFirstReliableFault);
+  return !has_message_faults() && !doomed_member && (faults.empty() || *faults.begin() >= kFirstReliableFault);
 }
 
 std::string Plan::describe() const {
@@ -82,7 +85,8 @@ std::string Plan::describe() const {
   if (upgrade_after) text += ", upgraded";
   if (cluster.authentication) text += ", authentication";
   if (idles_early) text += ", idles early";
-  text += "; faults:";
+  text += ", call timeout " + std::to_string(call_timeout.count()) + " ms; faults:";
+  if (doomed_member) text += " [m" + std::to_string(*doomed_member) + " never heals]";
   if (has_message_faults()) text += " [messages]";
   for (const Fault fault : faults) text += std::string(" [") + name_of(fault) + "]";
   if (has(Fault::kRestore) && restore_keeps_cluster_id) text += " [same cluster ID]";

@@ -1,6 +1,7 @@
 // What a seed chooses before its run starts. Each seed enables only some faults, so that rare ones are not masked.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -36,8 +37,8 @@ struct Plan {
 
   bool has(Fault fault) const { return faults.contains(fault); }
   bool has_message_faults() const;
-  bool faultless() const { return faults.empty() && !has_message_faults(); }  // calls still time out and are canceled
-  bool reliable() const;                                                      // every client can always reach a leader
+  bool faultless() const { return faults.empty() && reliable(); }  // calls still time out and are canceled
+  bool reliable() const;                                           // every client can always reach a leader
   bool all_identified() const { return !cluster.etcd_features && !upgrade_after; }  // no client uses the fallback
   std::string describe() const;
 
@@ -52,7 +53,11 @@ struct Plan {
   Time fault_interval_max = 1s;
   bool restore_keeps_cluster_id = false;
   bool restless_watches = false;  // the client replaces and merges its watch streams much more often than usual
-  bool idles_early = false;       // the client confirms its ID and releases its results after short pauses
+  std::optional<std::size_t> endpoints = std::nullopt;  // of each client; by default, a sixth of them get only one
+  std::chrono::milliseconds call_timeout = 5s;
+  // This member gets a fault during the load that never heals. It is no client's only endpoint.
+  std::optional<std::size_t> doomed_member = std::nullopt;
+  bool idles_early = false;  // the client confirms its ID and releases its results after short pauses
 };
 
 const char* name_of(Fault fault);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "sim/sdk/app.h"
 
@@ -13,16 +14,19 @@ namespace sim::sdk {
 using Script = std::function<void(Simulation&, const conclave::Client&)>;
 enum class Protocol : std::uint8_t { kFallback, kIdentity };
 
-// Runs `script` as the main thread of one client of one healthy member. It may use the blocking calls.
-inline void play_on(const Members::Options& cluster, const Script& script) {
-  SCOPED_TRACE(cluster.etcd_features ? "with etcd's features" : "with exactly-once writes");
-  Simulation sim(Plan{.cluster = cluster, .faults = {Fault::kRestore}});
+// Runs `script` as the main thread of one client of a healthy cluster. It may use the blocking calls.
+inline void play_plan(Plan plan, const Script& script) {
+  SCOPED_TRACE(plan.cluster.etcd_features ? "with etcd's features" : "with exactly-once writes");
+  plan.faults = {Fault::kRestore};
+  Simulation sim(std::move(plan));
   App app(sim, 0);
   app.post({}, [&] { script(sim, app.client()); });
   app.end();
   while (!app.ended()) sim.scheduler.step();
   sim.scheduler.stop_all();
 }
+
+inline void play_on(const Members::Options& cluster, const Script& script) { play_plan({.cluster = cluster}, script); }
 
 inline void play(Protocol protocol, const Script& script) {
   play_on({.etcd_features = protocol == Protocol::kFallback}, script);

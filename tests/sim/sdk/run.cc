@@ -14,10 +14,10 @@ namespace {
 
 constexpr Time kTickInterval = 100ms;
 
-// The SDK waits two minutes for the response to a login, and one minute before a waiter notices a restore that kept the
-// cluster ID. Other runs must settle sooner, so that reading the keys again cannot hide a missed event.
+// A waiter takes one minute to notice a restore that kept the cluster ID. Other runs must settle sooner, so that
+// reading the keys again cannot hide a missed event.
 Time settle_time_max(const Plan& plan) {
-  return plan.cluster.authentication || (plan.has(Fault::kRestore) && plan.restore_keeps_cluster_id) ? 200s : 50s;
+  return plan.has(Fault::kRestore) && plan.restore_keeps_cluster_id ? 200s : 50s;
 }
 
 // A marker, witness or receipt. Both protocols write the guards of a priority queue, one for each priority.

@@ -321,6 +321,7 @@ ClientNetwork::Kind ClientNetwork::kind_of(std::string_view path, std::string_vi
   if (path == "/v3/kv/txn") return Kind::kTxn;
   if (path == "/v3/kv/range") return Kind::kRange;
   if (path == "/v3/once/abandon") return Kind::kAbandon;
+  if (path == "/v3/auth/authenticate") return Kind::kLogin;
   return path.starts_with("/v3/lease/") ? Kind::kLease : Kind::kOther;
 }
 

@@ -46,6 +46,7 @@ class ClientNetwork {
   void lose_next_read() { scripts_.push_back({Kind::kRange, Loss::kRequest}); }
   void lose_next_read_after_headers() { scripts_.push_back({Kind::kRange, Loss::kResponseBody}); }
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
+  void lose_next_login() { scripts_.push_back({Kind::kLogin, Loss::kRequest}); }
   Time last_arrival() const { return last_arrival_; }             // of the requests that have been sent
   std::size_t requests() const { return requests_; }              // sent by all clients
   std::size_t received_bytes() const { return received_bytes_; }  // by all clients
@@ -59,7 +60,7 @@ class ClientNetwork {
   class Connection;
   class Dialer;
   class Transport;
-  enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon };
+  enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon, kLogin };
   enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kResponseBody, kLateRequest };
   struct Script {
     Kind kind;

@@ -142,6 +142,23 @@ class SimulatedMembers final : public Members {
     cluster_.network.heal_all();
     for (size_t i = 0; i < nodes_.size(); ++i) {
       if (nodes_[i].isolated) isolate(i);
+      if (const auto defect = nodes_[i].defect) impair(i, *defect);
+    }
+  }
+  void impair(size_t index, Defect defect) override {
+    constexpr uint64_t kSlowSyncMicroseconds = 200'000;
+    nodes_[index].defect = defect;
+    Machine& machine = *cluster_.node(index).machine;
+    if (defect == Defect::kSlowDisk) machine.disk_speed.sync_min_us = kSlowSyncMicroseconds;
+    for (size_t stage = 0; stage < machine.stage_count(); ++stage) {
+      const std::string_view name = machine.stage_name(stage);
+      if ((defect == Defect::kHungLog && name == "wal") || (defect == Defect::kHungStore && name == "apply") ||
+          (defect == Defect::kHungRaft && name == "raft"))
+        machine.slow_down(stage, Machine::kStopped);
+    }
+    for (size_t other = 0; other < nodes_.size(); ++other) {
+      if (other != index && defect == Defect::kCannotSend) cluster_.network.cut(place(index), place(other));
+      if (other != index && defect == Defect::kCannotReceive) cluster_.network.cut(place(other), place(index));
     }
   }
 
@@ -184,10 +201,11 @@ class SimulatedMembers final : public Members {
 
   const std::deque<History>& histories() const override { return histories_; }
 
-  bool converged() override {
-    if (!all_ready()) return false;
-    const uint64_t last = cluster_.member(0).state().raft.last_index;
+  bool converged(std::optional<size_t> except) override {
+    if (!all_ready(except)) return false;
+    const uint64_t last = cluster_.member(except == 0U ? 1 : 0).state().raft.last_index;
     for (size_t i = 0; i < nodes_.size(); ++i) {
+      if (i == except) continue;
       const member::Member::State state = cluster_.member(i).state();
       if (state.raft.last_index != last || state.published.applied_index != last) return false;
     }
@@ -208,6 +226,8 @@ class SimulatedMembers final : public Members {
     return ranges[0].permtype() == authpb::Permission::READ ? Permission::kRead : Permission::kReadWrite;
   }
 
+  std::optional<size_t> leader() override { return cluster_.leader(); }
+
   uint64_t trace() const override { return cluster_.trace(); }
   std::string failure() const override { return cluster_.stopped() ? cluster_.faults().front() : ""; }
 
@@ -219,14 +239,15 @@ class SimulatedMembers final : public Members {
     uint64_t process = 0;
     bool powered_off = false;
     bool isolated = false;
+    std::optional<Defect> defect;
     std::unique_ptr<MemoryDisk> backup;
   };
 
   static SimulatedNetwork::Node place(size_t index) { return static_cast<SimulatedNetwork::Node>(index); }
 
-  bool all_ready() {
+  bool all_ready(std::optional<size_t> except = std::nullopt) {
     for (size_t i = 0; i < nodes_.size(); ++i) {
-      if (nodes_[i].process == 0 || !cluster_.member(i).state().ready) return false;
+      if (i != except && (nodes_[i].process == 0 || !cluster_.member(i).state().ready)) return false;
     }
     return true;
   }

@@ -68,9 +68,6 @@ class QueueWorkload final : public Workload {
       co_await app.sleep_up_to(3s);
       Call<void> call(app, "push");
       pushes_.push_back(&call.record());
-      // Without permission for its receipt, the fallback sends a push once, and only its timeout ends the wait.
-      if (!call.record().identified)
-        call.record().has_reason_to_wait = [this] { return sim_.plan.has(Fault::kRevokePermission); };
       if constexpr (std::is_same_v<Queue, conclave::PriorityQueue>) {
         const auto priority = static_cast<std::uint16_t>(sim_.dice.below(3));
         nonblocking::push(queue, call.id(), priority, call.options(), call.done());

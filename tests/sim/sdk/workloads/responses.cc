@@ -174,8 +174,6 @@ class ResponsesWorkload final : public Workload {
 
   // Returns the value for the call's puts.
   std::string begin(CallRecord& call) {
-    // Without an identity, a write is sent once, so only its timeout ends the wait for a response that was lost.
-    if (!call.identified) call.has_reason_to_wait = [this] { return !sim_.plan.reliable(); };
     return writes_.emplace_back(&call, call.id + std::string(sim_.dice.pick<std::size_t>({1, 700, 2100}), '.')).second;
   }
 

@@ -116,7 +116,6 @@ class KeysWorkload final : public Workload {
 
       const std::string key = "leased/" + grant.id();
       Call<conclave::PutResult> attach(app, "put");
-      if (!attach.record().identified) attach.record().has_reason_to_wait = [this] { return !sim_.plan.reliable(); };
       nonblocking::put(app.client(), key, "", {.lease = lease->id, .call = attach.options()}, attach.done());
       const auto attached = co_await attach;
       if (!attached) continue;
@@ -147,8 +146,6 @@ class KeysWorkload final : public Workload {
     const Call<conclave::PutResult> call(app, "put");
     const CallRecord& record = call.record();
     puts_.push_back(&record);
-    // Without an identity, a put is sent once, so only its timeout ends the wait for a response that was lost.
-    if (!record.identified) call.record().has_reason_to_wait = [this] { return !sim_.plan.reliable(); };
     nonblocking::put(
         app.client(), key, call.id(), {.call = call.options()}, call.done([=, this, &record](const auto& put) {
           const auto is_there = [&](const History& history) {
