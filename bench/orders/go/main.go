@@ -163,11 +163,16 @@ func main() {
 		return
 	}
 	check(len(os.Args) == 7, "usage: orders_go SYSTEM ENDPOINTS WORKLOAD THREADS WARM_UP_SECONDS SECONDS")
-	open := map[string]func(string) system{"etcd": openEtcd, "zookeeper": openZooKeeper, "consul": openConsul}[os.Args[1]]
+	open := map[string]func(string) system{
+		"etcd": openEtcd, "etcd-persistent": openEtcd, "zookeeper": openZooKeeper, "consul": openConsul}[os.Args[1]]
 	check(open != nil, "unknown system")
 	r := run{os.Args[3], must(strconv.Atoi(os.Args[4])),
 		must(time.ParseDuration(os.Args[5] + "s")), must(time.ParseDuration(os.Args[6] + "s"))}
 	client := open(os.Args[2])
+	if os.Args[1] == "etcd-persistent" {
+		client.(*etcdClient).persistentOrders(r)
+		return
+	}
 	switch r.workload {
 	case "order", "reuse", "hot":
 		r.locks(client)
