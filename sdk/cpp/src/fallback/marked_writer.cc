@@ -75,7 +75,9 @@ Task<Result<FencedWriter::Final>> MarkedWriter::commit_final(const Txn& txn, Lim
   Core& core = session_->core();
   const Txn writes = final_writes(txn);
   Txn request = fenced(writes);
-  if (keys_.size() > 1) request.otherwise(op::get(first_.key));
+  if (keys_.size() > 1 || !predecessors_.empty()) {
+    for (const LockKey& key : keys_) request.otherwise(op::get(key.key));
+  }
   if (core.secrets() != nullptr && has_writes(txn)) {  // only with a password or TLS can there be a user
     if (core.denials().contains(kUnreadableWrites)) co_return co_await commit_only(txn, limit);
     request.otherwise(require_readable_writes(txn));
@@ -84,11 +86,13 @@ Task<Result<FencedWriter::Final>> MarkedWriter::commit_final(const Txn& txn, Lim
   if (sent) {
     Result<TxnResult> result = fail(key_gone_);
     // An earlier attempt that was applied has deleted all keys.
-    const bool first_is_left = number(key_in(sent->result, 0).create_revision) == first_.created;
+    const std::size_t intact = count_intact(sent->result);
     if (sent->result.succeeded) {
       result = nested_result(sent->result);
-    } else if (sent->uncertain && !first_is_left) {
+    } else if (sent->uncertain && intact == 0) {
       result = co_await resolve_final(writes, limit);
+    } else if (sent->uncertain && intact == keys_.size()) {
+      result = fail(unresolved(key_gone_));  // a predecessor is back; a late copy can be applied once it has left
     }
     if (!result) co_return fail(std::move(result.error()));
     const bool witnessed = !always_puts(result->succeeded ? txn.then_ops() : txn.otherwise_ops());
@@ -187,6 +191,12 @@ Txn MarkedWriter::request(const CommitMarker& marker, const Write& write) const 
   return txn;
 }
 
+std::size_t MarkedWriter::count_intact(const TxnResult& refused) const {
+  std::size_t intact = 0;
+  while (intact < keys_.size() && number(key_in(refused, intact).create_revision) == keys_[intact].created) ++intact;
+  return intact;
+}
+
 // Repeats only if the marker was changed by another client or by an abandoned request.
 Task<Result<TxnResult>> MarkedWriter::apply(CommitMarker& marker, const Write& write) {
   while (session_->held()) {
@@ -199,11 +209,13 @@ Task<Result<TxnResult>> MarkedWriter::apply(CommitMarker& marker, const Write& w
       existed_at_ = sent->result.revision;
       co_return nested_result(sent->result);
     }
-    std::size_t intact = 0;  // leading keys that still exist
-    while (intact < keys_.size() && number(key_in(sent->result, intact).create_revision) == keys_[intact].created)
-      ++intact;
+    const std::size_t intact = count_intact(sent->result);
     if (intact < keys_.size()) gone_ = true;
     std::optional<KeyValue> stored = key_in(sent->result, keys_.size());
+    if (intact == keys_.size() && stored->version == marker.version) {
+      gone_ = true;  // a predecessor is back; a late copy can be applied once it has left
+      co_return abandon(marker, sent->uncertain ? unresolved(key_gone_) : key_gone_);
+    }
     if (intact == 0 && (&marker == &own_ || stored->version == 0))
       stored.reset();  // a spare marker outlasts the holder
     Result<std::optional<TxnResult>> earlier = std::optional<TxnResult>();

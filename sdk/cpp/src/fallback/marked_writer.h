@@ -59,6 +59,8 @@ class MarkedWriter final : public FencedWriter {
   Task<Status> settle(CommitMarker& marker, Limit limit);
   Task<Result<TxnResult>> apply(CommitMarker& marker, const Write& write);
   Txn request(const CommitMarker& marker, const Write& write) const;
+  // How many leading keys still exist, by the reads of a request whose compares have failed.
+  std::size_t count_intact(const TxnResult& refused) const;
   // The response of an unconfirmed attempt, or nothing if it was not applied. `stored` is the marker's key, or empty if
   // that was deleted with the holder's.
   Task<Result<std::optional<TxnResult>>> resolve(const CommitMarker& marker, const Write& write,
@@ -71,7 +73,8 @@ class MarkedWriter final : public FencedWriter {
   Task<Result<KeyValue>> read_before(const std::string& key, Revision revision, Limit limit) const;
 
   std::atomic<Revision> existed_at_;
-  // A response has shown that a key is missing. The marker's version is then unknown, so no further write is sent.
+  // A response has shown that a key is missing or a predecessor is back. The marker's version is then unknown, so no
+  // further write is sent.
   std::atomic<bool> gone_{false};
   CommitMarker own_;  // belongs to the caller that is first in `turns_`
 };

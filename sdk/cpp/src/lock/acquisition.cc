@@ -28,12 +28,25 @@ Task<Result<Waiter::Next>> watch_for_turn(Waiter& waiter, Hold& hold, const Limi
   }
 }
 
+// The lost response to the key's creation listed the keys ahead of it, and some may have left since. The acquisition
+// continues without them if the read fails, as after a compaction.
+Task<void> recall_predecessors(Waiter& waiter, Hold& hold, const Limit& limit) {
+  RangeOptions ahead = oldest_key(hold.name().range);
+  ahead.limit = kPredecessorsMax;
+  ahead.revision = Revision{hold.revision() - 1};
+  ahead.keys_only = true;
+  const auto found = co_await read_range(hold.session().core(), ahead, limit, Purpose::kRecipe);
+  if (found) waiter.note_predecessors(found->kvs);
+}
+
 Task<Status> drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, Limit limit, std::function<void()> queued) {
   Result<Waiter::Next> next = Waiter::Next::kRequest;
   while (next == Waiter::Next::kRequest) {
+    const bool creates = hold.revision() == 0;
     auto result = co_await hold.run(waiter.request(), limit);
     next = result ? waiter.on_response(*result) : fail(std::move(result.error()));
     if (next && queued && hold.revision() != 0) std::exchange(queued, nullptr)();
+    if (next && creates && hold.verified() > hold.revision()) co_await recall_predecessors(waiter, hold, limit);
     if (next != Waiter::Next::kWatch) continue;
     holder.schedule();
     next = co_await watch_for_turn(waiter, hold, limit);

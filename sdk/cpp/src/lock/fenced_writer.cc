@@ -11,20 +11,34 @@ namespace conclave::inline v1::internal {
 FencedWriter::FencedWriter(const Holds& holds)
     : session_(holds.front()->session().shared_from_this()),
       keys_(keys_of(holds)),
-      key_gone_(holds.front()->aborted("was lost: its key is gone").error()) {}
+      key_gone_(holds.front()->aborted("was lost: its key is gone").error()) {
+  for (const auto& hold : holds)
+    predecessors_.insert(predecessors_.end(), hold->predecessors().begin(), hold->predecessors().end());
+}
+
+Txn FencedWriter::with_tokens(Txn txn) const {
+  for (const LockKey& key : keys_) txn.when(compare::create_revision(key.key) == key.created);
+  return txn;
+}
 
 Txn FencedWriter::fenced(Txn txn) const {
-  for (const LockKey& key : keys_) txn.when(compare::create_revision(key.key) == key.created);
+  txn = with_tokens(std::move(txn));
+  for (const Predecessor& earlier : predecessors_) txn.when(compare::create_revision(earlier.key) != earlier.created);
   return txn;
 }
 
 Task<Result<TxnResult>> FencedWriter::send_fenced(const Txn& txn, Limit limit, Purpose purpose) const {
   if (!session_->held()) co_return fail(session_->loss_error());
-  Txn request = fenced(Txn());
-  request.then(op::txn(txn));
+  Txn body;
+  body.then(op::txn(txn));
   // The linearizable range keeps a member from checking ownership against its local, possibly stale, state.
-  if (!has_writes(txn)) request.otherwise(op::range({.key = first_.key, .count_only = true}));
+  if (!has_writes(txn)) body.otherwise(op::range({.key = first_.key, .count_only = true}));
+  Txn request = fenced(body);
   auto sent = co_await commit_txn(session_->core(), request, Effect::kOnce, limit, purpose);
+  if (!sent && !predecessors_.empty() && addition_may_cause(sent.error())) {
+    request = with_tokens(body);
+    sent = co_await commit_txn(session_->core(), request, Effect::kOnce, limit, purpose);
+  }
   if (!sent) co_return fail(std::move(sent.error()));
   if (!sent->result.succeeded) co_return fail(key_gone_);
   co_return nested_result(std::move(sent->result));

@@ -1,5 +1,5 @@
-// The writes of a lock holder or leader. Each is applied exactly once, and only while all the holder's keys exist.
-// A WriteProtocol creates the implementation.
+// The writes of a lock holder or leader. Each is applied exactly once, and only while all the holder's keys exist and
+// its predecessors do not. A WriteProtocol creates the implementation.
 #pragma once
 
 #include <memory>
@@ -34,8 +34,9 @@ class FencedWriter {
   virtual bool may_leave_witness(const Txn& txn) const = 0;
 
  protected:
-  Txn fenced(Txn txn) const;  // adds the compares of all tokens
-  // Sends `txn` behind those compares, with no other write.
+  Txn with_tokens(Txn txn) const;  // adds the compares of all tokens
+  Txn fenced(Txn txn) const;       // adds those, and the compares of all predecessors
+  // Sends `txn` behind those compares, with no other write. Omits the predecessors if they leave no room for it.
   Task<Result<TxnResult>> send_fenced(const Txn& txn, Limit limit, Purpose purpose) const;
   Task<Result<Final>> commit_only(const Txn& txn, Limit limit);
   Task<Status> await_turn(const Turn& turn, Limit limit) const;
@@ -48,6 +49,7 @@ class FencedWriter {
   const std::shared_ptr<SessionCore> session_;
   const std::vector<LockKey> keys_;
   const LockKey& first_ = keys_.front();
+  std::vector<Predecessor> predecessors_;  // of all keys; set by the constructor
   const Error key_gone_;
   LocalQueue turns_;
 };

@@ -138,6 +138,12 @@ Status Hold::created(const TxnResult& result) {
   return {};
 }
 
+void Hold::add_predecessor(Predecessor predecessor) {
+  std::erase(predecessors_, predecessor);
+  if (std::ssize(predecessors_) == kPredecessorsMax) predecessors_.erase(predecessors_.begin());
+  predecessors_.push_back(std::move(predecessor));
+}
+
 Status Hold::removed_by_others() {
   removed_ = true;
   session_->check_now();  // most likely its lease is gone

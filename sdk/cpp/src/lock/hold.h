@@ -43,6 +43,16 @@ Status check_not_below(const LockName& name, const std::string& key);
 // The key that operation `index` of a transaction read. A missing key has version 0.
 KeyValue key_in(const TxnResult& result, std::size_t index);
 
+// A key that had to leave the queue before a hold's turn came. A restore can bring it back and keep the hold's own key,
+// which is then a waiter's again.
+struct Predecessor {
+  std::string key;
+  std::int64_t created = 0;
+
+  bool operator==(const Predecessor&) const = default;
+};
+constexpr std::int64_t kPredecessorsMax = 4;  // per hold, because each adds a compare to every commit
+
 class Hold;
 using Holds = std::vector<std::unique_ptr<Hold>>;
 
@@ -65,6 +75,9 @@ class Hold {
   // late request of an earlier Hold, or is a released key that a restore brought back.
   bool owns(const KeyValue& found) const;
   void existed_at(Revision revision) { verified_ = number(revision); }
+  // Call only for a key that is gone by the time of the grant. Keeps the latest kPredecessorsMax.
+  void add_predecessor(Predecessor predecessor);
+  const std::vector<Predecessor>& predecessors() const { return predecessors_; }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
@@ -97,6 +110,7 @@ class Hold {
   std::int64_t verified_ = 0;
   std::optional<std::int64_t> began_at_;  // the latest revision that the client had seen before the first request
   std::stop_source vanished_;
+  std::vector<Predecessor> predecessors_;
 };
 
 std::vector<LockKey> keys_of(const Holds& holds);

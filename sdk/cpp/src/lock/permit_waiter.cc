@@ -1,6 +1,6 @@
 // Waits until fewer than `limit` older keys are left: semaphores.
 #include <algorithm>
-#include <set>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -23,6 +23,7 @@ class PermitWaiter final : public Waiter {
     return {.key = hold_.name().range, .prefix = true, .from = watch_from_, .puts = false};
   }
   Next on_batch(const WatchBatch& batch) override;
+  void note_predecessors(const std::vector<KeyValue>& keys) override;
   Task<Result<bool>> try_acquire(Limit limit) override;
 
  private:
@@ -35,7 +36,7 @@ class PermitWaiter final : public Waiter {
   const std::string limit_key_;
   const std::size_t limit_;
   Step step_ = Step::kEnqueue;
-  std::set<std::string> older_;
+  std::map<std::string, std::int64_t> older_;  // with their create revisions
   Revision watch_from_{};
 };
 
@@ -83,15 +84,18 @@ Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
   }
   const auto all = range_result(result, reread ? 0 : 1);
   if (!all) return fail(all.error());
-  older_.clear();
+  const auto before = std::exchange(older_, {});
   const KeyValue* oldest = nullptr;
   const KeyValue* data = nullptr;
   for (const KeyValue& kv : (*all)->kvs) {
     if (number(kv.create_revision) >= hold_.revision() || is_marker_key(kv)) continue;
     if (auto checked = check_not_below(hold_.name(), kv.key); !checked) return fail(std::move(checked.error()));
-    older_.insert(kv.key);
+    older_.emplace(kv.key, number(kv.create_revision));
     if (is_data_key(kv)) data = &kv;
     if (oldest == nullptr || kv.create_revision < oldest->create_revision) oldest = &kv;
+  }
+  for (const auto& [key, created] : before) {
+    if (!older_.contains(key)) hold_.add_predecessor({key, created});
   }
   if (older_.size() < limit_) return Next::kAcquired;
   if (data != nullptr) return fail(blocked_by_data_key(hold_.name().name, *data));
@@ -104,9 +108,16 @@ Waiter::Next PermitWaiter::on_batch(const WatchBatch& batch) {
   if (batch.gap) return Next::kRequest;
   for (const Event& event : batch.events) {
     if (event.kv.key == hold_.key()) return Next::kRequest;
-    older_.erase(event.kv.key);
+    if (const auto left = older_.extract(event.kv.key)) hold_.add_predecessor({left.key(), left.mapped()});
   }
   return older_.size() < limit_ ? Next::kRequest : Next::kWatch;
+}
+
+// A key that is still there may remain as another holder's.
+void PermitWaiter::note_predecessors(const std::vector<KeyValue>& keys) {
+  for (const KeyValue& kv : keys) {
+    if (!is_marker_key(kv) && !older_.contains(kv.key)) hold_.add_predecessor({kv.key, number(kv.create_revision)});
+  }
 }
 
 // Reads first, and creates the key only if none was added meanwhile: an unwanted key would delay others.

@@ -26,12 +26,13 @@ class QueueWaiter final : public Waiter {
   Result<Next> on_response(const TxnResult& result) override;
   WatchOptions watch() const override;
   Next on_batch(const WatchBatch& batch) override;
+  void note_predecessors(const std::vector<KeyValue>& keys) override;
   Task<Result<bool>> try_acquire(Limit limit) override;
 
  private:
   enum class Step : std::uint8_t { kEnqueue, kDeleteStale, kReadPredecessor, kReadOldest };
 
-  Op read_oldest() const { return op::range(oldest_key(hold_.name().range)); }
+  Op read_oldest(std::int64_t limit = 1) const;
   bool found_stale_key(const TxnResult& result);
   bool found_stale_marker(const TxnResult& result);
   Txn delete_stale_key() const;
@@ -50,6 +51,12 @@ class QueueWaiter final : public Waiter {
   Revision watch_from_{};
   std::int64_t local_from_ = 0;  // if not 0, the next read is serializable, and counts from this revision on
 };
+
+Op QueueWaiter::read_oldest(std::int64_t limit) const {
+  RangeOptions oldest = oldest_key(hold_.name().range);
+  oldest.limit = limit;
+  return op::range(std::move(oldest));
+}
 
 // Adopting the key of an earlier hold would take over its place in the queue, its token and its value.
 bool QueueWaiter::found_stale_key(const TxnResult& result) {
@@ -83,7 +90,7 @@ Txn QueueWaiter::request() const {
   Txn txn;
   if (step_ == Step::kEnqueue) {
     txn.when(compare::missing(hold_.key()))
-        .then(hold_.put(), read_oldest())
+        .then(hold_.put(), read_oldest(kPredecessorsMax))
         .otherwise(op::get(hold_.key()), read_oldest());
     return txn;
   }
@@ -116,6 +123,7 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   }
   const auto range = range_result(result, step == Step::kEnqueue ? 1 : 0);
   if (!range) return fail(range.error());
+  note_predecessors((*range)->kvs);
   if ((*range)->kvs.empty() || number((*range)->kvs.front().create_revision) >= hold_.revision())
     return Next::kAcquired;
 
@@ -138,6 +146,13 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   if (step != Step::kReadPredecessor || !sees_own_key()) return await(older, false, result.revision);
   const KeyValue& second = (*range)->kvs.back();
   return await(is_contender(second) ? second : older, (*range)->kvs.size() == 1, result.revision);
+}
+
+void QueueWaiter::note_predecessors(const std::vector<KeyValue>& keys) {
+  for (const KeyValue& kv : keys) {
+    if (number(kv.create_revision) < hold_.revision() && is_contender(kv))
+      hold_.add_predecessor({kv.key, number(kv.create_revision)});
+  }
 }
 
 bool QueueWaiter::is_contender(const KeyValue& kv) const {

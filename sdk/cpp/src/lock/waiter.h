@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <vector>
 
 #include "conclave/txn.h"
 #include "conclave/watch.h"
@@ -27,6 +28,8 @@ class Waiter {
   virtual Result<Next> on_response(const TxnResult& result) = 0;
   virtual WatchOptions watch() const = 0;
   virtual Next on_batch(const WatchBatch& batch) = 0;
+  // Adds those of `keys` to the hold's predecessors that must be gone at its grant. They are from an earlier revision.
+  virtual void note_predecessors(const std::vector<KeyValue>& keys) = 0;
 
   // The alternative to all of the above: sends its own requests, and creates the key only if that needs no
   // waiting.
