@@ -63,6 +63,7 @@ void CallState::complete(const conclave::Error* error) {
   if (error != nullptr) {
     record.outcome = error->outcome == conclave::Outcome::kMayHaveHappened ? Outcome::kUnknown : Outcome::kNoEffect;
     record.error = to_string(*error);
+    record.aborted = error->code == Code::kAborted;
     check_error(*error);
   }
   journal.count(error == nullptr ? std::string("done: ") + operation_
@@ -101,6 +102,9 @@ bool CallState::may_be_uncertain(const conclave::Error& error) const {
   if (error.detail.cause == conclave::ErrorCause::kCompacted) return plan.has(Fault::kCompact);
   const bool denied = error.code == Code::kPermissionDenied && plan.has(Fault::kRevokePermission);
   if (error.message.starts_with("the write was applied")) return denied;  // the reads of its response
+  // A keepalive has no number, so the refusal of a repeat says nothing about the unanswered request before it.
+  if (std::string_view(operation_) == "keep_lease_alive")
+    return denied && app.process.unanswered >= unanswered_before_ + 2;
   // Here the outcome is no write's: the participant has waited, and a round may have counted it.
   return std::string_view(operation_) == "enter" && (error.code == Code::kAborted || denied);
 }

@@ -46,6 +46,35 @@ TABLE = [
     Mutation("session_shares_its_token", "a blocked callback on Session::lost() delays the locks' lost()", SDK, [
         (SRC + "session/session.cc", "impl_->session()->lost_for_application()", "impl_->session()->lost()"),
     ]),
+    Mutation("fence_ignores_predecessors", "a holder that a restore has made a waiter commits", SCENARIOS, [
+        (SRC + "lock/hold.cc", "  predecessors_.push_back(std::move(predecessor));\n", ""),
+    ]),
+    Mutation("earlier_names_not_confirmed", "a MultiMutex is granted without a name that it lost while it waited", SCENARIOS, [
+        (SRC + "lock/claim.cc", "  if (holds.size() == 1 || BootClock::now() < confirm_after) co_return",
+         "  if (!holds.empty() || BootClock::now() < confirm_after) co_return"),
+    ]),
+    Mutation("only_first_name_watched", "a MultiLock does not report the deletion of its later keys in time", SCENARIOS, [
+        (SRC + "lock/ownership.cc", "    watches_.push_back({.key = hold->key(),",
+         "    if (watches_.empty()) watches_.push_back({.key = hold->key(),"),
+        (SRC + "lock/ownership.cc", "i < keys_.size(); ++i", "i < watches_.size(); ++i"),
+    ]),
+    # --- Sessions
+    Mutation("ttl_counted_from_response", "a session is held after its lease can have expired", SDK, [
+        (SRC + "session/session_core.cc", "std::max(deadline_, reply->sent_at + ", "std::max(deadline_, now + "),
+    ]),
+    Mutation("failed_keepalive_ends_session", "a session is lost before the end of its TTL", SCENARIOS + SDK, [
+        (SRC + "session/session_core.cc", "    if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);\n", ""),
+    ]),
+    Mutation("keepalive_sent_once", "a session expires although its client can reach a healthy member", SDK, [
+        (SRC + "session/session_core.cc", "    if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);",
+         "    if (!gone) return;"),
+        (SRC + "session/session_core.cc", "lease_request(method::kLeaseKeepAlive, lease_), paced",
+         "json_request(method::kLeaseKeepAlive, lease_body(lease_), Effect::kOnce), paced"),
+    ]),
+    Mutation("no_requeue_after_reopening", "a waiter fails with the lease of a session that reopens", SDK, [
+        (SRC + "lock/claim.cc", "    if (holds || ((*session)->held() && !source->requeues_after(holds.error()))) break;",
+         "    break;"),
+    ]),
     # --- Queues, counters and barriers
     Mutation("pop_without_grace", "a timeout abandons the deletion of an item", SDK, [
         (SRC + "recipes/queue.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),

@@ -39,7 +39,8 @@ constexpr std::array kRareSituations{
     "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
     "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted",
-    "abandoned write was applied before the client's next", "incomplete response"};
+    "abandoned write was applied before the client's next", "incomplete response", "session expired",
+    "overdue keepalive had a member to reach"};
 // clang-format on
 
 void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,7 @@ struct CallRecord {
   std::size_t next_call = 0;  // the index of the first call that began after its end
   Outcome outcome = Outcome::kPending;
   std::string error = {};
+  bool aborted = false;                // the error has the code kAborted
   bool unanswered = false;             // its process had a request without a successful response meanwhile
   std::vector<Position> applied = {};  // set by Simulation::check_outcome
   Work cancel = nullptr;
@@ -82,6 +84,7 @@ class Simulation {
   Scheduler scheduler;
   ClientNetwork network;
   std::deque<CallRecord> calls;
+  std::set<std::int64_t> revoked_leases;  // of sessions, by the operator
   int blocked_callbacks = 0;
   bool loading = true;  // false once the faults are healed and the workloads wind down
 

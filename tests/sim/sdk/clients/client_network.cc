@@ -49,6 +49,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     }
     if (closed_) return;
     exchange_ = std::move(exchange);
+    carried_at_ = members_.now();
     if (open) return begin();
     process_.io().after(network_.handshake + latency(), [self = shared_from_this()] { self->connect(); });
   }
@@ -101,6 +102,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     if (percent == 0 || !dice_.percent(percent)) return false;
     network_.journal_.count(std::string("fault: ") + fault);
     trace("fault: ", fault);
+    process_.renewals.on_fault(exchange_->request().path, members_.now());
     return true;
   }
 
@@ -195,6 +197,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     trace("< ", part.bytes);
     network_.received_bytes_ += part.bytes.size();
     if (!exchange->lasting()) count_situations(part.bytes);
+    if (!exchange->lasting()) response_ += part.bytes;
     if (part.status != 0) {
       status_ = part.status;
       if (part.duplex && exchange->request().open_ended) network_.journal_.count("duplex stream");
@@ -208,6 +211,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     exchange_ = nullptr;
     closed_ = exchange->lasting();
     if (status_ != internal::kHttpOk) ++process_.unanswered;
+    process_.renewals.on_response(std::exchange(response_, {}), carried_at_);
     exchange->on_end(status_, {}, !closed_);
   }
 
@@ -235,6 +239,8 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
   std::uint64_t member_process_ = 0;                  // zero until it is connected
   std::shared_ptr<internal::HttpExchange> exchange_;  // null while it is idle
   std::weak_ptr<MemberCall> call_;
+  Time carried_at_{};  // when the SDK passed the request to this connection
+  std::string response_;
   int status_ = 0;
   bool closed_ = false;
   bool tail_sent_ = false;
@@ -267,7 +273,9 @@ class ClientNetwork::Connection final : public internal::HttpConnection {
 class ClientNetwork::Dialer final : public internal::Dialer {
  public:
   Dialer(ClientNetwork& network, Process& process, std::size_t member)
-      : network_(network), process_(process), member_(member) {}
+      : network_(network), process_(process), member_(member) {
+    process.endpoints.insert(member);
+  }
 
   std::shared_ptr<internal::HttpConnection> dial() override {
     return std::make_shared<Connection>(std::make_shared<Socket>(network_, process_, member_));

@@ -45,6 +45,7 @@ class ClientNetwork {
   }
   void lose_next_read() { scripts_.push_back({Kind::kRange, Loss::kRequest}); }
   void lose_next_read_after_headers() { scripts_.push_back({Kind::kRange, Loss::kResponseBody}); }
+  void lose_next_lease_response() { scripts_.push_back({Kind::kLease, Loss::kResponse}); }
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   Time last_arrival() const { return last_arrival_; }             // of the requests that have been sent
   std::size_t requests() const { return requests_; }              // sent by all clients

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 
 #include "runtime/platform.h"
+#include "sim/sdk/clients/renewals.h"
 #include "sim/sdk/clients/scheduler.h"
 
 namespace sim::sdk {
@@ -20,6 +22,8 @@ class Process final : public ThreadGroup, private conclave::internal::Platform {
   const std::string& name() const { return name_; }
   Thread& io() { return *io_; }  // the transport's thread
 
+  std::set<std::size_t> endpoints;  // the members that its client knows
+  Renewals renewals;
   std::uint64_t unanswered = 0;  // requests that it has sent without getting a successful response
   std::uint64_t forgotten = 0;   // responses that say that its client ID is unknown
   Time once_routes_from{};       // until then, it gets status 404 from the routes of exactly-once writes

@@ -167,6 +167,16 @@ class SimulatedMembers final : public Members {
     if (!options_.etcd_features) propose(end_of_identities());
   }
 
+  void probe(size_t index, std::function<void()> applied) override {
+    if (nodes_[index].process == 0 || !cluster_.is_up(index)) return;
+    conclavepb::Entry entry = command::txn({});
+    entry.set_internal(true);
+    cluster_.member(index).propose(std::move(entry),
+                                   [applied = std::move(applied)](const Result<apply::Message>& result) {
+                                     if (result) applied();
+                                   });
+  }
+
   void back_up() override {
     for (size_t i = 0; i < nodes_.size(); ++i) nodes_[i].backup = cluster_.node(i).machine->disk().clone();
     backup_revision_ = histories_.back().revision();

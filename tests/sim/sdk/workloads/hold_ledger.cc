@@ -127,7 +127,7 @@ void HoldLedger::on_commit(const Commit& commit) {
 }
 
 void HoldLedger::on_deletion(Hold& hold, const Change& deletion, bool by_operator) {
-  if (by_operator || revoked_leases_.contains(deletion.lease)) {
+  if (by_operator || sim_.revoked_leases.contains(deletion.lease)) {
     hold.revoked = true;
     if (sim_.plan.reliable() && !hold.lost_by) hold.lost_by = running_time(*hold.app) + kDeletionNoticeMax;
   } else if (!hold.revoked && is_held(hold)) {
@@ -162,7 +162,7 @@ void HoldLedger::tick() {
   const Change& key = *keys[sim_.dice.below(keys.size())];
   if (sim_.injects(Fault::kDeleteKey, 15)) sim_.members->write({{key.key}});
   if (sim_.injects(Fault::kEndSession, 20)) {
-    revoked_leases_.insert(key.lease);
+    sim_.revoked_leases.insert(key.lease);
     sim_.members->revoke(key.lease);
   }
 }

@@ -4,7 +4,6 @@
 
 #include <deque>
 #include <functional>
-#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -73,7 +72,6 @@ class HoldLedger {
   const std::string root_;  // the prefix of all keys of the workload's locks
   std::deque<Hold> holds_;
   std::vector<FencedCommit> commits_;
-  std::set<std::int64_t> revoked_leases_;
 };
 
 }  // namespace sim::sdk

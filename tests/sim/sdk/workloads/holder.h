@@ -51,7 +51,7 @@ class HoldWorkload : public Workload {
   void check() override { ledger_.check(); }
 
  protected:
-  virtual Task take_turn(App& app, const conclave::Session& session) = 0;
+  virtual Task take_turn(App& app, const conclave::Session& session) = 0;  // begins with the call that acquires
   virtual void start_more(App& /*app*/, SessionSlot& /*slot*/) {}
 
   // Commits a few times, without looking at held(), as a paused holder would. Some commits overlap each other,
@@ -81,7 +81,12 @@ class HoldWorkload : public Workload {
       co_await slot.renew();
       if (!slot.session) continue;
       const conclave::Session session = *slot.session;
+      const std::size_t closes = slot.closes();
+      const std::size_t first_call = sim_.calls.size();
       co_await take_turn(app, session);
+      const CallRecord& acquisition = sim_.calls[first_call];
+      if (acquisition.aborted && slot.reopens() && slot.closes() == closes)
+        sim_.journal.violation(acquisition.describe() + " did not queue again, although its session reopens");
     }
   }
 

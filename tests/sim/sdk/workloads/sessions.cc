@@ -23,16 +23,23 @@ BlockingCallback::BlockingCallback(Simulation& sim, const std::stop_token& token
   });
 }
 
-SessionSlot::SessionSlot(App& app) : app_(app), reopen_(app.sim.dice.one_in(2)) { ++app.leases_needed; }
+SessionSlot::SessionSlot(App& app)
+    : app_(app), reopen_(app.sim.dice.one_in(2)), ledger_(std::make_shared<SessionLedger>(app, session)) {
+  ++app.leases_needed;
+  ledger_->sample();
+}
 
 Task SessionSlot::renew() {
   if (session && app_.sim.injects(Fault::kEndSession, 25)) {
     conclave::Session closing = *std::exchange(session, std::nullopt);
+    ++closes_;
+    ledger_->check();
     Call<void> call(app_, "close_session");
     nonblocking::close(closing, call.options(), call.done());
     (void)co_await call;
   }
   if (session && (reopen_ || session->held())) co_return;
+  ledger_->check();
   session.reset();
 
   Call<conclave::Session> call(app_, "open_session");
@@ -47,6 +54,7 @@ Task SessionSlot::renew() {
   auto opened = co_await call;
   if (!opened || session) co_return;
   session = std::move(*opened);
+  ledger_->opened(call.record());
   on_lost_.emplace(app_.sim, session->lost());
 }
 

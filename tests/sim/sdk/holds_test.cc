@@ -1,0 +1,263 @@
+// Scenarios for locks and leases whose keys or permissions change behind their owner.
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "conclave/lease.h"
+#include "conclave/nonblocking.h"
+#include "sim/sdk/call.h"
+#include "sim/sdk/play.h"
+
+namespace sim::sdk {
+namespace {
+
+namespace nonblocking = conclave::nonblocking;
+using conclave::Client;
+using conclave::Code;
+using conclave::Lock;
+using conclave::MultiLock;
+using conclave::Session;
+
+// Its periodic key check does not run within 5 s.
+Session long_session(const Client& client) { return Session::open(client, {.ttl = 60s}).or_throw(); }
+
+template <class Handle>
+using Acquire = std::function<void(const Session&, conclave::Completion<Handle>)>;
+
+// An acquisition with a session of its own. Its key exists when the constructor returns.
+template <class Handle>
+class Queued {
+ public:
+  Queued(Simulation& sim, Session session, const Acquire<Handle>& acquire) : sim_(sim), session_(std::move(session)) {
+    acquire(session_, [result = result_](conclave::Result<Handle> done) { result->emplace(std::move(done)); });
+    sim.scheduler.run_for(50ms);
+  }
+
+  conclave::Result<Handle> await() {
+    sim_.scheduler.run_until([this] { return result_->has_value(); }, 10s);
+    if (!*result_) return conclave::fail(Code::kDeadlineExceeded, "the acquisition is still pending");
+    return std::move(**result_);
+  }
+
+ private:
+  using Slot = std::optional<conclave::Result<Handle>>;
+
+  Simulation& sim_;
+  const Session session_;
+  const std::shared_ptr<Slot> result_ = std::make_shared<Slot>();
+};
+
+void lock_mutex(const Session& session, conclave::Completion<Lock> done) {
+  nonblocking::lock(conclave::Mutex(session, "lock"), {}, std::move(done));
+}
+void lock_writer(const Session& session, conclave::Completion<Lock> done) {
+  nonblocking::lock(conclave::SharedMutex(session, "lock"), {}, std::move(done));
+}
+void lock_reader(const Session& session, conclave::Completion<Lock> done) {
+  nonblocking::lock_shared(conclave::SharedMutex(session, "lock"), {}, std::move(done));
+}
+void take_one_of_two_permits(const Session& session, conclave::Completion<Lock> done) {
+  nonblocking::acquire(conclave::Semaphore(session, "lock", 2), {}, std::move(done));
+}
+void lock_two_names(const Session& session, conclave::Completion<MultiLock> done) {
+  nonblocking::lock(conclave::MultiMutex(session, {"first", "lock"}), {}, std::move(done));
+}
+void campaign_for_lock(const Session& session, conclave::Completion<conclave::Leadership> done) {
+  nonblocking::campaign(conclave::Election(session, "lock"), "value", {}, std::move(done));
+}
+
+struct RestoreCase {
+  bool retried = false;                 // the commit is sent before the restore, and its response is lost
+  bool unlocks = false;                 // with commit_and_unlock
+  bool loses_enqueue_response = false;  // and both predecessors leave before the request is repeated
+};
+
+template <class Handle>
+conclave::Result<conclave::TxnResult> commit_under(Handle& handle, const char* value, bool unlocks) {
+  const conclave::Txn txn = conclave::Txn().then(conclave::op::put("data", value));
+  if constexpr (requires { handle.commit_and_unlock(txn); }) {
+    if (unlocks) return handle.commit_and_unlock(txn);
+  }
+  return handle.commit(txn);
+}
+
+// The backup has two keys ahead of the holder's. The second is gone again when the commit arrives. The restore shows
+// neither a new cluster ID nor a lower revision, so the client cannot win a race by noticing it first.
+template <class Handle>
+void restore_into_queue(Simulation& sim, const Client& client, const Acquire<Lock>& ahead, const Acquire<Handle>& own,
+                        const RestoreCase& how) {
+  Queued<Lock> oldest(sim, long_session(client), ahead);
+  Lock first = oldest.await().or_throw();
+  Queued<Lock> second(sim, long_session(client), ahead);
+  const Session session = long_session(client);
+  if (how.loses_enqueue_response) sim.network.lose_next_response();
+  Queued<Handle> last(sim, session, own);
+  sim.members->back_up();
+
+  const std::string first_key = first.key();
+  ASSERT_TRUE(first.unlock());
+  Lock between = second.await().or_throw();
+  const std::string second_key = between.key();
+  ASSERT_TRUE(between.unlock());
+  Handle held = last.await().or_throw();
+  if (!how.retried) {
+    ASSERT_TRUE(commit_under(held, "before", false));
+  }
+
+  sim.after(100ms, [&sim] {
+    sim.network.hold_requests(0, true);
+    sim.members->restore(false);
+  });
+  sim.after(1s, [&sim, second_key] {
+    for (int i = 0; i < 10; ++i) sim.members->write({{second_key}});
+  });
+  sim.after(1500ms, [&sim] { sim.network.hold_requests(0, false); });
+  if (how.retried) {
+    sim.network.lose_next_response();
+  } else {
+    sim.scheduler.run_for(1600ms);
+  }
+  const auto done = commit_under(held, "after", how.unlocks);
+
+  ASSERT_NE(sim.history().find(first_key, sim.history().revision()), nullptr);
+  EXPECT_TRUE(sim.history().changes("data").empty());
+  ASSERT_FALSE(done);
+  EXPECT_EQ(done.error().outcome == conclave::Outcome::kMayHaveHappened, how.retried) << to_string(done.error());
+  if (how.retried) return;
+  EXPECT_EQ(done.error().code, Code::kAborted);
+  EXPECT_TRUE(held.lost().stop_requested());
+}
+
+template <class Handle>
+void expect_fenced_after_restore(const Acquire<Lock>& ahead, const Acquire<Handle>& own) {
+  for (const bool retried : {true, false}) {
+    for (const bool unlocks : {false, true}) {
+      SCOPED_TRACE(std::string(retried ? "retried " : "") + (unlocks ? "commit_and_unlock" : "commit"));
+      play([&](Simulation& sim, const Client& client) {
+        restore_into_queue(sim, client, ahead, own, {.retried = retried, .unlocks = unlocks});
+      });
+    }
+  }
+}
+
+TEST(Scenario, AMutexHolderThatARestoreHasMadeAWaiterCannotCommit) {
+  expect_fenced_after_restore<Lock>(lock_mutex, lock_mutex);
+  expect_fenced_after_restore<MultiLock>(lock_mutex, lock_two_names);
+}
+
+TEST(Scenario, ASharedMutexHolderThatARestoreHasMadeAWaiterCannotCommit) {
+  expect_fenced_after_restore<Lock>(lock_writer, lock_writer);
+  expect_fenced_after_restore<Lock>(lock_writer, lock_reader);
+}
+
+TEST(Scenario, ALeaderThatARestoreHasMadeAWaiterCannotCommit) {
+  expect_fenced_after_restore<conclave::Leadership>(lock_mutex, campaign_for_lock);
+}
+
+// The other permit stays with an older key, which must not count as a predecessor.
+TEST(Scenario, APermitHolderThatARestoreHasMadeAWaiterCannotCommit) {
+  for (const RestoreCase& how :
+       {RestoreCase{.retried = true}, RestoreCase{.unlocks = true}, RestoreCase{.loses_enqueue_response = true}}) {
+    play([&how](Simulation& sim, const Client& client) {
+      const Session session = long_session(client);
+      const Lock other = conclave::Semaphore(session, "lock", 2).acquire().or_throw();
+      restore_into_queue<Lock>(sim, client, take_one_of_two_permits, take_one_of_two_permits, how);
+    });
+  }
+}
+
+TEST(Scenario, AHolderKnowsThePredecessorsThatALostResponseListed) {
+  play([](Simulation& sim, const Client& client) {
+    restore_into_queue<Lock>(sim, client, lock_mutex, lock_mutex, {.loses_enqueue_response = true});
+  });
+}
+
+TEST(Scenario, AHolderThatHasWaitedCanCommitTheLargestTransaction) {
+  play([](Simulation& sim, const Client& client) {
+    const Session session = long_session(client);
+    Lock first = conclave::Mutex(session, "lock").lock().or_throw();
+    Queued<Lock> second(sim, long_session(client), lock_mutex);
+    ASSERT_TRUE(first.unlock());
+    Lock lock = second.await().or_throw();
+    conclave::Txn largest;
+    for (int i = 0; i < 127; ++i) largest.then(conclave::op::put("data/" + std::to_string(i), ""));
+    EXPECT_TRUE(lock.commit(largest));
+    EXPECT_TRUE(lock.commit_and_unlock(largest));
+    EXPECT_EQ(sim.history().changes("data/").size(), 2 * 127U);
+  });
+}
+
+void delete_key_of(Simulation& sim, const std::string& name) {
+  const auto keys = sim.history().range(name + "/", sim.history().revision());
+  ASSERT_EQ(keys.size(), 1U);
+  sim.members->write({{keys[0]->key}});
+}
+
+TEST(Scenario, AMultiMutexIsNotGrantedIfItHasLostOneNameWhileItWaitedForTheNext) {
+  play([](Simulation& sim, const Client& client) {
+    const Session session = long_session(client);
+    Lock other = conclave::Mutex(session, "lock").lock().or_throw();
+    Queued<MultiLock> both(sim, long_session(client), lock_two_names);
+    delete_key_of(sim, "first");
+    sim.scheduler.run_for(1s);
+    ASSERT_TRUE(other.unlock());
+    const auto granted = both.await();
+    ASSERT_FALSE(granted);
+    EXPECT_EQ(granted.error().code, Code::kAborted);
+  });
+}
+
+TEST(Scenario, AMultiLockReportsTheLossOfAnyNameWithinASecond) {
+  for (const char* name : {"a", "b", "c"}) {
+    play([name](Simulation& sim, const Client& client) {
+      const Session session = long_session(client);
+      const MultiLock lock = conclave::MultiMutex(session, {"a", "b", "c"}).lock().or_throw();
+      delete_key_of(sim, name);
+      sim.scheduler.run_for(1s);
+      EXPECT_TRUE(lock.lost().stop_requested()) << name;
+    });
+  }
+}
+
+// Keepalives are refused from the first one, at 2 s, until half of the TTL has passed.
+TEST(Scenario, ASessionOutlastsKeepalivesThatAreRefusedForAPartOfItsTtl) {
+  play_on({.authentication = true}, [](Simulation& sim, const Client& client) {
+    const Session session = Session::open(client, {.ttl = 6s}).or_throw();
+    const Lock lock = conclave::Mutex(session, "lock").lock().or_throw();
+    sim.members->permit(Members::Permission::kRead);
+    sim.scheduler.run_for(3s);
+    sim.members->permit(Members::Permission::kReadWrite);
+    sim.scheduler.run_for(6s);
+    EXPECT_TRUE(lock.held());
+  });
+}
+
+// The call is recorded as in a random run, whose check of unknown outcomes must accept this one.
+TEST(Scenario, AKeepaliveWhoseRepeatIsDeniedHasAnUnknownOutcome) {
+  Simulation sim(Plan{.cluster = {.authentication = true}, .faults = {Fault::kRevokePermission}});
+  sim.loading = false;  // no random timeout
+  App app(sim, 0);
+  app.post({}, [&] {
+    const conclave::Lease lease = conclave::grant_lease(app.client(), 60s).or_throw();
+    ASSERT_TRUE(app.client().put("key", "", {.lease = lease.id}));
+    sim.network.lose_next_lease_response();
+    sim.after(100ms, [&sim] { sim.members->permit(Members::Permission::kRead); });
+    const Call<std::chrono::seconds> call(app, "keep_lease_alive");
+    nonblocking::keep_lease_alive(app.client(), lease.id, call.options(), call.done());
+    ASSERT_TRUE(
+        sim.scheduler.run_until([&call] { return call.record().outcome != CallRecord::Outcome::kPending; }, 10s));
+    EXPECT_EQ(call.record().outcome, CallRecord::Outcome::kUnknown);
+    EXPECT_TRUE(call.record().error.starts_with("permission denied")) << call.record().error;
+  });
+  app.end();
+  while (!app.ended()) sim.scheduler.step();
+  sim.scheduler.stop_all();
+  EXPECT_EQ(sim.journal.report.violation, "");
+}
+
+}  // namespace
+}  // namespace sim::sdk
