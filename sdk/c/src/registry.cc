@@ -64,6 +64,8 @@ conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_o
                                               .every = std::chrono::milliseconds(given.check_every_ms),
                                               .fall = given.fall,
                                               .rise = given.rise}};
+  if (given.check_timeout_ms != 0 && given.check_timeout_ms != -1)
+    service.health.timeout = std::chrono::milliseconds(given.check_timeout_ms);
   service.metadata = std::move(*metadata);
   auto tags = texts_of(given.tags, given.tags_count, "tags");
   if (!tags) return fail(std::move(tags.error()));

@@ -16,7 +16,7 @@ SIZE_IS(conclave_put_options, 48);
 SIZE_IS(conclave_delete_options, 48);
 SIZE_IS(conclave_watch_options, 72);
 SIZE_IS(conclave_session_options, 56);
-SIZE_IS(conclave_service_options, 192);
+SIZE_IS(conclave_service_options, 200);
 SIZE_IS(conclave_discovery_options, 128);
 SIZE_IS(conclave_pick_options, 88);
 SIZE_IS(conclave_config_options, 144);
@@ -52,6 +52,8 @@ LIES_AT(conclave_session_options, reopen, 48);
 LIES_AT(conclave_client_options, on_state, 192);
 LIES_AT(conclave_client_options, inline_done, 216);
 LIES_AT(conclave_config_options, allow_empty, 136);
+// The same for release 0.5.
+LIES_AT(conclave_service_options, check_timeout_ms, 192);
 #endif
 
 // Nothing to do at run time: that this file compiles is the check.

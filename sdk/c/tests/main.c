@@ -85,6 +85,7 @@ int main(int argc, char** argv) {
       {"queues_and_counter", queues_and_counter},
       {"register_and_discover", register_and_discover},
       {"health_and_refusals", health_and_refusals},
+      {"health_check_timeout", health_check_timeout},
       {"configuration", configuration},
       {"config_emptied", config_emptied},
       {"config_adoption", config_adoption},

@@ -56,6 +56,7 @@ void barriers(const char* endpoint);
 void queues_and_counter(const char* endpoint);
 void register_and_discover(const char* endpoint);
 void health_and_refusals(const char* endpoint);
+void health_check_timeout(const char* endpoint);
 void configuration(const char* endpoint);
 void config_emptied(const char* endpoint);
 void config_adoption(const char* endpoint);

@@ -23,6 +23,51 @@ static void on_instances(const conclave_instances* now, void* user) {
   told_say(user, first != NULL ? 10 + first->health : (long)conclave_instances_size(now));
 }
 
+static conclave_health check_until_released(char* reason, size_t reason_size, void* user) {
+  snprintf(reason, reason_size, "released");
+  told_wait(user, 1);
+  return CONCLAVE_HEALTH_PASSING;
+}
+
+void health_check_timeout(const char* endpoint) {
+  conclave_error error;
+  conclave_client* client = client_of(endpoint);
+  told* release = told_new();
+  conclave_registration* self = NULL;
+  conclave_service_options what = CONCLAVE_SERVICE_OPTIONS_INIT;
+  what.service = CONCLAVE_STR("orders");
+  what.address = CONCLAVE_STR("10.0.0.7");
+  what.port = 8080;
+  what.check = check_until_released;
+  what.user = release;
+  what.check_timeout_ms = -2;
+  CHECK(conclave_register(client, &what, &self, &error) == CONCLAVE_INVALID_ARGUMENT);
+  CHECK(strstr(error.message, "health.timeout") != NULL);
+
+  what.check_timeout_ms = 50;
+  OK(conclave_register(client, &what, &self, &error));
+  OK(conclave_registration_wait_ready(self, LIMIT_MS / 2, &error)); /* the timeout is the first result */
+  CHECK(conclave_registration_close(self, 200, &error) == CONCLAVE_DEADLINE_EXCEEDED);
+  told_say(release, 1);
+  OK(conclave_registration_close(self, LIMIT_MS, &error));
+  conclave_registration_free(self);
+
+  const int64_t accepted[] = {-1, 0, INT64_MAX};
+  for (size_t i = 0; i < sizeof accepted / sizeof accepted[0]; ++i) {
+    what.check_timeout_ms = accepted[i];
+    OK(conclave_register(client, &what, &self, &error));
+    OK(conclave_registration_wait_ready(self, LIMIT_MS, &error));
+    conclave_registration_free(self);
+  }
+
+  what.struct_size = offsetof(conclave_service_options, check_timeout_ms); /* a program of release 0.4 */
+  what.check_timeout_ms = -2;
+  OK(conclave_register(client, &what, &self, &error));
+  conclave_registration_free(self);
+  conclave_client_free(client);
+  told_free(release);
+}
+
 void health_and_refusals(const char* endpoint) {
   conclave_error error;
   conclave_client* client = client_of(endpoint);

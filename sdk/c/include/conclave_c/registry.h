@@ -47,11 +47,14 @@ typedef struct conclave_service_options {
   void* user;
   const conclave_str* tags;  // `tags_count` of them, copied
   size_t tags_count;
+  // A `check` that has run for this long counts as a critical result, and again every `check_every_ms` until it
+  // returns. 0 or -1: 30 s. INT64_MAX: no limit.
+  int64_t check_timeout_ms;
 } conclave_service_options;
 #define CONCLAVE_SERVICE_OPTIONS_INIT                                                                             \
   {                                                                                                               \
     sizeof(conclave_service_options), {NULL, 0}, {NULL, 0}, {NULL, 0}, 0, {NULL, 0}, {NULL, 0}, 100, NULL, 0, 10, \
-        NULL, 2000, 3, 2, NULL, NULL, NULL, NULL, 0                                                               \
+        NULL, 2000, 3, 2, NULL, NULL, NULL, NULL, 0, 0                                                            \
   }
 
 // Fails only for bad arguments (CONCLAVE_INVALID_ARGUMENT); the cluster may still be down.
@@ -73,11 +76,13 @@ CONCLAVE_API conclave_code conclave_registration_set_metadata(conclave_registrat
 // displaced before. Not confirmed in time: CONCLAVE_MAY_HAVE_HAPPENED; it is removed in the background, or expires.
 CONCLAVE_API conclave_code conclave_registration_drain(conclave_registration* registration, int64_t grace_ms,
                                                        conclave_error* error);
-// As _free, but waits for the answers, and tells. Not confirmed in time: CONCLAVE_MAY_HAVE_HAPPENED; it goes on in the
-// background, or expires. The handle stays to be freed.
+// Removes the instance, and waits until the cluster has confirmed that and `check` is not running. Not confirmed in
+// time: CONCLAVE_MAY_HAVE_HAPPENED; it goes on in the background, or expires. A `check` that outlasts the timeout also
+// causes an error, and keeps using `user` until it returns. The handle stays to be freed.
 CONCLAVE_API conclave_code conclave_registration_close(conclave_registration* registration, int64_t timeout_ms,
                                                        conclave_error* error);
-// Marked draining and removed, in the background.
+// Marks the instance draining and removes it, in the background. Meanwhile it waits for a running `check`, without a
+// limit.
 CONCLAVE_API void conclave_registration_free(conclave_registration* registration);
 
 #ifdef __cplusplus

@@ -30,13 +30,17 @@ struct Health {
 };
 
 // Runs `check` every `every` on the registry's own health thread. A level changes after `fall` worse or `rise` better
-// answers in a row; the very first answer counts at once, and nothing is registered before it. No check: always
-// passing. An exception counts as critical. A check that hangs keeps the registry's other checks waiting, nothing else.
+// results in a row; the first result counts at once, and nothing is registered before it. No check: always passing. An
+// exception counts as critical.
+//
+// A check that has run for `timeout` is overdue. That counts as a critical result, and again every `every` until it
+// returns; its own result is then ignored. The checks of a registry run one at a time, except while one is overdue.
 struct HealthCheck {
   std::function<Health()> check = nullptr;
   std::chrono::milliseconds every = std::chrono::seconds(2);
   int fall = 3;
   int rise = 2;
+  std::chrono::milliseconds timeout = std::chrono::seconds(30);  // positive; milliseconds::max() means no limit
 };
 
 enum class RegistrationState : std::uint8_t {
@@ -73,7 +77,9 @@ class [[nodiscard]] Registration {
  public:
   Registration(Registration&&) noexcept;
   Registration& operator=(Registration&&) noexcept;
-  ~Registration();  // marked draining and removed, in the background; waits for a running check or callback
+  // Marks the instance draining and removes it, in the background. Meanwhile it waits for a running check or callback,
+  // without a limit, so that the caller can then destroy the objects that they use.
+  ~Registration();
 
   const std::string& id() const;
   RegistrationState state() const;
@@ -87,7 +93,7 @@ class [[nodiscard]] Registration {
   // Marks the instance draining, waits until `idle` (asked every 50 ms) or `grace` is over, removes it. kAborted: it
   // was displaced before. Not confirmed in time: kMayHaveHappened; it is removed in the background, or expires.
   Status drain(DrainOptions options = {});
-  // As the destructor, but waits for the answers, and tells: drain() without grace.
+  // The same as drain() without grace. Neither waits for a running check.
   Status close(CallOptions call = {});
 
  private:
@@ -107,14 +113,15 @@ class [[nodiscard]] Registry {
   explicit Registry(const Client& client, RegistryOptions options = {});
   Registry(Registry&&) noexcept;
   Registry& operator=(Registry&&) noexcept;
-  ~Registry();  // ends its registrations too
+  ~Registry();  // ends its registrations too, and waits for running checks as ~Registration() does
 
   // Fails only for bad arguments (kInvalidArgument) and when it or its client is closed (kFailedPrecondition), or
   // if the registry is full or cannot start a thread (kResourceExhausted). The cluster may still be down.
   Result<Registration> add(ServiceOptions options);
 
-  // As the destructor, but waits for the answers, and tells. Not confirmed in time: kMayHaveHappened; it goes on in the
-  // background, and what is left expires.
+  // Ends the registrations, and waits until the cluster has confirmed that and no check is running. Not confirmed in
+  // time: kMayHaveHappened; it goes on in the background, and what is left expires. A check that outlasts the timeout
+  // also causes an error, and keeps using its captures until it returns.
   Status close(CallOptions call = {});
 
  private:

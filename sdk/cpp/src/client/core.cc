@@ -272,7 +272,8 @@ Status Core::close(const CallOptions& call) {
     return {};
   }
   return fail(call.stop.stop_requested() ? Code::kCancelled : Code::kDeadlineExceeded,
-              "closed, but the cluster has not confirmed the end of all sessions: their leases will expire",
+              "closed, but a health check is still running, or the cluster has not confirmed the end of all sessions: "
+              "their leases will expire",
               Outcome::kMayHaveHappened);
 }
 

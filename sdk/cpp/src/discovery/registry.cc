@@ -48,6 +48,7 @@ Status check(const ServiceOptions& options, const Instance& instance) {
   if (options.health.check) {
     if (options.health.every < kEveryMin)
       return bad("health.every: must be at least " + std::to_string(kEveryMin.count()) + " ms");
+    if (options.health.timeout.count() <= 0) return bad("health.timeout: must be positive");
     if (options.health.fall < 1) return bad("health.fall: must be at least 1");
     if (options.health.rise < 1) return bad("health.rise: must be at least 1");
   }
@@ -176,6 +177,7 @@ class Registry::Impl {
     if (handle->core()->forked()) return;
     handle->core()->forget_close(closer_);
     registry->end("the registry was closed");
+    registry->wait_for_checks();
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;

@@ -82,8 +82,8 @@ Result<RegistrationPtr> RegistryCore::add(ServiceOptions options, Instance insta
 }
 
 void RegistryCore::forget(RegistrationCore& registration) {
-  health_->remove(registration);
   registration.forget();
+  health_->remove(registration);
 }
 
 void RegistryCore::guard_against_stray(const Instance& record) {
@@ -114,7 +114,11 @@ Status RegistryCore::close(const CallOptions& call) {
     const MutexGuard lock(mutex_);
     keeper = keeper_;
   }
-  return keeper ? run_blocking(keeper->wait_until_revoked(limit)) : Status();
+  const Status revoked = keeper ? run_blocking(keeper->wait_until_revoked(limit)) : Status();
+  const Status joined = health_->join(limit);
+  return revoked ? joined : revoked;
 }
+
+void RegistryCore::wait_for_checks() { (void)health_->join(Limit()); }
 
 }  // namespace conclave::inline v1::internal

@@ -28,9 +28,10 @@ class RegistryCore : public std::enable_shared_from_this<RegistryCore> {
   // Removes it in the background. None of its callbacks and checks runs afterwards.
   void forget(RegistrationCore& registration);
 
-  // Ends the health checks, and removes all registrations and then the lease in the background.
+  // Starts no more health checks, and removes all registrations and then the lease in the background.
   void end(const std::string& why) CONCLAVE_EXCLUDES(mutex_);
-  Status close(const CallOptions& call) CONCLAVE_EXCLUDES(mutex_);  // the same, and waits
+  Status close(const CallOptions& call) CONCLAVE_EXCLUDES(mutex_);  // the same, and waits, also for running checks
+  void wait_for_checks();                                           // after end(), without a limit
 
  private:
   Status check_room(const std::string& key) CONCLAVE_REQUIRES(mutex_);
