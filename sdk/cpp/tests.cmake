@@ -56,8 +56,9 @@ add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc tests/faults/frozen_member_test.cc
-  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc
+  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc tests/faults/lagging_member_test.cc
   SERIAL Clock.EndsASessionAndARegistrationThatSlept)
+target_compile_definitions(sdk_cluster_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
 
 file(GLOB host CONFIGURE_DEPENDS tests/host/*_test.cc)
 conclave_sdk_process_test(sdk_host_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${host}

@@ -81,6 +81,8 @@ class Members {
   virtual void kill(std::size_t member) = 0;       // its connections are reset
   virtual void power_off(std::size_t member) = 0;  // its connections fall silent
   virtual void isolate(std::size_t member) = 0;    // from the other members only
+  // It stays in the Raft group and responds to status requests. Like etcd, it does not declare itself stalled.
+  virtual void stop_applying(std::size_t member) = 0;
   virtual void recover(std::size_t member) = 0;
 
   // An operator's requests. Each is sent once, without waiting, and has no effect if there is no leader.

@@ -1,4 +1,4 @@
-// Scripted scenarios for views: synchronization, the time of snapshots, and crashed instances.
+// Scripted scenarios for views: synchronization, the time of snapshots, crashed instances, and members that lag.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -72,6 +72,89 @@ struct BothViews {
   Discovery discovery;
   ServiceCatalog catalog;
 };
+
+// Leaves the client with the first `count` members as its endpoints, and with member 0 in use.
+void use_members(const Client& client, std::size_t count) {
+  internal::Endpoints& endpoints = internal::Access::core(client).endpoints();
+  std::uint64_t active = 0;
+  for (std::size_t member = 0; member < count; ++member)
+    active |= internal::endpoint_bit(endpoints.find_or_add(ClientNetwork::url(member), active).value());
+  endpoints.set_active(active);
+  endpoints.move_to(endpoints.find_or_add(ClientNetwork::url(0), active).value());
+}
+
+// Runs `script` on clusters of three, with both protocols. The seeds vary which member leads.
+void play_on_three(const Script& script) {
+  for (const bool etcd_features : {true, false}) {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed)
+      play_on({.seed = seed, .size = 3, .etcd_features = etcd_features}, script);
+  }
+}
+
+void add_instance_unseen_by_member_0(Simulation& sim) {
+  sim.members->stop_applying(0);
+  sim.members->write({{"/services/pay/new", R"({"v":1,"address":"h","port":1})"}});
+}
+
+TEST(Scenario, AViewLeavesAMemberThatStopsApplying) {
+  play_on_three([](Simulation& sim, const Client& client) {
+    use_members(client, 3);
+    const BothViews views(client);
+    sim.scheduler.run_for(1s);
+    add_instance_unseen_by_member_0(sim);
+    EXPECT_TRUE(sim.scheduler.run_until([&] { return views.discovery.staleness() > 0ms; }, 8s));
+    sim.scheduler.run_for(1s);
+    ASSERT_EQ(views.discovery.snapshot()->instances.size(), 1U);
+    EXPECT_TRUE(views.catalog.snapshot()->services.contains("pay"));
+    EXPECT_FALSE(sim.scheduler.run_until([&] { return views.discovery.staleness() > 0ms; }, 60s));
+  });
+}
+
+TEST(Scenario, AViewIsStaleForAsLongAsItsOnlyMemberDoesNotApply) {
+  play_on_three([](Simulation& sim, const Client& client) {
+    use_members(client, 1);
+    const BothViews views(client);
+    const auto watch = conclave::Watch::open(client, {.key = "/services/", .prefix = true}).or_throw();
+    sim.scheduler.run_for(1s);
+    add_instance_unseen_by_member_0(sim);
+    sim.scheduler.run_for(8s);
+    const std::size_t requests = sim.network.requests();
+    EXPECT_FALSE(sim.scheduler.run_until([&] { return views.discovery.staleness() == 0ms; }, 60s));
+    EXPECT_GT(views.catalog.staleness(), 60s);
+    EXPECT_GT(watch.lag(), 60s);
+    EXPECT_LT(sim.network.requests() - requests, 90U);
+
+    sim.members->recover(0);
+    sim.scheduler.run_for(2s);
+    EXPECT_EQ(views.discovery.staleness(), 0ms);
+    EXPECT_EQ(views.discovery.snapshot()->instances.size(), 1U);
+  });
+}
+
+TEST(Scenario, IdleViewsAreNeverStaleAndShareTheirChecks) {
+  for (const std::size_t endpoints : {1U, 3U}) {
+    play_on_three([endpoints](Simulation& sim, const Client& client) {
+      use_members(client, endpoints);
+      std::vector<Discovery> views;
+      const auto any_stale = [&views] {
+        return std::ranges::any_of(views, [](const Discovery& view) { return view.staleness() > 0ms; });
+      };
+      const auto requests_per_minute = [&](std::size_t count) {
+        while (views.size() < count) {
+          views.push_back(Discovery::open(client, {.service = "s" + std::to_string(views.size())}).or_throw());
+          EXPECT_TRUE(views.back().wait_ready());
+        }
+        EXPECT_FALSE(sim.scheduler.run_until(any_stale, 20s));  // the streams merge
+        const std::size_t before = sim.network.requests();
+        EXPECT_FALSE(sim.scheduler.run_until(any_stale, 60s));
+        return static_cast<double>(sim.network.requests() - before);
+      };
+      const double of_one = requests_per_minute(1);
+      EXPECT_LT(of_one, 60);  // up to 30 probes, 12 pings, 12 reads and 4 renewals
+      EXPECT_NEAR(requests_per_minute(20), of_one, 4);
+    });
+  }
+}
 
 TEST(Scenario, SyncWaitsForEachKindOfChangeButNotForOtherKeys) {
   play([](Simulation& sim, const Client& client) {

@@ -39,6 +39,7 @@ struct Carrier {
   std::size_t asked = 0;        // unconfirmed ones
   std::uint64_t successor = 0;  // the stream that is about to take over all of them
   bool suspect = false;         // its member has failed since it last confirmed a watch
+  bool lagging = false;         // its member has failed the latest lag check
 
   TimePoint opened_at = BootClock::now();
   TimePoint asked_at{};          // when `asked` last rose from zero
@@ -46,6 +47,7 @@ struct Carrier {
   TimePoint heard_at = opened_at;
   TimePoint progress_at = opened_at;
   TimePoint probed_at{};
+  TimePoint transfer_at{};          // when it last received part of a message that is still incomplete
   TimePoint heartbeat_by = kNever;  // set once the member has sent a heartbeat
 
   bool empty() const { return carried + asked == 0; }
@@ -80,6 +82,7 @@ struct Carrier {
   }
 
   TimePoint renew_at() const {
+    if (lagging) return opened_at;
     const TimePoint due = std::min(heard_at + tuning.watch_quiet, progress_at + kBusyFactor * tuning.watch_quiet);
     return renewal ? std::max(due, opened_at + kProgressDelay + tuning.watch_quiet) : due;  // after its own progress
   }

@@ -28,6 +28,7 @@ class Interruptions {
     if (other.last_.end > last_.end) last_ = other.last_;
   }
 
+  TimePoint since() const { return since_; }  // kNever unless one is in progress
   // An outage that is still in progress ends at `now`.
   Outage last_outage(TimePoint now) const { return since_ <= now - kOutageAfter ? Outage{since_, now} : last_; }
   std::chrono::milliseconds staleness(TimePoint now) const {

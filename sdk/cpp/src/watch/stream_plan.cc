@@ -5,6 +5,7 @@
 
 #include "client/attempt_failure.h"
 #include "client/login.h"
+#include "watch/lag_check.h"
 #include "watch/watch_core.h"
 
 namespace conclave::inline v1::internal {
@@ -127,6 +128,8 @@ std::optional<std::shared_ptr<WatchCore>> StreamPlan::confirm(Actions& actions, 
     return nullptr;
   }
   carrier.suspect = false;
+  const TimePoint lag_check_at = watch && watch->member_lags() ? after(kProgressDelay) : after(kLagCheckInterval);
+  lag_check_at_ = std::min(lag_check_at_, std::max(lag_check_at, lag_check_ends_at_));
   failures_.report_recovery(carrier.endpoint);
   --carrier.asked;
   ++carrier.carried;
@@ -165,6 +168,24 @@ void StreamPlan::mark_suspects() {
   const std::uint64_t failing = core_.endpoints().failing();
   for (const auto& [id, carrier] : carriers_)
     if ((failing & endpoint_bit(carrier->endpoint)) != 0) carrier->suspect = true;
+}
+
+bool StreamPlan::on_lag_check(Actions& actions, std::size_t endpoint, TimePoint sent_at, bool lags) {
+  const auto carriers = carriers_where([&](const Carrier& one) { return one.endpoint == endpoint && one.carried > 0; });
+  // A large message can fill a slow link, and would start again on another stream.
+  const auto is_transferring = [sent_at](const Carrier* carrier) { return carrier->transfer_at > sent_at; };
+  if (carriers.empty() || (lags && std::ranges::any_of(carriers, is_transferring))) return false;
+  for (Carrier* carrier : carriers) {
+    carrier->lagging = lags;
+    for (const auto& weak : carrier->watches.confirmed())
+      if (const auto& watch = actions.held.emplace_back(weak.lock())) watch->on_lag_check(sent_at, lags);
+  }
+  if (std::exchange(lag_logged_, lags) != lags) {
+    core_.log(lags ? LogLevel::kWarning : LogLevel::kInfo,
+              "watch stream to " + core_.endpoints().url(endpoint) +
+                  (lags ? " may be missing changes: a linearizable read timed out" : " is up to date"));
+  }
+  return lags;
 }
 
 void StreamPlan::open_later(std::chrono::nanoseconds delay) {
@@ -254,7 +275,7 @@ TimePoint StreamPlan::next_due() const {
   TimePoint next = std::min(open_at_, merge_at());
   for (const auto& [id, carrier] : carriers_)
     if (carrier->movable()) next = std::min({next, carrier->renew_at(), carrier->fail_over_at()});
-  next = std::max(next, failures_.not_before());
+  next = std::min(std::max(next, failures_.not_before()), lag_check_at_);
   for (const auto& [id, carrier] : carriers_)
     next = std::min({next, probe_at(*carrier), carrier->tidy_at(), confirm_by(*carrier)});
   return next;
@@ -280,6 +301,11 @@ void StreamPlan::run_due(Actions& actions) {
     for (const auto& [other_id, other] : carriers_)
       if (other->endpoint == carrier->endpoint) other->probed_at = now;
   }
+  if (lag_check_at_ > now) return;
+  for (const auto& [id, carrier] : carriers_)
+    if (carrier->carried > 0) actions.check_lag |= endpoint_bit(carrier->endpoint);
+  lag_check_at_ = actions.check_lag == 0 ? kNever : now + kLagCheckInterval;
+  lag_check_ends_at_ = now + kLagMax;
 }
 
 void StreamPlan::drop_unconfirmed(Actions& actions) {

@@ -14,6 +14,9 @@
 // With several endpoints, the member of a silent stream is also probed. Once any call, probe or stream has failed on a
 // member, its watches move. They also move when the heartbeats of their stream stop, which works behind a load
 // balancer.
+//
+// Each member that carries watches also gets a periodic lag check (lag_check.h). If it fails, the watches count as
+// interrupted until their member, the same or another, passes one, and their streams are renewed.
 #pragma once
 
 #include <cstddef>
@@ -41,6 +44,7 @@ class StreamPlan {
   struct Actions {
     std::vector<std::shared_ptr<Stream>> cancel = {};
     std::vector<std::size_t> probe = {};  // endpoints
+    std::uint64_t check_lag = 0;          // a bit for each endpoint
     std::shared_ptr<const Carrier> open = nullptr;
     Watches watches = {};  // for `open`
     Watches held = {};     // must not be destroyed earlier
@@ -61,6 +65,8 @@ class StreamPlan {
   void close_if_empty(Actions& actions, const Carrier& carrier);                // one duplex stream is kept
   void close_empty_streams(Actions& actions);
   void mark_suspects();
+  // Applies the result of a lag check. Returns true if it has found lagging streams.
+  bool on_lag_check(Actions& actions, std::size_t endpoint, TimePoint sent_at, bool lags);
 
   Carrier* find(std::uint64_t id) const;  // null once it is closed
   StreamFailures& failures() { return failures_; }
@@ -104,6 +110,9 @@ class StreamPlan {
   std::uint64_t last_id_ = 0;
   std::uint64_t last_assignment_ = 0;
   TimePoint open_at_ = kNever;  // for the waiting watches
+  TimePoint lag_check_at_ = kNever;
+  TimePoint lag_check_ends_at_{};  // the latest one
+  bool lag_logged_ = false;
 };
 
 }  // namespace conclave::inline v1::internal

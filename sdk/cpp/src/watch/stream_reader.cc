@@ -50,6 +50,7 @@ bool StreamReader::note_bytes(std::string_view piece) {
     Carrier* const carrier = plan.find(id_);
     if (carrier == nullptr) return false;
     if (has_message) carrier->heard_at = BootClock::now();
+    carrier->transfer_at = piece.ends_with('\n') ? TimePoint{} : carrier->heard_at;
     if (announced && carrier->stream && carrier->stream->duplex()) plan.duplex().confirm(endpoint_);
     if (announced || carrier->heartbeat_by != kNever) carrier->heartbeat_by = after(kHeartbeatTimeout);
     return true;

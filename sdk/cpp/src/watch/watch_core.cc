@@ -179,6 +179,16 @@ void WatchCore::on_oversized(std::uint64_t stream) {
   });
 }
 
+void WatchCore::on_lag_check(TimePoint sent_at, bool lags) {
+  std::scoped_lock lock(mutex_);
+  lags ? member_lag_.begin(sent_at) : member_lag_.end(BootClock::now());
+}
+
+bool WatchCore::member_lags() const {
+  std::scoped_lock lock(mutex_);
+  return member_lag_.since() != kNever;
+}
+
 void WatchCore::refuse(std::uint64_t stream, const Error& why) {
   change([&](After& after) {
     if (stream == stream_ || stream == asked_) stop(after, why);
@@ -241,12 +251,15 @@ std::chrono::milliseconds WatchCore::lag() const {
   const TimePoint heard_at = watch_hub(*core_).heard_at(this);
   std::scoped_lock lock(mutex_);
   const TimePoint fresh_at = at_tip_ ? std::max(fresh_at_, heard_at) : fresh_at_;
-  return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - fresh_at);
+  return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() -
+                                                               std::min(fresh_at, member_lag_.since()));
 }
 
 Interruptions WatchCore::interruptions() const {
   std::scoped_lock lock(mutex_);
-  return interruptions_;
+  Interruptions all = interruptions_;
+  all.merge(member_lag_);
+  return all;
 }
 
 ResponseHeader WatchCore::header() const {

@@ -42,8 +42,10 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
 
   // For a reader that passes batches on: synced(), or `passed_on` if try_next() has returned something newer.
   Revision synced_unless_taken_after(Revision passed_on) const;
-  Interruptions interruptions() const;  // each lasts from the request for a new stream until a member confirms one
-  bool was_resumed() const;             // it was requested from more than one stream
+  // Each lasts from the request for a new stream until a member confirms one, or from a failed lag check to a passed
+  // one.
+  Interruptions interruptions() const;
+  bool was_resumed() const;                    // it was requested from more than one stream
   void on_reset(const Reset& reset) override;  // tells a gap and goes on in the new history
 
   // For the hub. `stream` is the one that was asked or that speaks; the word of any but the last asked one that
@@ -64,6 +66,8 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
   void on_progress(std::uint64_t stream, std::int64_t revision);
   void on_compacted(std::uint64_t stream, std::int64_t revision);
   void on_oversized(std::uint64_t stream);  // the stream skips a message for this watch
+  void on_lag_check(TimePoint sent_at, bool lags);
+  bool member_lags() const;  // by the latest check
   void refuse(std::uint64_t stream, const Error& why);
 
  private:
@@ -117,6 +121,7 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
   std::size_t queue_bytes_ = 0;
 
   Interruptions interruptions_;
+  Interruptions member_lag_;
   TimePoint fresh_at_;   // when a member said that nothing is missing
   bool at_tip_ = false;  // and since then the stream has told all as it came
   Revision taken_{};     // of the last batch that try_next() returned; the maximum after a gap

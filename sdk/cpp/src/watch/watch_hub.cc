@@ -5,6 +5,7 @@
 #include "client/probes.h"
 #include "codec/method.h"
 #include "runtime/weak_call.h"
+#include "watch/lag_check.h"
 #include "watch/stream_reader.h"
 #include "watch/watch_core.h"
 
@@ -73,6 +74,11 @@ void WatchHub::run(const StreamPlan::Actions& actions) {
   for (const auto& stream : actions.cancel)
     if (stream) stream->cancel();
   for (const std::size_t endpoint : actions.probe) probe(endpoint);
+  for (const std::size_t endpoint : endpoint_indexes(actions.check_lag)) {
+    check_lag(core_, endpoint, [endpoint, sent_at = BootClock::now()](Core& core, bool lags) {
+      watch_hub(core).on_lag_check(endpoint, sent_at, lags);
+    });
+  }
   if (actions.open) open(*actions.open, actions.watches);
 }
 
@@ -95,6 +101,17 @@ void WatchHub::open(const Carrier& carrier, const StreamPlan::Watches& watches) 
     if (stream->duplex()) plan.duplex().confirm(carrier.endpoint);  // the response was faster than this thread
     open->stream = std::move(stream);
   });
+}
+
+void WatchHub::on_lag_check(std::size_t endpoint, TimePoint sent_at, bool lags) {
+  bool leave = false;
+  change([&](StreamPlan& plan, StreamPlan::Actions& actions) {
+    leave = plan.on_lag_check(actions, endpoint, sent_at, lags);
+  });
+  if (!leave) return;
+  // Behind a load balancer, a new connection may reach another member.
+  if (core_.endpoints().size() == 1) return core_.endpoints().member(endpoint)->forget_idle();
+  core_.endpoints().bad(endpoint, "a linearizable read timed out", sent_at);
 }
 
 void WatchHub::probe(std::size_t endpoint) {

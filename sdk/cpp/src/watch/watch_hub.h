@@ -50,6 +50,7 @@ class WatchHub {
   void run(const StreamPlan::Actions& actions) CONCLAVE_EXCLUDES(mutex_);
   void open(const Carrier& carrier, const StreamPlan::Watches& watches);
   void probe(std::size_t endpoint);
+  void on_lag_check(std::size_t endpoint, TimePoint sent_at, bool lags);
   void mark_suspects();
 
   Core& core_;

@@ -135,7 +135,9 @@ class SimulatedMembers final : public Members {
     }
     nodes_[index].isolated = true;
   }
+  void stop_applying(size_t index) override { set_apply_slowdown(index, Machine::kStopped); }
   void recover(size_t index) override {
+    set_apply_slowdown(index, 1);
     if (cluster_.node(index).paused) cluster_.resume(index);
     cluster_.node(index).wanted = true;
     nodes_[index].powered_off = nodes_[index].isolated = false;
@@ -223,6 +225,14 @@ class SimulatedMembers final : public Members {
   };
 
   static SimulatedNetwork::Node place(size_t index) { return static_cast<SimulatedNetwork::Node>(index); }
+
+  void set_apply_slowdown(size_t index, int64_t factor) {
+    Machine& machine = *cluster_.node(index).machine;
+    for (size_t stage = 0; stage < machine.stage_count(); ++stage) {
+      const std::string_view name = machine.stage_name(stage);
+      if (name == "apply" || name == "stall") machine.slow_down(stage, factor);
+    }
+  }
 
   bool all_ready() {
     for (size_t i = 0; i < nodes_.size(); ++i) {

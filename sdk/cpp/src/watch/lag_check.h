@@ -1,0 +1,24 @@
+// Finds out whether a member still applies the cluster's entries. A member that does not leaves its watch streams
+// silent, although it sends heartbeats, confirms watches and responds to probes.
+//
+// The check is a linearizable read. Conclave and etcd both respond to it only once the member has applied everything
+// that was committed before it, which on an idle cluster is at once.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+
+#include "client/core.h"
+
+namespace conclave::inline v1::internal {
+
+constexpr std::chrono::seconds kLagCheckInterval{5};
+constexpr std::chrono::seconds kLagMax{2};
+
+// Sends one read to `endpoint`. `then` runs on a transport thread or inside this call if the member responds, and on
+// the timer thread, with `lags` set, if it has not within kLagMax. It does not run if the result proves neither, as
+// after a connection failure.
+void check_lag(Core& core, std::size_t endpoint, const std::function<void(Core&, bool lags)>& then);
+
+}  // namespace conclave::inline v1::internal
