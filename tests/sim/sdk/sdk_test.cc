@@ -39,7 +39,9 @@ constexpr std::array kRareSituations{
     "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
     "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted",
-    "abandoned write was applied before the client's next", "incomplete response"};
+    "abandoned write was applied before the client's next", "incomplete response",
+    "destructor waits for a health check", "failed health check published", "health check beside an overdue one",
+    "overdue health check published"};
 // clang-format on
 
 void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {

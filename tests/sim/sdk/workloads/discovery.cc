@@ -1,12 +1,13 @@
 // Registry and Discovery: each application registers an instance, changes and drains it, and follows the service.
 #include <map>
-#include <optional>
+#include <memory>
 #include <set>
 #include <utility>
 
 #include "conclave/nonblocking.h"
 #include "conclave/service_record.h"
 #include "sim/sdk/call.h"
+#include "sim/sdk/workloads/checked_registry.h"
 #include "sim/sdk/workloads/workload.h"
 
 namespace sim::sdk {
@@ -29,15 +30,19 @@ class DiscoveryWorkload final : public Workload {
     conclave::DiscoveryOptions options{.service = kService, .protection = {.share = 1}};
     options.on_change = [this, &service](const std::shared_ptr<const InstanceList>& list) { on_change(service, list); };
     app.keep<conclave::Discovery>(conclave::Discovery::open(app.client(), std::move(options)).or_throw());
-    const auto registry =
-        app.keep<conclave::Registry>(app.client(), conclave::RegistryOptions{sim_.dice.pick({2s, 5s})});
+    service.registry = std::make_unique<CheckedRegistry>(app);
     ++app.leases_needed;
-    app.spawn(serve(service, *registry, *app.keep<std::optional<Registration>>()));
+    app.spawn(serve(service));
     auto catalog = conclave::ServiceCatalog::open(app.client(), {.protection = {.share = 1}}).or_throw();
     app.spawn(read_consistently(app, *app.keep<conclave::ServiceCatalog>(std::move(catalog))));
   }
 
+  void on_commit(const Commit& commit) override {
+    for (const Service& service : services_) service.registry->on_commit(commit);
+  }
+
   void tick() override {
+    for (const Service& service : services_) service.registry->tick();
     const auto records = sim_.history().range(kRecords, sim_.history().revision());
     if (records.empty()) return;
     const Change& record = *records[sim_.dice.below(records.size())];
@@ -49,6 +54,7 @@ class DiscoveryWorkload final : public Workload {
     std::map<std::string, const Service*> expected;
     std::set<std::string> ids;
     for (const Service& service : services_) {
+      if (std::string why = service.registry->why_unsettled(); !why.empty()) return why;
       if (service.app->ending() || service.weights.empty()) continue;
       expected[service.app->name()] = &service;
       ids.insert(service.app->name());
@@ -61,6 +67,7 @@ class DiscoveryWorkload final : public Workload {
       if (!follower.list || ids_of(*follower.list) != ids) return why;
       for (const conclave::Instance& instance : follower.list->instances) {
         if (instance.draining || !expected[instance.id]->weights.contains(instance.weight)) return why;
+        if (instance.health.level != expected[instance.id]->registry->final_level()) return why;
       }
     }
     return {};
@@ -69,6 +76,7 @@ class DiscoveryWorkload final : public Workload {
  private:
   struct Service {
     App* app = nullptr;
+    std::unique_ptr<CheckedRegistry> registry = nullptr;
     std::set<int> weights = {};  // that its record may end up with; empty while it is not registered
     std::shared_ptr<const InstanceList> list = nullptr;
   };
@@ -96,24 +104,24 @@ class DiscoveryWorkload final : public Workload {
       sim_.journal.violation(view + " are wrong");
   }
 
-  Task serve(Service& service, conclave::Registry& registry, std::optional<Registration>& registration) {
+  Task serve(Service& service) {
     App& app = *service.app;
     while (sim_.loading) {
       co_await app.sleep_up_to(4s);
       const int weight = ++weights_;
-      if (!registration) {
-        registration.emplace(
-            registry.add({.service = kService, .id = app.name(), .address = "10.0.0.1", .port = 80, .weight = weight})
-                .or_throw());
+      Registration* const registration = service.registry->registration();
+      if (registration == nullptr) {
+        service.registry->add(
+            {.service = kService, .id = app.name(), .address = "10.0.0.1", .port = 80, .weight = weight});
         service.weights = {weight};
         Call<void> call(app, "wait_registered");
-        nonblocking::wait_ready(*registration, call.options(), call.done());
+        nonblocking::wait_ready(*service.registry->registration(), call.options(), call.done());
         (void)co_await call;
       } else if (sim_.dice.one_in(4)) {
         service.weights.clear();
         if (sim_.dice.one_in(2)) co_await drain(app, *registration);
         co_await app.sleep_up_to(1ms);  // the destructor may block
-        registration.reset();
+        service.registry->remove();
       } else {
         Call<void> call(app, "set_weight");
         nonblocking::set_weight(*registration, weight, call.options(), call.done());
@@ -132,8 +140,8 @@ class DiscoveryWorkload final : public Workload {
       if (!synced) continue;
       std::map<std::string, int> weights;
       const auto snapshot = catalog.snapshot();
-      for (const auto& [name, list] : snapshot->services)
-        for (const conclave::Instance& instance : list->instances) weights[instance.id] = instance.weight;
+      if (const auto list = snapshot->services.find(kService); list != snapshot->services.end())
+        for (const conclave::Instance& instance : list->second->instances) weights[instance.id] = instance.weight;
       const auto matches = [&weights](const History& history, std::int64_t revision) {
         std::map<std::string, int> stored;
         for (const Change* record : history.range(kRecords, revision)) {
