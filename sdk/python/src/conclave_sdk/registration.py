@@ -2,7 +2,7 @@
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from enum import IntEnum
 
-from ._durations import milliseconds, ttl_of
+from ._durations import FOREVER, milliseconds, ttl_of
 from ._native import Pointer, c_array, create, lib, options, to_str
 from ._operations import awaitable, blocking
 from ._relay import Relay, Response, callback_of
@@ -131,7 +131,8 @@ async def register(client: Connection, service: str, address: str, port: int, *,
     """
     settings = options("service", service=service, address=address, port=port, id=id, version=version, zone=zone,
                        weight=weight, metadata=metadata, tags=tags, ttl_s=ttl_of(ttl, "ttl"),
-                       check_every_ms=milliseconds(check_interval))
+                       check_every_ms=milliseconds(check_interval),
+                       check_timeout_ms=milliseconds(FOREVER))  # the relay applies check_timeout
     grace_ms = milliseconds(grace)
     if check is None:
         registration = Registration(create("registration", lib.conclave_register, client._use(), settings), client,
