@@ -82,6 +82,8 @@ class Members {
   virtual void kill(std::size_t member) = 0;       // its connections are reset
   virtual void power_off(std::size_t member) = 0;  // its connections fall silent
   virtual void isolate(std::size_t member) = 0;    // from the other members only
+  // It stays in the Raft group and responds to status requests. Like etcd, it does not declare itself stalled.
+  virtual void stop_applying(std::size_t member) = 0;
   virtual void recover(std::size_t member) = 0;
   // A fault that lasts until the member restarts, while it still responds to clients. A slow disk takes 200 ms to sync.
   virtual void impair(std::size_t member, Defect defect) = 0;

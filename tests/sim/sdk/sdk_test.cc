@@ -40,7 +40,9 @@ constexpr std::array kRareSituations{
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
     "session reopened", "settings rejected", "try_lock refused", "watch gap", "watch relisted",
     "abandoned write was applied before the client's next", "incomplete response", "session expired",
-    "overdue keepalive had a member to reach", "fault: member never heals"};
+    "overdue keepalive had a member to reach", "fault: member never heals",
+    "destructor waits for a health check", "failed health check published", "health check beside an overdue one",
+    "overdue health check published"};
 // clang-format on
 
 void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {

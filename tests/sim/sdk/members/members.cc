@@ -135,7 +135,9 @@ class SimulatedMembers final : public Members {
     }
     nodes_[index].isolated = true;
   }
+  void stop_applying(size_t index) override { set_apply_slowdown(index, Machine::kStopped); }
   void recover(size_t index) override {
+    set_apply_slowdown(index, 1);
     if (cluster_.node(index).paused) cluster_.resume(index);
     cluster_.node(index).wanted = true;
     nodes_[index].powered_off = nodes_[index].isolated = false;
@@ -148,14 +150,10 @@ class SimulatedMembers final : public Members {
   void impair(size_t index, Defect defect) override {
     constexpr uint64_t kSlowSyncMicroseconds = 200'000;
     nodes_[index].defect = defect;
-    Machine& machine = *cluster_.node(index).machine;
-    if (defect == Defect::kSlowDisk) machine.disk_speed.sync_min_us = kSlowSyncMicroseconds;
-    for (size_t stage = 0; stage < machine.stage_count(); ++stage) {
-      const std::string_view name = machine.stage_name(stage);
-      if ((defect == Defect::kHungLog && name == "wal") || (defect == Defect::kHungStore && name == "apply") ||
-          (defect == Defect::kHungRaft && name == "raft"))
-        machine.slow_down(stage, Machine::kStopped);
-    }
+    if (defect == Defect::kSlowDisk) cluster_.node(index).machine->disk_speed.sync_min_us = kSlowSyncMicroseconds;
+    if (defect == Defect::kHungLog) slow_down(index, "wal", Machine::kStopped);
+    if (defect == Defect::kHungStore) slow_down(index, "apply", Machine::kStopped);
+    if (defect == Defect::kHungRaft) slow_down(index, "raft", Machine::kStopped);
     for (size_t other = 0; other < nodes_.size(); ++other) {
       if (other != index && defect == Defect::kCannotSend) cluster_.network.cut(place(index), place(other));
       if (other != index && defect == Defect::kCannotReceive) cluster_.network.cut(place(other), place(index));
@@ -254,6 +252,16 @@ class SimulatedMembers final : public Members {
   };
 
   static SimulatedNetwork::Node place(size_t index) { return static_cast<SimulatedNetwork::Node>(index); }
+
+  void slow_down(size_t index, std::string_view stage_name, int64_t factor) {
+    Machine& machine = *cluster_.node(index).machine;
+    for (size_t stage = 0; stage < machine.stage_count(); ++stage) {
+      if (machine.stage_name(stage) == stage_name) machine.slow_down(stage, factor);
+    }
+  }
+  void set_apply_slowdown(size_t index, int64_t factor) {
+    for (const char* stage : {"apply", "stall"}) slow_down(index, stage, factor);
+  }
 
   bool all_ready(std::optional<size_t> except = std::nullopt) {
     for (size_t i = 0; i < nodes_.size(); ++i) {
