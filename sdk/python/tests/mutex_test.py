@@ -1,5 +1,6 @@
 """Reusable locks, and waiting for a loss."""
 import asyncio
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, contextmanager
@@ -90,6 +91,66 @@ def test_misuse_is_refused_and_keeps_the_lock(client):
     for function in (asyncio.sleep, contextmanager(lambda: (yield)), lambda: asyncio.sleep(0)):
         with pytest.raises(TypeError, match="coroutine or generator"):
             mutex(function)()
+
+
+def test_any_thread_releases_a_permit(client):
+    slots = client.semaphore("s", 3)
+    with ThreadPoolExecutor(4) as pool, slots as block:
+        releases = []
+        for _ in range(20):
+            assert slots.acquire(timeout=30)
+            releases.append(pool.submit(slots.release))
+        assert [release.result() for release in releases] == [None] * 20
+        with pytest.raises(RuntimeError, match="no successful acquire"):
+            pool.submit(slots.release).result()
+        assert block.held
+
+
+def test_a_thread_releases_its_own_permit_first_and_then_that_of_an_ended_thread(client):
+    slots = client.semaphore("s", 3)
+
+    def acquire():
+        assert slots.acquire()
+        return slots.current
+
+    with ThreadPoolExecutor(1) as pool:
+        permits = [pool.submit(acquire).result(), on_another_thread(acquire), acquire()]
+        for held in ([True, True, False], [True, False, False], [False, False, False]):
+            slots.release()
+            assert [permit.held for permit in permits] == held
+
+
+@pytest.mark.parametrize("make", [lambda c: c.mutex("a"), lambda c: c.mutex("a", "b"), lambda c: c.rwlock("a").read,
+                                  lambda c: c.rwlock("a").write])
+def test_a_lock_can_be_released_once_its_thread_has_ended(client, make):
+    mutex, acquired, may_end = make(client), threading.Event(), threading.Event()
+    owner = threading.Thread(target=lambda: (mutex.acquire(), acquired.set(), may_end.wait(30)))
+    owner.start()
+    assert acquired.wait(30)
+    with pytest.raises(RuntimeError, match="no successful acquire"):
+        mutex.release()
+    may_end.set()
+    owner.join()
+    mutex.release()
+    assert client.get_prefix("a/") == []
+
+
+def test_another_task_releases_a_permit_or_the_lock_of_an_ended_task(other):
+    async def call(method):
+        await method()
+
+    async def main():
+        async with AsyncClient(timeout=30) as client:
+            slots, mutex = client.semaphore("s", 1), client.mutex("a")
+            await slots.acquire()
+            await asyncio.create_task(call(slots.release))
+            await asyncio.create_task(call(mutex.acquire))
+            await mutex.release()
+            assert await slots.acquire(blocking=False) and await mutex.acquire(blocking=False)
+            with pytest.raises(RuntimeError, match="no successful acquire"):
+                await asyncio.create_task(call(mutex.release))
+
+    asyncio.run(main())
 
 
 def test_the_holder_of_a_lost_lock_does_not_release_its_successor(client, ctl):

@@ -5,6 +5,7 @@ import threading
 import traceback
 import weakref
 from collections.abc import Callable
+from contextlib import suppress
 from types import FrameType, MethodType
 from typing import Any, TypeVar, cast
 
@@ -64,16 +65,21 @@ def _has_finished(owner: Any) -> bool:
     return not owner.is_alive() if isinstance(owner, threading.Thread) else owner is None or bool(owner.done())
 
 
+def _newest(owners: dict[Lock, object], owner: object) -> Lock | None:
+    return max((lock for lock in owners if owners[lock] is owner), key=lambda lock: lock.token, default=None)
+
+
 class Holders:
     """The locks of one Mutex. It has several if they are shared, or if one was lost. An owner is a thread or a task."""
 
     def __init__(self, client: Connection, name: object, recipe: str, arguments: tuple[object, ...],
-                 timeout: float | None, *, exclusive: bool = True) -> None:
+                 timeout: float | None, *, exclusive: bool = True, owned: bool = True) -> None:
         if not all(name if isinstance(name, tuple) else [name]):
             raise ValueError("the name of a lock is empty")
         self._take = functools.partial(acquire, client, MultiLock if isinstance(name, tuple) else Lock, name, recipe,
                                        arguments)
         self._client, self._name, self._timeout, self._exclusive = client, name, timeout, exclusive
+        self._owned = owned  # whether a running owner's lock can be released only by that owner
         # Each access to these is one atomic step.
         self._statements: set[weakref.ref[Statement]] = set()
         self._acquired: dict[Lock, object] = {}  # all other locks, with their owners
@@ -118,15 +124,27 @@ class Holders:
         return True
 
     def current(self, owner: object) -> Lock:
-        return self._newest(self._owners(), owner, "does not hold")
+        if not (lock := _newest(self._owners(), owner)):
+            raise RuntimeError(f"this thread or task does not hold {self._name!r}")
+        return lock
 
     def pop(self, owner: object, statement: Statement | None = None) -> Lock:
         if statement and (lock := statement.lock):
             statement.lock = statement.frame = None
             return lock
-        lock = self._newest(self._acquired.copy(), owner, "has made no successful acquire() of")
-        del self._acquired[lock]
-        return lock
+        while lock := self._next_to_release(owner):
+            with suppress(KeyError):  # another thread has released it meanwhile
+                del self._acquired[lock]
+                return lock
+        raise RuntimeError(f"this thread or task has made no successful acquire() of {self._name!r}" if self._owned else
+                           f"no successful acquire() of {self._name!r} is left to release")
+
+    def _next_to_release(self, owner: object) -> Lock | None:
+        """The caller's own, or else the oldest, so that a release meant for a lost lock spares its successor."""
+        owners = self._acquired.copy()
+        return _newest(owners, owner) or min(
+            (lock for lock in owners if not self._owned or _has_finished(owners[lock])),
+            key=lambda lock: (lock._ended, not _has_finished(owners[lock]), lock.token), default=None)
 
     def _blocks(self) -> list[tuple[Statement, Lock]]:
         return [(statement, lock) for reference in self._statements.copy()
@@ -134,8 +152,3 @@ class Holders:
 
     def _owners(self) -> dict[Lock, object]:
         return {lock: statement.owner for statement, lock in self._blocks()} | self._acquired
-
-    def _newest(self, owners: dict[Lock, object], owner: object, problem: str) -> Lock:
-        if not (own := [lock for lock in owners if owners[lock] is owner]):
-            raise RuntimeError(f"this thread or task {problem} {self._name!r}")
-        return max(own, key=lambda lock: lock.token)

@@ -22,7 +22,7 @@ _RUNS_LATER = ("a Mutex cannot decorate a coroutine or generator function, which
 
 
 class Mutex:
-    """A lock, one side of a ReadWriteLock, or a semaphore. Threads may share it, and wait in arrival order.
+    """A lock, one side of a ReadWriteLock, or a semaphore. Threads may share it, and wait in their arrival order.
 
     `with mutex as lock` acquires a Lock and releases it at the end, which raises LockLost if it was lost before. As a
     decorator, it does that for each call. It is not reentrant.
@@ -48,7 +48,10 @@ class Mutex:
         return self._holders.acquired(owner, run(self._holders.attempt, owner, blocking, timeout))
 
     def release(self) -> None:
-        """Ends this thread's acquire(). Raises RuntimeError if there was none, and LockLost if the lock was lost."""
+        """Ends this thread's acquire(), or else that of a thread that has ended, or any thread's for a semaphore.
+
+        Raises RuntimeError if there is none, and LockLost if the lock was lost.
+        """
         self._holders.pop(threading.current_thread()).close()
 
     def __enter__(self) -> Lock:
@@ -152,7 +155,11 @@ def rwlock(client: Connection, name: str, *, timeout: float | None = None) -> Re
 
 
 def semaphore(client: Connection, name: str, limit: int, *, timeout: float | None = None) -> Mutex:
-    """Like mutex, for up to `limit` holders. All programs must give the same limit. Its tokens are not for fencing."""
+    """Like mutex, for up to `limit` holders. All programs must give the same limit. Its tokens are not for fencing.
+
+    Any thread or task may release a permit from acquire().
+    """
     if not isinstance(limit, int) or not 0 < limit < 2**31:
         raise ValueError("limit must be a positive integer")
-    return Mutex(Holders(client, name, "semaphore_{}acquire", (c_str(name, "name"), limit), timeout, exclusive=False))
+    return Mutex(Holders(client, name, "semaphore_{}acquire", (c_str(name, "name"), limit), timeout, exclusive=False,
+                         owned=False))
