@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from conclave_sdk import AsyncClient, Closed, Get, Health, Leader, LockLost, Put, RegistrationState
 
+from cluster import eventually
 from server import suspend
 
 
@@ -35,6 +36,59 @@ def test_keys_leases_and_watches(run):
             await watch.close()
             assert event.deleted
         assert event.kv.key == "a/1" and await client.get("a/1") is None
+
+
+async def cancel_twice(server, blocks):
+    """Enters the blocks, and cancels each in its body and again while it exits, which a restart of the server delays."""
+    entered = asyncio.Queue()
+
+    async def stay_in(block):
+        async with block:
+            entered.put_nowait(None)
+            await asyncio.Future()
+
+    tasks = [asyncio.create_task(stay_in(block)) for block in blocks]
+    for _ in tasks:
+        await entered.get()
+    server.kill()
+    for _ in range(2):
+        for task in tasks:
+            task.cancel()
+        await asyncio.sleep(0)
+    await asyncio.wait(tasks)
+    server.start()
+    assert all(task.cancelled() for task in tasks)
+
+
+@pytest.mark.parametrize("keep_alive", [False, True])
+@pytest.mark.parametrize("closes", [False, True])
+def test_a_lease_is_revoked_if_its_block_is_canceled_twice(run, server, ctl, keep_alive, closes):
+    @run
+    async def _(client):
+        await cancel_twice(server, [client.lease(600, keep_alive=keep_alive) for _ in range(20)])
+        if closes:
+            await client.close()
+        eventually(lambda: "found 0 leases" in ctl("lease", "list"), 30, "the revocations")
+
+
+def test_a_lease_is_revoked_if_its_task_is_canceled_after_the_grant(run, ctl):
+    @run
+    async def _(client):
+        opening = asyncio.create_task(client.lease(600))
+        await asyncio.sleep(0)
+        eventually(lambda: "found 1 leases" in ctl("lease", "list"), 30, "the grant")  # while the loop is blocked
+        opening.cancel()
+        await asyncio.wait([opening])
+        assert opening.cancelled()
+        eventually(lambda: "found 0 leases" in ctl("lease", "list"), 30, "the revocation")
+
+
+def test_locks_terms_and_records_end_if_their_blocks_are_canceled_twice(run, server, other):
+    @run
+    async def _(client):
+        await cancel_twice(server, [client.lock("a"), client.mutex("b", "c"), client.rwlock("d").read,
+                                    client.campaign("e", "me"), client.register("s", "127.0.0.1", 1, grace=600)])
+        eventually(lambda: other.get_prefix("") == [], 30, "the releases")
 
 
 def test_a_leader_waits_for_its_loss(run):

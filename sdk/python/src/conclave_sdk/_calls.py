@@ -7,6 +7,7 @@ import threading
 import weakref
 from _thread import get_ident, start_new_thread  # the originals, even after a later monkey patch
 from collections.abc import Callable, Generator, Iterator
+from contextlib import suppress
 from typing import Any, TypeAlias
 
 from ._durations import FOREVER, Deadline, milliseconds
@@ -15,6 +16,7 @@ from .errors import Code, Error
 
 Rows: TypeAlias = Iterator[tuple[int, ...]]  # see native/rows.h
 
+STOP_TIMEOUT = 3  # seconds; a stopped call ends within 2 s, unless the interruption kept it from starting
 _ROW = struct.Struct("=7q")
 _SIGNAL_CHECK = 0.2  # seconds; a signal that arrives on another thread does not wake the main thread
 _MAILBOX_BATCH = 256
@@ -137,6 +139,14 @@ class Wait:
                 del mailbox.waiters[call_id]
             if timer:
                 timer.cancel()
+
+
+async def despite_cancellation(call: Call, timeout: float | None) -> bool:
+    deadline = Deadline(timeout)
+    while not call.done and deadline.left != 0:
+        with suppress(asyncio.CancelledError):  # the caller raises the first one
+            await Wait(call, deadline.left)
+    return call.done
 
 
 def _wake(future: "asyncio.Future[None]") -> None:

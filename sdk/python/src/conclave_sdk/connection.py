@@ -3,7 +3,9 @@ import atexit
 import os
 import threading
 import weakref
+from collections import deque
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -70,6 +72,7 @@ class Connection(Resource):
             raise ValueError("endpoints is empty; omit it to use CONCLAVE_ENDPOINTS")
         self._timeout, self._session_ttl = timeout, ttl_of(session_ttl, "session_ttl")
         self._session = Session(self._session_ttl)
+        self._revocations: deque[Call] = deque()  # of leases; dropping one would cancel it
         given = _with_environment(endpoints=endpoints, key_prefix=key_prefix, ca_file=ca_file, cert_file=cert_file,
                                   key_file=key_file, server_name=server_name, user=user, password=password,
                                   password_file=password_file, follow_members=follow_members)
@@ -86,15 +89,17 @@ class Connection(Resource):
         Without a confirmation, it logs a warning; the locks and registrations then expire.
         """
         handles = [self._pointer, self._session]  # first, because another thread may be closing it too
-        timeout_ms, self._saved = milliseconds(timeout), None
+        deadline, self._saved = self._deadline(timeout), None
         if not self._is_open():
             return
         self._release()
         self._session = Session(self._session_ttl)
 
         def finish() -> None:
+            for call in self._revocations.copy():  # closing would cancel them
+                Wait(call, deadline.left).block()
             try:
-                invoke(lib.conclave_client_close, handles[0], timeout_ms)
+                invoke(lib.conclave_client_close, handles[0], milliseconds(deadline.left))
             except Error as error:
                 logger.warning("%s", error.message)
             handles.clear()  # freeing can block too
@@ -137,6 +142,16 @@ class Connection(Resource):
 
     def _deadline(self, timeout: float | None) -> Deadline:
         return Deadline(self._timeout if timeout is None else timeout)
+
+    def _start_revocation(self, lease: int, timeout: float | None = None) -> Call:
+        """The call continues until its timeout even if the caller drops it, and close waits for it."""
+        for _ in range(2):  # more than this call adds, so that complete calls do not accumulate
+            with suppress(IndexError):
+                if not (old := self._revocations.popleft()).done:
+                    self._revocations.append(old)
+        call = Call().start(lib.conclave_lease_revoke_start, self._use(), lease, milliseconds(timeout))
+        self._revocations.append(call)
+        return call
 
     async def _wait_ready(self, function: Pointer, child: Resource, timeout: float | None) -> None:
         """Calls a _wait_ready_start function, which has no default timeout, and closes the child if that fails."""

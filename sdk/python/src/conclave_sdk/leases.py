@@ -1,11 +1,14 @@
 """Leases, which delete their keys when they end."""
+from contextlib import suppress
+
+from ._calls import STOP_TIMEOUT, Call, Wait, despite_cancellation
 from ._durations import milliseconds, ttl_of
 from ._native import Pointer, lib, options
 from ._operations import awaitable, blocking
 from ._reports import logger
 from ._resource import AsyncResource, Resource
 from .connection import Connection
-from .errors import Code, Error
+from .errors import Closed, Code, Error
 
 
 class Lease(Resource):
@@ -15,7 +18,7 @@ class Lease(Resource):
     ttl: int  #: as granted; the cluster has a minimum
 
     def __init__(self, client: Connection, id: int, ttl: int, session: Pointer = None) -> None:
-        self.id, self.ttl, self._session = id, ttl, session
+        self.id, self.ttl, self._client, self._session = id, ttl, client, session
         super().__init__(client._use(), client, f"{id:x}", keep=session is not None)
 
     @blocking
@@ -34,8 +37,10 @@ class Lease(Resource):
         await self._revoke(timeout)
 
     async def _revoke(self, timeout: float | None) -> None:
+        self._use()
         try:
-            await self._call(lib.conclave_lease_revoke_start, self.id, milliseconds(timeout))
+            await Wait(call := self._client._start_revocation(self.id, timeout))
+            self._check(call)
         except Error as error:
             if error.code != Code.NOT_FOUND:
                 raise
@@ -74,6 +79,21 @@ class AsyncLease(AsyncResource[Lease]):
     revoke = awaitable(Lease.revoke)
 
 
+async def _grant(client: Connection, ttl: int, timeout_ms: int) -> Lease:
+    call = Call().start(lib.conclave_lease_grant_start, client._use(), ttl, timeout_ms)
+    try:
+        await Wait(call)
+    except GeneratorExit:  # it can no longer wait
+        raise
+    except BaseException:  # the C SDK revokes the lease only if the stop precedes the result
+        lib.conclave_stop_request(call.state.stop)
+        if await despite_cancellation(call, STOP_TIMEOUT) and not call.failed:
+            with suppress(Closed):
+                client._start_revocation(call.numbers()[0])
+        raise
+    return Lease(client, *client._check(call).numbers()[:2])
+
+
 @blocking
 async def lease(client: Connection, ttl: int, *, keep_alive: bool = False, timeout: float | None = None) -> Lease:
     """Returns a lease that expires after `ttl` seconds without a refresh, whether or not the client is still open.
@@ -82,7 +102,7 @@ async def lease(client: Connection, ttl: int, *, keep_alive: bool = False, timeo
     """
     ttl, timeout_ms = ttl_of(ttl, "ttl"), milliseconds(timeout)
     if not keep_alive:
-        return Lease(client, *(await client._call(lib.conclave_lease_grant_start, ttl, timeout_ms)).numbers()[:2])
+        return await _grant(client, ttl, timeout_ms)
     settings = options("session", timeout_ms=timeout_ms, ttl_s=ttl)
     session = (await client._call(lib.conclave_session_open_start, settings)).handle()
     return Lease(client, lib.conclave_session_lease(session), lib.conclave_session_ttl_s(session), session)

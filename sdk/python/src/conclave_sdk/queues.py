@@ -1,24 +1,13 @@
 """First-in, first-out queues, shared with the C and C++ SDKs and with etcd's Go client."""
 import asyncio
-from contextlib import suppress
 
-from ._calls import Call, Wait
-from ._durations import Deadline, milliseconds, wait_limit
+from ._calls import STOP_TIMEOUT, Call, Wait, despite_cancellation
+from ._durations import milliseconds, wait_limit
 from ._native import Data, c_str, lib
 from ._operations import awaitable, blocking, run, run_async
 from ._reports import logger
 from .connection import Connection
 from .errors import Code, DeadlineExceeded, Error, Outcome, QueueEmpty
-
-_STOP_TIMEOUT = 3  # seconds; a stopped pop ends within 2 s, unless the interruption kept it from starting
-
-
-async def _despite_cancellation(call: Call, timeout: float | None) -> bool:
-    deadline = Deadline(timeout)
-    while not call.done and deadline.left != 0:
-        with suppress(asyncio.CancelledError):  # the caller raises the first one
-            await Wait(call, deadline.left)
-    return call.done
 
 
 class _Pop:
@@ -48,14 +37,14 @@ class _Pop:
         state = self._call.state
         lib.conclave_stop_request(state.stop)
         try:
-            if not self._may_have_item or not await _despite_cancellation(self._call, _STOP_TIMEOUT):
+            if not self._may_have_item or not await despite_cancellation(self._call, STOP_TIMEOUT):
                 return
             if state.error.outcome == Outcome.MAY_HAVE_HAPPENED:
                 self._call.check()
             if state.table.size:
                 push = Call().start(lib.conclave_queue_push_start, self._client._use(), self._queue._c_name,
                                     state.bytes, -1)
-                await _despite_cancellation(push, None)
+                await despite_cancellation(push, None)
                 push.check()
         except BaseException as error:
             logger.error("%s: an interrupted get() may have lost an item: %r", self._queue._name, error)
