@@ -24,6 +24,7 @@
 #include "conclave/config.h"
 #include "conclave/discovery.h"
 #include "conclave/leader_view.h"
+#include "conclave/nonblocking.h"
 #include "conclave/queue.h"
 #include "conclave/registry.h"
 #include "runtime/blocking.h"
@@ -174,6 +175,45 @@ TEST_F(ClosingClient, EndsARegistryThatOnlyItsOwnCallbackKeeps) {
   (void)client_.close({.timeout = 0ms});
   EXPECT_TRUE(testing::eventually([&] { return kept.expired(); }));
   server_.resume();
+}
+
+// Lets a handler destroy the only objects of a client, which `open` returns.
+void destroy_in_handler(const testing::TestServer& server,
+                        const std::function<std::shared_ptr<void>(const Client&)>& open) {
+  std::optional<Client> client = server.client();
+  const std::weak_ptr<internal::Core> core = internal::Access::handle(*client)->core();
+  const std::stop_source alone;
+  const std::stop_source running;
+  nonblocking::get(*client, "key", {}, [owned = open(*client), running, alone](const auto&) {
+    running.request_stop();
+    internal::wait_for_stop(alone.get_token());
+  });
+  internal::wait_for_stop(running.get_token());
+  client.reset();
+  // The release starts on the timer thread, so it cannot outrun a client that ends without waiting.
+  core.lock()->loop().post([alone] {
+    alone.request_stop();
+    std::this_thread::sleep_for(20ms);
+  });
+  EXPECT_TRUE(testing::eventually([&] { return core.expired(); }));
+}
+
+TEST_F(ClosingClient, ReleasesALockThatAHandlerOwnsAsTheLastObject) {
+  destroy_in_handler(server_, [](const Client& client) {
+    const Session session = Session::open(client, {.ttl = 60s}).or_throw();
+    return std::make_shared<std::pair<Session, Lock>>(session, Mutex(session, "lock").lock().or_throw());
+  });
+  EXPECT_TRUE(testing::keys_become(client_, "lock/", 0));
+}
+
+TEST_F(ClosingClient, RemovesARecordThatAHandlerOwnsAsTheLastObject) {
+  destroy_in_handler(server_, [](const Client& client) {
+    Registry registry(client, {.ttl = 60s});
+    Registration registration = registry.add(orders()).or_throw();
+    registration.wait_ready(wait_long()).or_throw();
+    return std::make_shared<std::pair<Registry, Registration>>(std::move(registry), std::move(registration));
+  });
+  EXPECT_TRUE(testing::keys_become(client_, "/services/orders/", 0));
 }
 
 // Each of these fails only once the client is closed.

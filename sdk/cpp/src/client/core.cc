@@ -279,7 +279,8 @@ Status Core::close(const CallOptions& call) {
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
   const Limit farewell(after(kFarewell));
-  if (!on_own_thread() && wait_idle(farewell) && !release_sent_) release_results_now(*this, farewell);
+  // Background work needs the timer thread, but no callback thread.
+  if (!loop_->on_thread() && wait_idle(farewell) && !release_sent_) release_results_now(*this, farewell);
   flush_log();
   closed_ = true;
   end_.request_stop();  // the calls that the shutdown itself cancels are not worth a warning
