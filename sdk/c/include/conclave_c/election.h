@@ -1,4 +1,5 @@
-// Leader election. Candidates are elected in the order of arrival. The keys are those of etcd's Go client
+// Leader election. Sessions are elected in the order of arrival. The callers of one session join that queue one at a
+// time, so a later caller of another session can overtake them. The keys are those of etcd's Go client
 // (concurrency.Election), so both can take part in one election.
 //
 // A paused leader can act after its term has ended. Pass conclave_leadership_token to the resource that you protect, or

@@ -1,4 +1,5 @@
-// A lock held by at most one session of the cluster. Fair: granted in the order of arrival. Same keys as etcd's Go
+// A lock held by at most one session of the cluster. Sessions get it in the order of arrival. The callers of one
+// session join that queue one at a time, so a later caller of another session can overtake them. Same keys as etcd's Go
 // client (concurrency.Mutex), so both exclude each other.
 //
 // A lock is a promise about time. Pass conclave_lock_token to what you protect, or write through conclave_lock_commit,

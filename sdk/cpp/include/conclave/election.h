@@ -1,5 +1,6 @@
-// One leader at a time among the sessions that campaign under one name. Fair: elected in the order of arrival. Same
-// keys as etcd's Go client (`concurrency.Election`): `<name>/<lease in hex>`, whose value is what was proclaimed.
+// One leader at a time among the sessions that campaign under one name. Sessions are elected in the order of arrival.
+// The callers of one session join that queue one at a time, so a later caller of another session can overtake them.
+// Same keys as etcd's Go client (`concurrency.Election`): `<name>/<lease in hex>`, whose value is what was proclaimed.
 //
 //   Election election{session, "elections/scheduler"};
 //   auto mine = election.campaign("10.0.0.7:8080", {.stop = stop});

@@ -73,7 +73,9 @@ class AsyncLock(AsyncHold[Lock]):
 
 @blocking
 async def lock(client: Connection, name: str, *, timeout: float | None = None) -> Lock:
-    """Waits for the lock in arrival order, without a limit if `timeout` is None or -1. It is not reentrant.
+    """Waits for the lock, without a limit if `timeout` is None or -1. It is not reentrant.
+
+    One client's callers get it in arrival order, and take turns with those of other clients.
 
     The result is the held lock, and serves one `with` block; `mutex` returns a reusable object. With a timeout of 0,
     it raises LockHeld unless the lock is free.
