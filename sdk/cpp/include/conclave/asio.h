@@ -10,9 +10,12 @@
 // the function's own options, and last any completion token. The completion signature is `void(Result<T>)`.
 //
 // - The handler is posted to its associated executor, so it never runs inside the call. A handler without one runs on
-//   Asio's system thread pool. That executor has outstanding work until then, so its `run` does not return.
+//   Asio's system thread pool. That executor has outstanding work until then, so its `run` does not return. A member
+//   of a parallel group uses the executor of the group's handler.
+// - The SDK's threads post the handlers, so an io_context must not have the concurrency hint UNSAFE.
 // - From Boost 1.77 and Asio 1.19, terminal and partial cancellation stop the call, as `call.stop` does. The handler
 //   still runs, with kCancelled or with the result if the call had already finished.
+// - From Boost 1.86 and Asio 1.31, the token may be `cancel_after`, `cancel_at` or an `any_completion_handler`.
 // - `||` between awaitables discards the result of the one that loses. Give pop, try_pop, next and writes a timeout
 //   instead of racing them with a timer, which can lose an item, a batch of events or the outcome.
 // - While an io_context is stopped, results wait in its queue. Destroying it cancels its pending calls, and destroys
@@ -70,8 +73,21 @@
 #define CONCLAVE_ASIO_LIBRARY ::boost::asio
 #define CONCLAVE_ASIO_ABI for_boost_asio
 #define CONCLAVE_ASIO_HAS_CANCELLATION (BOOST_ASIO_VERSION >= 101900)
+#define CONCLAVE_ASIO_HAS_CANCEL_AFTER (BOOST_ASIO_VERSION >= 103100)
 #if CONCLAVE_ASIO_HAS_CANCELLATION
 #include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/associator.hpp>
+#endif
+#if CONCLAVE_ASIO_HAS_CANCEL_AFTER
+#include <boost/asio/any_completion_executor.hpp>
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/basic_waitable_timer.hpp>
+#include <boost/asio/cancel_after.hpp>
+#include <boost/asio/cancel_at.hpp>
+#include <boost/asio/deferred.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/strand.hpp>
+#include <boost/asio/thread_pool.hpp>
 #endif
 #elif defined(CONCLAVE_USE_STANDALONE_ASIO)
 #include <asio/associated_executor.hpp>
@@ -86,8 +102,21 @@
 #define CONCLAVE_ASIO_LIBRARY ::asio
 #define CONCLAVE_ASIO_ABI for_standalone_asio
 #define CONCLAVE_ASIO_HAS_CANCELLATION (ASIO_VERSION >= 101900)
+#define CONCLAVE_ASIO_HAS_CANCEL_AFTER (ASIO_VERSION >= 103100)
 #if CONCLAVE_ASIO_HAS_CANCELLATION
 #include <asio/associated_cancellation_slot.hpp>
+#include <asio/associator.hpp>
+#endif
+#if CONCLAVE_ASIO_HAS_CANCEL_AFTER
+#include <asio/any_completion_executor.hpp>
+#include <asio/any_io_executor.hpp>
+#include <asio/basic_waitable_timer.hpp>
+#include <asio/cancel_after.hpp>
+#include <asio/cancel_at.hpp>
+#include <asio/deferred.hpp>
+#include <asio/io_context.hpp>
+#include <asio/strand.hpp>
+#include <asio/thread_pool.hpp>
 #endif
 #endif
 
@@ -108,11 +137,100 @@ inline namespace CONCLAVE_ASIO_ABI {
 
 namespace net = CONCLAVE_ASIO_LIBRARY;
 
+// A parallel group gives each member a handler without an executor, although that handler uses the group's execution
+// context. Asio has no public way to find the context, so this reads the state that the members share.
+template <class Handler>
+concept GroupMember = requires(const Handler& handler) {
+  handler.state_->handler_.handler_;
+  handler.state_->outstanding_;
+  handler.state_->cancellations_requested_;
+};
+
+// An associator that finds the state of a handler's parallel group, also through adapters and composed operations.
+template <class Handler, class None>
+struct GroupOf {
+  using type = None;
+  static type get(const Handler& /*handler*/, const None& /*none*/ = {}) noexcept { return {}; }
+};
+
+template <GroupMember Handler, class None>
+struct GroupOf<Handler, None> {
+  using type = const decltype(Handler::state_)*;
+  static type get(const Handler& handler, const None& /*none*/ = {}) noexcept { return &handler.state_; }
+};
+
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+template <class Handler, class None>
+concept WrapsHandler = !GroupMember<Handler> && requires {
+  typename net::associator<GroupOf, Handler, None>::type;
+};
+
+template <class Handler, class None>
+requires WrapsHandler<Handler, None>
+struct GroupOf<Handler, None> : net::associator<GroupOf, Handler, None> {
+};
+#endif
+
+template <class Handler>
+concept InGroup = std::is_pointer_v<typename GroupOf<Handler, std::nullptr_t>::type>;
+
+template <InGroup Handler>
+const auto& group_of(const Handler& handler) {
+  return *GroupOf<Handler, std::nullptr_t>::get(handler, nullptr);
+}
+
+// Whether another member's handler was destroyed without running, as happens with its execution context. The group
+// then never completes, and running `handler` would send a cancellation to that context.
+template <class Handler>
+bool group_is_broken(const Handler& handler) {
+  if constexpr (InGroup<Handler>) {
+    const auto& group = group_of(handler);
+    if (group->cancellations_requested_ == 0) {  // all members have started, and each outstanding one owns the state
+      const auto owners = std::shared_ptr(group).use_count() - 1;  // the copy orders this read before the next
+      if (std::cmp_less(owners, group->outstanding_.load())) return true;
+    }
+    return group_is_broken(group->handler_.handler_);
+  } else {
+    return false;
+  }
+}
+
 // The fallback is explicit because the latest versions default to an executor that cannot post.
 template <class Handler>
 auto executor_of(const Handler& handler) {
-  return net::get_associated_executor(handler, net::system_executor());
+  auto own = net::get_associated_executor(handler, net::system_executor());
+  if constexpr (std::same_as<decltype(own), net::system_executor> && InGroup<Handler>) {
+    return executor_of(group_of(handler)->handler_.handler_);
+  } else {
+    return own;
+  }
 }
+
+// Returns the executor through which a function is posted to `executor`.
+template <class Executor>
+Executor posting_executor(const Executor& executor) {
+  return executor;
+}
+
+#if CONCLAVE_ASIO_HAS_CANCEL_AFTER
+template <class... Targets>
+net::any_io_executor target_among(const net::any_completion_executor& executor) {
+  net::any_io_executor found = net::system_executor();
+  const auto take = [&found](const auto* target) {
+    if (target != nullptr) found = *target;
+  };
+  (take(executor.target<Targets>()), ...);
+  (take(executor.target<net::strand<Targets>>()), ...);
+  return found;
+}
+
+// The executor of an any_completion_handler can neither post nor name its context. Unless it wraps one of Asio's usual
+// executors, the system thread pool dispatches to it.
+inline net::any_io_executor posting_executor(const net::any_completion_executor& executor) {
+  return target_among<net::io_context::executor_type, net::thread_pool::executor_type, net::any_io_executor>(
+      net::prefer(executor, net::execution::outstanding_work_t::untracked));
+}
+#endif
 
 // Stops a call. It is both a stop callback and a handler for a cancellation slot.
 struct RequestStop {
@@ -126,6 +244,72 @@ struct RequestStop {
   }
 #endif
 };
+
+// The alarm of a token that is neither cancel_after nor cancel_at.
+struct NoAlarm {
+  template <class Executor>
+  std::shared_ptr<void> start(const Executor& /*executor*/, const RequestStop& /*stop*/) const {
+    return nullptr;
+  }
+};
+
+template <class Token>
+NoAlarm alarm_of(const Token& /*token*/) {
+  return {};
+}
+
+#if CONCLAVE_ASIO_HAS_CANCEL_AFTER
+// Takes the place of cancel_after and cancel_at. Asio would start their timer on the executor of an I/O object, which
+// these operations lack, and a timer of another context would outlive the handler's.
+template <class Clock, class Traits, class Expiry>
+struct Alarm {
+  Expiry expiry;
+  net::cancellation_type type;
+
+  // Returns the timer. Destroying it ends the wait.
+  template <class Executor>
+  std::shared_ptr<void> start(const Executor& executor, const RequestStop& stop) const {
+    net::any_io_executor timers = net::system_executor();
+    if constexpr (std::is_constructible_v<net::any_io_executor, Executor>) timers = net::any_io_executor(executor);
+    auto timer = std::make_shared<net::basic_waitable_timer<Clock, Traits>>(timers, expiry);
+    timer->async_wait([stop, type = type](const auto& error) {
+      if (!error) stop(type);
+    });
+    return timer;
+  }
+};
+
+template <class Token, class Clock, class Traits>
+Alarm<Clock, Traits, typename Clock::duration> alarm_of(const net::cancel_after_t<Token, Clock, Traits>& token) {
+  return {token.timeout_, token.cancel_type_};
+}
+template <class Clock, class Traits>
+Alarm<Clock, Traits, typename Clock::duration> alarm_of(const net::partial_cancel_after<Clock, Traits>& token) {
+  return {token.timeout_, token.cancel_type_};
+}
+template <class Token, class Clock, class Traits>
+Alarm<Clock, Traits, typename Clock::time_point> alarm_of(const net::cancel_at_t<Token, Clock, Traits>& token) {
+  return {token.expiry_, token.cancel_type_};
+}
+template <class Clock, class Traits>
+Alarm<Clock, Traits, typename Clock::time_point> alarm_of(const net::partial_cancel_at<Clock, Traits>& token) {
+  return {token.expiry_, token.cancel_type_};
+}
+#endif
+
+// Returns the token that remains once the alarm has been taken out.
+template <class Token>
+decltype(auto) without_alarm(Token&& token) {
+  if constexpr (std::same_as<decltype(asio::alarm_of(token)), NoAlarm>) {
+    return std::forward<Token>(token);
+  } else if constexpr (requires { token.token_; }) {
+    return (std::forward<Token>(token).token_);
+  } else {
+#if CONCLAVE_ASIO_HAS_CANCEL_AFTER
+    return net::deferred_t();
+#endif
+  }
+}
 
 // A call that has started, and whose handler has not been posted yet.
 class PendingCall {
@@ -143,26 +327,50 @@ class PendingCall {
 template <class T, class Handler>
 class PendingHandler final : public PendingCall {
  public:
-  PendingHandler(Handler handler, const std::stop_token& callers)
-      : PendingCall(callers), work_(executor_of(handler)), handler_(std::move(handler)) {
+  template <class Alarm>
+  PendingHandler(Handler handler, const std::stop_token& callers, const Alarm& alarm)
+      : PendingCall(callers),
+        work_(executor_of(handler)),
+        handler_(std::move(handler)),
+        timer_(alarm.start(posting_executor(work_.get_executor()), RequestStop{stop_source()})) {
 #if CONCLAVE_ASIO_HAS_CANCELLATION
     auto slot = net::get_associated_cancellation_slot(handler_);
     if (slot.is_connected()) slot.assign(RequestStop{stop_source()});
 #endif
   }
 
-  void post(Result<T> result) {
-    net::post(work_.get_executor(), [handler = std::move(handler_), result = std::move(result)]() mutable {
-#if CONCLAVE_ASIO_HAS_CANCELLATION
-      net::get_associated_cancellation_slot(handler).clear();  // slots are not thread-safe, so only the executor may
-#endif
-      std::move(handler)(std::move(result));
-    });
+  // Posts the whole object, because the calling thread may be the SDK's timer thread, which must neither move nor
+  // destroy the application's handler.
+  static void post(std::unique_ptr<PendingCall> call, Result<T> result) {
+    auto& self = static_cast<PendingHandler&>(*call);
+    auto run = [&self, owned = std::move(call), result = std::move(result)]() mutable { self.run(std::move(result)); };
+    if constexpr (std::same_as<decltype(posting_executor(self.work_.get_executor())), Executor>) {
+      net::post(self.work_.get_executor(), std::move(run));
+    } else {
+      // Each copy of the executor on another thread counts as work, so the context's `run` returns only after it.
+      auto tracked = net::prefer(self.work_.get_executor(), net::execution::outstanding_work_t::tracked);
+      const auto through = posting_executor(tracked);
+      net::post(through,
+                [tracked = std::move(tracked), run = std::move(run)]() mutable { tracked.execute(std::move(run)); });
+    }
   }
 
  private:
-  net::executor_work_guard<net::associated_executor_t<Handler, net::system_executor>> work_;
+  using Executor = decltype(executor_of(std::declval<const Handler&>()));
+
+  void run(Result<T> result) {
+    timer_ = nullptr;
+    if (group_is_broken(handler_)) return;
+#if CONCLAVE_ASIO_HAS_CANCELLATION
+    // Slots are not thread-safe, so only the executor may clear one. A group's members signal theirs from any thread.
+    if constexpr (!InGroup<Handler>) net::get_associated_cancellation_slot(handler_).clear();
+#endif
+    std::move(handler_)(std::move(result));
+  }
+
+  net::executor_work_guard<Executor> work_;
   Handler handler_;
+  std::shared_ptr<void> timer_;
 };
 
 // Owns the pending calls of one execution context. It outlives the context until the SDK has completed them all.
@@ -189,8 +397,7 @@ class PendingCalls {
       call = std::move(node.mapped());
       ++posting_;
     }
-    static_cast<Pending&>(*call).post(std::move(result));
-    call.reset();  // ends the outstanding work, which also uses the context
+    Pending::post(std::move(call), std::move(result));
     const Guard guard(mutex_);
     if (--posting_ == 0) posted_.notify_all();
   }
@@ -280,8 +487,9 @@ class Form<T(Object, Parameters...), OptionsParameter> {
 
   template <class Token>
   auto operator()(Object object, Parameters... arguments, const Options& options, Token&& token) const {
-    return net::async_initiate<Token, void(Result<T>)>(
-        Initiation{function_, object, Arguments(std::move(arguments)...), options}, token);
+    auto alarm = asio::alarm_of(token);
+    return initiate(Initiation<decltype(alarm)>{function_, object, Arguments(std::move(arguments)...), options, alarm},
+                    asio::without_alarm(std::forward<Token>(token)));
   }
 
   template <class Token>
@@ -309,11 +517,13 @@ class Form<T(Object, Parameters...), OptionsParameter> {
  private:
   using Arguments = std::tuple<Kept<Parameters>...>;
 
+  template <class Alarm>
   struct Initiation {
     Function function;
     Kept<Object> object;
     Arguments arguments;
     Options options;
+    Alarm alarm;
 
     template <class Handler>
     void operator()(Handler handler) && {
@@ -325,20 +535,25 @@ class Form<T(Object, Parameters...), OptionsParameter> {
     }
   };
 
+  template <class Alarm, class Token>
+  static auto initiate(Initiation<Alarm> call, Token&& token) {
+    return net::async_initiate<Token, void(Result<T>)>(std::move(call), token);
+  }
+
   // Takes `call` by value: a coroutine frame that holds the original can be gone before the function returns, and a
   // copy of a Client or Session that stayed there would keep it running.
-  template <class Handler>
-  static void start(Initiation call, Handler handler) {
+  template <class Alarm, class Handler>
+  static void start(Initiation<Alarm> call, Handler handler) {
     using Pending = PendingHandler<T, Handler>;
-    auto calls = Service::calls_of(executor_of(handler));
+    auto calls = Service::calls_of(posting_executor(executor_of(handler)));
     std::stop_token& stop = call_of(call.options).stop;
-    auto pending = std::make_unique<Pending>(std::move(handler), stop);
+    auto pending = std::make_unique<Pending>(std::move(handler), stop, call.alarm);
     stop = pending->stop_source().get_token();
     const auto id = calls->add(std::move(pending));
     if (!id) return;
-    Completion<T> done = [calls, id = *id](Result<T> result) {
+    Completion<T> done(RunsOn::kCompletingThread, [calls, id = *id](Result<T> result) {
       calls->template complete<Pending>(id, std::move(result));
-    };
+    });
     std::apply(
         [&](auto&... arguments) {
           call.function(call.object, std::move(arguments)..., std::move(call.options), std::move(done));

@@ -11,6 +11,11 @@
 namespace conclave {
 inline namespace v1 {
 
+namespace internal {
+// Where the client calls a Completion. The SDK's own handlers may choose the rules of complete_inline() for themselves.
+enum class RunsOn : bool { kClientDefault, kCompletingThread };
+}  // namespace internal
+
 // Owns a function that takes a Result<T>. Unlike std::function, it accepts functions that can only be moved.
 template <class T>
 class Completion {
@@ -19,6 +24,10 @@ class Completion {
   template <class Function>
   requires(!std::same_as<Function, Completion> && std::invocable<Function&, Result<T>>) Completion(Function function)
       : target_(std::make_unique<Holder<Function>>(std::move(function))) {}
+
+  // These two are for the SDK.
+  Completion(internal::RunsOn runs_on, Completion function) : target_(std::move(function.target_)), runs_on_(runs_on) {}
+  internal::RunsOn runs_on() const { return runs_on_; }
 
   // Calls the function and then destroys it. Call it at most once.
   void operator()(Result<T> result) && { std::exchange(target_, nullptr)->call(std::move(result)); }
@@ -37,6 +46,7 @@ class Completion {
   };
 
   std::unique_ptr<Target> target_;
+  internal::RunsOn runs_on_ = internal::RunsOn::kClientDefault;
 };
 
 }  // namespace v1

@@ -146,6 +146,7 @@ void nonblocking::drain(Registration& registration, DrainOptions options, Comple
     };
   }
   const auto& impl = internal::Access::impl(registration);
+  const internal::RunsOn runs_on = done.runs_on();
   // `idle` may still be running on the queue, and must not outlast `done`.
   auto after_idle = [idle = std::move(idle), &queue = impl.core().completions(),
                      owned = std::make_shared<Completion<void>>(std::move(done))](Status status) mutable {
@@ -155,7 +156,7 @@ void nonblocking::drain(Registration& registration, DrainOptions options, Comple
     };
     must_queue ? queue.push(std::move(finish)) : finish();
   };
-  start(impl.core(), impl.drain(std::move(options)), Completion<void>(std::move(after_idle)));
+  start(impl.core(), impl.drain(std::move(options)), Completion<void>(runs_on, std::move(after_idle)));
 }
 
 Status Registration::close(CallOptions call) {

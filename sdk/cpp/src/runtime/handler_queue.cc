@@ -24,8 +24,8 @@ void HandlerQueue::push(std::function<void()> handler) {
   run_all();
 }
 
-void HandlerQueue::dispatch(std::function<void()> handler) {
-  if (!bypass_) return push(std::move(handler));
+void HandlerQueue::dispatch(bool bypass, std::function<void()> handler) {
+  if (!bypass && !bypass_) return push(std::move(handler));
   ++bypassing_handlers;
   std::exception_ptr thrown;
   try {

@@ -19,8 +19,8 @@ class HandlerQueue : public std::enable_shared_from_this<HandlerQueue> {
 
   void push(std::function<void()> handler) CONCLAVE_EXCLUDES(mutex_);
 
-  // Pushes `handler`. After enable_bypass(), runs it inside this call instead, regardless of other handlers.
-  void dispatch(std::function<void()> handler) CONCLAVE_EXCLUDES(mutex_);
+  // Pushes `handler`. With `bypass` or after enable_bypass(), runs it inside this call, regardless of other handlers.
+  void dispatch(bool bypass, std::function<void()> handler) CONCLAVE_EXCLUDES(mutex_);
   void enable_bypass() { bypass_ = true; }
   // Whether the caller is a handler that has bypassed any queue. It must not wait for the SDK's threads or calls.
   static bool in_bypass();

@@ -111,12 +111,13 @@ Result<Session> Session::open(const Client& client, SessionOptions options) {
 void nonblocking::open_session(const Client& client, SessionOptions options, Completion<Session> done) {
   auto callbacks = std::make_shared<internal::CallbackOwner>();
   auto task = internal::open_session(client, std::move(options), callbacks);
+  const internal::RunsOn runs_on = done.runs_on();
   Completion<Session> owner = [callbacks = std::move(callbacks),
                                done = std::move(done)](Result<Session> session) mutable {
     callbacks = nullptr;
     std::move(done)(std::move(session));
   };
-  start(Access::core(client), std::move(task), std::move(owner));
+  start(Access::core(client), std::move(task), Completion<Session>(runs_on, std::move(owner)));
 }
 
 std::stop_token Session::lost() const { return impl_->session()->lost_for_application(); }

@@ -44,7 +44,8 @@ class PendingResult {
 
   void complete(Result<T> result) {
     delivery_->result.emplace(std::move(result));
-    core_->completions().dispatch([delivery = std::move(delivery_)] {
+    const bool bypass = delivery_->done.runs_on() == RunsOn::kCompletingThread;
+    core_->completions().dispatch(bypass, [delivery = std::move(delivery_)] {
       delivery->slot = nullptr;
       std::move(delivery->done)(std::move(*delivery->result));  // NOLINT(bugprone-unchecked-optional-access)
     });
