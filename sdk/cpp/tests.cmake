@@ -80,6 +80,27 @@ else()
   conclave_skip_tests("it needs standalone Asio (libasio-dev)" sdk_standalone_asio_process_test)
 endif()
 
+# The same with conda-forge's Asio. Tests download it and build the program, so that the default build needs no network.
+find_program(MICROMAMBA micromamba)
+set(name sdk_current_asio_process_test)
+if(MICROMAMBA)
+  set(home ${CMAKE_CURRENT_BINARY_DIR}/current_asio)
+  file(CONFIGURE OUTPUT ${home}/programs.txt CONTENT "asio>=1.36\n")
+  conclave_sdk_process_test(${name} SOURCES tests/asio/asio_process_test.cc LABELS packaging)
+  set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON EXPORT_COMPILE_COMMANDS OFF)
+  target_include_directories(${name} SYSTEM PRIVATE ${home}/programs/include)
+  target_compile_definitions(${name} PRIVATE CONCLAVE_TEST_STANDALONE_ASIO CONCLAVE_TEST_CURRENT_ASIO ASIO_HAS_CO_AWAIT=1)
+  add_test(NAME sdk_current_asio_install COMMAND ${CONCLAVE_NICE} ${PROJECT_SOURCE_DIR}/tests/kubernetes/install.sh
+                                                 ${MICROMAMBA} ${home} ${home}/programs.txt)
+  add_test(NAME sdk_current_asio_build COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target ${name})
+  set_tests_properties(sdk_current_asio_install PROPERTIES FIXTURES_SETUP current_asio LABELS "packaging;network")
+  set_tests_properties(sdk_current_asio_build PROPERTIES FIXTURES_REQUIRED current_asio FIXTURES_SETUP ${name}
+                                                         LABELS packaging RUN_SERIAL ON)
+  set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED ${name})
+else()
+  conclave_skip_tests("micromamba is not installed" ${name} LABELS packaging)
+endif()
+
 # These define their own main() or sanitizer hooks.
 conclave_sdk_process_test(sdk_fork_process_test SOURCES tests/faults/fork_process_test.cc LABELS sdk_process)
 conclave_sdk_process_test(sdk_mutex_contention_test SOURCES src/lock/mutex_contention_test.cc LABELS sdk_process slow)
