@@ -10,6 +10,7 @@
 #include "conclave/discovery.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"
+#include "conclave/watch.h"
 #include "sim/sdk/play.h"
 
 namespace sim::sdk::progress_test {
@@ -145,6 +146,20 @@ TEST(Progress, AClientLeavesASlowLeaderAndDoesNotReturn) {
                 EXPECT_EQ(sim.members->leader(), orders.leader);
               });
   }
+}
+
+TEST(Progress, WatchesFollowTheCallsToAFasterMember) {
+  play_plan({.cluster = {.size = 3}, .endpoints = 3}, [](Simulation& sim, const Client& client) {
+    Orders orders(sim, client);
+    auto watch = conclave::Watch::open(client, {.key = "watched"}).or_throw();
+    ASSERT_TRUE(watch.wait_ready());
+    sim.members->impair(orders.leader, Members::Defect::kSlowDisk);
+    orders.run_for(8s);
+    const Time began = sim.scheduler.now();
+    ASSERT_TRUE(client.put("watched", "value"));
+    EXPECT_TRUE(watch.next());
+    EXPECT_LT(sim.scheduler.now() - began, 100ms);
+  });
 }
 
 TEST(Progress, AClientComparesEquallySlowMembersOnlyOnceAMinute) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core.h"
+#include "client/login.h"
 #include "client/probes.h"
 #include "runtime/weak_call.h"
 
@@ -103,7 +104,7 @@ void Connection::suspect(std::size_t member, TimePoint since, bool sent, BootClo
     if (finding == Probes::Finding::kNoLeader) core.endpoints().bad(member, Probes::describe(finding), since);
     then(finding);
   });
-  if (sent) {
+  if (sent || (core_.login() != nullptr && core_.login()->needed())) {  // or it is waiting for a token
     core_.probes().ask(member, std::chrono::ceil<std::chrono::milliseconds>(timeout), rank);
   } else if (BootClock::now() >= since + core_.tuning().unresponsive()) {
     rank(Probes::Finding::kSilent);
@@ -115,11 +116,7 @@ void Connection::probe_if_silent(std::size_t member, TimePoint since) {
   if (core_.endpoints().responded_at(member) > since) return;
   // Behind a load balancer, a new connection may reach another member.
   if (core_.endpoints().size() == 1) core_.endpoints().member(member)->forget_idle();
-  core_.probes().ask(member, core_.tuning().probe,
-                     weak_call(&core_, [member, since](Core& core, Probes::Finding finding) {
-                       if (finding == Probes::Finding::kSilent || finding == Probes::Finding::kNoLeader)
-                         core.endpoints().bad(member, Probes::describe(finding), since);
-                     }));
+  suspect(member, since, true, core_.tuning().probe, [](Probes::Finding /*ranked*/) {});
 }
 
 void Connection::monitor() {

@@ -70,23 +70,28 @@ Endpoints::Ranking Endpoints::ranking() const {
 }
 
 void Endpoints::move_to(std::size_t i) {
-  std::scoped_lock lock(mutex_);
+  std::unique_lock lock(mutex_);
   if ((active() & ~failing_ & endpoint_bit(i)) == 0 || latencies_.avoids(i, BootClock::now())) return;
-  current_ = i;
+  const bool moves = std::exchange(current_, i) != i;
   moved_at_ = BootClock::now();
+  lock.unlock();
+  if (moves && listener_) listener_();
 }
 
 void Endpoints::measured(std::size_t i, TimePoint sent_at) {
   if (size() == 1) return;
   const TimePoint now = BootClock::now();
-  std::scoped_lock lock(mutex_);
+  std::unique_lock lock(mutex_);
   const std::uint64_t healthy = active() & ~failing_;
   const auto [target, left] = latencies_.record(i, sent_at, now, healthy, random_number());
   if (!target || (healthy & endpoint_bit(*target)) == 0) return;
   current_ = *target;
   moved_at_ = now;
-  if (left && logger_)
+  if (!left) return;
+  if (logger_)
     logger_(LogLevel::kInfo, "member " + entries_[*left].url + " is slow; continuing with " + entries_[current_].url);
+  lock.unlock();
+  if (listener_) listener_();
 }
 
 template <class Change>

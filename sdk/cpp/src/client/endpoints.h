@@ -78,8 +78,8 @@ class Endpoints {
   // The last error other than a timeout, until the endpoint recovers. It explains the timeouts of other calls.
   void set_last_error(std::size_t i, Error error);
   std::optional<Error> last_error(std::size_t i) const;
-  // Runs after connected(), failing() or active() changed, on the thread that changed it. To be set before anything
-  // else is done.
+  // Runs after connected(), failing() or active() changed, or the client has moved to a faster member, on the thread
+  // that caused it. To be set before anything else is done.
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
   // Receives failures and recoveries in order, with the mutex held. Set it together with the listener.
   void set_logger(std::function<void(LogLevel, std::string)> logger) { logger_ = std::move(logger); }

@@ -109,10 +109,8 @@ void SessionCore::keep_alive() {
     asking_ = true;
     deadline = deadline_;
   }
-  // Attempts overlap, or a member that is busy with handshakes would complete each one just after its client has left.
-  auto call =
-      core_->start(lease_request(method::kLeaseKeepAlive, lease_), paced_for_ttl(Purpose::kKeepalive, ttl_, deadline),
-                   weak_call(this, &SessionCore::on_answer));
+  auto call = core_->start(lease_request(method::kLeaseKeepAlive, lease_),
+                           paced_for_ttl(Purpose::kRecipe, ttl_, deadline), weak_call(this, &SessionCore::on_answer));
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }

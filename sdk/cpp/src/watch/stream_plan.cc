@@ -165,9 +165,13 @@ void StreamPlan::lose(Actions& actions, std::uint64_t id, const StreamFailure& f
 }
 
 void StreamPlan::mark_suspects() {
-  const std::uint64_t failing = core_.endpoints().failing();
-  for (const auto& [id, carrier] : carriers_)
+  const Endpoints::Ranking members = core_.endpoints().ranking();
+  const std::uint64_t failing = members.active & ~members.healthy;
+  for (const auto& [id, carrier] : carriers_) {
     if ((failing & endpoint_bit(carrier->endpoint)) != 0) carrier->suspect = true;
+    carrier->left_behind = (members.healthy & endpoint_bit(members.in_use)) != 0 &&
+                           carrier->endpoint != members.in_use && !carrier->suspect;
+  }
 }
 
 bool StreamPlan::on_lag_check(Actions& actions, std::size_t endpoint, TimePoint sent_at, bool lags) {

@@ -5,7 +5,6 @@
 
 #include "client/core.h"
 #include "client/identity/envelope.h"
-#include "client/login.h"
 #include "codec/codec.h"
 #include "runtime/random.h"
 #include "runtime/weak_call.h"
@@ -62,21 +61,16 @@ Call::Deferred Call::step(CallEvent event) {
                            (exchange->responding() || now >= attempt.started_at + policy_.probe_after);
   }
   if (!machine_.attempts().empty()) {
-    const bool needs_token = core_->login() != nullptr && request_.method.needs_login && core_->login()->needed();
-    event.held_up = (needs_token && !machine_.attempts().back().sent) || core_->endpoints().backlogged();
+    event.held_up = core_->endpoints().backlogged();
     event.has_budget = core_->budget().available(now);
   }
   const CallActions actions = machine_.step(event, now);
   if (actions.uses_budget) core_->budget().take(now);
   if (actions.replaced) close(*actions.replaced);
-  if (actions.end != CallActions::End::kNo) {
-    Error error = actions.end == CallActions::End::kTimedOut || !last_error_ ? timeout_error() : *last_error_;
-    if (actions.end == CallActions::End::kOverBudget) {
-      error.detail.retry_note = " (not retried: too many retries in this minute)";
-      error.message += error.detail.retry_note;
-    }
-    return finish(fail(std::move(error)));
-  }
+  if (actions.end == CallActions::End::kTimedOut) return finish(fail(timeout_error()));
+  if (actions.end == CallActions::End::kOverBudget)
+    last_error_.message += last_error_.detail.retry_note = " (not retried: too many retries in this minute)";
+  if (actions.end != CallActions::End::kNo) return finish(fail(std::move(last_error_)));
   core_->loop().cancel(timer_);
   timer_ = core_->loop().at(actions.wake_at, [self = shared_from_this()] { self->handle(&Call::step, CallEvent()); });
   if (machine_.attempts().empty()) return {};
@@ -175,8 +169,8 @@ Error Call::timeout_error() {
   if (report_.attempts == 0) return expired_before_sending();
   const std::vector<Attempt>& open = machine_.attempts();
   const bool awaited = !open.empty() && open.back().id == report_.attempts && open.back().sent;
-  if (last_error_ && !(awaited && policy_.deadline - open.back().started_at >= policy_.probe_after))
-    return *last_error_;
+  const bool had_chance = awaited && policy_.deadline - open.back().started_at >= policy_.probe_after;
+  if (!had_chance && !last_error_.message.empty()) return last_error_;
   if (std::ranges::none_of(open, &Attempt::sent)) return connect_timeout(*core_, endpoint_);
   return response_timeout(*core_, endpoint_);
 }

@@ -59,7 +59,7 @@ class Call final : public PendingCall, public std::enable_shared_from_this<Call>
   Finished done_ CONCLAVE_GUARDED_BY(mutex_);  // null once the call is over
   RetryMachine machine_ CONCLAVE_GUARDED_BY(mutex_){policy_};
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
-  std::optional<Error> last_error_ CONCLAVE_GUARDED_BY(mutex_);
+  Error last_error_ CONCLAVE_GUARDED_BY(mutex_);
   bool uncertain_ CONCLAVE_GUARDED_BY(mutex_) = false;  // an attempt without a response may have taken effect
 };
 

@@ -47,7 +47,6 @@ enum class Purpose : std::uint8_t {
   kApplication,  // the only one that counts against the retry budget
   kRecipe,
   kRefresh,  // its owner repeats it after a failure
-  kKeepalive,
   kCleanup,  // also while the client closes
   kLogin,    // likewise; the deadline ends only the retries after failures
 };
