@@ -56,7 +56,8 @@ conclave::HealthCheck read_health_check(const Arguments& arguments) {
                 if (now != last) print_diagnostic("conclavectl: check: " + (now.reason.empty() ? "ok" : now.reason));
                 return last = now;
               },
-          .every = interval};
+          .every = interval,
+          .timeout = std::chrono::milliseconds::max()};  // the probe has its own
 }
 
 conclave::ServiceOptions read_service(const Arguments& arguments) {
