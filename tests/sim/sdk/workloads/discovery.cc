@@ -1,4 +1,5 @@
 // Registry and Discovery: each application registers an instance, changes and drains it, and follows the service.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -77,6 +78,7 @@ class DiscoveryWorkload final : public Workload {
   struct Service {
     App* app = nullptr;
     std::unique_ptr<CheckedRegistry> registry = nullptr;
+    int first_weight = 0;        // of the current registration; those of earlier ones are lower
     std::set<int> weights = {};  // that its record may end up with; empty while it is not registered
     std::shared_ptr<const InstanceList> list = nullptr;
   };
@@ -113,13 +115,14 @@ class DiscoveryWorkload final : public Workload {
       if (registration == nullptr) {
         service.registry->add(
             {.service = kService, .id = app.name(), .address = "10.0.0.1", .port = 80, .weight = weight});
+        service.first_weight = weight;
         service.weights = {weight};
         Call<void> call(app, "wait_registered");
         nonblocking::wait_ready(*service.registry->registration(), call.options(), call.done());
         (void)co_await call;
       } else if (sim_.dice.one_in(4)) {
         service.weights.clear();
-        if (sim_.dice.one_in(2)) co_await drain(app, *registration);
+        if (sim_.dice.one_in(2)) co_await drain(service, *registration);
         co_await app.sleep_up_to(1ms);  // the destructor may block
         service.registry->remove();
       } else {
@@ -156,15 +159,31 @@ class DiscoveryWorkload final : public Workload {
     }
   }
 
-  Task drain(App& app, Registration& registration) {
+  Task drain(const Service& service, Registration& registration) {
+    App& app = *service.app;
     Call<void> call(app, "drain");
     nonblocking::drain(registration, {.grace = sim_.dice.pick({0ms, 200ms}), .call = call.options()}, call.done());
     const auto drained = co_await call;
     const auto is_gone = [&app](const History& history, std::int64_t revision) {
       return !ids_at(history, revision).contains(app.name());
     };
-    if (drained && !sim_.sometime_during(call.record(), is_gone) && !has_restored_record(app, call.record()))
+    if (drained && !sim_.sometime_during(call.record(), is_gone) && !has_restored_record(app, call.record()) &&
+        !has_only_restored_predecessor(service))
       sim_.journal.violation(call.record().describe() + " left the record");
+  }
+
+  // Whether the registration never had a record, as before its first health check returns, and a restore has brought
+  // back that of an earlier registration with its ID.
+  bool has_only_restored_predecessor(const Service& service) const {
+    const std::string key = std::string(kRecords) + service.app->name();
+    const auto is_own = [&](const Change* record) {
+      return record->key == key &&
+             conclave::decode_service_record(key, record->value).or_throw().weight >= service.first_weight;
+    };
+    const Change* record = sim_.history().find(key, sim_.history().revision());
+    return record != nullptr && record->revision <= sim_.history().restored_at &&
+           !sim_.in_any_history(
+               [&](const History& history) { return std::ranges::any_of(history.changes(key), is_own); });
   }
 
   // Whether a restore during the call brought back the record under an earlier lease. It ends with that lease, as it
