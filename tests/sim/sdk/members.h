@@ -96,8 +96,8 @@ class Members {
   virtual void evict_clients() = 0;  // ends all client identities
 
   // Proposes an entry without effect through the member. `applied` runs once that member has applied it, or never, and
-  // must not call Members.
-  virtual void probe(std::size_t member, std::function<void()> applied) = 0;
+  // must not call Members. It does not run if the leader has yet to apply the grant of `lease`, and so cannot renew it.
+  virtual void probe(std::size_t member, std::int64_t lease, std::function<void()> applied) = 0;
 
   virtual void back_up() = 0;
   // Restarts all members from the backup, with a new cluster ID or the old one, and ends all client identities. No

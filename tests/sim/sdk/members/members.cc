@@ -1,5 +1,6 @@
 #include "sim/sdk/members.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "auth/password.h"
@@ -182,8 +183,10 @@ class SimulatedMembers final : public Members {
     if (!options_.etcd_features) propose(end_of_identities());
   }
 
-  void probe(size_t index, std::function<void()> applied) override {
+  void probe(size_t index, int64_t lease, std::function<void()> applied) override {
     if (nodes_[index].process == 0 || !cluster_.is_up(index)) return;
+    const auto leader = cluster_.leader();
+    if (leader && std::ranges::count(cluster_.member(*leader).leases().list(), lease, &lease::Info::id) == 0) return;
     conclavepb::Entry entry = command::txn({});
     entry.set_internal(true);
     cluster_.member(index).propose(std::move(entry),

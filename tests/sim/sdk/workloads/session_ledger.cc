@@ -74,7 +74,7 @@ void SessionLedger::measure_chance(Lease& lease) {
 
   probe_applied_ = std::make_shared<bool>(false);
   for (const std::size_t member : app_.process.endpoints)
-    sim_.members->probe(member, [flag = probe_applied_] { *flag = true; });
+    sim_.members->probe(member, lease.id, [flag = probe_applied_] { *flag = true; });
 }
 
 void SessionLedger::check_loss(const Lease& lease) {

@@ -32,8 +32,10 @@ RetryMachine::Actions RetryMachine::step(const Event& event, TimePoint now) {
     actions.end = Actions::End::kTimedOut;
   } else if (now >= retry_at_) {
     if (attempts_.empty()) silent_since_ = now;
+    retry_at_ = kNever;
     const std::uint64_t unused = without_attempt(event);
     open(event, {unused & ~refused_ & event.members.healthy, unused & ~refused_, unused}, now, actions);
+    actions.send = Actions::Send::kAttempt;
   } else if (!attempts_.empty()) {
     on_silence(event, now, actions);
   }
@@ -50,12 +52,13 @@ void RetryMachine::on_failure(const Event& event, TimePoint now, Actions& action
   using Retry = AttemptFailure::Retry;
   const auto failed = std::ranges::find(attempts_, event.attempt, &Attempt::id);
   refused_ |= endpoint_bit(failed->endpoint);
-  const auto later = attempts_.erase(failed);
+  ever_refused_ |= refused_;
+  attempts_.erase(failed);
   if (event.retry == Retry::kNever || (event.may_have_happened && !policy_.repeatable)) {
     actions.end = Actions::End::kFailed;
     return;
   }
-  if (later != attempts_.end()) return;  // it has a successor already
+  if (retry_at_ != kNever) return;  // one replacement serves all
   const bool elsewhere = (without_attempt(event) & ~refused_) != 0;
   const bool free =
       !policy_.budgeted || event.retry == Retry::kFree || (event.retry == Retry::kFreeElsewhere && elsewhere);
@@ -97,7 +100,7 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
     delay_ = std::min(2 * delay_, policy_.delay_max);
     if (policy_.copies > 0) {
       ++copies_sent_;
-      open(event, {healthy & unused, healthy & others, healthy, unused, others}, now, actions);
+      open(event, {healthy & unused, unused & ~ever_refused_, healthy & others, healthy, unused, others}, now, actions);
       actions.send = Actions::Send::kOnNewConnection;
       return;
     }
@@ -126,8 +129,6 @@ void RetryMachine::open(const Event& event, std::initializer_list<std::uint64_t>
     attempts_.erase(victim);
   }
   attempts_.push_back({++last_id_, endpoint, now, now, now + policy_.probe_after});
-  retry_at_ = kNever;
-  actions.send = Actions::Send::kAttempt;
 }
 
 }  // namespace conclave::inline v1::internal

@@ -83,6 +83,7 @@ class RetryMachine {
   TimePoint silent_since_{};
   TimePoint retry_at_{};       // kNever unless a failed attempt is to be replaced
   std::uint64_t refused_ = 0;  // the endpoints that have failed since the last back-off
+  std::uint64_t ever_refused_ = 0;
   Backoff backoff_{policy_.pause_max};
 };
 
