@@ -195,14 +195,17 @@ bool group_is_broken(const Handler& handler) {
   }
 }
 
-// The fallback is explicit because the latest versions default to an executor that cannot post.
+// The latest versions default to an executor that cannot post, so the system executor takes its place.
 template <class Handler>
 auto executor_of(const Handler& handler) {
-  auto own = net::get_associated_executor(handler, net::system_executor());
-  if constexpr (std::same_as<decltype(own), net::system_executor> && InGroup<Handler>) {
+  using Own = net::associated_executor_t<Handler, net::system_executor>;
+  if constexpr (!std::same_as<Own, net::system_executor> &&
+                !std::same_as<Own, net::associated_executor_t<void (*)()>>) {
+    return net::get_associated_executor(handler, net::system_executor());
+  } else if constexpr (InGroup<Handler>) {
     return executor_of(group_of(handler)->handler_.handler_);
   } else {
-    return own;
+    return net::system_executor();
   }
 }
 
