@@ -51,11 +51,11 @@ TEST(Progress, ALoginThatVanishesCostsNoLock) {
 // A login that waits in a member's queue looks like one that has vanished.
 TEST(Progress, ASilentLoginIsRepeatedRarelyHoweverManyCallsWait) {
   play_everywhere({.cluster = {.authentication = true}}, [](Simulation& sim, const Client& client) {
-    for (int i = 0; i < 5; ++i) sim.network.lose_next_login();
+    for (int i = 0; i < 3; ++i) sim.network.lose_next_login();
     const Time began = sim.scheduler.now();
     int failed = 0;
     while (!client.get("key", {.call = {.timeout = 500ms}})) ASSERT_LT(++failed, 300);
-    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 60);  // the copies follow after 2, 6, 14, 30 and 60 s
+    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 62);  // the copies follow after 2, 32 and 62 s
   });
 }
 
@@ -159,6 +159,21 @@ TEST(Progress, WatchesFollowTheCallsToAFasterMember) {
     ASSERT_TRUE(client.put("watched", "value"));
     EXPECT_TRUE(watch.next());
     EXPECT_LT(sim.scheduler.now() - began, 100ms);
+  });
+}
+
+TEST(Progress, ADistantClientTriesAMemberThatDoesNotApplyOnlyOnce) {
+  play_plan({.cluster = {.size = 3}, .endpoints = 3}, [](Simulation& sim, const Client& client) {
+    const Orders orders(sim, client);
+    sim.network.distance = 30ms;
+    sim.members->stop_applying((orders.leader + 1) % 3);
+    int stalls = 0;
+    for (const Time end = sim.scheduler.now() + 200s; sim.scheduler.now() < end; sim.scheduler.run_for(300ms)) {
+      const Time began = sim.scheduler.now();
+      ASSERT_TRUE(client.put("key", "value"));
+      stalls += sim.scheduler.now() - began > 900ms ? 1 : 0;
+    }
+    EXPECT_EQ(stalls, 1);
   });
 }
 

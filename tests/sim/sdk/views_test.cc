@@ -123,6 +123,7 @@ TEST(Scenario, AViewIsStaleForAsLongAsItsOnlyMemberDoesNotApply) {
     EXPECT_GT(views.catalog.staleness(), 60s);
     EXPECT_GT(watch.lag(), 60s);
     EXPECT_LT(sim.network.requests() - requests, 90U);
+    EXPECT_LT(sim.network.streams_opened(), 12U);
 
     sim.members->recover(0);
     sim.scheduler.run_for(2s);

@@ -78,12 +78,12 @@ void Endpoints::move_to(std::size_t i) {
   if (moves && listener_) listener_();
 }
 
-void Endpoints::measured(std::size_t i, TimePoint sent_at) {
+void Endpoints::measured(const LatencyRanking::Sample& call) {
   if (size() == 1) return;
   const TimePoint now = BootClock::now();
   std::unique_lock lock(mutex_);
   const std::uint64_t healthy = active() & ~failing_;
-  const auto [target, left] = latencies_.record(i, sent_at, now, healthy, random_number());
+  const auto [target, left] = latencies_.record(call, now, healthy, random_number());
   if (!target || (healthy & endpoint_bit(*target)) == 0) return;
   current_ = *target;
   moved_at_ = now;

@@ -56,8 +56,8 @@ class Endpoints {
   // The one in use, or the next that is not in `tried` (a bit for each) and not failing; if need be one that is.
   std::size_t choose(std::uint64_t tried);
   Ranking ranking() const;
-  void move_to(std::size_t i);                      // makes it the one in use, unless it is failing or slow
-  void measured(std::size_t i, TimePoint sent_at);  // a small call has succeeded; a slow member may be left
+  void move_to(std::size_t i);                        // makes it the one in use, unless it is failing or slow
+  void measured(const LatencyRanking::Sample& call);  // a small call has succeeded; a slow member may be left
   bool any_untried(std::uint64_t tried) const { return (active() & ~tried) != 0; }
 
   // It did not respond, or cannot work: others come first until it recovers. `since` is the start of a wait that

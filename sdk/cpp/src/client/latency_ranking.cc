@@ -12,55 +12,70 @@ constexpr std::chrono::milliseconds kSlowCall{50};
 constexpr int kMuchSlower = 3;
 constexpr std::chrono::seconds kWindowMin{1};
 constexpr int kWindowCallsMin = 3;
-constexpr std::chrono::minutes kComparisonInterval{1};
+constexpr std::chrono::minutes kComparisonIntervalMin{1};
+constexpr std::chrono::minutes kComparisonIntervalMax{60};
 constexpr std::chrono::minutes kAvoidedFor{10};
 }  // namespace
 
-LatencyRanking::Decision LatencyRanking::record(std::size_t endpoint, TimePoint sent_at, TimePoint now,
-                                                std::uint64_t healthy, std::uint64_t random) {
-  if (endpoint != window_.endpoint) {
-    if (sent_at < window_.began_at) return {};  // it was in flight when the client moved
-    window_ = {.endpoint = endpoint, .began_at = sent_at};
+LatencyRanking::Decision LatencyRanking::record(const Sample& call, TimePoint now, std::uint64_t healthy,
+                                                std::uint64_t random) {
+  if (comparison_ && now >= comparison_->abandon_at) return conclude(*comparison_, now);
+  if (comparison_ && comparison_->of_writes != call.write) return {};
+  auto& [window, slow, settled] = series_.at(call.write ? 1 : 0);
+  if (call.endpoint != window.endpoint) {
+    if (call.sent_at < window.began_at) return {};  // it was in flight when the client moved
+    window = {.endpoint = call.endpoint, .began_at = call.sent_at};
   }
-  window_.total += now - sent_at;
-  window_.longest = std::max(window_.longest, now - sent_at);
-  if (++window_.calls < kWindowCallsMin || now - window_.began_at < kWindowMin) return {};
-  const Duration latency = (window_.total - window_.longest) / (window_.calls - 1);  // one call may need a handshake
-  const Decision decision = compare(endpoint, latency, now, healthy, random);
-  window_ = {.endpoint = decision.move_to.value_or(endpoint), .began_at = now};
-  return decision;
+  window.total += now - call.sent_at;
+  window.longest = std::max(window.longest, now - call.sent_at);
+  if (++window.calls < kWindowCallsMin || now - window.began_at < kWindowMin) return {};
+  const Duration latency = (window.total - window.longest) / (window.calls - 1);  // one call may need a handshake
+  window = {.endpoint = call.endpoint, .began_at = now};
+
+  // One slow window may be an election.
+  const bool was_slow =
+      std::exchange(slow, latency >= kSlowCall ? std::optional(call.endpoint) : std::nullopt) == call.endpoint;
+  if (!comparison_) {
+    if (!slow || !was_slow || (now < next_comparison_ && latency < kMuchSlower * settled)) return {};
+    comparison_ = Comparison{.of_writes = call.write, .origin = call.endpoint};
+  }
+  Comparison& comparison = *comparison_;
+  comparison.latencies[call.endpoint] = latency;
+  comparison.visited |= endpoint_bit(call.endpoint);
+  std::uint64_t candidates = healthy & ~comparison.visited;
+  for (const auto& [endpoint, until] : avoided_until_)
+    if (now < until) candidates &= ~endpoint_bit(endpoint);
+  if (candidates == 0 || (!slow && kMuchSlower * latency <= comparison.latencies[comparison.origin]))
+    return conclude(comparison, now);
+  window.endpoint = pick_endpoint(candidates, random);
+  comparison.visited |= endpoint_bit(window.endpoint);
+  comparison.abandon_at = now + kComparisonIntervalMin;
+  return {.move_to = window.endpoint};
 }
 
-LatencyRanking::Decision LatencyRanking::compare(std::size_t endpoint, Duration latency, TimePoint now,
-                                                 std::uint64_t healthy, std::uint64_t random) {
-  // One slow window may be an election.
-  const bool lasts = std::exchange(slow_, latency >= kSlowCall ? std::optional(endpoint) : std::nullopt) == endpoint;
-  if (compared_.empty()) {
-    const bool news = now >= compared_at_ + kComparisonInterval || latency >= kMuchSlower * settled_;
-    if (!slow_ || !lasts || !news) return {};
-    origin_ = endpoint;
+LatencyRanking::Decision LatencyRanking::conclude(const Comparison& done, TimePoint now) {
+  const auto [fastest, least] =
+      *std::ranges::min_element(done.latencies, {}, [](const auto& one) { return one.second; });
+  for (const std::size_t endpoint : endpoint_indexes(done.visited)) {
+    const auto measured = done.latencies.find(endpoint);
+    const bool avoided = measured == done.latencies.end() || kMuchSlower * least <= measured->second;
+    avoided_until_[endpoint] = avoided ? now + kAvoidedFor : now;
   }
-  const bool first_visit = compared_.insert_or_assign(endpoint, latency).second;
-  std::uint64_t untried = healthy;
-  for (const auto& [compared, unused] : compared_) untried &= ~endpoint_bit(compared);
-  const Duration at_origin = compared_[origin_];
-  // A second visit means that the move has failed.
-  if (untried != 0 && first_visit && (slow_ || kMuchSlower * latency > at_origin))
-    return {.move_to = pick_endpoint(untried, random)};
-
-  const auto [fastest, least] = *std::ranges::min_element(compared_, {}, &decltype(compared_)::value_type::second);
-  const bool leaves = kMuchSlower * least <= at_origin;
-  for (const auto& [compared, measured] : std::exchange(compared_, {}))
-    avoided_until_[compared] = kMuchSlower * least <= measured ? now + kAvoidedFor : now;
-  compared_at_ = now;
-  settled_ = leaves ? least : at_origin;
-  return {.move_to = leaves ? fastest : origin_, .left = leaves ? std::optional(origin_) : std::nullopt};
+  const bool leaves = kMuchSlower * least <= done.latencies.at(done.origin);
+  const std::size_t chosen = leaves ? fastest : done.origin;
+  Series& series = series_.at(done.of_writes ? 1 : 0);
+  series.window = {.endpoint = chosen, .began_at = now};
+  series.settled = done.latencies.at(chosen);
+  interval_ = std::clamp<Duration>(leaves ? Duration() : 2 * interval_, kComparisonIntervalMin, kComparisonIntervalMax);
+  next_comparison_ = now + interval_;
+  const Decision decision{.move_to = chosen, .left = leaves ? std::optional(done.origin) : std::nullopt};
+  comparison_.reset();
+  return decision;
 }
 
 bool LatencyRanking::avoids(std::size_t endpoint, TimePoint now) const {
   const auto avoided = avoided_until_.find(endpoint);
-  return (!compared_.empty() && now < window_.began_at + kComparisonInterval) ||
-         (avoided != avoided_until_.end() && now < avoided->second);
+  return (comparison_ && now < comparison_->abandon_at) || (avoided != avoided_until_.end() && now < avoided->second);
 }
 
 }  // namespace conclave::inline v1::internal

@@ -12,6 +12,8 @@ namespace {
 using namespace std::chrono_literals;
 using Time = std::chrono::milliseconds;
 
+constexpr Time kHangs = Time::max();
+
 // A client that makes one call after the other, and begins with member 0.
 class Caller {
  public:
@@ -19,9 +21,10 @@ class Caller {
   std::string run(Time time, const std::array<Time, 3>& latencies) {
     std::string moves;
     for (const TimePoint end = now + time; now < end;) {
+      if (latencies.at(member_) == kHangs) member_ = 0;  // a copy succeeds there
       const TimePoint sent_at = now;
       now += latencies.at(member_);
-      const std::size_t next = ranking.record(member_, sent_at, now, healthy, 0).move_to.value_or(member_);
+      const std::size_t next = ranking.record({member_, writes, sent_at}, now, healthy, 0).move_to.value_or(member_);
       if (std::exchange(member_, next) != next) moves += std::to_string(next);
     }
     return moves;
@@ -30,6 +33,7 @@ class Caller {
   LatencyRanking ranking;
   TimePoint now{1h};
   std::uint64_t healthy = 0b111;
+  bool writes = true;
 
  private:
   std::size_t member_ = 0;
@@ -63,7 +67,24 @@ TEST(LatencyRanking, ReturnsIfAllAreSlowAndComparesAgainAfterAMinuteOrAChange) {
   EXPECT_EQ(caller.run(1min, {200ms, 100ms, 300ms}), "120");
   EXPECT_FALSE(caller.ranking.avoids(0, caller.now));
   EXPECT_EQ(caller.run(20s, {200ms, 100ms, 300ms}), "120");
+  EXPECT_EQ(caller.run(100s, {200ms, 100ms, 300ms}), "");  // the interval has doubled
   EXPECT_EQ(caller.run(10s, {700ms, 100ms, 300ms}), "121");
+}
+
+TEST(LatencyRanking, AvoidsAMemberThatRespondsToNoCall) {
+  Caller caller;
+  EXPECT_EQ(caller.run(30s, {60ms, kHangs, 60ms}), "120");
+  EXPECT_EQ(caller.run(9min, {60ms, kHangs, 60ms}), "202020");
+}
+
+TEST(LatencyRanking, DoesNotTakeFastReadsForAFasterMember) {
+  Caller caller;
+  std::string moves;
+  for (int i = 0; i < 20; ++i, caller.writes = !caller.writes) {
+    const Time latency = caller.writes ? 200ms : 2ms;
+    moves += caller.run(3s, {latency, latency, latency});
+  }
+  EXPECT_EQ(moves, "120");
 }
 
 }  // namespace

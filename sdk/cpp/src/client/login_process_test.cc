@@ -217,6 +217,18 @@ TEST(Login, RenewsAnExpiredJwt) {
   EXPECT_EQ(next_value(new_watch), "1");
 }
 
+// Its stream keeps working, but the lag checks need a valid token.
+TEST(Login, AClientThatOnlyWatchesRenewsAnExpiredJwt) {
+  const Folder folder;
+  const AuthServer secured(testing::built_server(), {jwt_flag(folder, "2s")});
+  ClientOptions options = secured.options("root");
+  const auto logins = count_calls(options, "auth/authenticate");
+  const Client client = Client::open(options).or_throw();
+  internal::Access::core(client).tuning().watch_quiet = 1h;
+  const Watch watch = ready_watch(client, "k");
+  EXPECT_TRUE(eventually([&] { return *logins >= 2; }, 30s));
+}
+
 TEST(Login, RenewsAnExpiredSimpleToken) {
   const AuthServer secured(testing::built_server(), {"--auth-token-ttl=1"});
   ClientOptions options = secured.options("root");

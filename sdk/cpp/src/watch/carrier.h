@@ -40,7 +40,7 @@ struct Carrier {
   std::uint64_t successor = 0;  // the stream that is about to take over all of them
   bool suspect = false;         // its member has failed since it last confirmed a watch
   bool left_behind = false;     // the client's calls have moved to another member
-  bool lagging = false;         // its member has failed the latest lag check
+  bool lagging = false;         // it is to move, because its member has failed a lag check
 
   TimePoint opened_at = BootClock::now();
   TimePoint asked_at{};          // when `asked` last rose from zero

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/login.h"
 #include "codec/codec.h"
 #include "runtime/weak_call.h"
 
@@ -11,10 +12,15 @@ namespace conclave::inline v1::internal {
 namespace {
 
 // A refusal counts too, or a view without permission for the key would stay stale after the member has recovered.
-bool is_served_read(const HttpReply& reply) {
+// A rejected token proves nothing, and is renewed for the next check.
+bool is_served_read(Core& core, const HttpReply& reply, TimePoint sent_at) {
   const auto json = Json::parse(reply.body);
   if (!json || reply.local) return false;
   const auto error = decode_error(*json);
+  if (error && core.login() != nullptr && Login::concerns(*error)) {
+    core.login()->renew(sent_at);
+    return false;
+  }
   return error ? error->code != Code::kUnavailable && error->code != Code::kDeadlineExceeded : has_header(*json);
 }
 
@@ -33,8 +39,8 @@ struct PendingRead {
 void check_lag(Core& core, std::size_t endpoint, const std::function<void(Core&, bool lags)>& then) {
   Result<Request> request = core.history().probe(false);
   if (!request) return;
-  const auto on_reply = [then](Core& alive, const HttpReply& reply) {
-    if (is_served_read(reply)) then(alive, false);
+  const auto on_reply = [then, sent_at = BootClock::now()](Core& alive, const HttpReply& reply) {
+    if (is_served_read(alive, reply, sent_at)) then(alive, false);
   };
   const auto read = std::make_shared<PendingRead>(core.endpoints().member(endpoint)->post(
       request->method, std::move(request->body), false, weak_call(&core, on_reply)));

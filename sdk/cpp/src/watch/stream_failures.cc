@@ -17,11 +17,17 @@ void StreamFailures::report_recovery(std::size_t endpoint) {
   core_.log(LogLevel::kInfo, "watch stream to " + core_.endpoints().url(endpoint) + " is established");
 }
 
+// A member that has failed comes after all healthy ones, even if a stream to those has failed earlier.
+bool StreamFailures::has_alternative() const {
+  const Endpoints::Ranking members = core_.endpoints().ranking();
+  return ((members.healthy != 0 ? members.healthy : members.active) & ~avoided_) != 0;
+}
+
 // Streams that end together count as one failure.
 void StreamFailures::avoid(std::size_t endpoint) {
   avoided_ |= endpoint_bit(endpoint);
   const TimePoint now = BootClock::now();
-  if (!core_.endpoints().any_untried(avoided_) && now >= not_before_) not_before_ = now + backoff_.next();
+  if (!has_alternative() && now >= not_before_) not_before_ = now + backoff_.next();
 }
 
 void StreamFailures::reset() {
@@ -30,10 +36,8 @@ void StreamFailures::reset() {
 }
 
 std::size_t StreamFailures::choose_endpoint() {
-  Endpoints& endpoints = core_.endpoints();
-  if (!endpoints.any_untried(avoided_)) avoided_ = 0;
-  const std::uint64_t unwanted = avoided_ | endpoints.failing();
-  return endpoints.choose(endpoints.any_untried(unwanted) ? unwanted : avoided_);
+  if (!has_alternative()) avoided_ = 0;
+  return core_.endpoints().choose(avoided_);
 }
 
 }  // namespace conclave::inline v1::internal

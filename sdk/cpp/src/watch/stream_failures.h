@@ -35,6 +35,8 @@ class StreamFailures {
   TimePoint not_before() const { return not_before_; }
 
  private:
+  bool has_alternative() const;
+
   Core& core_;
   std::set<std::pair<std::size_t, std::string_view>> reported_;  // endpoint and cause
   std::string last_;

@@ -1,6 +1,7 @@
 #include "watch/stream_plan.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "client/attempt_failure.h"
@@ -179,17 +180,20 @@ bool StreamPlan::on_lag_check(Actions& actions, std::size_t endpoint, TimePoint 
   // A large message can fill a slow link, and would start again on another stream.
   const auto is_transferring = [sent_at](const Carrier* carrier) { return carrier->transfer_at > sent_at; };
   if (carriers.empty() || (lags && std::ranges::any_of(carriers, is_transferring))) return false;
+  const bool lagged = std::exchange(failed_lag_checks_, lags ? failed_lag_checks_ + 1 : 0) > 0;
+  const bool moves = std::has_single_bit(failed_lag_checks_);  // new streams add load if all members are behind
+  if (lags && !moves) lag_check_at_ = BootClock::now();
   for (Carrier* carrier : carriers) {
-    carrier->lagging = lags;
+    carrier->lagging = moves;
     for (const auto& weak : carrier->watches.confirmed())
       if (const auto& watch = actions.held.emplace_back(weak.lock())) watch->on_lag_check(sent_at, lags);
   }
-  if (std::exchange(lag_logged_, lags) != lags) {
+  if (lagged != lags) {
     core_.log(lags ? LogLevel::kWarning : LogLevel::kInfo,
               "watch stream to " + core_.endpoints().url(endpoint) +
                   (lags ? " may be missing changes: a linearizable read timed out" : " is up to date"));
   }
-  return lags;
+  return moves;
 }
 
 void StreamPlan::open_later(std::chrono::nanoseconds delay) {

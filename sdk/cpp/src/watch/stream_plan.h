@@ -16,7 +16,8 @@
 // balancer.
 //
 // Each member that carries watches also gets a periodic lag check (lag_check.h). If it fails, the watches count as
-// interrupted until their member, the same or another, passes one, and their streams are renewed.
+// interrupted until their member, the same or another, passes one, and their streams are renewed at doubling
+// intervals.
 #pragma once
 
 #include <cstddef>
@@ -65,7 +66,7 @@ class StreamPlan {
   void close_if_empty(Actions& actions, const Carrier& carrier);                // one duplex stream is kept
   void close_empty_streams(Actions& actions);
   void mark_suspects();
-  // Applies the result of a lag check. Returns true if it has found lagging streams.
+  // Applies the result of a lag check. Returns true if lagging streams are to move.
   bool on_lag_check(Actions& actions, std::size_t endpoint, TimePoint sent_at, bool lags);
 
   Carrier* find(std::uint64_t id) const;  // null once it is closed
@@ -111,8 +112,8 @@ class StreamPlan {
   std::uint64_t last_assignment_ = 0;
   TimePoint open_at_ = kNever;  // for the waiting watches
   TimePoint lag_check_at_ = kNever;
-  TimePoint lag_check_ends_at_{};  // the latest one
-  bool lag_logged_ = false;
+  TimePoint lag_check_ends_at_{};        // the latest one
+  std::uint64_t failed_lag_checks_ = 0;  // in a row
 };
 
 }  // namespace conclave::inline v1::internal

@@ -121,7 +121,10 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     if (!exchange_->leaving()) return;
     const internal::StreamRequest& request = exchange_->request();
     trace(request.get ? "GET " : "POST ", request.path);
-    if (exchange_->lasting()) network_.streams_.push_back(weak_from_this());
+    if (exchange_->lasting()) {
+      network_.streams_.push_back(weak_from_this());
+      ++network_.streams_opened_;
+    }
     if (std::string_view(request.path).ends_with("/batch") && request.head != "{}") network_.journal_.count("batch");
     choose_faults(request);
     tail_sent_ = false;

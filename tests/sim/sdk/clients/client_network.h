@@ -48,8 +48,9 @@ class ClientNetwork {
   void lose_next_lease_response() { scripts_.push_back({Kind::kLease, Loss::kResponse}); }
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   void lose_next_login() { scripts_.push_back({Kind::kLogin, Loss::kRequest}); }
-  Time last_arrival() const { return last_arrival_; }             // of the requests that have been sent
-  std::size_t requests() const { return requests_; }              // sent by all clients
+  Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
+  std::size_t requests() const { return requests_; }   // sent by all clients
+  std::size_t streams_opened() const { return streams_opened_; }
   std::size_t received_bytes() const { return received_bytes_; }  // by all clients
 
   MessageFaults faults;
@@ -85,6 +86,7 @@ class ClientNetwork {
   std::uint64_t sockets_ = 0;
   Time last_arrival_{};
   std::size_t requests_ = 0;
+  std::size_t streams_opened_ = 0;
   std::size_t received_bytes_ = 0;
   std::vector<Script> scripts_;
   Time scripted_delay_{};

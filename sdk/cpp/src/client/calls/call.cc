@@ -136,7 +136,7 @@ Call::Deferred Call::on_reply(int id, const HttpReply& reply) {
       return failed(id, foreign_response(*core_, endpoint_));
     if (json && is_success(*json, request_)) {
       endpoints.good(endpoint_);
-      if (request_.batchable) endpoints.measured(endpoint_, answered_sent_at_);
+      if (request_.batchable) endpoints.measured({endpoint_, request_.effect != Effect::kNone, answered_sent_at_});
       std::erase_if(machine_.attempts(), [id](const Attempt& open) { return open.id == id; });
       return finish(
           Reply{.json = std::move(*json), .endpoint = endpoints.url(endpoint_), .sent_at = answered_sent_at_});

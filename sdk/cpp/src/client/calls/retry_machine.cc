@@ -88,18 +88,20 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
   const std::uint64_t healthy = event.members.healthy;
   const bool member_silent = last.finding == Probes::Finding::kSilent;
   const bool failover = (member_silent || last.finding == Probes::Finding::kNoLeader) && (unused & healthy) != 0;
-  const bool free = !policy_.budgeted || failover || !last.sent || copies_sent_ < policy_.free_copies ||
-                    now >= silent_since_ + policy_.delay_max;
+  const bool overdue = now >= silent_since_ + policy_.delay_max;
+  const bool early = (failover || now >= silent_since_ + delay_) && (copies_sent_ < policy_.early_copies || !last.sent);
+  const bool free = !policy_.budgeted || failover || overdue || !last.sent || copies_sent_ < policy_.free_copies;
   if (policy_.copies == 0 && last.sent) {
     if ((member_silent && now >= last.alive_at + policy_.member_gone_after) ||
         now - silent_since_ >= policy_.silence_max)
       actions.abort = Actions::Abort::kAlways;
-  } else if ((failover || now >= silent_since_ + delay_) && (free || event.has_budget)) {
+  } else if ((early || overdue) && (free || event.has_budget)) {
     actions.uses_budget = !free;
+    last.finding = Probes::Finding::kAnswers;  // each failed probe causes one failover
     silent_since_ = now;
     delay_ = std::min(2 * delay_, policy_.delay_max);
     if (policy_.copies > 0) {
-      ++copies_sent_;
+      copies_sent_ += last.sent ? 1 : 0;
       open(event, {healthy & unused, unused & ~ever_refused_, healthy & others, healthy, unused, others}, now, actions);
       actions.send = Actions::Send::kOnNewConnection;
       return;

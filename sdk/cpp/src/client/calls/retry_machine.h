@@ -78,7 +78,7 @@ class RetryMachine {
   const RetryPolicy policy_;
   std::vector<Attempt> attempts_;
   int last_id_ = 0;
-  int copies_sent_ = 0;
+  int copies_sent_ = 0;  // of requests that had left
   BootClock::duration delay_ = policy_.first_delay;
   TimePoint silent_since_{};
   TimePoint retry_at_{};       // kNever unless a failed attempt is to be replaced

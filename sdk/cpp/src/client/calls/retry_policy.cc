@@ -29,9 +29,10 @@ RetryPolicy choose_retry_policy(const Request& request, const CallPolicy& call, 
                      .probe_timeout = tuning.probe,
                      .member_gone_after = tuning.unresponsive() + 2 * tuning.probe,
                      .pause_max = call.pause_max};
-  if (call.purpose == Purpose::kLogin) {  // it is expensive, and may be waiting in a long queue
+  if (call.purpose == Purpose::kLogin) {  // it may be in a long queue, and etcd also hashes those that are closed
     policy.deadline = now + kLoginMax;
     policy.copies = 1;
+    policy.early_copies = 1;
     policy.first_delay = 2 * usual_delay;
     policy.delay_max = kSilenceMax;
   } else if (call.purpose == Purpose::kRefresh) {  // these come by the hundred, and may be large

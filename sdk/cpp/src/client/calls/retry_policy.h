@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <limits>
 
 #include "client/calls/request.h"
 
@@ -19,7 +20,8 @@ struct RetryPolicy {
   // The copies that may be open beside the first attempt. With none, an attempt that was sent is awaited until its
   // member has been silent for `member_gone_after`, or the attempt itself for `silence_max`.
   std::size_t copies = 3;
-  int free_copies = 0;  // they need no retry budget
+  int early_copies = std::numeric_limits<int>::max();  // further ones wait for `delay_max`
+  int free_copies = 0;                                 // they need no retry budget
   BootClock::duration first_delay{};
   BootClock::duration delay_max{};
   BootClock::duration probe_after{};
