@@ -129,7 +129,7 @@ TABLE = [
          "core_->endpoints().bad(attempt.endpoint, \"timed out\", attempt.started_at);"),
     ]),
     Mutation("refused_copy_is_final", "without retry budget, a read on a silent connection is never repeated", SCENARIOS, [
-        (SRC + "client/calls/retry_machine.cc", "now >= silent_since_ + policy_.delay_max;", "false;"),
+        (SRC + "client/calls/retry_machine.cc", "overdue = now >= silent_since_ + policy_.overdue_after;", "overdue = false;"),
     ]),
     Mutation("handshake_is_final", "a write waits for a stalled handshake until its deadline", SCENARIOS, [
         (SRC + "client/calls/retry_machine.cc", "actions.abort = Actions::Abort::kIfUnsent;", ""),

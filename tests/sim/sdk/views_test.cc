@@ -123,13 +123,31 @@ TEST(Scenario, AViewIsStaleForAsLongAsItsOnlyMemberDoesNotApply) {
     EXPECT_GT(views.catalog.staleness(), 60s);
     EXPECT_GT(watch.lag(), 60s);
     EXPECT_LT(sim.network.requests() - requests, 90U);
-    EXPECT_LT(sim.network.streams_opened(), 12U);
+    EXPECT_LT(sim.network.streams_opened(), 16U);  // 3 at first, 5 after failed checks, and one every 15 s
 
     sim.members->recover(0);
     sim.scheduler.run_for(2s);
     EXPECT_EQ(views.discovery.staleness(), 0ms);
     EXPECT_EQ(views.discovery.snapshot()->instances.size(), 1U);
   });
+}
+
+TEST(Scenario, AViewIsFreshAgainAfterALostLagCheckAndLostStreams) {
+  for (int streams = 1; streams <= 3; ++streams) {
+    play([streams](Simulation& sim, const Client& client) {
+      const auto view = Discovery::open(client, {.service = "pay"}).or_throw();
+      ASSERT_TRUE(view.wait_ready());
+      sim.scheduler.run_for(7s);  // its streams have been merged
+      sim.network.lose_next_read();
+      for (int i = 0; i < streams; ++i) sim.network.lose_next_watch();
+      ASSERT_TRUE(sim.scheduler.run_until([&] { return view.staleness() > 0ms; }, 8s));
+      for (int i = 0; i < 12; ++i) {  // events keep the stream from being renewed
+        add_instances(client, i, 1);
+        sim.scheduler.run_for(1s);
+      }
+      EXPECT_EQ(view.staleness(), 0ms) << streams;
+    });
+  }
 }
 
 TEST(Scenario, IdleViewsAreNeverStaleAndShareTheirChecks) {

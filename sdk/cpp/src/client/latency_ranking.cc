@@ -56,16 +56,17 @@ LatencyRanking::Decision LatencyRanking::record(const Sample& call, TimePoint no
 LatencyRanking::Decision LatencyRanking::conclude(const Comparison& done, TimePoint now) {
   const auto [fastest, least] =
       *std::ranges::min_element(done.latencies, {}, [](const auto& one) { return one.second; });
-  for (const std::size_t endpoint : endpoint_indexes(done.visited)) {
-    const auto measured = done.latencies.find(endpoint);
-    const bool avoided = measured == done.latencies.end() || kMuchSlower * least <= measured->second;
-    avoided_until_[endpoint] = avoided ? now + kAvoidedFor : now;
-  }
   const bool leaves = kMuchSlower * least <= done.latencies.at(done.origin);
   const std::size_t chosen = leaves ? fastest : done.origin;
+  const Duration achieved = done.latencies.at(chosen);
+  for (const std::size_t endpoint : endpoint_indexes(done.visited)) {
+    const auto measured = done.latencies.find(endpoint);
+    const bool avoided = measured == done.latencies.end() || kMuchSlower * achieved <= measured->second;
+    avoided_until_[endpoint] = avoided ? now + kAvoidedFor : now;
+  }
   Series& series = series_.at(done.of_writes ? 1 : 0);
   series.window = {.endpoint = chosen, .began_at = now};
-  series.settled = done.latencies.at(chosen);
+  series.settled = achieved;
   interval_ = std::clamp<Duration>(leaves ? Duration() : 2 * interval_, kComparisonIntervalMin, kComparisonIntervalMax);
   next_comparison_ = now + interval_;
   const Decision decision{.move_to = chosen, .left = leaves ? std::optional(done.origin) : std::nullopt};

@@ -39,8 +39,9 @@ struct Carrier {
   std::size_t asked = 0;        // unconfirmed ones
   std::uint64_t successor = 0;  // the stream that is about to take over all of them
   bool suspect = false;         // its member has failed since it last confirmed a watch
-  bool left_behind = false;     // the client's calls have moved to another member
-  bool lagging = false;         // it is to move, because its member has failed a lag check
+  // Its member has failed a lag check, or the calls have left it. It is never reset, because an attempt to move
+  // interrupts the watches until another one succeeds.
+  bool must_move = false;
 
   TimePoint opened_at = BootClock::now();
   TimePoint asked_at{};          // when `asked` last rose from zero
@@ -64,7 +65,7 @@ struct Carrier {
   // A stream that is due for renewal has no room, because it can move only when all its watches are confirmed.
   bool has_room(TimePoint now) const {
     const TimePoint until = empty() ? heard_at + tuning.watch_quiet : renew_at();
-    return duplex() && successor == 0 && !suspect && !left_behind && now < std::min(until, heartbeat_by) &&
+    return duplex() && successor == 0 && !suspect && !must_move && now < std::min(until, heartbeat_by) &&
            carried + asked < kWatchesMax;
   }
 
@@ -83,7 +84,7 @@ struct Carrier {
   }
 
   TimePoint renew_at() const {
-    if (lagging || left_behind) return opened_at;
+    if (must_move) return opened_at;
     const TimePoint due = std::min(heard_at + tuning.watch_quiet, progress_at + kBusyFactor * tuning.watch_quiet);
     return renewal ? std::max(due, opened_at + kProgressDelay + tuning.watch_quiet) : due;  // after its own progress
   }

@@ -169,9 +169,11 @@ void StreamPlan::mark_suspects() {
   const Endpoints::Ranking members = core_.endpoints().ranking();
   const std::uint64_t failing = members.active & ~members.healthy;
   for (const auto& [id, carrier] : carriers_) {
-    if ((failing & endpoint_bit(carrier->endpoint)) != 0) carrier->suspect = true;
-    carrier->left_behind = (members.healthy & endpoint_bit(members.in_use)) != 0 &&
-                           carrier->endpoint != members.in_use && !carrier->suspect;
+    if ((failing & endpoint_bit(carrier->endpoint)) != 0) {
+      carrier->suspect = true;
+    } else if (carrier->endpoint != members.in_use && (failing & endpoint_bit(members.in_use)) == 0) {
+      carrier->must_move = true;
+    }
   }
 }
 
@@ -184,7 +186,7 @@ bool StreamPlan::on_lag_check(Actions& actions, std::size_t endpoint, TimePoint 
   const bool moves = std::has_single_bit(failed_lag_checks_);  // new streams add load if all members are behind
   if (lags && !moves) lag_check_at_ = BootClock::now();
   for (Carrier* carrier : carriers) {
-    carrier->lagging = moves;
+    if (moves) carrier->must_move = true;
     for (const auto& weak : carrier->watches.confirmed())
       if (const auto& watch = actions.held.emplace_back(weak.lock())) watch->on_lag_check(sent_at, lags);
   }

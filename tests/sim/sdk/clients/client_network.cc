@@ -333,6 +333,7 @@ ClientNetwork::Kind ClientNetwork::kind_of(std::string_view path, std::string_vi
   if (path == "/v3/kv/range") return Kind::kRange;
   if (path == "/v3/once/abandon") return Kind::kAbandon;
   if (path == "/v3/auth/authenticate") return Kind::kLogin;
+  if (path == "/v3/watch") return Kind::kWatch;
   return path.starts_with("/v3/lease/") ? Kind::kLease : Kind::kOther;
 }
 

@@ -48,6 +48,7 @@ class ClientNetwork {
   void lose_next_lease_response() { scripts_.push_back({Kind::kLease, Loss::kResponse}); }
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   void lose_next_login() { scripts_.push_back({Kind::kLogin, Loss::kRequest}); }
+  void lose_next_watch() { scripts_.push_back({Kind::kWatch, Loss::kRequest}); }
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
   std::size_t requests() const { return requests_; }   // sent by all clients
   std::size_t streams_opened() const { return streams_opened_; }
@@ -62,7 +63,7 @@ class ClientNetwork {
   class Connection;
   class Dialer;
   class Transport;
-  enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon, kLogin };
+  enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon, kLogin, kWatch };
   enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kResponseBody, kLateRequest };
   struct Script {
     Kind kind;

@@ -58,9 +58,9 @@ struct CallPolicy {
 
   Purpose purpose;
   TimePoint deadline;
-  // The silence before the first copy, and before any copy. Unset: as the purpose says.
+  // The silence before the first copy, if not the usual one, and the most before any copy.
   std::optional<std::chrono::nanoseconds> first_delay;
-  std::optional<std::chrono::nanoseconds> delay_max;
+  std::chrono::nanoseconds delay_max = std::chrono::nanoseconds::max();
   std::chrono::milliseconds pause_max{2000};  // after a failure
 };
 

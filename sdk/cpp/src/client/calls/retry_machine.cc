@@ -42,7 +42,7 @@ RetryMachine::Actions RetryMachine::step(const Event& event, TimePoint now) {
   actions.wake_at = std::min(policy_.deadline, retry_at_);
   if (attempts_.empty()) return actions;
   actions.wake_at = std::min(actions.wake_at, attempts_.back().probe_at);
-  for (const TimePoint due : {silent_since_ + delay_, silent_since_ + policy_.delay_max})
+  for (const TimePoint due : {silent_since_ + delay_, silent_since_ + policy_.overdue_after})
     if (due > now || event.kind == Event::Kind::kFailed) actions.wake_at = std::min(actions.wake_at, due);
   return actions;
 }
@@ -88,7 +88,7 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
   const std::uint64_t healthy = event.members.healthy;
   const bool member_silent = last.finding == Probes::Finding::kSilent;
   const bool failover = (member_silent || last.finding == Probes::Finding::kNoLeader) && (unused & healthy) != 0;
-  const bool overdue = now >= silent_since_ + policy_.delay_max;
+  const bool overdue = now >= silent_since_ + policy_.overdue_after;
   const bool early = (failover || now >= silent_since_ + delay_) && (copies_sent_ < policy_.early_copies || !last.sent);
   const bool free = !policy_.budgeted || failover || overdue || !last.sent || copies_sent_ < policy_.free_copies;
   if (policy_.copies == 0 && last.sent) {

@@ -20,10 +20,11 @@ struct RetryPolicy {
   // The copies that may be open beside the first attempt. With none, an attempt that was sent is awaited until its
   // member has been silent for `member_gone_after`, or the attempt itself for `silence_max`.
   std::size_t copies = 3;
-  int early_copies = std::numeric_limits<int>::max();  // further ones wait for `delay_max`
+  int early_copies = std::numeric_limits<int>::max();  // further ones wait until they are overdue
   int free_copies = 0;                                 // they need no retry budget
   BootClock::duration first_delay{};
   BootClock::duration delay_max{};
+  BootClock::duration overdue_after{};  // a copy after this much silence is always allowed
   BootClock::duration probe_after{};
   BootClock::duration probe_timeout{};  // of the first probe
   BootClock::duration member_gone_after{};

@@ -15,8 +15,8 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::seconds kReleaseInterval{5};  // the timeout of a background release, and the pause if it fails
-constexpr int kFailedReleasesMax = 30;   // then the next write or the end of the client releases the results
-constexpr int kClosingDelayDivisor = 4;  // allows three attempts, each of which can become a log entry
+constexpr int kFailedReleasesMax = 30;      // then the next write or the end of the client releases the results
+constexpr int kClosingReleaseAttempts = 3;  // each can become a log entry
 constexpr std::chrono::milliseconds kHurriedDelay{40};  // fits three attempts into the wait of a client's destructor
 
 // The member in use has probably stalled, and the process may be about to exit. The first call therefore moves on to
@@ -117,7 +117,7 @@ bool release_results_now(Core& core, const Limit& limit) {
   if (!ticket) return false;
   CallPolicy policy(Purpose::kCleanup, limit.deadline);
   policy.first_delay =
-      std::max<std::chrono::nanoseconds>((limit.deadline - BootClock::now()) / kClosingDelayDivisor, kHurriedDelay);
+      std::max<std::chrono::nanoseconds>((limit.deadline - BootClock::now()) / kClosingReleaseAttempts, kHurriedDelay);
   (void)run_blocking(wait_for(core, start_release(core, *ticket, policy)->ended.get_token(), limit));
   return true;
 }
