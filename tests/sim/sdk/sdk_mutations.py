@@ -68,8 +68,8 @@ TABLE = [
     Mutation("keepalive_sent_once", "a session expires although its client can reach a healthy member", SDK, [
         (SRC + "session/session_core.cc", "    if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);",
          "    if (!gone) return;"),
-        (SRC + "session/session_core.cc", "lease_request(method::kLeaseKeepAlive, lease_), paced",
-         "json_request(method::kLeaseKeepAlive, lease_body(lease_), Effect::kOnce), paced"),
+        (SRC + "session/session_core.cc", "lease_request(method::kLeaseKeepAlive, lease_),",
+         "json_request(method::kLeaseKeepAlive, lease_body(lease_), Effect::kOnce),"),
     ]),
     Mutation("no_requeue_after_reopening", "a waiter fails with the lease of a session that reopens", SDK, [
         (SRC + "lock/claim.cc", "    if (holds || ((*session)->held() && !source->requeues_after(holds.error()))) break;",
