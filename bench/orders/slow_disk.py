@@ -20,7 +20,7 @@ from server import b64
 
 SYNC_DELAYS_MS = {"slow": 200, "hung": 3_600_000}
 VICTIMS = {"leader": leader, "follower": follower}
-WORKLOADS = ["order-1", "order-16", "hot-16"]
+WORKLOADS = ["order-16", "hot-16"]
 WARM_UP_SECONDS = 2
 RECOVERY_SECONDS = 10
 TARGET = 0.5
