@@ -48,7 +48,7 @@ find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail 
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases conclave::yaml
   conclave::schema conclave::toml
   SOURCES ${client} ${writes} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
-          tests/close_process_test.cc tests/documents/locale_process_test.cc
+          tests/close_process_test.cc tests/documents/locale_process_test.cc tests/faults/stopping_member_process_test.cc
   SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
 set_property(TEST sdk_security_process_test sdk_batching_process_test sdk_close_process_test APPEND PROPERTY LABELS threads)
