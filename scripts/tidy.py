@@ -21,7 +21,7 @@ from tidy_cache import TidyCache
 
 BATCH_FILES = 24
 # These compile only after a header that the application chooses, so they are checked through the files that include them.
-DEPENDENT_HEADERS = {"asio.h"}
+DEPENDENT_HEADERS = {"asio.h", "asio_cancellation.h", "asio_executors.h", "asio_library.h", "asio_pending_calls.h"}
 USING_CHECK = "--checks=-*,misc-unused-using-decls"
 USING_DECLARATION = re.compile(r"\busing\s+(?!namespace\b)[\w:<>, ]+(operator[^;]+)?;")
 
