@@ -25,6 +25,7 @@ class HangingCheck : public ::testing::Test {
   // Its check blocks while `hangs_` is set, but at most for 15 s, so that a failing test ends.
   ServiceOptions service(std::string id, std::chrono::milliseconds timeout) {
     const auto check = [this] {
+      if (!hangs_) return Health::passing();
       ++running_;
       eventually([this] { return !hangs_; }, 15s);
       --running_;
@@ -42,7 +43,7 @@ class HangingCheck : public ::testing::Test {
     Registration registration = registry_->add(service("a", timeout)).or_throw();
     registration.wait_ready({.timeout = 10s}).or_throw();
     hangs_ = true;
-    EXPECT_TRUE(eventually([this] { return running_ == 1 && (std::this_thread::sleep_for(50ms), running_ == 1); }));
+    EXPECT_TRUE(eventually([this] { return running_ == 1; }));
     return registration;
   }
 
@@ -71,7 +72,7 @@ class HangingCheck : public ::testing::Test {
   }
 
   std::atomic<bool> hangs_{false};
-  std::atomic<int> running_{0};
+  std::atomic<int> running_{0};  // checks that hang
   testing::TestServer server_;
   const testing::LogCounter overdue_{"/services/orders/a: the health check has not returned within"};
   const testing::LogCounter waits_{"is waiting for a health check"};
