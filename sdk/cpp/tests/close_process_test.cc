@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/calls/call.h"
+#include "client/calls/pending_call.h"
 #include "client/core.h"
 #include "codec/codec.h"
 #include "conclave/async.h"
@@ -60,10 +60,10 @@ std::optional<Code> code_of(const Any& result) {
 
 class ClosingClient : public ::testing::Test {
  protected:
-  // Closing a client cancels each registered call, including one whose thread has not started it yet.
+  // A closed client cancels a call before its first step.
   std::vector<std::string> errors_of_call_canceled_before_start(internal::TimePoint deadline) const {
     std::vector<std::string> errors;
-    const auto call = std::make_shared<internal::Call>(
+    const auto call = std::make_shared<internal::PendingCall>(
         internal::Access::handle(client_)->core(),
         internal::Request{.method = internal::method::kRange, .body = R"({"key":"YQ=="})"},
         internal::CallPolicy(internal::Purpose::kApplication, deadline),

@@ -181,7 +181,6 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     return call.flight && (!call.flight->exchange || (*call.flight->exchange.*stage)());
   }
 
-  // The caller may hold the mutex of its Call, so no handler runs here.
   bool cancel(QueuedCall& call, bool only_unsent) CONCLAVE_EXCLUDES(mutex_) {
     const auto core = core_.lock();
     HttpDone dropped;  // these are destroyed after the mutex is released

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/calls/call.h"
 #include "client/calls/waits.h"
 #include "client/identity/once_call.h"
 #include "client/identity/settle.h"
@@ -122,16 +121,9 @@ std::shared_ptr<PendingCall> Core::start(Result<Request> request, const CallPoli
     done(fail(std::move(request.error())));
     return nullptr;
   }
-  std::unique_lock lock(mutex_);
-  const std::uint64_t number = ++last_number_;
-  lock.unlock();
   // The call keeps this object alive.
-  auto finished = [this, number, reporter, known = history_.known(), linearizable = request->linearizable,
+  auto finished = [this, reporter, known = history_.known(), linearizable = request->linearizable,
                    done = std::move(done)](const PendingCall& call, Result<Reply> reply) {
-    {
-      const std::scoped_lock forgetting(mutex_);
-      calls_.erase(number);
-    }
     metrics_.finished(call.report());
     if (on_call_ && reporter == Reporter::kCallbackThread)
       call_queue_->post(weak_call(this, &Core::tell, call.report()));
@@ -141,14 +133,9 @@ std::shared_ptr<PendingCall> Core::start(Result<Request> request, const CallPoli
   std::shared_ptr<PendingCall> call;
   if (OnceCall::serves(*request)) {
     call = std::make_shared<OnceCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
-  } else if (TaskCall::needs_login(*this, *request)) {
-    call = std::make_shared<TaskCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
   } else {
-    call = std::make_shared<Call>(shared_from_this(), std::move(*request), policy, std::move(finished));
+    call = std::make_shared<PendingCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
   }
-  lock.lock();
-  calls_.emplace(number, call);
-  lock.unlock();
   budget_.called(BootClock::now());
   call->start();
   return call;
@@ -243,18 +230,6 @@ bool Core::wait_idle(const Limit& limit) {
   return run_blocking(wait_until(*this, idle_, idle, limit)).has_value();
 }
 
-void Core::cancel_calls(bool background_too) {
-  std::vector<std::shared_ptr<PendingCall>> calls;
-  {
-    std::scoped_lock lock(mutex_);
-    for (const auto& [number, weak] : calls_) {
-      auto call = weak.lock();
-      if (call && (background_too || !call->survives_close())) calls.push_back(std::move(call));
-    }
-  }
-  for (const auto& call : calls) call->cancel(closed_error());
-}
-
 Status Core::close(const CallOptions& call) {
   if (forked()) return fail(forked_error());
   if (closed_.exchange(true)) return {};
@@ -269,8 +244,8 @@ Status Core::close(const CallOptions& call) {
       if (closer.first == kind) closer.second();
   };
   run(Closer::kImmediate);
-  cancel_calls(false);
-  run(Closer::kWaitsForHealthChecks);
+  closing_.request_stop();
+  run(Closer::kRunsApplicationCode);
   legacy_callbacks_->discard();
   if (on_own_thread()) return {};
   const Limit limit(call, call_timeout_);
@@ -292,8 +267,7 @@ void Core::shut_down() {
   if (!loop_->on_thread() && wait_idle(farewell) && !release_sent_) release_results_now(*this, farewell);
   flush_log();
   closed_ = true;
-  end_.request_stop();  // the calls that the shutdown itself cancels are not worth a warning
-  cancel_calls(true);
+  end_.request_stop();  // cancels all calls, without warnings
   probes_->end();
   if (login_) login_->end();
   if (secrets_) secrets_->stop();

@@ -145,7 +145,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::shared_ptr<void> busy();
 
   // Closers run in this order, because application code may be waiting for an object or a call that ends earlier.
-  enum class Closer : std::uint8_t { kImmediate, kWaitsForHealthChecks };
+  enum class Closer : std::uint8_t { kImmediate, kRunsApplicationCode };
   // `end` runs in close(), or inside this call if the client is already closed. Pass the result to forget_close() when
   // the object ends by itself.
   std::uint64_t on_close(std::function<void()> end, Closer kind = Closer::kImmediate);
@@ -156,6 +156,7 @@ class Core : public std::enable_shared_from_this<Core> {
   bool forked() const { return birthplace_.left(); }
   static Error forked_error();
   bool closed() const { return closed_ || forked(); }
+  std::stop_token close_token() const { return closing_.get_token(); }  // fires in close()
   // Background work is canceled too, and nothing more is logged.
   bool ended() const { return end_.stop_requested(); }
   std::stop_token end_token() const { return end_.get_token(); }
@@ -168,7 +169,6 @@ class Core : public std::enable_shared_from_this<Core> {
   friend WatchHub& watch_hub(Core& core);
   void tell(const CallReport& report);
   void flush_log();
-  void cancel_calls(bool background_too);
   bool wait_idle(const Limit& limit);
   bool on_own_thread() const;
 
@@ -207,6 +207,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::atomic<bool> stopped_{false};
   std::atomic<bool> release_sent_{false};  // by close(), so the destructor sends no other
   std::atomic<bool> warned_{false};
+  std::stop_source closing_;
   std::stop_source end_;
   std::atomic<int> busy_{0};
   Condition idle_;
@@ -214,7 +215,6 @@ class Core : public std::enable_shared_from_this<Core> {
   std::mutex mutex_;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, std::pair<Closer, std::function<void()>>> closers_;
-  std::map<std::uint64_t, std::weak_ptr<PendingCall>> calls_;
 
   const std::unique_ptr<Firing> firing_ = platform().start_firing();
   const std::unique_ptr<Loop> loop_ = platform().start_loop("conclave-timer");  // its thread may use all of the above

@@ -172,7 +172,7 @@ class Registry::Impl {
         registry(std::make_shared<internal::RegistryCore>(handle->core(), options.ttl)) {
     if (handle->core()->closed()) return;  // add() tells
     closer_ = handle->core()->on_close([registry = registry] { registry->end("the client was closed"); },
-                                       internal::Core::Closer::kWaitsForHealthChecks);
+                                       internal::Core::Closer::kRunsApplicationCode);  // the checks' destructors
   }
   ~Impl() {
     if (handle->core()->forked()) return;

@@ -49,7 +49,7 @@ void OnceCall::finish(Result<Reply> result) {
   if (result) result->uncertain = result->uncertain || uncertain_;
   if (!result && uncertain_) result.error().outcome = Outcome::kMayHaveHappened;
   release_results_when_idle(*core_);
-  TaskCall::finish(std::move(result));
+  PendingCall::finish(std::move(result));
 }
 
 Task<Result<Reply>> OnceCall::run() {
@@ -95,8 +95,8 @@ Task<Result<Step>> OnceCall::await_identity(Ticket* ticket) {
       Status confirmed = co_await confirm_id(*ticket);
       if (!confirmed) co_return fail(std::move(confirmed.error()));
     } else if (changed.stop_possible()) {
-      const Status waited = co_await wait_for(*core_, changed, Limit(policy_.deadline, cancelled_.get_token()));
-      if (!waited && waited.error().code != Code::kDeadlineExceeded) co_return fail(why_cancelled());
+      const Status waited = co_await wait_for(*core_, changed, Limit(policy_.deadline, cancellation_.token()));
+      if (!waited && waited.error().code != Code::kDeadlineExceeded) co_return fail(cancellation_.error());
       if (!waited) co_return fail(identity_timeout(*core_));
     }
     changed = identity.changed().next();  // before the next look at the state
@@ -133,8 +133,9 @@ Task<Status> OnceCall::confirm_id(const Ticket& ticket) {
   Identity& identity = core_->identity();
   const auto reply = co_await send(abandon_request(ticket), policy_);
   Status confirmed = record_abandonment(identity, ticket, reply);
-  const bool unanswered = !confirmed && (cancelled_.stop_requested() || confirmed.error().code == Code::kUnavailable ||
-                                         confirmed.error().code == Code::kDeadlineExceeded);
+  const bool unanswered =
+      !confirmed && (cancellation_.token().stop_requested() || confirmed.error().code == Code::kUnavailable ||
+                     confirmed.error().code == Code::kDeadlineExceeded);
   identity.end_confirming(!unanswered);
   if (unanswered) {
     mark_not_applied(confirmed.error());

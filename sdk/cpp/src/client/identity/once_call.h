@@ -1,22 +1,22 @@
 // A put, delete, transaction, grant or revocation. If the cluster supports exactly-once writes, it is sent with the
-// client's identity and repeated like a read. Otherwise it is an ordinary Call.
+// client's identity and repeated like a read. Otherwise it is sent as it is.
 //
 // For registration_request(), it ends as soon as the client knows which of the two applies.
 #pragma once
 
 #include <optional>
 
-#include "client/calls/task_call.h"
+#include "client/calls/pending_call.h"
 #include "client/identity/envelope.h"
 #include "client/identity/identity.h"
 
 namespace conclave::inline v1::internal {
 
-class OnceCall final : public TaskCall {
+class OnceCall final : public PendingCall {
  public:
   static bool serves(const Request& request);
 
-  using TaskCall::TaskCall;
+  using PendingCall::PendingCall;
 
  private:
   Task<Result<Reply>> run() override;
