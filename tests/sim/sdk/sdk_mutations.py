@@ -125,7 +125,7 @@ TABLE = [
          "  refuse_all({.code = Code::kInternal, .outcome = Outcome::kNeverWorks, .message = \"a message is too large\"});"),
     ]),
     Mutation("timeout_blames_member", "a caller's deadline marks a healthy member as failed", SDK, [
-        (SRC + "client/calls/transmit.cc", "core_.connection().unanswered(attempt.endpoint, attempt.started_at);",
+        (SRC + "client/calls/pending_call.cc", "core_.connection().unanswered(attempt.endpoint, attempt.started_at);",
          "core_.endpoints().bad(attempt.endpoint, \"timed out\", attempt.started_at);"),
     ]),
     Mutation("refused_copy_is_final", "without retry budget, a read on a silent connection is never repeated", SCENARIOS, [

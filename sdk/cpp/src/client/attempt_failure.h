@@ -34,8 +34,8 @@ struct AttemptFailure {
 // `insists`: see RetryPolicy.
 AttemptFailure classify_failure(Core& core, std::size_t member, const Request& request, bool insists,
                                 const HttpReply& reply);
-AttemptFailure foreign_response(Core& core,
-                                std::size_t member);  // from another cluster; logs it and marks the member as failed
+// A response from another cluster. Logs it and marks the member as failed.
+AttemptFailure foreign_response(Core& core, std::size_t member);
 AttemptFailure aborted_attempt(Core& core, std::size_t member, bool unsent);
 
 Error expired_before_sending();

@@ -1,12 +1,233 @@
 #include "client/calls/pending_call.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "client/calls/retry_machine.h"
+#include "client/calls/waits.h"
 #include "client/core.h"
+#include "client/identity/envelope.h"
+#include "client/login.h"
+#include "codec/codec.h"
 #include "runtime/inline_strand.h"
+#include "runtime/random.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
+
+bool is_success(const Json& response, const Request& request) {
+  if (has_header(response)) return !decode_error(response);
+  return request.method.headerless_field != nullptr && response.is_object() &&
+         response.members().size() == (response.has(request.method.headerless_field) ? 1U : 0U);
+}
+
+bool is_interrupted(const Core& core, const CallPolicy& policy, const Cancellation& cancellation) {
+  return cancellation.token().stop_requested() || core.ended() || (core.closed() && !policy.survives_close());
+}
+
+// A login that has reached no member is followed by another, after the back-off of Login.
+Task<Status> await_login(Core& core, const Request& request, CallPolicy policy, const Cancellation& cancellation) {
+  while (core.login()->needed() && !is_interrupted(core, policy, cancellation)) {
+    const auto refusal = std::make_shared<HttpReply>();
+    std::stop_source ended;
+    core.login()->get(false, [refusal, ended](Authorization::Answer answer) mutable {
+      if (answer.refusal) *refusal = std::move(*answer.refusal);
+      ended.request_stop();
+    });
+    const Status waited = co_await wait_for(core, ended.get_token(), Limit(policy.deadline, cancellation.token()));
+    const std::size_t member = core.endpoints().choose(0);
+    if (!waited && waited.error().code == Code::kDeadlineExceeded) co_return fail(login_timeout(core, member));
+    if (waited && refusal->status != 0) co_return fail(classify_failure(core, member, request, false, *refusal).error);
+  }
+  co_return Status();
+}
+
+// Passes work from other threads to a task: at most one piece for each attempt and each probe.
+struct CallInbox {
+  void push(Executor::Work work) CONCLAVE_EXCLUDES(mutex) {
+    {
+      const MutexGuard lock(mutex);
+      waiting.push_back(std::move(work));
+    }
+    arrived.notify();
+  }
+
+  std::vector<Executor::Work> take() CONCLAVE_EXCLUDES(mutex) {
+    const MutexGuard lock(mutex);
+    return std::exchange(waiting, {});
+  }
+
+  Condition arrived;
+  AnnotatedMutex mutex;
+  std::vector<Executor::Work> waiting CONCLAVE_GUARDED_BY(mutex);
+};
+
+// Performs the actions of a RetryMachine. Only its task uses it; work that reaches the inbox later never runs.
+class Transmission {
+ public:
+  Transmission(Core& core, const Request& request, const CallPolicy& policy)
+      : core_(core),
+        request_(request),
+        policy_(choose_retry_policy(request, policy, core.tuning(), BootClock::now())) {}
+
+  Task<Result<Reply>> run(const CallPolicy& policy, const Cancellation& cancellation, CallReport& report) {
+    while (!result_) {
+      const std::stop_token arrived = inbox_->arrived.next();
+      if (const auto work = inbox_->take(); !work.empty()) {
+        for (auto next = work.begin(); next != work.end() && !result_; ++next) (*next)();
+      } else if (is_interrupted(core_, policy, cancellation)) {
+        result_ = fail(cancellation.error());
+      } else if (BootClock::now() >= wake_at_) {
+        step({});
+      } else {
+        (void)co_await wait_for(core_, arrived, Limit(wake_at_, cancellation.token()));
+      }
+    }
+    for (const Attempt& attempt : machine_.attempts()) {
+      close(attempt);
+      if (!*result_ || attempt.started_at < answered_sent_at_)
+        core_.connection().unanswered(attempt.endpoint, attempt.started_at);
+    }
+    report.attempts += attempts_;
+    if (attempts_ > 0) report.endpoint = core_.endpoints().url(endpoint_);
+    co_return std::move(*result_);
+  }
+
+  bool uncertain() const { return uncertain_ && request_.effect != Effect::kNone; }
+  TimePoint answered_sent_at() const { return answered_sent_at_; }  // of the last attempt that got a reply
+
+ private:
+  using Actions = RetryMachine::Actions;
+  using Event = RetryMachine::Event;
+
+  void step(Event event) {
+    const TimePoint now = BootClock::now();
+    event.members = core_.endpoints().ranking();
+    event.random = random_number();
+    for (Attempt& attempt : machine_.attempts()) {
+      attempt.sent = attempt.exchange->sent();
+      // TCP reports progress for a while after any request.
+      attempt.transferring = attempt.exchange->transferring() &&
+                             (attempt.exchange->responding() || now >= attempt.started_at + policy_.probe_after);
+    }
+    event.held_up = attempts_ > 0 && core_.endpoints().backlogged();
+    event.has_budget = attempts_ > 0 && core_.budget().available(now);
+    const Actions actions = machine_.step(event, now);
+    wake_at_ = actions.wake_at;
+    if (actions.uses_budget) core_.budget().take(now);
+    if (actions.replaced) close(*actions.replaced);
+    if (actions.end == Actions::End::kTimedOut) last_error_ = timeout_error();
+    if (actions.end == Actions::End::kOverBudget)
+      last_error_.message += last_error_.detail.retry_note = " (not retried: too many retries in this minute)";
+    if (actions.end != Actions::End::kNo) result_ = fail(std::move(last_error_));
+    if (result_ || machine_.attempts().empty()) return;
+    Attempt& last = machine_.attempts().back();
+    const bool unsent = actions.abort != Actions::Abort::kNo && last.exchange->cancel_unsent();
+    if (unsent || (actions.abort == Actions::Abort::kAlways && last.exchange->cancel()))
+      return failed(last.id, aborted_attempt(core_, last.endpoint, unsent));
+    if (actions.send != Actions::Send::kNo) last.exchange = post(last, actions.send == Actions::Send::kOnNewConnection);
+    if (!actions.probe) return;
+    const auto probed = [this, inbox = inbox_, id = last.id](Probes::Finding finding) {
+      inbox->push([this, id, finding] { step({.kind = Event::Kind::kProbed, .attempt = id, .finding = finding}); });
+    };
+    core_.connection().suspect(last.endpoint, last.started_at, last.sent, last.probe_timeout, probed);
+  }
+
+  std::shared_ptr<Exchange> post(const Attempt& attempt, bool new_connection) {
+    HttpDone done = [this, inbox = inbox_, id = attempt.id](HttpReply reply) {
+      inbox->push([this, id, reply = std::move(reply)] { on_reply(id, reply); });
+    };
+    endpoint_ = attempt.endpoint;
+    if (++attempts_ == 1) return core_.batching().post(endpoint_, request_, std::move(done));
+    const auto member = core_.endpoints().member(endpoint_);  // a repeated request must not share the fate of others
+    if (new_connection) member->forget_idle();
+    return member->post(request_.method, renewed_body(request_, core_.identity()), !policy_.repeatable,
+                        std::move(done));
+  }
+
+  void on_reply(int id, const HttpReply& reply) {
+    const Attempt* const attempt = machine_.find(id);
+    if (attempt == nullptr) return;
+    Endpoints& endpoints = core_.endpoints();
+    endpoint_ = attempt->endpoint;
+    answered_sent_at_ = attempt->started_at;
+    if (reply.status == kHttpOk && reply.failure.empty()) {
+      auto json = Json::parse_response(reply.body);
+      if (json && !endpoints.belongs(endpoint_, header_cluster(*json), answered_sent_at_))
+        return failed(id, foreign_response(core_, endpoint_));
+      if (json && is_success(*json, request_)) return succeeded(id, std::move(*json));
+    }
+    AttemptFailure failure = classify_failure(core_, endpoint_, request_, policy_.insists, reply);
+    if (failure.evidence == AttemptFailure::Evidence::kHealthy) endpoints.good(endpoint_);
+    if (failure.evidence == AttemptFailure::Evidence::kFailed) {
+      if (failure.retry != AttemptFailure::Retry::kNever && !reply.local)
+        endpoints.set_last_error(endpoint_, failure.error);
+      endpoints.bad(endpoint_, failure.error.message);
+    }
+    failed(id, std::move(failure));
+  }
+
+  void succeeded(int id, Json json) {
+    const bool wrote = request_.effect != Effect::kNone;
+    core_.endpoints().good(endpoint_);
+    if (request_.batchable) core_.endpoints().measured({endpoint_, wrote, answered_sent_at_});
+    if (wrote) core_.leader_search().wrote(endpoint_, decode_header(json).raft_term);
+    std::erase_if(machine_.attempts(), [id](const Attempt& open) { return open.id == id; });
+    result_ =
+        Reply{.json = std::move(json), .endpoint = core_.endpoints().url(endpoint_), .sent_at = answered_sent_at_};
+  }
+
+  void failed(int id, AttemptFailure failure) {
+    uncertain_ = uncertain_ || failure.may_have_happened;
+    last_error_ = std::move(failure.error);
+    step({Event::Kind::kFailed, id, failure.retry, failure.may_have_happened});
+  }
+
+  void close(const Attempt& attempt) {
+    if (attempt.exchange->cancel_unsent()) return;
+    uncertain_ = true;
+    attempt.exchange->cancel();
+  }
+
+  // An earlier error explains more, unless the last attempt had a fair chance.
+  Error timeout_error() {
+    if (attempts_ == 0) return expired_before_sending();
+    const std::vector<Attempt>& open = machine_.attempts();
+    const bool awaited = !open.empty() && open.back().id == attempts_ && open.back().sent;
+    const bool had_chance = awaited && policy_.deadline - open.back().started_at >= policy_.probe_after;
+    if (!had_chance && !last_error_.message.empty()) return last_error_;
+    if (std::ranges::none_of(open, &Attempt::sent)) return connect_timeout(core_, endpoint_);
+    return response_timeout(core_, endpoint_);
+  }
+
+  Core& core_;
+  const Request& request_;
+  const RetryPolicy policy_;
+  const std::shared_ptr<CallInbox> inbox_ = std::make_shared<CallInbox>();
+  RetryMachine machine_{policy_};
+  TimePoint wake_at_{};
+  int attempts_ = 0;
+  std::size_t endpoint_ = 0;  // of the last attempt that began or ended
+  TimePoint answered_sent_at_{};
+  Error last_error_;
+  bool uncertain_ = false;  // an attempt without a response may have taken effect
+  std::optional<Result<Reply>> result_;
+};
+
+}  // namespace
+
+void Cancellation::request(Error why) {
+  if (claimed_.test_and_set()) return;
+  why_ = std::move(why);
+  source_.request_stop();
+}
+
+Error Cancellation::error() const { return source_.stop_requested() ? why_ : Core::closed_error(); }
 
 PendingCall::PendingCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done)
     : core_(std::move(core)), request_(std::move(request)), policy_(policy), done_(std::move(done)) {
@@ -23,6 +244,30 @@ void PendingCall::finish(Result<Reply> result) {
   if (!result) report_.error = result.error();
   report_.duration = BootClock::now() - started_at_;
   std::exchange(done_, nullptr)(*this, std::move(result));
+}
+
+Task<Result<Reply>> PendingCall::send(Request request, CallPolicy policy) {
+  Login* const login = request.method.needs_login ? core_->login() : nullptr;
+  bool uncertain = false;
+  Result<Reply> reply;
+  for (bool renewed = false;; renewed = true) {
+    Status ready;
+    if (login != nullptr && login->needed() && BootClock::now() < policy.deadline)
+      ready = co_await await_login(*core_, request, policy, cancellation_);
+    if (!ready) {
+      reply = fail(std::move(ready.error()));
+      break;
+    }
+    Transmission transmission(*core_, request, policy);
+    reply = co_await transmission.run(policy, cancellation_, report_);
+    uncertain = uncertain || transmission.uncertain();
+    if (reply || login == nullptr || renewed || !Login::concerns(reply.error())) break;
+    if (!login->renew(transmission.answered_sent_at()))
+      (void)co_await pause_for(*core_, kTokenSpreads, Limit(policy.deadline, cancellation_.token()));
+  }
+  if (reply) reply->uncertain = uncertain;
+  if (!reply && uncertain) reply.error().outcome = Outcome::kMayHaveHappened;
+  co_return reply;
 }
 
 }  // namespace conclave::inline v1::internal

@@ -1,12 +1,32 @@
-// A call that has been passed to Core::start(). It runs as a task, in whichever thread ends its wait.
+// A call that has been passed to Core::start(). It runs as a task, in whichever thread ends its wait, until it
+// succeeds, fails permanently or times out. This is where an error gets its outcome.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
+#include <stop_token>
 
-#include "client/calls/transmit.h"
+#include "client/calls/request.h"
+#include "conclave/call_report.h"
+#include "runtime/task.h"
 
 namespace conclave::inline v1::internal {
+
+class Core;
+
+// A stop request with its error. Thread-safe; the first request counts.
+class Cancellation {
+ public:
+  void request(Error why);
+  std::stop_token token() const { return source_.get_token(); }
+  Error error() const;  // Core::closed_error() without a request, because the client's end also interrupts a wait
+
+ private:
+  std::atomic_flag claimed_;
+  Error why_;  // published by the stop request
+  std::stop_source source_;
+};
 
 // Sends one request; a subclass may send several. Thread-safe.
 class PendingCall : public std::enable_shared_from_this<PendingCall> {
@@ -25,9 +45,8 @@ class PendingCall : public std::enable_shared_from_this<PendingCall> {
  protected:
   virtual Task<Result<Reply>> run() { return send(std::move(request_), policy_); }
   virtual void finish(Result<Reply> result);
-  Task<Result<Reply>> send(Request request, const CallPolicy& policy) {
-    return transmit(*core_, std::move(request), policy, cancellation_, report_);
-  }
+  // Logs in if necessary, and once more if a member rejects the token. Adds the attempts to the report.
+  Task<Result<Reply>> send(Request request, CallPolicy policy);
 
   const std::shared_ptr<Core> core_;
   Request request_;

@@ -1,4 +1,4 @@
-// Decides when and where a call is sent. It has no clock, timer, mutex or I/O; transmit() performs its actions.
+// Decides when and where a call is sent. It has no clock, timer, mutex or I/O; PendingCall performs its actions.
 //
 // The rule: without progress, send a copy on a new connection to the next endpoint, and double the delay. An attempt
 // that fails is replaced. See docs/internals/adr/0013-one-retry-rule.md.
