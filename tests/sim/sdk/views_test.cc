@@ -132,6 +132,45 @@ TEST(Scenario, AViewIsStaleForAsLongAsItsOnlyMemberDoesNotApply) {
   });
 }
 
+// By the first lag check, the member knows of its stall. It refuses the read at once, but keeps its streams.
+TEST(Scenario, AViewDoesNotTrustAMemberThatRefusesItsLagCheck) {
+  for (const std::size_t endpoints : {1U, 3U}) {
+    play_on_three([endpoints](Simulation& sim, const Client& client) {
+      use_members(client, endpoints);
+      const BothViews views(client);
+      sim.members->impair(0, Members::Defect::kHungLog);
+      sim.members->write({{"other", ""}});
+      sim.scheduler.run_for(15s);
+      sim.members->write({{"/services/pay/new", R"({"v":1,"address":"h","port":1})"}});
+      const std::size_t requests = sim.network.requests();
+      sim.scheduler.run_for(30s);
+      EXPECT_LT(sim.network.requests() - requests, 45U);
+      if (endpoints == 1) {
+        EXPECT_GT(views.discovery.staleness(), 30s);
+      } else {
+        EXPECT_EQ(views.discovery.snapshot()->instances.size(), 1U);
+        EXPECT_EQ(views.discovery.staleness(), 0ms);
+      }
+    });
+  }
+}
+
+TEST(Scenario, OneRefusedLagCheckDoesNotDisturbAView) {
+  play([](Simulation& sim, const Client& client) {
+    const auto view = Discovery::open(client, {.service = "pay"}).or_throw();
+    ASSERT_TRUE(view.wait_ready());
+    sim.scheduler.run_for(7s);  // its streams have been merged
+    const std::size_t streams = sim.network.streams_opened();
+    sim.network.refuse_next_read();
+    EXPECT_FALSE(sim.scheduler.run_until([&] { return view.staleness() > 0ms; }, 6s));
+    EXPECT_EQ(sim.network.streams_opened(), streams);
+
+    sim.network.refuse_next_read();
+    sim.network.refuse_next_read();
+    EXPECT_TRUE(sim.scheduler.run_until([&] { return view.staleness() > 0ms; }, 7s));
+  });
+}
+
 TEST(Scenario, AViewIsFreshAgainAfterALostLagCheckAndLostStreams) {
   for (int streams = 1; streams <= 3; ++streams) {
     play([streams](Simulation& sim, const Client& client) {

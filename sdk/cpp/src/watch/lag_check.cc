@@ -1,6 +1,7 @@
 #include "watch/lag_check.h"
 
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "client/login.h"
@@ -11,17 +12,20 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-// A refusal counts too, or a view without permission for the key would stay stale after the member has recovered.
-// A rejected token proves nothing, and is renewed for the next check.
-bool is_served_read(Core& core, const HttpReply& reply, TimePoint sent_at) {
+// Returns nothing if the reply proves neither. That includes a rejected token, which is renewed for the next check.
+// A final error counts as served, or a view without permission for the key would stay stale after the member has
+// recovered.
+std::optional<bool> shows_lag(Core& core, const HttpReply& reply, TimePoint sent_at) {
   const auto json = Json::parse(reply.body);
-  if (!json || reply.local) return false;
+  if (!json || reply.local) return std::nullopt;
   const auto error = decode_error(*json);
-  if (error && core.login() != nullptr && Login::concerns(*error)) {
+  if (!error) return has_header(*json) ? std::optional(false) : std::nullopt;
+  if (core.login() != nullptr && Login::concerns(*error)) {
     core.login()->renew(sent_at);
-    return false;
+    return std::nullopt;
   }
-  return error ? error->code != Code::kUnavailable && error->code != Code::kDeadlineExceeded : has_header(*json);
+  return error->code == Code::kUnavailable || error->code == Code::kDeadlineExceeded ||
+         error->detail.cause == ErrorCause::kMemberCannotServe;
 }
 
 // Also ends the request if the client ends first.
@@ -34,17 +38,19 @@ struct PendingRead {
   const std::shared_ptr<Exchange> exchange;
 };
 
-}  // namespace
-
-void check_lag(Core& core, std::size_t endpoint, const std::function<void(Core&, bool lags)>& then) {
+void read_until(Core& core, std::size_t endpoint, TimePoint deadline, bool confirm, const LagChecked& then) {
   Result<Request> request = core.history().probe(false);
   if (!request) return;
-  const auto on_reply = [then, sent_at = BootClock::now()](Core& alive, const HttpReply& reply) {
-    if (is_served_read(alive, reply, sent_at)) then(alive, false);
+  const auto on_reply = [=, sent_at = BootClock::now()](Core& alive, const HttpReply& reply) {
+    const auto lags = shows_lag(alive, reply, sent_at);
+    if (!lags) return;
+    const TimePoint again_at = deadline - kLagMax / 2;  // an election or a burst of load causes brief refusals
+    if (!*lags || !confirm || BootClock::now() >= again_at) return then(alive, *lags);
+    const auto again = [endpoint, then](Core& later) { read_until(later, endpoint, after(kLagMax / 2), false, then); };
+    alive.loop().at(again_at, weak_call(&alive, again));
   };
   const auto read = std::make_shared<PendingRead>(core.endpoints().member(endpoint)->post(
       request->method, std::move(request->body), false, weak_call(&core, on_reply)));
-  const TimePoint deadline = after(kLagMax);
   const auto on_deadline = [then, read, deadline](Core& alive) {
     // If this process was paused or is overloaded, the response may be waiting to be read.
     const bool attentive = BootClock::now() < deadline + alive.tuning().call_quiet && !alive.endpoints().backlogged();
@@ -52,6 +58,12 @@ void check_lag(Core& core, std::size_t endpoint, const std::function<void(Core&,
     if (read->exchange->cancel() && sent && attentive) then(alive, true);
   };
   core.loop().at(deadline, weak_call(&core, on_deadline));
+}
+
+}  // namespace
+
+void check_lag(Core& core, std::size_t endpoint, bool confirm, const LagChecked& then) {
+  read_until(core, endpoint, after(kLagMax), confirm, then);
 }
 
 }  // namespace conclave::inline v1::internal

@@ -16,9 +16,11 @@ namespace conclave::inline v1::internal {
 constexpr std::chrono::seconds kLagCheckInterval{5};
 constexpr std::chrono::seconds kLagMax{2};
 
-// Sends one read to `endpoint`. `then` runs on a transport thread or inside this call if the member responds, and on
-// the timer thread, with `lags` set, if it has not within kLagMax. It does not run if the result proves neither, as
-// after a connection failure.
-void check_lag(Core& core, std::size_t endpoint, const std::function<void(Core&, bool lags)>& then);
+using LagChecked = std::function<void(Core&, bool lags)>;
+
+// Sends a read to `endpoint`, and with `confirm` a second one if the first is refused early. `lags` is set unless the
+// member has served one within kLagMax. `then` runs on a transport thread, the timer thread or inside this call. It
+// does not run if the result says nothing about the member, as after a connection failure.
+void check_lag(Core& core, std::size_t endpoint, bool confirm, const LagChecked& then);
 
 }  // namespace conclave::inline v1::internal

@@ -180,11 +180,12 @@ void StreamPlan::mark_suspects() {
 bool StreamPlan::on_lag_check(Actions& actions, std::size_t endpoint, TimePoint sent_at, bool lags) {
   const auto carriers = carriers_where([&](const Carrier& one) { return one.endpoint == endpoint && one.carried > 0; });
   // A large message can fill a slow link, and would start again on another stream.
-  const auto is_transferring = [sent_at](const Carrier* carrier) { return carrier->transfer_at > sent_at; };
+  const TimePoint since = std::min(sent_at, BootClock::now() - kLagMax);  // a refusal ends the check sooner
+  const auto is_transferring = [since](const Carrier* carrier) { return carrier->transfer_at > since; };
   if (carriers.empty() || (lags && std::ranges::any_of(carriers, is_transferring))) return false;
   const bool lagged = std::exchange(failed_lag_checks_, lags ? failed_lag_checks_ + 1 : 0) > 0;
   const bool moves = std::has_single_bit(failed_lag_checks_);  // new streams add load if all members are behind
-  if (lags && !moves) lag_check_at_ = BootClock::now();
+  if (lags && !moves) lag_check_at_ = lag_check_ends_at_;
   for (Carrier* carrier : carriers) {
     if (moves) carrier->must_move = true;
     for (const auto& weak : carrier->watches.confirmed())
@@ -193,7 +194,7 @@ bool StreamPlan::on_lag_check(Actions& actions, std::size_t endpoint, TimePoint 
   if (lagged != lags) {
     core_.log(lags ? LogLevel::kWarning : LogLevel::kInfo,
               "watch stream to " + core_.endpoints().url(endpoint) +
-                  (lags ? " may be missing changes: a linearizable read timed out" : " is up to date"));
+                  (lags ? " may be missing changes: a linearizable read failed or timed out" : " is up to date"));
   }
   return moves;
 }
@@ -314,6 +315,7 @@ void StreamPlan::run_due(Actions& actions) {
   if (lag_check_at_ > now) return;
   for (const auto& [id, carrier] : carriers_)
     if (carrier->carried > 0) actions.check_lag |= endpoint_bit(carrier->endpoint);
+  actions.lagged = failed_lag_checks_ > 0;
   lag_check_at_ = actions.check_lag == 0 ? kNever : now + kLagCheckInterval;
   lag_check_ends_at_ = now + kLagMax;
 }

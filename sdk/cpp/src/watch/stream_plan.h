@@ -46,6 +46,7 @@ class StreamPlan {
     std::vector<std::shared_ptr<Stream>> cancel = {};
     std::vector<std::size_t> probe = {};  // endpoints
     std::uint64_t check_lag = 0;          // a bit for each endpoint
+    bool lagged = false;                  // the previous lag check failed
     std::shared_ptr<const Carrier> open = nullptr;
     Watches watches = {};  // for `open`
     Watches held = {};     // must not be destroyed earlier

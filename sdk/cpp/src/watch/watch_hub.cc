@@ -75,7 +75,7 @@ void WatchHub::run(const StreamPlan::Actions& actions) {
     if (stream) stream->cancel();
   for (const std::size_t endpoint : actions.probe) probe(endpoint);
   for (const std::size_t endpoint : endpoint_indexes(actions.check_lag)) {
-    check_lag(core_, endpoint, [endpoint, sent_at = BootClock::now()](Core& core, bool lags) {
+    check_lag(core_, endpoint, !actions.lagged, [endpoint, sent_at = BootClock::now()](Core& core, bool lags) {
       watch_hub(core).on_lag_check(endpoint, sent_at, lags);
     });
   }
@@ -111,7 +111,7 @@ void WatchHub::on_lag_check(std::size_t endpoint, TimePoint sent_at, bool lags) 
   if (!leave) return;
   // Behind a load balancer, a new connection may reach another member.
   if (core_.endpoints().size() == 1) return core_.endpoints().member(endpoint)->forget_idle();
-  core_.endpoints().bad(endpoint, "a linearizable read timed out", sent_at);
+  core_.endpoints().bad(endpoint, "a linearizable read failed or timed out", sent_at);
 }
 
 void WatchHub::probe(std::size_t endpoint) {

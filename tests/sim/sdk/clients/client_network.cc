@@ -126,7 +126,11 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
       ++network_.streams_opened_;
     }
     if (std::string_view(request.path).ends_with("/batch") && request.head != "{}") network_.journal_.count("batch");
-    choose_faults(request);
+    ++network_.requests_;
+    const Kind kind = kind_of(request.path, request.head);
+    const Loss loss = network_.scripted_loss(kind);
+    if (loss == Loss::kRefusal) return refuse();
+    choose_faults(kind, loss);
     tail_sent_ = false;
     RequestHead head = head_of(*exchange_);
     if (head.path.starts_with("/v3/once/") && members_.now() < process_.once_routes_from) head.path = "/v3/hidden";
@@ -135,13 +139,17 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     if (exchange_->tail_ready()) finish();
   }
 
-  void choose_faults(const internal::StreamRequest& request) {
+  void refuse() {
+    tail_sent_ = true;
+    const std::string error = R"({"code":14,"message":"etcdserver: leader changed"})";
+    to_client({.status = 503, .bytes = error, .end = ResponsePart::End::kComplete}, {});
+  }
+
+  void choose_faults(Kind kind, Loss loss) {
     const MessageFaults& faults = network_.faults;
-    ++network_.requests_;
     request_delayed_ = drop_response_ = false;
     response_delay_ = {};
-    const Kind kind = kind_of(request.path, request.head);
-    if (const Loss loss = network_.scripted_loss(kind); loss != Loss::kNone) {
+    if (loss != Loss::kNone) {
       if (loss == Loss::kResponseBody) to_client({.status = internal::kHttpOk}, {});
       scripted_ = downstream_cut_ = true;
       upstream_cut_ = loss == Loss::kRequest;

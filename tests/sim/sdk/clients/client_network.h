@@ -49,6 +49,7 @@ class ClientNetwork {
   void lose_next_abandonment() { scripts_.push_back({Kind::kAbandon, Loss::kRequest}); }
   void lose_next_login() { scripts_.push_back({Kind::kLogin, Loss::kRequest}); }
   void lose_next_watch() { scripts_.push_back({Kind::kWatch, Loss::kRequest}); }
+  void refuse_next_read() { scripts_.push_back({Kind::kRange, Loss::kRefusal}); }  // with an error, as in an election
   Time last_arrival() const { return last_arrival_; }  // of the requests that have been sent
   std::size_t requests() const { return requests_; }   // sent by all clients
   std::size_t streams_opened() const { return streams_opened_; }
@@ -64,7 +65,7 @@ class ClientNetwork {
   class Dialer;
   class Transport;
   enum class Kind : std::uint8_t { kOther, kRange, kTxn, kLease, kAbandon, kLogin, kWatch };
-  enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kResponseBody, kLateRequest };
+  enum class Loss : std::uint8_t { kNone, kRequest, kResponse, kResponseBody, kLateRequest, kRefusal };
   struct Script {
     Kind kind;
     Loss loss;
