@@ -191,6 +191,30 @@ TEST(Scenario, AHolderThatHasWaitedCanCommitTheLargestTransaction) {
   });
 }
 
+// Without the ready key, the participant that is back would count for the next round.
+TEST(Scenario, ARepeatedLeaveDoesNotEndARoundIntoWhichARestoreHasReturnedAParticipant) {
+  play([](Simulation& sim, const Client& client) {
+    const Acquire<conclave::Presence> enter = [](const Session& session, auto done) {
+      nonblocking::enter(conclave::DoubleBarrier(session, "rounds", 2), {}, std::move(done));
+    };
+    Queued<conclave::Presence> first(sim, long_session(client), enter);
+    Queued<conclave::Presence> second(sim, long_session(client), enter);
+    conclave::Presence last = second.await().or_throw();
+    sim.members->back_up();
+    ASSERT_TRUE(first.await());  // its destructor leaves
+    sim.scheduler.run_for(100ms);
+
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->restore(false); });
+    (void)last.leave({.timeout = 10s});  // it fails if the client notices the restore first
+    const auto changes = sim.history().changes("rounds/waiters/");
+    ASSERT_EQ(sim.members->histories().size(), 2U);
+    ASSERT_GE(changes.size(), 3U);
+    EXPECT_EQ(changes[2]->key, changes[1]->key);
+    EXPECT_NE(sim.history().find("rounds/ready", changes[2]->revision), nullptr);
+  });
+}
+
 void delete_key_of(Simulation& sim, const std::string& name) {
   const auto keys = sim.history().range(name + "/", sim.history().revision());
   ASSERT_EQ(keys.size(), 1U);

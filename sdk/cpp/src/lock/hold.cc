@@ -172,9 +172,9 @@ Task<Status> Hold::remove(const Holds& holds, const std::vector<Op>& also, Limit
   if (!sent) co_return fail(std::move(sent.error()));
   for (const auto& hold : holds) hold->removed_ = true;
   const auto deleted = [](const OpResult& one) { return one.txn() == nullptr || one.txn()->succeeded; };
+  const bool existed = holds.size() > 1 ? std::ranges::all_of(sent->result.results, deleted) : sent->result.succeeded;
   // After an attempt without a response, a missing key is most likely that attempt's doing.
-  if ((sent->result.succeeded && std::ranges::all_of(sent->result.results, deleted)) || sent->uncertain)
-    co_return Status();
+  if (existed || sent->uncertain) co_return Status();
   co_return first.aborted("was already lost: its key is gone");
 }
 

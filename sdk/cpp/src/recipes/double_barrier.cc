@@ -84,7 +84,10 @@ class Participant {
   Task<Status> remove(bool end_round, Limit limit) {
     if (own_.empty()) co_return Status();
     std::vector<Op> also;
-    if (end_round) also.push_back(op::del(ready_key(name_)));
+    if (end_round) {  // unless a restore has brought other participants back since they were read
+      const Compare is_alone = compare::create_revision(name_.range).all_with_prefix() == own_.front()->revision();
+      also.push_back(op::txn(Txn().when(is_alone).then(op::del(ready_key(name_)))));
+    }
     Status removed = co_await Hold::remove(own_, also, limit);
     own_.clear();
     co_return removed;
