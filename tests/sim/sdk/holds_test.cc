@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "client/core.h"
 #include "conclave/lease.h"
 #include "conclave/nonblocking.h"
 #include "sim/sdk/call.h"
@@ -257,6 +258,17 @@ TEST(Scenario, ASessionOutlastsKeepalivesThatAreRefusedForAPartOfItsTtl) {
     sim.members->permit(Members::Permission::kReadWrite);
     sim.scheduler.run_for(6s);
     EXPECT_TRUE(lock.held());
+  });
+}
+
+TEST(Scenario, AKeepaliveIsRepeatedWithoutTheRetryBudget) {
+  play([](Simulation& sim, const Client& client) {
+    const conclave::Lease lease = conclave::grant_lease(client, 5s).or_throw();
+    auto& budget = conclave::internal::Access::core(client).budget();
+    while (budget.take(conclave::internal::BootClock::now())) {
+    }
+    sim.network.lose_next_lease_response();
+    EXPECT_TRUE(conclave::keep_lease_alive(client, lease.id));
   });
 }
 

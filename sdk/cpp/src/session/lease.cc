@@ -33,8 +33,9 @@ Task<Result<Lease>> grant_plain_lease(Core& core, std::chrono::seconds ttl, Limi
   co_return granted->lease;
 }
 
+// Like the keepalive of a session, it needs no retry budget: other calls must not cost the lease.
 Task<Result<std::chrono::seconds>> renew_plain_lease(Core& core, LeaseId lease, Limit limit) {
-  auto reply = co_await send_request(core, lease_request(method::kLeaseKeepAlive, lease), Purpose::kApplication, limit);
+  auto reply = co_await send_request(core, lease_request(method::kLeaseKeepAlive, lease), Purpose::kRecipe, limit);
   if (!reply && reply.error().code != Code::kNotFound) co_return fail(std::move(reply.error()));
   const std::int64_t ttl = reply ? reply->json["result"]["TTL"].integer() : 0;
   if (ttl <= 0) co_return fail(lease_not_found("renew", lease));
