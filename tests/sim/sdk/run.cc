@@ -109,6 +109,9 @@ class Run {
       leases_needed += app->leases_needed;
       if (why.empty() && !app->tasks_done()) why = app->name() + " does not finish its work";
     }
+    for (const App& app : apps_) {  // a replaced one may still be inside a blocking call
+      if (why.empty() && !app.ending() && std::ranges::count(running_, &app) == 0) why = app.name() + " does not end";
+    }
     for (const auto& workload : workloads_) {
       if (why.empty()) why = workload->why_unsettled();
     }
