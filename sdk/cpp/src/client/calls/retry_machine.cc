@@ -52,7 +52,7 @@ void RetryMachine::on_failure(const Event& event, TimePoint now, Actions& action
   using Retry = AttemptFailure::Retry;
   const auto failed = std::ranges::find(attempts_, event.attempt, &Attempt::id);
   refused_ |= endpoint_bit(failed->endpoint);
-  ever_refused_ |= refused_;
+  declined_ |= endpoint_bit(failed->endpoint);
   attempts_.erase(failed);
   if (event.retry == Retry::kNever || (event.may_have_happened && !policy_.repeatable)) {
     actions.end = Actions::End::kFailed;
@@ -102,7 +102,10 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
     delay_ = std::min(2 * delay_, policy_.delay_max);
     if (policy_.copies > 0) {
       copies_sent_ += last.sent ? 1 : 0;
-      open(event, {healthy & unused, unused & ~ever_refused_, healthy & others, healthy, unused, others}, now, actions);
+      const std::uint64_t willing = healthy & ~declined_;
+      open(event, {willing & unused, unused & ~declined_, willing & others, willing, healthy, unused, others}, now,
+           actions);
+      if ((unused & endpoint_bit(attempts_.back().endpoint)) == 0) declined_ = 0;
       actions.send = Actions::Send::kOnNewConnection;
       return;
     }
@@ -130,6 +133,7 @@ void RetryMachine::open(const Event& event, std::initializer_list<std::uint64_t>
     actions.replaced = std::move(*victim);
     attempts_.erase(victim);
   }
+  declined_ &= ~endpoint_bit(endpoint);
   attempts_.push_back({++last_id_, endpoint, now, now, now + policy_.probe_after});
 }
 

@@ -81,9 +81,9 @@ class RetryMachine {
   int copies_sent_ = 0;  // of requests that had left
   BootClock::duration delay_ = policy_.first_delay;
   TimePoint silent_since_{};
-  TimePoint retry_at_{};       // kNever unless a failed attempt is to be replaced
-  std::uint64_t refused_ = 0;  // the endpoints that have failed since the last back-off
-  std::uint64_t ever_refused_ = 0;
+  TimePoint retry_at_{};        // kNever unless a failed attempt is to be replaced
+  std::uint64_t refused_ = 0;   // the endpoints that have failed since the last back-off
+  std::uint64_t declined_ = 0;  // those whose latest attempt has failed, until a copy has passed them over
   Backoff backoff_{policy_.pause_max};
 };
 
