@@ -32,7 +32,7 @@ void LeaseRequests::serve(Time now) {
     } else if (ask.forwarded) {
       ask.refuse(no_leader_error());
     } else if (parts_.node.leader() != raft::kNobody && parts_.has_network) {
-      parts_.forward.call_leader(parts_.node.leader(), with_retry(ask), now);
+      parts_.forward.call_leader(parts_.node.leader(), with_catching_up(with_retry(ask)), now);
     } else {
       wait_for_leader(ask);
     }
@@ -98,6 +98,18 @@ LeaseAsk LeaseRequests::with_retry(const LeaseAsk& ask) {
   };
   if (ask.kept_alive) return {.id = ask.id, .kept_alive = retrying(&LeaseAsk::kept_alive)};
   return {.id = ask.id, .remaining = retrying(&LeaseAsk::remaining)};
+}
+
+// The leader reports only the time that is left. The granted TTL and the keys come from this member's table, which must
+// therefore be as current as for a linearizable read.
+LeaseAsk LeaseRequests::with_catching_up(LeaseAsk ask) {
+  if (ask.kept_alive) return ask;
+  ask.remaining = [this, done = std::move(ask.remaining)](const Result<std::optional<Time>>& left) {
+    if (!left || !*left) return done(left);
+    parts_.reads.begin(parts_.clock.monotonic(), ReadIndexes::WithoutLeader::kWait,
+                       [done, left](const Status& current) { done(current ? left : ::fail(current.error())); });
+  };
+  return ask;
 }
 
 void LeaseRequests::leader_found() {

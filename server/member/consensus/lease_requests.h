@@ -41,6 +41,7 @@ class LeaseRequests {
   void serve_here(const LeaseAsk& ask, Time now);
   void wait_for_leader(const LeaseAsk& ask);
   LeaseAsk with_retry(const LeaseAsk& ask);
+  LeaseAsk with_catching_up(LeaseAsk ask);
 
   const Parts parts_;
   std::vector<LeaseAsk> pending_;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/core.h"
 #include "conclave/lease.h"
@@ -259,6 +260,27 @@ TEST(Scenario, ASessionOutlastsKeepalivesThatAreRefusedForAPartOfItsTtl) {
     sim.scheduler.run_for(6s);
     EXPECT_TRUE(lock.held());
   });
+}
+
+TEST(Scenario, AMemberThatIsBehindCatchesUpBeforeItDescribesALease) {
+  for (std::size_t behind = 0; behind < 3; ++behind) {
+    play_plan({.cluster = {.size = 3}, .endpoints = 3}, [behind](Simulation& sim, const Client& client) {
+      auto& endpoints = conclave::internal::Access::core(client).endpoints();
+      const auto use = [&endpoints](std::size_t member) {
+        endpoints.move_to(endpoints.find_or_add(ClientNetwork::url(member), endpoints.active()).value());
+      };
+      use((behind + 1) % 3);
+      sim.members->stop_applying(behind);
+      const conclave::Lease lease = conclave::grant_lease(client, 60s).or_throw();
+      ASSERT_TRUE(client.put("key", "", {.lease = lease.id}));
+
+      use(behind);
+      sim.after(100ms, [&sim, behind] { sim.members->recover(behind); });
+      const auto info = conclave::lease_time_to_live(client, lease.id, {.keys = true});
+      ASSERT_TRUE(info) << to_string(info.error());
+      EXPECT_EQ(info->keys, std::vector<std::string>{"key"});
+    });
+  }
 }
 
 TEST(Scenario, AKeepaliveIsRepeatedWithoutTheRetryBudget) {
