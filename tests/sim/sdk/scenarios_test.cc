@@ -243,6 +243,44 @@ TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
   });
 }
 
+TEST(Scenario, APushDoesNotOvertakeARestoredItem) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    const conclave::PriorityQueue queue(client, "queue");
+    ASSERT_TRUE(queue.push("taken", 1) && queue.push("restored", 1) && queue.pop());
+    sim.members->back_up();
+    ASSERT_TRUE(queue.pop());
+    sim.network.lose_next_request(1);
+    sim.after(100ms, [&sim] { sim.members->restore(true); });
+    (void)queue.push("new", 1);
+    EXPECT_EQ(queue.try_pop().or_throw(), "restored");
+  });
+}
+
+// The late request expects the version that the marker had before the restore, and would reach again after it.
+TEST(Scenario, ALateEnterIsNotAppliedAfterAnUnnoticedRestore) {
+  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client, {.ttl = 60s}).or_throw();
+    const conclave::DoubleBarrier barrier(session, "rounds", 1);
+    ASSERT_TRUE(barrier.enter().or_throw().leave());
+    sim.members->back_up();
+    ASSERT_TRUE(barrier.enter().or_throw().leave());
+    sim.scheduler.run_for(100ms);
+    sim.network.hold_requests(0, true);
+    sim.members->restore(false);
+    for (int i = 0; i < 20; ++i) {
+      sim.scheduler.run_for(100ms);
+      sim.members->write({{"other", ""}});
+    }
+    sim.network.hold_requests(0, false);
+    ASSERT_TRUE(client.get("other"));
+
+    sim.network.deliver_next_request_late(1500ms);
+    ASSERT_TRUE(barrier.enter().or_throw().leave());
+    sim.scheduler.run_for(1s);
+    EXPECT_EQ(sim.history().changes("rounds/waiters/").size(), 4U);
+  });
+}
+
 TEST(Scenario, AReleaseDeletesTheKeyThatARestoreHasBroughtBack) {
   play([](Simulation& sim, const conclave::Client& client) {
     const conclave::Barrier barrier(client, "barrier");

@@ -86,7 +86,8 @@ TABLE = [
         (SRC + "fallback/receipts.cc", "++silent_searches == kSilentSearchesMax", "++silent_searches < -kSilentSearchesMax"),
     ]),
     Mutation("push_overwrites_item", "a push that overlaps a restore replaces a restored item", SCENARIOS, [
-        (SRC + "recipes/queue.cc", "change.when.push_back(compare::missing(key));", ""),
+        (SRC + "recipes/queue.cc",
+         'change.when.push_back(compare::create_revision(newest.item ? key : lane + "/").all_with_prefix() == 0);', ""),
     ]),
     Mutation("wait_never_rereads", "a wait hangs if a restore hides the release from its watch", SCENARIOS, [
         (SRC + "once/changes.cc", "kRereadInterval{1}", "kRereadInterval{60}"),

@@ -38,7 +38,7 @@ class FallbackProtocol final : public WriteProtocol {
 
   // The first copy uses up a spare marker's version. If another request has done so, `txn` takes its second branch.
   Task<Result<TxnResult>> create_once(Hold& own, const Txn& txn, Limit limit) const override {
-    const SpareMarker marker(own.session());
+    SpareMarker marker(own.session());
     if (!marker) co_return co_await own.run(txn, limit);
     Txn marked = txn;
     marked.when(compare::version(marker->key) == marker->version)
@@ -47,7 +47,9 @@ class FallbackProtocol final : public WriteProtocol {
     auto result = co_await own.run(marked, limit);
     marker->settled = result && result->succeeded;
     if (result) {
-      marker->version = result->succeeded ? marker->version + 1 : key_in(*result, txn.otherwise_ops().size()).version;
+      const std::int64_t expected = marker->version;
+      marker->version = result->succeeded ? expected + 1 : key_in(*result, txn.otherwise_ops().size()).version;
+      if (marker->version < expected) marker.discard();  // restored; a late copy would match once it has caught up
     } else if (result.error().detail.cause == ErrorCause::kRoleLacksAccess) {
       result = co_await own.run(txn, limit);
       if (result) report_denied_markers(own.session().core());

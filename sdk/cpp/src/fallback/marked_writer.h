@@ -31,6 +31,7 @@ class SpareMarker {
   explicit operator bool() const { return marker_ != nullptr; }
   CommitMarker& operator*() const { return *marker_; }
   CommitMarker* operator->() const { return marker_.get(); }
+  void discard() { marker_.reset(); }  // the session does not use it again
 
  private:
   SpareMarkers& markers_;

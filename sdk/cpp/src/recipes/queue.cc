@@ -160,7 +160,8 @@ Task<Status> push_with_priority(Core& core, std::string name, std::string value,
     internal::Change change{
         .key = last, .modified = guard.item ? guard.item->mod_revision : Revision{}, .seen = guard.at, .receipt = last};
     const std::string key = lane + "/" + padded(sequence, kSequenceDigits);
-    change.when.push_back(compare::missing(key));  // a restore can bring back an item without changing the guard
+    // A restore can bring back items without changing the guard. After an empty read, they may have any number.
+    change.when.push_back(compare::create_revision(newest.item ? key : lane + "/").all_with_prefix() == 0);
     change.then.push_back(op::put(key, value));
     auto pushed = co_await change_once(core, change, limit);
     if (!pushed) co_return fail(std::move(pushed.error()));
