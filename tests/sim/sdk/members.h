@@ -96,7 +96,8 @@ class Members {
   virtual void evict_clients() = 0;  // ends all client identities
 
   // Proposes an entry without effect through the member. `applied` runs once that member has applied it, or never, and
-  // must not call Members. It does not run if the leader has yet to apply the grant of `lease`, and so cannot renew it.
+  // must not call Members. It does not run if the leader cannot renew `lease`, because it has yet to apply its grant or
+  // the first entry of its own term.
   virtual void probe(std::size_t member, std::int64_t lease, std::function<void()> applied) = 0;
 
   virtual void back_up() = 0;

@@ -185,8 +185,10 @@ class SimulatedMembers final : public Members {
 
   void probe(size_t index, int64_t lease, std::function<void()> applied) override {
     if (nodes_[index].process == 0 || !cluster_.is_up(index)) return;
-    const auto leader = cluster_.leader();
-    if (leader && std::ranges::count(cluster_.member(*leader).leases().list(), lease, &lease::Info::id) == 0) return;
+    if (const auto leader = cluster_.leader()) {
+      const member::Member& leading = cluster_.member(*leader);
+      if (!leading.state().raft.serves_leases || !leading.leases().find(lease)) return;
+    }
     conclavepb::Entry entry = command::txn({});
     entry.set_internal(true);
     cluster_.member(index).propose(std::move(entry),

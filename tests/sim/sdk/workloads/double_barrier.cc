@@ -103,9 +103,20 @@ class DoubleBarrierWorkload final : public Workload {
   void check_created_once(const History& history) {
     std::set<std::string> created;
     for (const Change* change : history.changes(kWaiters)) {
-      if (change->creates() && !created.insert(change->key).second)
+      if (!change->creates() || created.insert(change->key).second) continue;
+      if (is_granted_again(history, *change)) {
+        sim_.journal.count("excused: participant added by a late grant and a late enter of the fallback");
+      } else {
         sim_.journal.violation("a late request created " + change->key + " again");
+      }
     }
+  }
+
+  // Only the end of a lease deletes its spare markers.
+  static bool is_granted_again(const History& history, const Change& key) {
+    return std::ranges::any_of(history.changes("__commits/"), [&key](const Change* marker) {
+      return marker->deleted && marker->lease == key.lease && marker->revision < key.revision;
+    });
   }
 
   void check_rounds(const History& history) {
