@@ -62,7 +62,7 @@ void RetryMachine::on_failure(const Event& event, TimePoint now, Actions& action
   const bool elsewhere = (without_attempt(event) & ~refused_) != 0;
   const bool free =
       !policy_.budgeted || event.retry == Retry::kFree || (event.retry == Retry::kFreeElsewhere && elsewhere);
-  const bool late = policy_.retry_until - now < kTooLate;
+  const bool late = (elsewhere && !attempts_.empty() ? policy_.deadline : policy_.retry_until) - now < kTooLate;
   if (late || !(free || event.has_budget)) {
     if (attempts_.empty()) actions.end = late ? Actions::End::kFailed : Actions::End::kOverBudget;
     return;

@@ -13,7 +13,7 @@ struct Tuning;
 
 struct RetryPolicy {
   TimePoint deadline = kNever;
-  TimePoint retry_until = deadline;  // later, a failed attempt is not replaced
+  TimePoint retry_until = deadline;  // later, a failed attempt is replaced only elsewhere and beside an open one
   bool repeatable = true;            // although an earlier attempt may have taken effect
   bool budgeted = false;
   bool insists = false;  // also a proxy's refusal is retried
