@@ -116,8 +116,8 @@ Task<Result<TxnResult>> Hold::run(const Txn& txn, Limit limit) {
   co_return std::move(result);
 }
 
-// A lock's value has the time of its request. A campaign may repeat the value of an earlier one, and then cannot tell
-// its own unanswered attempt from a late one of that campaign. Both create the same key with a token that is unused.
+// A lock's value has the millisecond of its request. A call that repeats the value of an earlier one cannot tell its
+// own unanswered attempt from a late one of that call. Both create the same key with a token that is unused.
 bool Hold::owns(const KeyValue& found) const {
   return unanswered_ && found.value == value_ && found.version == 1 &&
          number(found.create_revision) > began_at_.value_or(0);

@@ -70,9 +70,22 @@ void HoldLedger::check_grant(const Hold& hold, const Claim& claim) {
   if (!sim_.sometime_during(call, holds))
     sim_.journal.violation(call.describe() + " with token " + std::to_string(claim.token) + " never had its turn");
   if (call.began.history != call.ended.history) return;
-  if (claim.token <= call.began.revision)
+  if (claim.token <= call.began.revision && !is_unused_twin(hold, claim))
     sim_.journal.violation(call.describe() + " adopted a key older than the call");
   if (!holds(sim_.history(), claim.token)) sim_.journal.count("hold granted after waiting");
+}
+
+// A failed call of the same millisecond has sent the same request. Its key is as good, if it was never granted.
+bool HoldLedger::is_unused_twin(const Hold& hold, const Claim& claim) const {
+  const auto has_token = [&](const Hold& other) {
+    return &other != &hold && std::ranges::count(other.claims, claim.token, &Claim::token) > 0;
+  };
+  const CallRecord& call = *hold.acquisition;
+  const auto is_twin = [&call](const CallRecord& other) {
+    return other.process == call.process && !other.succeeded() && other.unanswered &&
+           other.began.time <= call.began.time && other.began.time / 1ms == call.began.time / 1ms;
+  };
+  return std::ranges::any_of(sim_.calls, is_twin) && std::ranges::none_of(holds_, has_token);
 }
 
 void HoldLedger::check_exclusion(const Hold& hold, const Claim& claim) {

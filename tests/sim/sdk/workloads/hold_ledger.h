@@ -63,6 +63,7 @@ class HoldLedger {
   bool holds_at(const History& history, const Claim& claim, std::int64_t revision) const;
   bool is_held(const Hold& hold) const;
   void check_grant(const Hold& hold, const Claim& claim);
+  bool is_unused_twin(const Hold& hold, const Claim& claim) const;
   void check_exclusion(const Hold& hold, const Claim& claim);
   void on_deletion(Hold& hold, const Change& deletion, bool by_operator);
   void check_loss_signal(Hold& hold);
