@@ -102,10 +102,10 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
     delay_ = std::min(2 * delay_, policy_.delay_max);
     if (policy_.copies > 0) {
       copies_sent_ += last.sent ? 1 : 0;
+      if (last.id == last_id_) declined_ &= ~healthy;  // a silent attempt has followed their refusals
       const std::uint64_t willing = healthy & ~declined_;
       open(event, {willing & unused, unused & ~declined_, willing & others, willing, healthy, unused, others}, now,
            actions);
-      if ((unused & endpoint_bit(attempts_.back().endpoint)) == 0) declined_ = 0;
       actions.send = Actions::Send::kOnNewConnection;
       return;
     }

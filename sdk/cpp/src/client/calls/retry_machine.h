@@ -83,7 +83,7 @@ class RetryMachine {
   TimePoint silent_since_{};
   TimePoint retry_at_{};        // kNever unless a failed attempt is to be replaced
   std::uint64_t refused_ = 0;   // the endpoints that have failed since the last back-off
-  std::uint64_t declined_ = 0;  // those whose latest attempt has failed, until a copy has passed them over
+  std::uint64_t declined_ = 0;  // those whose latest attempt has failed; copies prefer the others
   Backoff backoff_{policy_.pause_max};
 };
 
