@@ -1,5 +1,7 @@
 #include "member/consensus/lease_requests.h"
 
+#include <algorithm>
+
 #include "member/runtime/options.h"
 
 namespace member {
@@ -106,8 +108,11 @@ LeaseAsk LeaseRequests::with_catching_up(LeaseAsk ask) {
   if (ask.kept_alive) return ask;
   ask.remaining = [this, done = std::move(ask.remaining)](const Result<std::optional<Time>>& left) {
     if (!left || !*left) return done(left);
-    parts_.reads.begin(parts_.clock.monotonic(), ReadIndexes::WithoutLeader::kWait,
-                       [done, left](const Status& current) { done(current ? left : ::fail(current.error())); });
+    const Time now = parts_.clock.monotonic();
+    parts_.reads.begin(now, ReadIndexes::WithoutLeader::kWait, [this, done, now, time = **left](const Status& current) {
+      if (!current) return done(::fail(current.error()));
+      done(std::optional(std::max(time - (parts_.clock.monotonic() - now), Time())));
+    });
   };
   return ask;
 }

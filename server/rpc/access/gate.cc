@@ -1,5 +1,6 @@
 #include "rpc/access/gate.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "api/rpc.pb.h"
@@ -27,6 +28,12 @@ int64_t revision_in(const http::Message& response) {
   if (field == nullptr) return 0;
   return static_cast<const etcdserverpb::ResponseHeader&>(response.GetReflection()->GetMessage(response, field))
       .revision();
+}
+
+// The result then also depends on the leases' keys, of which this member may have learned more since the first check.
+bool reads_leases(const auth::Demand& demand) {
+  return demand.read_all_leases ||
+         std::ranges::count(demand.leases, auth::Access::kRead, &auth::Demand::Lease::access) > 0;
 }
 
 // Stands between a handler and its client, to check the response and to audit the outcome.
@@ -61,7 +68,8 @@ class GuardedReply final : public http::ReplyTarget {
 
  private:
   void recheck() {
-    if (!plan_.recheck || gate_.authority().generation() == verdict_.generation) return;
+    if (!plan_.recheck) return;
+    if (gate_.authority().generation() == verdict_.generation && !reads_leases(plan_.demand)) return;
     verdict_.status = gate_.authorize(*gate_.authority().state(), verdict_.caller, plan_);
     refused_ = !verdict_.status;
   }

@@ -1,6 +1,8 @@
 // Scenarios for locks and leases whose keys or permissions change behind their owner.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -262,25 +264,51 @@ TEST(Scenario, ASessionOutlastsKeepalivesThatAreRefusedForAPartOfItsTtl) {
   });
 }
 
-TEST(Scenario, AMemberThatIsBehindCatchesUpBeforeItDescribesALease) {
+// Describes a lease of 60 s with one key, through a member that applies both only 700 ms after the request, and 1.3 s
+// after the grant.
+void describe_lease_through_late_member(
+    Members::Permission permission, const std::function<void(const conclave::Result<conclave::LeaseInfo>&)>& check) {
   for (std::size_t behind = 0; behind < 3; ++behind) {
-    play_plan({.cluster = {.size = 3}, .endpoints = 3}, [behind](Simulation& sim, const Client& client) {
-      auto& endpoints = conclave::internal::Access::core(client).endpoints();
-      const auto use = [&endpoints](std::size_t member) {
-        endpoints.move_to(endpoints.find_or_add(ClientNetwork::url(member), endpoints.active()).value());
-      };
-      use((behind + 1) % 3);
-      sim.members->stop_applying(behind);
-      const conclave::Lease lease = conclave::grant_lease(client, 60s).or_throw();
-      ASSERT_TRUE(client.put("key", "", {.lease = lease.id}));
+    play_plan(
+        {.cluster = {.size = 3, .authentication = true}, .endpoints = 3}, [&](Simulation& sim, const Client& client) {
+          auto& endpoints = conclave::internal::Access::core(client).endpoints();
+          const auto use_only = [&endpoints](std::size_t member) {
+            const std::size_t index = endpoints.find_or_add(ClientNetwork::url(member), endpoints.active()).value();
+            endpoints.set_active(conclave::internal::endpoint_bit(index));
+            endpoints.move_to(index);
+          };
+          sim.members->permit(permission);
+          sim.scheduler.run_for(100ms);
+          use_only((behind + 1) % 3);
+          ASSERT_TRUE(conclave::grant_lease(client, 60s));  // logs in
+          sim.scheduler.run_for(100ms);
+          sim.members->stop_applying(behind);
+          const conclave::Lease lease = conclave::grant_lease(client, 60s).or_throw();
+          sim.members->write({{"key", "", number(lease.id)}});
+          sim.scheduler.run_for(600ms);
 
-      use(behind);
-      sim.after(100ms, [&sim, behind] { sim.members->recover(behind); });
-      const auto info = conclave::lease_time_to_live(client, lease.id, {.keys = true});
-      ASSERT_TRUE(info) << to_string(info.error());
-      EXPECT_EQ(info->keys, std::vector<std::string>{"key"});
-    });
+          use_only(behind);
+          sim.after(700ms, [&sim, behind] { sim.members->recover(behind); });
+          check(conclave::lease_time_to_live(client, lease.id, {.keys = true}));
+        });
   }
+}
+
+TEST(Scenario, AMemberThatIsBehindCatchesUpBeforeItDescribesALease) {
+  std::vector<std::chrono::seconds> left;
+  describe_lease_through_late_member(Members::Permission::kRead, [&left](const auto& info) {
+    ASSERT_TRUE(info) << to_string(info.error());
+    EXPECT_EQ(info->keys, std::vector<std::string>{"key"});
+    left.push_back(info->remaining);
+  });
+  EXPECT_EQ(std::ranges::count(left, 58s), 2);  // the leader counts from when it applies the grant
+}
+
+TEST(Scenario, AMemberThatIsBehindDoesNotListLeaseKeysWithoutPermission) {
+  describe_lease_through_late_member(Members::Permission::kNone, [](const auto& info) {
+    ASSERT_FALSE(info);
+    EXPECT_EQ(info.error().code, Code::kPermissionDenied);
+  });
 }
 
 TEST(Scenario, AKeepaliveIsRepeatedWithoutTheRetryBudget) {

@@ -49,6 +49,7 @@ class MemberCall {
 struct Edit {
   std::string key;
   std::optional<std::string> value = std::nullopt;
+  std::int64_t lease = 0;
 };
 
 class Members {

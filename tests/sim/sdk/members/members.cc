@@ -166,7 +166,7 @@ class SimulatedMembers final : public Members {
     txn.add_success()->mutable_request_put()->set_key(kOperatorKey);
     for (const Edit& edit : edits) {
       if (edit.value) {
-        *txn.add_success()->mutable_request_put() = command::put(edit.key, *edit.value).put();
+        *txn.add_success()->mutable_request_put() = command::put(edit.key, *edit.value, edit.lease).put();
       } else {
         txn.add_success()->mutable_request_delete_range()->set_key(edit.key);
       }
