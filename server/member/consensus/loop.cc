@@ -349,7 +349,7 @@ void Loop::publish() {
   status_.batches_synced = static_cast<uint64_t>(batches_synced_);
   status_.submitted_index = std::max(submitted_index_, node_.applied_index());
   status_.leader_commit_index = node_.leader_commit_index();
-  status_.serves_leases = leases_.active();
+  status_.applied_term = applied_term_;
   status_.peer_delay_ticks = node_.peer_delay_ticks();
 }
 

@@ -24,7 +24,7 @@ struct RaftStatus {
   uint64_t batches_synced = 0;
   uint64_t submitted_index = 0;      // the last that the apply stage was given, as an entry or in a snapshot
   uint64_t leader_commit_index = 0;  // see raft::Node
-  bool serves_leases = false;        // it leads, and has applied an entry of its term
+  uint64_t applied_term = 0;
   std::optional<uint64_t> peer_delay_ticks = {};
 };
 

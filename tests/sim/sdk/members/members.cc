@@ -187,7 +187,8 @@ class SimulatedMembers final : public Members {
     if (nodes_[index].process == 0 || !cluster_.is_up(index)) return;
     if (const auto leader = cluster_.leader()) {
       const member::Member& leading = cluster_.member(*leader);
-      if (!leading.state().raft.serves_leases || !leading.leases().find(lease)) return;
+      const member::RaftStatus raft = leading.state().raft;
+      if (raft.applied_term < raft.term || !leading.leases().find(lease)) return;
     }
     conclavepb::Entry entry = command::txn({});
     entry.set_internal(true);

@@ -75,15 +75,16 @@ void HoldLedger::check_grant(const Hold& hold, const Claim& claim) {
   if (!holds(sim_.history(), claim.token)) sim_.journal.count("hold granted after waiting");
 }
 
-// A failed call of the same millisecond has sent the same request. Its key is as good, if it was never granted.
+// A call of the same millisecond sends the same value. If it has failed, the key that it created is as good.
 bool HoldLedger::is_unused_twin(const Hold& hold, const Claim& claim) const {
   const auto has_token = [&](const Hold& other) {
     return &other != &hold && std::ranges::count(other.claims, claim.token, &Claim::token) > 0;
   };
   const CallRecord& call = *hold.acquisition;
-  const auto is_twin = [&call](const CallRecord& other) {
+  const auto is_twin = [&call, &claim](const CallRecord& other) {
     return other.process == call.process && !other.succeeded() && other.unanswered &&
-           other.began.time <= call.began.time && other.began.time / 1ms == call.began.time / 1ms;
+           other.began.revision < claim.token && other.began.time <= call.began.time &&
+           other.began.time / 1ms == call.began.time / 1ms;
   };
   return std::ranges::any_of(sim_.calls, is_twin) && std::ranges::none_of(holds_, has_token);
 }
