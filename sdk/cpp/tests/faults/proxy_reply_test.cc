@@ -135,6 +135,8 @@ TEST(SlowLogin, IsRepeatedWithoutBlamingItsMember) {
   std::atomic<int> logins = 0;
   const auto script = [&](const std::string& request) {
     if (request.starts_with("GET /health")) return Response{200, R"({"health":"true"})"};
+    if (request.starts_with("POST /v3/maintenance/status"))
+      return Response{200, R"({"header":{"member_id":"1","revision":"5"},"leader":"1"})"};
     if (request.starts_with("POST /v3/auth/authenticate") && ++logins == 1) return Response{};
     return Response{200, kGranted};
   };
