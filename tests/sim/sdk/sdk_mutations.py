@@ -63,7 +63,7 @@ TABLE = [
         (SRC + "session/session_core.cc", "std::max(deadline_, reply->sent_at + ", "std::max(deadline_, now + "),
     ]),
     Mutation("failed_keepalive_ends_session", "a session is lost before the end of its TTL", SCENARIOS + SDK, [
-        (SRC + "session/session_core.cc", "    if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);\n", ""),
+        (SRC + "session/session_core.cc", "if (!gone) return keep_alive_at(", "if (!gone && false) return keep_alive_at("),
     ]),
     Mutation("keepalive_sent_once", "a session expires although its client can reach a healthy member", SDK, [
         (SRC + "session/session_core.cc", "    if (!gone) return keep_alive_at(now + BootClock::duration(ttl_) / 6);",
