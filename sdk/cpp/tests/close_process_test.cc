@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "client/calls/pending_call.h"
+#include "client/calls/waits.h"
 #include "client/core.h"
 #include "codec/codec.h"
 #include "conclave/async.h"
@@ -61,18 +62,12 @@ std::optional<Code> code_of(const Any& result) {
 class ClosingClient : public ::testing::Test {
  protected:
   // A closed client cancels a call before its first step.
-  std::vector<std::string> errors_of_call_canceled_before_start(internal::TimePoint deadline) const {
-    std::vector<std::string> errors;
-    const auto call = std::make_shared<internal::PendingCall>(
-        internal::Access::handle(client_)->core(),
-        internal::Request{.method = internal::method::kRange, .body = R"({"key":"YQ=="})"},
-        internal::CallPolicy(internal::Purpose::kApplication, deadline),
-        [&errors](const internal::PendingCall&, const Result<internal::Reply>& reply) {
-          errors.push_back(reply ? "" : reply.error().message);
-        });
+  std::string error_of_call_canceled_before_start(internal::TimePoint deadline) const {
+    const auto call = internal::Access::core(client_).new_call(
+        {.method = internal::method::kRange, .body = R"({"key":"YQ=="})"}, {internal::Purpose::kApplication, deadline});
     call->cancel({.code = Code::kCancelled, .message = "canceled"});
-    call->start();
-    return errors;
+    const Result<internal::Reply> reply = run_blocking(call->perform());
+    return reply ? "" : reply.error().message;
   }
 
   testing::TestServer server_;
@@ -80,10 +75,26 @@ class ClosingClient : public ::testing::Test {
 };
 
 TEST_F(ClosingClient, FinishesACallOnceIfItIsCanceledBeforeItStarts) {
-  const std::vector<std::string> once{"canceled"};
-  EXPECT_EQ(errors_of_call_canceled_before_start(internal::BootClock::now() - 1s), once);
+  EXPECT_EQ(error_of_call_canceled_before_start(internal::BootClock::now() - 1s), "canceled");
   client_.close().or_throw();
-  EXPECT_EQ(errors_of_call_canceled_before_start(internal::kNever), once);
+  EXPECT_EQ(error_of_call_canceled_before_start(internal::kNever), "canceled");
+}
+
+// The write is abandoned in its own thread, and the process may exit as soon as close() has returned.
+TEST_F(ClosingClient, WaitsUntilABlockedThreadHasAbandonedItsWrite) {
+  (void)client_.put("key", "registers").or_throw();
+  internal::Core& core = internal::Access::core(client_);
+  server_.pause();
+  const auto strand = std::make_shared<internal::CallerStrand>();
+  auto write = send_request(core, put_request(core.keys(), "key", "late", {}), internal::Purpose::kApplication,
+                            internal::Limit());
+  write.begin(strand);
+  auto closed = std::async(std::launch::async, [this] { return client_.close(wait_long()); });
+  EXPECT_EQ(closed.wait_for(200ms), std::future_status::timeout);
+  while (!write.done()) strand->run_step();
+  EXPECT_EQ(code_of(write.await_resume()), Code::kFailedPrecondition);
+  server_.resume();
+  EXPECT_TRUE(closed.get());
 }
 
 // The public functions check that the client is open before they construct their object.

@@ -17,6 +17,7 @@
 #include "client/stderr_log.h"
 #include "codec/codec.h"
 #include "runtime/blocking.h"
+#include "runtime/inline_strand.h"
 #include "runtime/thread.h"
 #include "runtime/weak_call.h"
 
@@ -115,29 +116,22 @@ void Core::flush_log() {
     (void)run_blocking(wait_for(*this, flushed.get_token(), Limit(after(kLogFlush))));
 }
 
+std::shared_ptr<PendingCall> Core::new_call(Request request, const CallPolicy& policy) {
+  if (OnceCall::serves(request)) return std::make_shared<OnceCall>(shared_from_this(), std::move(request), policy);
+  return std::make_shared<PendingCall>(shared_from_this(), std::move(request), policy);
+}
+
 std::shared_ptr<PendingCall> Core::start(Result<Request> request, const CallPolicy& policy, Done done,
-                                         Reporter reporter) {
+                                         Reporting reporting) {
   if (!request) {
     done(fail(std::move(request.error())));
     return nullptr;
   }
-  // The call keeps this object alive.
-  auto finished = [this, reporter, known = history_.known(), linearizable = request->linearizable,
-                   done = std::move(done)](const PendingCall& call, Result<Reply> reply) {
-    metrics_.finished(call.report());
-    if (on_call_ && reporter == Reporter::kCallbackThread)
-      call_queue_->post(weak_call(this, &Core::tell, call.report()));
-    if (reply) history_.heard(header_revision(reply->json), known, linearizable);
+  auto call = new_call(std::move(*request), policy);  // it keeps this object alive
+  run_inline(call->perform(), [this, call, reporting, done = std::move(done)](Result<Reply> reply) {
+    if (on_call_ && reporting == Reporting::kOn) call_queue_->post(weak_call(this, &Core::tell, call->report()));
     done(std::move(reply));
-  };
-  std::shared_ptr<PendingCall> call;
-  if (OnceCall::serves(*request)) {
-    call = std::make_shared<OnceCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
-  } else {
-    call = std::make_shared<PendingCall>(shared_from_this(), std::move(*request), policy, std::move(finished));
-  }
-  budget_.called(BootClock::now());
-  call->start();
+  });
   return call;
 }
 

@@ -51,8 +51,8 @@ class Secrets;
 class SessionSource;
 class WatchHub;
 
-// Which thread passes a call's report to ClientOptions::on_call.
-enum class Reporter : std::uint8_t { kCallbackThread, kCaller };
+// Whether a callback thread passes a call's report to ClientOptions::on_call.
+enum class Reporting : std::uint8_t { kOn, kOff };
 
 // Filled on first use by watch_hub(), so that Core does not depend on the watch layer.
 struct WatchHubSlot {
@@ -118,10 +118,13 @@ class Core : public std::enable_shared_from_this<Core> {
   CallPolicy refresh_policy() const { return {Purpose::kRefresh, after(call_timeout_)}; }
 
   // Starts a call, which can be canceled as long as it is kept. If `request` is an error, `done` gets it at once, and
-  // the result is null. Tasks use send_request() instead.
+  // the result is null. `done` runs on a transport thread, the timer thread, or inside this call or cancel(). Tasks use
+  // send_request() instead.
   std::shared_ptr<PendingCall> start(Result<Request> request, const CallPolicy& policy, Done done,
-                                     Reporter reporter = Reporter::kCallbackThread);
-  void report_to_caller(const CallReport& report, const Result<Reply>& reply);  // for Reporter::kCaller
+                                     Reporting reporting = Reporting::kOn);
+  // For a blocking call, which runs and is reported in its caller's thread.
+  std::shared_ptr<PendingCall> new_call(Request request, const CallPolicy& policy);
+  void report_to_caller(const CallReport& report, const Result<Reply>& reply);
   // Makes a call of the application and blocks. Its deadline is that of `call`, or call_timeout.
   Result<Reply> call(Result<Request> request, const CallOptions& call);
 

@@ -10,7 +10,6 @@
 #include "client/identity/envelope.h"
 #include "client/login.h"
 #include "codec/codec.h"
-#include "runtime/inline_strand.h"
 #include "runtime/random.h"
 #include "runtime/weak_call.h"
 
@@ -229,21 +228,26 @@ void Cancellation::request(Error why) {
 
 Error Cancellation::error() const { return source_.stop_requested() ? why_ : Core::closed_error(); }
 
-PendingCall::PendingCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done)
-    : core_(std::move(core)), request_(std::move(request)), policy_(policy), done_(std::move(done)) {
+PendingCall::PendingCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy)
+    : core_(std::move(core)), request_(std::move(request)), policy_(policy) {
   report_.method = request_.method.name();
 }
 
-void PendingCall::start() {
+Task<Result<Reply>> PendingCall::perform() {
+  const TimePoint started_at = BootClock::now();
+  const auto known = core_->history().known();
+  const bool linearizable = request_.linearizable;
   const auto close = [](PendingCall& call) { call.cancel(Core::closed_error()); };
-  if (!policy_.survives_close()) on_close_.emplace(core_->close_token(), weak_call(this, close));
-  run_inline(run(), std::bind_front(&PendingCall::finish, shared_from_this()));
-}
-
-void PendingCall::finish(Result<Reply> result) {
-  if (!result) report_.error = result.error();
-  report_.duration = BootClock::now() - started_at_;
-  std::exchange(done_, nullptr)(*this, std::move(result));
+  const std::stop_token closed = policy_.survives_close() ? std::stop_token() : core_->close_token();
+  const std::stop_callback on_close(closed, weak_call(this, close));
+  core_->budget().called(started_at);
+  Result<Reply> reply = co_await run();
+  conclude(reply);
+  if (!reply) report_.error = reply.error();
+  report_.duration = BootClock::now() - started_at;
+  core_->metrics().finished(report_);
+  if (reply) core_->history().heard(header_revision(reply->json), known, linearizable);
+  co_return reply;
 }
 
 Task<Result<Reply>> PendingCall::send(Request request, CallPolicy policy) {

@@ -1,9 +1,8 @@
-// A call that has been passed to Core::start(). It runs as a task, in whichever thread ends its wait, until it
-// succeeds, fails permanently or times out. This is where an error gets its outcome.
+// One call, which runs as a task until it succeeds, fails permanently or times out. This is where an error gets its
+// outcome.
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <memory>
 #include <stop_token>
 
@@ -31,20 +30,17 @@ class Cancellation {
 // Sends one request; a subclass may send several. Thread-safe.
 class PendingCall : public std::enable_shared_from_this<PendingCall> {
  public:
-  // Runs once: on a transport thread, the timer thread, or inside start() or cancel().
-  using Finished = std::function<void(const PendingCall&, Result<Reply>)>;
-
-  PendingCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy, Finished done);
+  PendingCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy);
   virtual ~PendingCall() = default;
 
-  void start();
+  Task<Result<Reply>> perform();  // once; the caller keeps this object until the task has ended
   // Ends it with `why`, whose outcome it determines. Does nothing once it is over.
   void cancel(Error why) { cancellation_.request(std::move(why)); }
   const CallReport& report() const { return report_; }  // once it is over
 
  protected:
   virtual Task<Result<Reply>> run() { return send(std::move(request_), policy_); }
-  virtual void finish(Result<Reply> result);
+  virtual void conclude(Result<Reply>& /*result*/) {}
   // Logs in if necessary, and once more if a member rejects the token. Adds the attempts to the report.
   Task<Result<Reply>> send(Request request, CallPolicy policy);
 
@@ -53,11 +49,6 @@ class PendingCall : public std::enable_shared_from_this<PendingCall> {
   const CallPolicy policy_;
   CallReport report_;
   Cancellation cancellation_;
-
- private:
-  const TimePoint started_at_ = BootClock::now();
-  Finished done_;
-  std::optional<std::stop_callback<std::function<void()>>> on_close_;
 };
 
 }  // namespace conclave::inline v1::internal

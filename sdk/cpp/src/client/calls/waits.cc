@@ -36,24 +36,25 @@ Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy
     Status settled = co_await settle_abandoned(core, policy, stop);
     if (!settled) co_return fail(std::move(settled.error()));
   }
-  const auto awaited = std::make_shared<AwaitedReply>();
-  Done done = [awaited](Result<Reply> reply) {
-    awaited->reply = std::move(reply);
-    awaited->wakeup.wake();
-  };
   const Driver driver = co_await current_driver();
   if (driver == Driver::kCaller) {
-    const auto call = core.start(std::move(request), policy, std::move(done), Reporter::kCaller);
+    // close() waits for this thread to abandon its write, so that it can bar it.
+    auto busy = request->effect == Effect::kNone || policy.survives_close() ? nullptr : core.busy();
+    const auto call = core.new_call(std::move(*request), policy);
     const std::stop_callback on_stop(stop, CancelCall{call});
-    co_await awaited->wakeup.wait();
-    core.report_to_caller(call->report(), *awaited->reply);  // NOLINT(bugprone-unchecked-optional-access): it woke us
-  } else if (core.ended()) {
-    co_return fail(Core::closed_error());
-  } else {
-    core.task_calls(driver).start(std::move(*request), policy, stop, std::move(done));
-    co_await awaited->wakeup.wait();
+    Result<Reply> reply = co_await call->perform();
+    busy = nullptr;
+    core.report_to_caller(call->report(), reply);
+    co_return reply;
   }
-  co_return std::move(*awaited->reply);  // NOLINT(bugprone-unchecked-optional-access): likewise
+  if (core.ended()) co_return fail(Core::closed_error());
+  const auto awaited = std::make_shared<AwaitedReply>();
+  core.task_calls(driver).start(std::move(*request), policy, stop, [awaited](Result<Reply> reply) {
+    awaited->reply = std::move(reply);
+    awaited->wakeup.wake();
+  });
+  co_await awaited->wakeup.wait();
+  co_return std::move(*awaited->reply);  // NOLINT(bugprone-unchecked-optional-access): it woke us
 }
 
 Task<Result<Reply>> send_request(Core& core, Result<Request> request, Purpose purpose, const Limit& limit) {

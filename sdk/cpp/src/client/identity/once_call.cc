@@ -45,11 +45,10 @@ bool OnceCall::serves(const Request& request) {
   return (request.method.operation != nullptr && request.effect != Effect::kNone) || is_registration(request);
 }
 
-void OnceCall::finish(Result<Reply> result) {
+void OnceCall::conclude(Result<Reply>& result) {
   if (result) result->uncertain = result->uncertain || uncertain_;
   if (!result && uncertain_) result.error().outcome = Outcome::kMayHaveHappened;
   release_results_when_idle(*core_);
-  PendingCall::finish(std::move(result));
 }
 
 Task<Result<Reply>> OnceCall::run() {

@@ -20,7 +20,7 @@ class OnceCall final : public PendingCall {
 
  private:
   Task<Result<Reply>> run() override;
-  void finish(Result<Reply> result) override;
+  void conclude(Result<Reply>& result) override;
   Task<Result<Identity::Step>> await_identity(Ticket* ticket);  // kIdentified or kPlain
   Task<Status> register_client();
   Task<Status> confirm_id(const Ticket& ticket);

@@ -46,7 +46,7 @@ std::shared_ptr<ReleaseCall> start_release(Core& core, const Ticket& ticket, con
     call->succeeded = record_abandonment(core.identity(), ticket, reply).has_value();
     call->ended.request_stop();
   };
-  core.start(abandon_request(ticket), policy, std::move(done), Reporter::kCaller);
+  core.start(abandon_request(ticket), policy, std::move(done), Reporting::kOff);
   return call;
 }
 
