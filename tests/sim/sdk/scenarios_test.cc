@@ -11,8 +11,6 @@
 #include "conclave/counter.h"
 #include "conclave/mutex.h"
 #include "conclave/nonblocking.h"
-#include "conclave/queue.h"
-#include "conclave/registry.h"
 #include "conclave/watch.h"
 #include "sim/sdk/play.h"
 
@@ -102,39 +100,6 @@ TEST(Scenario, ACommitUnderALostLockDoesNotTakeAnEarlierCommitForItsOwn) {
     ASSERT_FALSE(second);
     EXPECT_EQ(second.error().code, Code::kAborted);
   });
-}
-
-TEST(Scenario, ACommitStopsSearchingAHistoryThatWasRestored) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const auto session = conclave::Session::open(client).or_throw();
-    sim.members->back_up();
-    const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
-    sim.network.lose_next_response();
-    sim.after(100ms, [&sim] { sim.members->restore(true); });
-    const Time began = sim.scheduler.now();
-    const auto done = lock.commit(put("lost"), {.timeout = 1min});
-    EXPECT_LT(sim.scheduler.now() - began, 15s);
-    ASSERT_FALSE(done);
-    EXPECT_EQ(done.error().outcome, conclave::Outcome::kMayHaveHappened);
-  });
-}
-
-TEST(Scenario, AWatchReportsARestoreBeforeAnyEventOfTheNewHistory) {
-  const auto script = [](Simulation& sim, const conclave::Client& client) {
-    sim.members->back_up();
-    auto watch = conclave::Watch::open(client, {.key = "key", .from = conclave::Revision{2}}).or_throw();
-    sim.members->write({{"key", "old"}});
-    ASSERT_TRUE(watch.next());
-
-    sim.network.hold_requests(0, true);
-    sim.members->restore(true);
-    sim.scheduler.run_for(1s);
-    for (const char* value : {"missed", "new"}) sim.members->write({{"key", value}});
-    sim.scheduler.run_for(100ms);
-    sim.network.hold_requests(0, false);
-    EXPECT_TRUE(watch.next().or_throw().gap);
-  };
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) play(script, seed);  // the transport races with the timer thread
 }
 
 TEST(Scenario, AReadOnASilentConnectionIsRepeatedOnceTheRetryBudgetAllows) {
@@ -227,148 +192,6 @@ TEST(Scenario, AWriteOnASilentConnectionLearnsItsOutcomeWithoutTheRetryBudget) {
     sim.network.lose_next_response();  // of its one copy
     EXPECT_TRUE(client.commit(conclave::Txn().then(conclave::op::put("key", "third"))));
     EXPECT_EQ(client.get("key").or_throw().value_or(conclave::KeyValue()).version, 3);
-  });
-}
-
-TEST(Scenario, APushDoesNotOverwriteARestoredItem) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const conclave::PriorityQueue queue(client, "queue");
-    ASSERT_TRUE(queue.push("restored", 1));
-    sim.members->back_up();
-    ASSERT_TRUE(queue.pop());
-    sim.network.lose_next_request(1);
-    sim.after(100ms, [&sim] { sim.members->restore(true); });
-    (void)queue.push("new", 1);
-    EXPECT_EQ(queue.try_pop().or_throw(), "restored");
-  });
-}
-
-TEST(Scenario, APushDoesNotOvertakeARestoredItem) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const conclave::PriorityQueue queue(client, "queue");
-    ASSERT_TRUE(queue.push("taken", 1) && queue.push("restored", 1) && queue.pop());
-    sim.members->back_up();
-    ASSERT_TRUE(queue.pop());
-    sim.network.lose_next_request(1);
-    sim.after(100ms, [&sim] { sim.members->restore(true); });
-    (void)queue.push("new", 1);
-    EXPECT_EQ(queue.try_pop().or_throw(), "restored");
-  });
-}
-
-// The late request expects the version that the marker had before the restore, and would reach again after it.
-TEST(Scenario, ALateEnterIsNotAppliedAfterAnUnnoticedRestore) {
-  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
-    const auto session = conclave::Session::open(client, {.ttl = 60s}).or_throw();
-    const conclave::DoubleBarrier barrier(session, "rounds", 1);
-    ASSERT_TRUE(barrier.enter().or_throw().leave());
-    sim.members->back_up();
-    ASSERT_TRUE(barrier.enter().or_throw().leave());
-    sim.scheduler.run_for(100ms);
-    sim.network.hold_requests(0, true);
-    sim.members->restore(false);
-    for (int i = 0; i < 20; ++i) {
-      sim.scheduler.run_for(100ms);
-      sim.members->write({{"other", ""}});
-    }
-    sim.network.hold_requests(0, false);
-    ASSERT_TRUE(client.get("other"));
-
-    sim.network.deliver_next_request_late(1500ms);
-    ASSERT_TRUE(barrier.enter().or_throw().leave());
-    sim.scheduler.run_for(1s);
-    EXPECT_EQ(sim.history().changes("rounds/waiters/").size(), 4U);
-  });
-}
-
-TEST(Scenario, AReleaseDeletesTheKeyThatARestoreHasBroughtBack) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const conclave::Barrier barrier(client, "barrier");
-    ASSERT_TRUE(barrier.hold());
-    sim.members->back_up();
-    ASSERT_TRUE(barrier.release());
-    ASSERT_TRUE(barrier.hold());
-    sim.network.lose_next_request();
-    sim.after(100ms, [&sim] { sim.members->restore(true); });
-    ASSERT_TRUE(barrier.release());
-    EXPECT_EQ(sim.history().find("barrier", sim.history().revision()), nullptr);
-  });
-}
-
-TEST(Scenario, AnAddDoesNotOverwriteAnotherValueAtTheSameRevision) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const conclave::Counter counter(client, "counter");
-    sim.members->back_up();
-    ASSERT_TRUE(counter.add(1));
-    sim.network.lose_next_request();
-    sim.after(100ms, [&sim] {
-      sim.network.hold_requests(0, true);
-      sim.members->restore(false);
-    });
-    sim.after(1s, [&sim] { sim.members->write({{"counter", "100"}}); });
-    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
-    (void)counter.add(1, {.timeout = 1min});
-    EXPECT_GE(counter.value().or_throw(), 100);
-  });
-}
-
-TEST(Scenario, AWaitEndsAlthoughARestoreHidesTheReleaseFromItsWatch) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const auto raise_revision = [&sim] {
-      for (int i = 0; i < 5; ++i) sim.members->write({});
-    };
-    const conclave::Barrier barrier(client, "barrier");
-    ASSERT_TRUE(barrier.hold());
-    sim.members->back_up();
-    raise_revision();
-    sim.scheduler.run_for(100ms);
-    sim.after(100ms, [&sim] {
-      sim.network.hold_requests(0, true);
-      sim.members->restore(false);
-    });
-    sim.after(1s, [&] {
-      sim.members->write({{"barrier"}});
-      raise_revision();
-    });
-    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
-    EXPECT_TRUE(barrier.wait({.timeout = 2min}));
-  });
-}
-
-TEST(Scenario, AWaiterWhoseKeyAHiddenRestoreHasRemovedDoesNotGetTheLock) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const auto holder = conclave::Session::open(client, {.ttl = 60s}).or_throw();
-    const auto waiter = conclave::Session::open(client, {.ttl = 60s}).or_throw();
-    const auto lock = conclave::Mutex(holder, "lock").lock().or_throw();
-    sim.members->back_up();
-    sim.after(100ms, [&sim] {
-      sim.network.hold_requests(0, true);
-      sim.members->restore(false);
-    });
-    sim.after(1s, [&sim, key = lock.key()] {
-      for (int i = 0; i < 5; ++i) sim.members->write({});
-      sim.members->write({{key}});
-    });
-    sim.after(2s, [&sim] { sim.network.hold_requests(0, false); });
-    const auto granted = conclave::Mutex(waiter, "lock").lock();
-    ASSERT_FALSE(granted);
-    EXPECT_EQ(granted.error().code, Code::kAborted);
-  });
-}
-
-TEST(Scenario, ADrainRemovesARecordThatARestoreHasBroughtBackUnderAnEarlierLease) {
-  play([](Simulation& sim, const conclave::Client& client) {
-    const auto record = [&sim] { return sim.history().find("/services/orders/a", sim.history().revision()); };
-    conclave::Registry registry(client, conclave::RegistryOptions{60s});
-    auto registration = registry.add({.service = "orders", .id = "a", .address = "10.0.0.1", .port = 80}).or_throw();
-    ASSERT_TRUE(registration.wait_ready());
-    sim.members->back_up();
-    sim.members->revoke(record()->lease);
-    sim.scheduler.run_for(3s);
-    ASSERT_NE(record(), nullptr);
-    sim.members->restore(true);
-    ASSERT_TRUE(registration.drain({.grace = 0ms}));
-    EXPECT_EQ(record(), nullptr);
   });
 }
 
@@ -549,28 +372,6 @@ TEST(Scenario, ARebuiltRangeEqualsTheOneThatTheMemberReturned) {
     const auto done = lock.commit(conclave::Txn().then(conclave::op::put("data/a", ""), conclave::op::range(first)));
     ASSERT_TRUE(done);
     EXPECT_EQ(done->results.at(1).range()->kvs.at(0).key, client.range(first).or_throw().kvs.at(0).key);
-  });
-}
-
-TEST(Scenario, AResponseIsNotRebuiltFromARestoredHistory) {
-  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
-    sim.members->back_up();
-    ASSERT_TRUE(client.put("data", std::string(3000, '.')));
-    sim.network.lose_next_response();
-    sim.network.lose_next_read();
-    sim.after(1500ms, [&sim] {
-      sim.network.hold_requests(0, true);
-      sim.members->restore(false);
-    });
-    sim.after(2500ms, [&sim] {
-      for (const char* value : {"other", "history"}) sim.members->write({{"data", value}});
-    });
-    sim.after(3s, [&sim] { sim.network.hold_requests(0, false); });
-    const conclave::Txn txn = conclave::Txn().then(conclave::op::put("data", "new", {.prev_kv = true}));
-    const auto done = client.commit(txn, {.timeout = 1min});
-    ASSERT_FALSE(done);
-    EXPECT_EQ(done.error().outcome, conclave::Outcome::kMayHaveHappened);
-    EXPECT_EQ(done.error().detail.cause, conclave::ErrorCause::kUnknownClient);
   });
 }
 

@@ -46,10 +46,11 @@ class FallbackProtocol final : public WriteProtocol {
         .otherwise(op::get(marker->key));
     auto result = co_await own.run(marked, limit);
     marker->settled = result && result->succeeded;
-    if (result) {
-      const std::int64_t expected = marker->version;
-      marker->version = result->succeeded ? expected + 1 : key_in(*result, txn.otherwise_ops().size()).version;
-      if (marker->version < expected) marker.discard();  // restored; a late copy would match once it has caught up
+    marker->unanswered = true;  // run() does not tell
+    if (marker->settled) {
+      ++marker->version;
+    } else if (result) {
+      marker->refused_at(key_in(*result, txn.otherwise_ops().size()).version);
     } else if (result.error().detail.cause == ErrorCause::kRoleLacksAccess) {
       result = co_await own.run(txn, limit);
       if (result) report_denied_markers(own.session().core());

@@ -13,7 +13,10 @@ namespace {
 
 // A request that may still be applied leaves the marker's version open.
 tl::unexpected<Error> abandon(CommitMarker& marker, Error error) {
-  if (error.outcome == Outcome::kMayHaveHappened) marker.settled = false;
+  if (error.outcome == Outcome::kMayHaveHappened) {
+    marker.settled = false;
+    marker.unanswered = true;
+  }
   return fail(std::move(error));
 }
 
@@ -151,6 +154,7 @@ Task<std::optional<Result<TxnResult>>> MarkedWriter::with_spare_marker(const Wri
     result = fail(settled.error());
   }
   if (result || result.error().outcome == Outcome::kMayHaveHappened) co_return std::optional(std::move(result));
+  if (marker.spent) co_return std::nullopt;
   const bool denied = result.error().detail.cause == ErrorCause::kRoleLacksAccess;
   if (!denied && !addition_may_cause(result.error())) co_return std::optional(std::move(result));
   marker.settled = false;
@@ -203,6 +207,7 @@ Task<Result<TxnResult>> MarkedWriter::apply(CommitMarker& marker, const Write& w
     if (gone_) co_return fail(key_gone_);
     auto sent = co_await commit_repeatable(session_->core(), request(marker, write), write.limit);
     if (!sent) co_return abandon(marker, std::move(sent.error()));
+    marker.unanswered = marker.unanswered || sent->uncertain;
     if (sent->result.succeeded) {
       ++marker.version;
       if (write.value) marker.value = *write.value;
@@ -220,11 +225,12 @@ Task<Result<TxnResult>> MarkedWriter::apply(CommitMarker& marker, const Write& w
       stored.reset();  // a spare marker outlasts the holder
     Result<std::optional<TxnResult>> earlier = std::optional<TxnResult>();
     if (sent->uncertain) earlier = co_await resolve(marker, write, stored);
-    if (stored) marker.version = stored->version;
+    if (stored) marker.refused_at(stored->version);
+    if (marker.spent && &marker == &own_) gone_ = true;
     if (stored && stored->version != 0) marker.value = stored->value;
     if (!earlier) co_return abandon(marker, unresolved(std::move(earlier.error())));
     if (auto& response = *earlier) co_return std::move(*response);
-    if (intact < keys_.size()) co_return fail(key_gone_);
+    if (intact < keys_.size() || marker.spent) co_return fail(key_gone_);
   }
   co_return fail(session_->loss_error());
 }

@@ -31,7 +31,6 @@ class SpareMarker {
   explicit operator bool() const { return marker_ != nullptr; }
   CommitMarker& operator*() const { return *marker_; }
   CommitMarker* operator->() const { return marker_.get(); }
-  void discard() { marker_.reset(); }  // the session does not use it again
 
  private:
   SpareMarkers& markers_;
@@ -74,8 +73,8 @@ class MarkedWriter final : public FencedWriter {
   Task<Result<KeyValue>> read_before(const std::string& key, Revision revision, Limit limit) const;
 
   std::atomic<Revision> existed_at_;
-  // A response has shown that a key is missing or a predecessor is back. The marker's version is then unknown, so no
-  // further write is sent.
+  // A response has shown that a key is missing, a predecessor is back or the holder's marker is spent. That marker
+  // then identifies no commit, so no further write is sent.
   std::atomic<bool> gone_{false};
   CommitMarker own_;  // belongs to the caller that is first in `turns_`
 };

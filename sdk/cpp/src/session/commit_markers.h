@@ -14,10 +14,18 @@ namespace conclave::inline v1::internal {
 
 // Used by one commit at a time.
 struct CommitMarker {
+  // Takes the version that a refused request has read.
+  void refused_at(std::int64_t stored) {
+    spent = spent || (unanswered && stored < version);
+    version = stored;
+  }
+
   std::string key;
   std::int64_t version = 0;
   std::string value = {};
-  bool settled = false;  // `version` is confirmed, and no abandoned request can still use it
+  bool settled = false;     // `version` is confirmed, and no abandoned request can still use it
+  bool unanswered = false;  // some request for this marker has had no response
+  bool spent = false;       // a restore has lowered the version since then, so that request could pass for a later one
 };
 
 // For commits that find their holder's own marker in use, and for entering a double barrier. All holders of a session
@@ -40,7 +48,7 @@ class SpareMarkers {
 
   void release(CommitMarker marker) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
-    idle_.push_back(std::move(marker));
+    if (!marker.spent) idle_.push_back(std::move(marker));
   }
 
  private:
