@@ -39,7 +39,8 @@ Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy
   const Driver driver = co_await current_driver();
   if (driver == Driver::kCaller) {
     // close() waits for this thread to abandon its write, so that it can bar it.
-    auto busy = request->effect == Effect::kNone || policy.survives_close() ? nullptr : core.busy();
+    const bool may_be_abandoned = request->effect != Effect::kNone && !policy.survives_close() && !core.closed();
+    auto busy = may_be_abandoned ? core.busy() : nullptr;
     const auto call = core.new_call(std::move(*request), policy);
     const std::stop_callback on_stop(stop, CancelCall{call});
     Result<Reply> reply = co_await call->perform();
