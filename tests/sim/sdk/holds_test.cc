@@ -345,5 +345,29 @@ TEST(Scenario, AKeepaliveWhoseRepeatIsDeniedHasAnUnknownOutcome) {
   EXPECT_EQ(sim.journal.report.violation, "");
 }
 
+// A commit that writes the holder's key is sent without a marker, and changes the marker's version all the same.
+TEST(Scenario, ACommitDoesNotTakeAnEarlierOneWithoutAMarkerForItsOwn) {
+  for (const bool late : {false, true}) {
+    play(Protocol::kFallback, [late](Simulation& sim, const conclave::Client& client) {
+      const auto session = conclave::Session::open(client, {.ttl = 60s}).or_throw();
+      const auto lock = conclave::Mutex(session, "lock").lock().or_throw();
+      const conclave::Op rewrite = conclave::op::put(lock.key(), "", {.ignore_value = true, .ignore_lease = true});
+      const auto stored = [&client] { return client.get("data").or_throw().value_or(conclave::KeyValue()).value; };
+      if (late) sim.network.deliver_next_request_late(1500ms, 1);
+      ASSERT_EQ(lock.commit(put("first").then(rewrite), {.timeout = 300ms}).has_value(), !late);
+      if (late) {
+        ASSERT_TRUE(lock.commit(put("between")));
+        sim.scheduler.run_for(2s);
+      }
+      ASSERT_EQ(stored(), "first");
+
+      sim.network.lose_next_request();
+      const auto second = lock.commit(put("second"));
+      EXPECT_EQ(second.has_value(), stored() == "second");
+      EXPECT_EQ(second.has_value(), !late);
+    });
+  }
+}
+
 }  // namespace
 }  // namespace sim::sdk

@@ -237,5 +237,46 @@ TEST(Scenario, ACommitDoesNotTakeALateOneFromBeforeARestoreForItsOwn) {
   });
 }
 
+void write_other_keys(Simulation& sim, Time delay, int writes) {
+  for (int i = 0; i < writes; ++i) sim.after(delay + i * 10ms, [&sim] { sim.members->write({{"other", ""}}); });
+}
+
+// In these two, the restored cluster applies the write below the revision that the client has read. The response is
+// lost, and the cluster passes that revision before the client searches the history.
+TEST(Scenario, AnAddThatARestoredClusterAppliesEarlyCountsOnce) {
+  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
+    const conclave::Counter counter(client, "counter");
+    ASSERT_TRUE(counter.add(1));
+    sim.members->back_up();
+    write_other_keys(sim, 0ms, 5);
+    sim.scheduler.run_for(1s);
+    sim.network.lose_next_request();
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->restore(false); });
+    write_other_keys(sim, 1300ms, 10);
+    sim.after(1450ms, [&sim] { sim.members->write({{"counter", "111"}, {"__counter", "another receipt"}}); });
+    (void)counter.add(10, {.timeout = 1min});
+    EXPECT_EQ(sim.history().puts("counter", "11").size(), 1U);
+    EXPECT_EQ(counter.value().or_throw(), 111);
+  });
+}
+
+TEST(Scenario, APushThatARestoredClusterAppliesEarlyIsNotRepeated) {
+  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
+    const conclave::Queue queue(client, "queue");
+    ASSERT_TRUE(queue.push("first"));
+    sim.members->back_up();
+    write_other_keys(sim, 0ms, 5);
+    sim.scheduler.run_for(1s);
+    ASSERT_TRUE(queue.push("second"));
+    sim.members->restore(false);
+    sim.scheduler.run_for(100ms);
+    sim.network.lose_next_response();
+    write_other_keys(sim, 800ms, 10);
+    (void)queue.push("third", {.timeout = 1min});
+    EXPECT_EQ(sim.history().puts("queue/", "third").size(), 1U);
+  });
+}
+
 }  // namespace
 }  // namespace sim::sdk

@@ -60,8 +60,10 @@ Task<Result<TxnResult>> MarkedWriter::commit(const Txn& txn, Limit limit) {
     turn = turns_.enter("");
   }
   auto result = co_await in_turn(write, *turn);
-  turn.reset();
-  if (!result && addition_may_cause(result.error())) co_return co_await send_fenced(txn, limit, Purpose::kApplication);
+  if (result || !addition_may_cause(result.error())) co_return std::move(result);
+  own_.settled = false;  // `txn` may write the marker's key
+  result = co_await send_fenced(txn, limit, Purpose::kApplication);
+  if (!result && result.error().outcome == Outcome::kMayHaveHappened) own_.exclusive = false;
   co_return std::move(result);
 }
 
@@ -251,6 +253,7 @@ Task<Result<std::optional<TxnResult>>> MarkedWriter::resolve(const CommitMarker&
   if (state->version < marker.version) co_return fail(Code::kUnavailable, marker.key + " was deleted or restored");
   if (state->version == marker.version || state->value != write.value.value_or(marker.value))
     co_return std::optional<TxnResult>();
+  if (!marker.exclusive) co_return fail(Code::kUnavailable, "an unanswered commit may also have written " + marker.key);
   auto response = co_await rebuild_response(session_->core(), write.txn, marker.key, state->mod_revision, write.limit);
   if (!response) co_return fail(std::move(response.error()));
   co_return std::optional(std::move(*response));

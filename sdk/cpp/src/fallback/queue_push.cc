@@ -26,7 +26,7 @@ class QueuePush {
     if (core_.denials().contains(receipts_)) co_return co_await without_receipt();
     const ReceiptKeyCache::Entry cached = cache_->get();
     Result<bool> pushed = false;
-    if (number(cached.created) != 0) pushed = co_await attempt(cached);
+    if (number(cached.key.create_revision) != 0) pushed = co_await attempt(cached);
     while (pushed && !*pushed) pushed = co_await read_and_attempt();
     if (pushed) co_return Status();
     if (pushed.error().outcome != Outcome::kNeverWorks || pushed.error().detail.cause != ErrorCause::kRoleLacksAccess)
@@ -57,7 +57,7 @@ class QueuePush {
   }
 
   Task<Result<bool>> read_and_attempt() const {
-    const RangeOptions receipt_key{.key = receipts_, .keys_only = true};
+    const RangeOptions receipt_key{.key = receipts_};
     auto seen = co_await read_range(core_, receipt_key, limit_);
     if (!seen) co_return fail(std::move(seen.error()));
     if (seen->kvs.empty()) {
@@ -67,36 +67,43 @@ class QueuePush {
       created.error().outcome = usual_outcome(created.error().code);
       co_return fail(std::move(created.error()));
     }
-    const ReceiptKeyCache::Entry known{.created = seen->kvs.front().create_revision, .seen = seen->revision};
+    const ReceiptKeyCache::Entry known{.key = seen->kvs.front(), .seen = seen->revision};
     co_return co_await attempt(known);
   }
 
   // False: this attempt was not applied, and never will be.
   Task<Result<bool>> attempt(ReceiptKeyCache::Entry known) const {
-    const Compare valid = compare::create_revision(receipts_) == known.created;
+    const Compare valid = compare::create_revision(receipts_) == known.key.create_revision;
     const auto now = BootClock::now();
     const auto share = std::min<BootClock::duration>((limit_.deadline - now) / 2, core_.step_timeout());
     const Txn push = Txn().when(valid).then(op::put(key_, value_), op::put(receipts_, id_));
     auto sent = co_await commit_txn(core_, push, Effect::kOnce, limit_.until(now + share), Purpose::kApplication);
-    if (sent && sent->result.succeeded) cache_->set({.created = known.created, .seen = sent->result.revision});
+    if (sent && sent->result.succeeded) {
+      known.key.value = id_;
+      known.key.mod_revision = known.seen = sent->result.revision;
+      cache_->set(known);
+    }
     if (sent) co_return sent->result.succeeded;
-    if (sent.error().outcome == Outcome::kMayHaveHappened) co_return co_await was_applied(valid, known.seen);
+    if (sent.error().outcome == Outcome::kMayHaveHappened) co_return co_await was_applied(valid, known);
     if (sent.error().code == Code::kUnavailable && BootClock::now() >= now + share / 2) co_return false;
     co_return fail(std::move(sent.error()));
   }
 
-  Task<Result<bool>> was_applied(const Compare& valid, Revision seen) const {
+  Task<Result<bool>> was_applied(const Compare& valid, const ReceiptKeyCache::Entry& known) const {
     const Txn invalidate = Txn().when(valid).then(op::del(receipts_));
     auto invalidated = co_await commit_repeatable(core_, invalidate, limit_);
     if (!invalidated) co_return fail(unresolved(std::move(invalidated.error())));
-    const WatchOptions receipts{.key = receipts_, .from = Revision{number(seen) + 1}};
+    const WatchOptions receipts{.key = receipts_, .from = Revision{number(known.seen) + 1}};
     const auto decides = [this](const WatchBatch& batch) {
       return batch.gap || batch.events.front().type == EventType::kDelete || batch.events.front().kv.value == id_;
     };
     auto found = co_await find_change(core_, receipts, limit_, decides);
     if (!found) co_return fail(unresolved(std::move(found.error())));
     if (const auto& gap = found->gap) co_return fail(unresolved({.code = Code::kUnavailable, .message = gap->reason}));
-    co_return found->events.front().type == EventType::kPut;
+    if (found->events.front().type == EventType::kPut) co_return true;
+    Status same = co_await confirm_seen(core_, known.key, known.seen, limit_);
+    if (!same) co_return fail(unresolved(std::move(same.error())));
+    co_return false;
   }
 
   Core& core_;

@@ -15,7 +15,7 @@ namespace conclave::inline v1::internal {
 class ReceiptKeyCache {
  public:
   struct Entry {
-    Revision created{};  // zero: the key must be read
+    KeyValue key{};  // without a create revision, it must be read
     Revision seen{};
   };
 
@@ -23,7 +23,7 @@ class ReceiptKeyCache {
     const MutexGuard lock(mutex_);
     return BootClock::now() < expiry_ ? entry_ : Entry{};
   }
-  void set(Entry entry) CONCLAVE_EXCLUDES(mutex_) {
+  void set(const Entry& entry) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
     entry_ = entry;
     expiry_ = after(kKeptFor);

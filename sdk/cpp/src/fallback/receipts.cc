@@ -39,7 +39,11 @@ Task<Result<bool>> was_ours(Core& core, const Change& change, const std::string&
   const RangeOptions then{.key = change.receipt, .revision = batch->revision};
   auto receipt = co_await read_range(core, then, limit);
   if (!receipt) co_return fail(std::move(receipt.error()));
-  co_return !receipt->kvs.empty() && receipt->kvs.front().value == number;
+  if (!receipt->kvs.empty() && receipt->kvs.front().value == number) co_return true;
+  const KeyValue known{.key = change.key, .mod_revision = change.modified};
+  Status same = co_await confirm_seen(core, known, change.seen, limit);
+  if (!same) co_return fail(std::move(same.error()));
+  co_return false;
 }
 
 Txn with_receipt(const Change& change, const std::string& number) {
@@ -70,6 +74,15 @@ Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit lim
       co_return fail(Code::kUnavailable, options.key + ": the change is not in the history; was the cluster restored?");
     watch.reset();
   }
+}
+
+Task<Status> confirm_seen(Core& core, const KeyValue& known, Revision seen, Limit limit) {
+  const RangeOptions then{.key = known.key, .revision = seen, .keys_only = known.value.empty()};
+  auto found = co_await read_range(core, then, limit);
+  if (!found) co_return fail(std::move(found.error()));
+  const KeyValue stored = found->kvs.empty() ? KeyValue() : found->kvs.front();
+  if (stored.mod_revision == known.mod_revision && stored.value == known.value) co_return Status();
+  co_return fail(Code::kUnavailable, known.key + ": the history has changed; was the cluster restored?");
 }
 
 Error unresolved(Error cause) {

@@ -15,6 +15,11 @@ namespace conclave::inline v1::internal {
 Task<Result<WatchBatch>> find_change(Core& core, WatchOptions options, Limit limit,
                                      std::function<bool(const WatchBatch&)> wanted);
 
+// A search from `seen` that finds no trace of a write proves nothing if a restored cluster has applied the write at an
+// earlier revision. This fails unless the key had the revision of `known` at `seen`, and its value if that is not
+// empty.
+Task<Status> confirm_seen(Core& core, const KeyValue& known, Revision seen, Limit limit);
+
 // The error of a write whose outcome could not be determined, because of `cause`.
 Error unresolved(Error cause);
 

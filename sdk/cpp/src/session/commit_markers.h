@@ -26,6 +26,7 @@ struct CommitMarker {
   bool settled = false;     // `version` is confirmed, and no abandoned request can still use it
   bool unanswered = false;  // some request for this marker has had no response
   bool spent = false;       // a restore has lowered the version since then, so that request could pass for a later one
+  bool exclusive = true;    // false: an unanswered request without a marker may write the key at any time
 };
 
 // For commits that find their holder's own marker in use, and for entering a double barrier. All holders of a session

@@ -39,9 +39,9 @@ class ClientNetwork {
   // For scripted scenarios. These silence the connection of the next request of a kind, after `skipped` others.
   void lose_next_request(int skipped = 0) { scripts_.push_back({Kind::kTxn, Loss::kRequest, skipped}); }
   void lose_next_response() { scripts_.push_back({Kind::kTxn, Loss::kResponse}); }
-  void deliver_next_request_late(Time delay) {
+  void deliver_next_request_late(Time delay, int skipped = 0) {
     scripted_delay_ = delay;
-    scripts_.push_back({Kind::kTxn, Loss::kLateRequest});
+    scripts_.push_back({Kind::kTxn, Loss::kLateRequest, skipped});
   }
   void lose_next_read() { scripts_.push_back({Kind::kRange, Loss::kRequest}); }
   void lose_next_read_after_headers() { scripts_.push_back({Kind::kRange, Loss::kResponseBody}); }
