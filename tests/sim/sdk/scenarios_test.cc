@@ -54,6 +54,18 @@ TEST(Scenario, AnEnterThatCouldNotWithdrawDoesNotClaimThatNothingHappened) {
   });
 }
 
+// The periodic check of the session's keys runs while the response of the withdrawal is missing.
+TEST(Scenario, AnEnterDoesNotTakeItsWithdrawalForARemovalByOthers) {
+  play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client, {.ttl = 2s}).or_throw();
+    sim.after(100ms, [&sim] { sim.network.lose_next_response(1); });
+    const auto entered = conclave::DoubleBarrier(session, "rounds", 2).enter({.timeout = 200ms});
+    ASSERT_FALSE(entered);
+    EXPECT_EQ(entered.error().code, Code::kDeadlineExceeded);
+    EXPECT_EQ(entered.error().outcome, conclave::Outcome::kNothingHappened);
+  });
+}
+
 TEST(Scenario, AnEnterThatLosesItsSessionDoesNotClaimThatNothingHappened) {
   play([](Simulation& sim, const conclave::Client& client) {
     const auto session = conclave::Session::open(client).or_throw();

@@ -138,6 +138,16 @@ Status Hold::created(const TxnResult& result) {
   return {};
 }
 
+Task<Result<bool>> Hold::remove_if(const Txn& txn, Limit limit) {
+  KeyAudit& audit = KeyAudit::of(*session_);
+  audit.created(name_.key, 0);  // it could take this deletion for another client's
+  auto result = co_await run(txn, limit);
+  if (!result) co_return fail(std::move(result.error()));
+  removed_ = result->succeeded;
+  if (!removed_) audit.created(name_.key, revision_);
+  co_return removed_;
+}
+
 void Hold::add_predecessor(Predecessor predecessor) {
   std::erase(predecessors_, predecessor);
   if (std::ssize(predecessors_) == kPredecessorsMax) predecessors_.erase(predecessors_.begin());

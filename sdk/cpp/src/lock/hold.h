@@ -83,6 +83,8 @@ class Hold {
 
   // Deletes the keys in one transaction. `also` is part of it if the first key still exists. kAborted if any was gone.
   static Task<Status> remove(const Holds& holds, const std::vector<Op>& also, Limit limit);
+  // As run(), for a transaction that deletes the key if its compares hold. Returns whether they did.
+  Task<Result<bool>> remove_if(const Txn& txn, Limit limit);
   void removed_by_commit() { removed_ = true; }
   void expect_witness() { witness_ = true; }  // of a final commit; the removal then deletes it too
 

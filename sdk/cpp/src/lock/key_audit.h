@@ -29,7 +29,7 @@ class KeyAudit {
   // Call before the request that creates `key`. `vanished` fires on the timer thread. `names_owner` says that the value
   // is this_process_as_owner(); other keys are recognized by name after their release.
   void add(const std::string& key, std::stop_source vanished, bool names_owner);
-  void created(const std::string& key, std::int64_t revision);
+  void created(const std::string& key, std::int64_t revision);  // 0: the key may be missing
   // `may_appear`: a request that creates the key got no response.
   void release(const std::string& key, bool may_appear);
   // Call before release(). Until the result is destroyed, the key is expected to exist, so deleting it logs nothing.

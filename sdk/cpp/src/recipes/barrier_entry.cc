@@ -157,9 +157,8 @@ Task<Result<Revision>> BarrierEntry::withdraw(Error why) {
     txn.when(own_key_exists(), compare::mod_revision(ready_) < own_.revision(),
              compare::create_revision(own_.name().range).all_with_prefix() < number(state->read_at) + 1)
         .then(op::del(own_.key()));
-    const auto deleted = co_await send(txn);
-    uncounted_ = deleted && deleted->succeeded;
-    if (uncounted_) own_.removed_by_commit();
+    const auto deleted = co_await own_.remove_if(txn, request_limit());
+    uncounted_ = deleted.value_or(false);
     if (!deleted || uncounted_) break;
   }
   co_return fail(std::move(why));

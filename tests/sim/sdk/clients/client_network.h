@@ -38,7 +38,7 @@ class ClientNetwork {
   void cut_a_stream();
   // For scripted scenarios. These silence the connection of the next request of a kind, after `skipped` others.
   void lose_next_request(int skipped = 0) { scripts_.push_back({Kind::kTxn, Loss::kRequest, skipped}); }
-  void lose_next_response() { scripts_.push_back({Kind::kTxn, Loss::kResponse}); }
+  void lose_next_response(int skipped = 0) { scripts_.push_back({Kind::kTxn, Loss::kResponse, skipped}); }
   void deliver_next_request_late(Time delay, int skipped = 0) {
     scripted_delay_ = delay;
     scripts_.push_back({Kind::kTxn, Loss::kLateRequest, skipped});
