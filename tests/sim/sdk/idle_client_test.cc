@@ -15,8 +15,6 @@ namespace {
 
 namespace internal = conclave::internal;
 
-conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
-
 // Observes the result of the client's next write, through a connection of its own.
 class NextResult {
  public:

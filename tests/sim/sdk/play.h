@@ -7,12 +7,15 @@
 #include <functional>
 #include <utility>
 
+#include "conclave/txn.h"
 #include "sim/sdk/app.h"
 
 namespace sim::sdk {
 
 using Script = std::function<void(Simulation&, const conclave::Client&)>;
 enum class Protocol : std::uint8_t { kFallback, kIdentity };
+
+inline conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
 
 // Runs `script` as the main thread of one client of a healthy cluster. It may use the blocking calls.
 inline void play_plan(Plan plan, const Script& script) {

@@ -77,8 +77,6 @@ TEST(Scenario, AnEnterThatLosesItsSessionDoesNotClaimThatNothingHappened) {
   });
 }
 
-conclave::Txn put(const char* value) { return conclave::Txn().then(conclave::op::put("data", value)); }
-
 TEST(Scenario, ABlockedLostCallbackDoesNotDelayTheOtherLockOfItsSession) {
   play([](Simulation& sim, const conclave::Client& client) {
     const auto session = conclave::Session::open(client).or_throw();
