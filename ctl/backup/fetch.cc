@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "ctl/backup/age.h"
 #include "ctl/backup/crypto.h"
 #include "ctl/backup/snapshot_start.h"
 #include "ctl/cli/arguments.h"
@@ -51,10 +50,19 @@ std::optional<std::string> stored_checksum(Store& store, const std::string& name
   return lower_case(trim(line).substr(0, 2 * kSha256Bytes));
 }
 
+std::string decrypted_or_throw(conclave::Result<std::string> plain) {
+  if (plain) return std::move(*plain);
+  if (plain.error().code == conclave::Code::kPermissionDenied)
+    throw Failure(Exit::kError,
+                  "no key of --identity opens it; it was encrypted to another key, or its header is corrupt");
+  throw Failure(plain.error().code == conclave::Code::kDataLoss ? Exit::kInvalidInput : Exit::kError,
+                plain.error().message);
+}
+
 }  // namespace
 
-void fetch(Store& store, const std::string& name, const std::vector<std::string>& identities, const std::string& path,
-           const std::stop_token& stop) {
+void fetch(Store& store, const std::string& name, const std::vector<conclave::AgeIdentity>& identities,
+           const std::string& path, const std::stop_token& stop) {
   if (::access(path.c_str(), F_OK) == 0) throw Failure(Exit::kIo, path + " already exists");
   const auto total = store.size(name);
   if (!total)
@@ -70,7 +78,7 @@ void fetch(Store& store, const std::string& name, const std::vector<std::string>
     check.add(bytes);
     file.write(bytes);
   };
-  AgeReader decryption(identities, keep);
+  conclave::AgeReader decryption(identities);
   Sha256 hash;
   Progress progress("Fetching backup");
   std::uint64_t received = 0;
@@ -79,10 +87,10 @@ void fetch(Store& store, const std::string& name, const std::vector<std::string>
     progress.update(received += bytes.size(), *total);
     if (received > *total) throw Failure(Exit::kError, "it is larger than its listed size");
     hash.add(bytes);
-    encrypted ? decryption.write(bytes) : keep(bytes);
+    encrypted ? keep(decrypted_or_throw(decryption.write(bytes))) : keep(bytes);
   });
   progress.clear();
-  if (encrypted) decryption.finish();
+  if (encrypted) keep(decrypted_or_throw(decryption.finish()));
   check.finish(Name::parse(name));
   if (checksum && *checksum != to_hex(hash.finish()))
     throw Failure(Exit::kInvalidInput,

@@ -4,13 +4,14 @@
 #include <string>
 #include <vector>
 
+#include "conclave/age.h"
 #include "ctl/backup/store.h"
 
 namespace ctl::backup {
 
 // Downloads, decrypts and verifies the snapshot `name`. Creates the file `path` only if all of that succeeds, and never
 // replaces one. Errors throw Failure.
-void fetch(Store& store, const std::string& name, const std::vector<std::string>& identities, const std::string& path,
-           const std::stop_token& stop);
+void fetch(Store& store, const std::string& name, const std::vector<conclave::AgeIdentity>& identities,
+           const std::string& path, const std::stop_token& stop);
 
 }  // namespace ctl::backup

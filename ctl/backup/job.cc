@@ -32,8 +32,10 @@ RecordKey open_record(Context& context, const Sources& sources, const std::strin
   return {std::move(options), job, context.stop()};
 }
 
-std::string digest_of(const std::vector<std::string>& recipients) {
-  return recipients.empty() ? "-" : to_hex(sha256(join(recipients, "")).substr(0, 8));
+std::string digest_of(const std::vector<conclave::AgeRecipient>& recipients) {
+  std::string keys;
+  for (const conclave::AgeRecipient& recipient : recipients) keys += recipient.key;
+  return recipients.empty() ? "-" : to_hex(sha256(keys).substr(0, 8));
 }
 
 }  // namespace

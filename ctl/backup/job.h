@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/age.h"
 #include "ctl/backup/job_record.h"
 #include "ctl/backup/store.h"
 #include "ctl/cli/context.h"
@@ -17,7 +18,7 @@ namespace ctl::backup {
 // A count or duration of zero is not set.
 struct JobOptions {
   std::string name = {};
-  std::vector<std::string> recipients = {};
+  std::vector<conclave::AgeRecipient> recipients = {};
   std::chrono::seconds expected_interval = {};
   std::int64_t keep = 0;
   std::chrono::seconds keep_for = {};

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "ctl/backup/age.h"
 #include "ctl/backup/crypto.h"
 #include "ctl/backup/snapshot_start.h"
 #include "ctl/cli/endpoints.h"
@@ -15,18 +14,29 @@ namespace {
 
 constexpr std::size_t kSourceAttemptsMin = 3;  // one endpoint may be a load balancer
 
+// A conclave::Exception would count as a failure of the member.
+template <class T>
+T encrypted_or_throw(conclave::Result<T> result) {
+  if (result) return std::move(*result);
+  const conclave::Error& error = result.error();
+  throw Failure(error.code == conclave::Code::kInvalidArgument ? Exit::kBadArguments : Exit::kError, error.message);
+}
+
 // Encrypts, hashes and uploads one backup.
 class BackupWriter {
  public:
-  BackupWriter(Store& store, const Name& name, std::uint64_t snapshot_bytes, const std::vector<std::string>& recipients)
+  BackupWriter(Store& store, const Name& name, std::uint64_t snapshot_bytes,
+               const std::vector<conclave::AgeRecipient>& recipients)
       : store_(store), backup_{name}, upload_(store.create(name.text(), snapshot_bytes)) {
-    if (name.encrypted) encryption_.emplace(recipients, [this](std::string_view bytes) { upload(bytes); });
+    if (name.encrypted) encryption_ = encrypted_or_throw(conclave::AgeWriter::open(recipients));
   }
 
-  void write(std::string_view bytes) { encryption_ ? encryption_->write(bytes) : upload(bytes); }
+  void write(std::string_view bytes) {
+    encryption_ ? upload(encrypted_or_throw(encryption_->write(bytes))) : upload(bytes);
+  }
 
   StoredBackup commit() {
-    if (encryption_) encryption_->finish();
+    if (encryption_) upload(encrypted_or_throw(encryption_->finish()));
     upload_->commit();
     const std::string name = backup_.name.text();
     const std::string line = to_hex(hash_.finish()) + "  " + name.substr(name.find('/') + 1) + "\n";
@@ -51,7 +61,7 @@ class BackupWriter {
   StoredBackup backup_;
   std::unique_ptr<Upload> upload_;
   Sha256 hash_;
-  std::optional<AgeWriter> encryption_;
+  std::optional<conclave::AgeWriter> encryption_;
 };
 
 // Empty for a healthy member.

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/age.h"
 #include "ctl/backup/store.h"
 #include "ctl/cli/context.h"
 
@@ -19,7 +20,7 @@ Sources find_sources(Context& context);
 
 struct SaveOptions {
   std::string id = {};
-  std::vector<std::string> recipients = {};  // empty: no encryption
+  std::vector<conclave::AgeRecipient> recipients = {};  // empty: no encryption
 };
 
 // Stores a backup that holds every write acknowledged before the call, and its checksum file. If a member fails, it

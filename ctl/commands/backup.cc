@@ -6,11 +6,11 @@
 #include <filesystem>
 #include <tuple>
 
-#include "ctl/backup/age_keys.h"
 #include "ctl/backup/directory_store.h"
 #include "ctl/backup/fetch.h"
 #include "ctl/backup/job.h"
 #include "ctl/backup/s3_store.h"
+#include "ctl/cli/age_options.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/json.h"
 #include "ctl/output/text.h"
@@ -134,7 +134,7 @@ void run_fetch(Context&, const Arguments& arguments) {
   if (path == "-")
     throw Failure(Exit::kBadFeature,
                   "standard output is not supported, because a backup is verified before it is written; name a file");
-  std::vector<std::string> identities;
+  std::vector<conclave::AgeIdentity> identities;
   if (arguments.given("identity") && name.ends_with(kEncryptedSuffix))
     identities = read_identities(arguments.text("identity"));
   const conclave::ShutdownSignal shutdown;  // Context::stop() would read the cluster's credentials

@@ -41,6 +41,7 @@ conclave_sdk_sources(conclave_sdk core runtime codec client client/batch client/
 conclave_sdk_sources(conclave_sdk coordination session once lock fallback election recipes admin)
 conclave_sdk_sources(conclave_sdk views watch keeper discovery informer)
 conclave_sdk_sources(conclave_sdk config config)
+conclave_sdk_sources(conclave_sdk age age)
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads
   PRIVATE OpenSSL::SSL OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)

@@ -1,6 +1,7 @@
 // All of the SDK.
 #pragma once
 
+#include "conclave/age.h"
 #include "conclave/async.h"
 #include "conclave/auth.h"
 #include "conclave/barrier.h"

@@ -1,0 +1,28 @@
+#include "ctl/cli/age_options.h"
+
+#include "ctl/output/failure.h"
+
+namespace ctl {
+namespace {
+
+Failure key_file_failure(const conclave::Error& error) {
+  return Failure(error.code == conclave::Code::kDataLoss ? Exit::kInvalidInput : Exit::kIo, error.message);
+}
+
+}  // namespace
+
+conclave::AgeRecipient parse_recipient(std::string_view text, const std::string& origin) {
+  auto recipient = conclave::parse_age_recipient(text);
+  if (!recipient) throw Failure(Exit::kBadArguments, origin + ": " + recipient.error().message);
+  return std::move(*recipient);
+}
+
+std::vector<conclave::AgeIdentity> read_identities(const std::string& path) {
+  auto identities = conclave::read_age_identities(path);
+  if (identities) return std::move(*identities);
+  if (identities.error().code == conclave::Code::kInvalidArgument)
+    throw Failure(Exit::kBadArguments, "--identity takes the name of a file, not the key itself");
+  throw key_file_failure(identities.error());
+}
+
+}  // namespace ctl

@@ -1,0 +1,36 @@
+#include "age/age_text.h"
+
+#include <algorithm>
+
+#include "config/text.h"
+
+namespace conclave::inline v1::internal::age {
+namespace {
+
+// Concatenated files have byte order marks in the middle, and pasted text has no-break spaces.
+std::string_view trim_spaces(std::string_view line) {
+  for (std::size_t size = 0; size != line.size();) {
+    size = line.size();
+    for (const std::string_view space : {" ", "\t", "\xC2\xA0", "\xEF\xBB\xBF"}) {
+      if (line.starts_with(space)) line.remove_prefix(space.size());
+      if (line.ends_with(space)) line.remove_suffix(space.size());
+    }
+  }
+  return line;
+}
+
+}  // namespace
+
+std::vector<std::string> bare_lines(std::string_view bytes) {
+  const auto decoded = config::decode_text(bytes);
+  std::vector<std::string> lines;
+  for (std::string_view rest = decoded ? *decoded : bytes; !rest.empty();) {  // a comment may have any encoding
+    const std::string_view line = rest.substr(0, rest.find_first_of("\r\n"));
+    lines.emplace_back(trim_spaces(line.substr(0, line.find('#'))));
+    rest.remove_prefix(line.size());
+    rest.remove_prefix(rest.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, rest.size()));
+  }
+  return lines;
+}
+
+}  // namespace conclave::inline v1::internal::age
