@@ -13,6 +13,7 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::size_t kDepthMax = 500;
+constexpr std::size_t kPathPartBytesMax = 256;  // as long as the name of a key
 constexpr std::size_t kAlternativesShownMax = 3;
 constexpr std::size_t kReasonsBytesMax = 1000;  // nested alternatives multiply
 
@@ -36,12 +37,6 @@ std::string type_names(const Value& types) {  // one, or a list
   std::string all = types.text;
   for (const Value& type : types.items) all += (all.empty() ? "" : " or ") + type.text;
   return all;
-}
-
-std::optional<ErrorText> missing(const Value& names, const Value& object, const std::string& why, const Place& place) {
-  for (const Value& name : names.items)
-    if (object.find(name.text) == nullptr) return fault_at({.above = &place, .name = name.text}, "missing" + why);
-  return std::nullopt;
 }
 
 }  // namespace
@@ -231,6 +226,21 @@ Checker::Fault Checker::object(const Value& schema, const Value& value, const Pl
   return members(schema, regrouped ? *regrouped : value, place);
 }
 
+// `if` and `not` see only the members that are visible.
+bool Checker::is_hidden(const Place& place) {
+  if (!hidden_ || in_condition_) return false;
+  const std::string path = dotted_name(place, kPathPartBytesMax);
+  return spend(kWorkOfSchema + path.size()) && hidden_(path);
+}
+
+Checker::Fault Checker::missing(const Value& names, const Value& object, const std::string& why, const Place& place) {
+  for (const Value& name : names.items) {
+    const Place member{.above = &place, .name = name.text};
+    if (object.find(name.text) == nullptr && !is_hidden(member)) return fault_at(member, "missing" + why);
+  }
+  return std::nullopt;
+}
+
 Checker::Fault Checker::members(const Value& schema, const Value& value, const Place& place) {
   const Value* names = find(schema, "required");
   if (!spend(kWorkOfValue * (value.members.size() + (names != nullptr ? names->items.size() : 0)))) return "";
@@ -238,8 +248,8 @@ Checker::Fault Checker::members(const Value& schema, const Value& value, const P
     if (Fault fault = missing(*names, value, "", place)) return fault;
   for (const auto& [name, inner] : value.members)
     if (Fault fault = member(schema, name, inner, {.above = &place, .name = name})) return fault;
-  if (Fault fault = wrong_count(value.members.size(), find(schema, "minProperties"), find(schema, "maxProperties"),
-                                "members", place))
+  if (Fault fault = wrong_count(value.members.size(), is_hidden(place) ? nullptr : find(schema, "minProperties"),
+                                find(schema, "maxProperties"), "members", place))
     return fault;
   return dependent(schema, value, place);
 }
@@ -288,7 +298,7 @@ Checker::Fault Checker::others(const Value& schema, const Value& value, const Pl
   if (const Value* any = find(schema, "anyOf"))
     if (Fault fault = alternatives(*any, false, value, place)) return fault;
   if (const Value* one = find(schema, "oneOf"))
-    if (Fault fault = alternatives(*one, true, value, place)) return fault;
+    if (Fault fault = alternatives(*one, !is_hidden(place), value, place)) return fault;
   if (const Value* excluded = find(schema, "not"); excluded != nullptr && holds(*excluded, value, place))
     return fault_at(place, shown_value(value) + " is excluded by the schema");
   if (const Value* condition = find(schema, "if"))

@@ -14,12 +14,14 @@
 #include "evaluation.h"
 #include "interpreter.h"
 #include "schema_stack.h"
+#include "typed_check.h"
 
 namespace conclave::inline v1::internal {
 
 class Checker {
  public:
-  Checker(const SchemaRules& rules, CheckMode mode) : evaluation_(rules, mode), text_mode_(mode) {}
+  Checker(const SchemaRules& rules, CheckMode mode, HiddenMembers hidden = nullptr)
+      : evaluation_(rules, mode), hidden_(std::move(hidden)), text_mode_(mode) {}
 
   Status check(const Value& document);  // kInvalidArgument with the place and what is wrong there
 
@@ -48,6 +50,7 @@ class Checker {
   Fault others(const Value& schema, const Value& value, const Place& place);  // other schemas, for the same value
 
   Fault members(const Value& schema, const Value& mapping, const Place& place);
+  Fault missing(const Value& names, const Value& object, const std::string& why, const Place& place);
   Fault repeated(const Value& list, const Place& place);
   Fault contained(const Value& schema, const Value& list, const Place& place);
   Fault member(const Value& schema, const std::string& name, const Value& value, const Place& place);
@@ -61,6 +64,7 @@ class Checker {
   Fault evaluate(const Value& schema, const Value& value,
                  const Place& place);  // checks a member or item, and records it
 
+  bool is_hidden(const Place& place);
   bool equals(const Value& wanted, const Value& value);
   bool is_allowed(std::span<const Value> allowed, const Value& value, const Place& place);
   const Value* find(const Value& schema, std::string_view keyword) const {
@@ -69,6 +73,7 @@ class Checker {
   bool spend(std::size_t work) { return evaluation_.spend(work); }
 
   Evaluation evaluation_;
+  const HiddenMembers hidden_;
   SchemaStack stack_{evaluation_};
   Interpreter interpreter_{evaluation_, stack_};
   CheckMode text_mode_;        // the evaluation's mode, except within ambiguous()

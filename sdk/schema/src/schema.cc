@@ -25,6 +25,12 @@ internal::Value mapping_of(const internal::config::SetContent& content, bool kee
   return mapping;
 }
 
+Status check_set(internal::Checker& checker, const internal::SchemaRules& rules, const ConfigSet& set) {
+  const auto& content = internal::config::SetAccess::content(set);
+  return content.document ? checker.check(*content.document)
+                          : checker.check(mapping_of(content, rules.has_leading_slashes));
+}
+
 }  // namespace
 
 Result<Schema> Schema::parse(std::string_view text) {
@@ -46,10 +52,8 @@ Status Schema::check(const ConfigSet& set) const {
 
 Result<ConfigSet> Schema::accept(const ConfigSet& set) const {
   using internal::config::SetAccess;
-  const auto& content = SetAccess::content(set);
   internal::Checker checker(*rules_, internal::CheckMode::kCoercing);
-  auto checked = content.document ? checker.check(*content.document)
-                                  : checker.check(mapping_of(content, rules_->has_leading_slashes));
+  auto checked = check_set(checker, *rules_, set);
   if (!checked) return fail(std::move(checked.error()));
   return SetAccess::with_trimmed(set, checker.padded_names());
 }
@@ -58,9 +62,16 @@ struct internal::SchemaAccess {
   static const SchemaRules& rules(const Schema& schema) { return *schema.rules_; }
 };
 
-Status internal::check_typed(const Schema& schema, const Value& document, config::Layout layout) {
+Status internal::check_typed(const Schema& schema, const Value& document, config::Layout layout,
+                             const HiddenMembers& hidden) {
   const CheckMode mode = layout == config::Layout::kFlat ? CheckMode::kFlat : CheckMode::kTyped;
-  return Checker(SchemaAccess::rules(schema), mode).check(document);
+  return Checker(SchemaAccess::rules(schema), mode, hidden).check(document);
+}
+
+Status internal::check_coercing(const Schema& schema, const ConfigSet& set, const HiddenMembers& hidden) {
+  const SchemaRules& rules = SchemaAccess::rules(schema);
+  Checker checker(rules, CheckMode::kCoercing, hidden);
+  return check_set(checker, rules, set);
 }
 
 }  // namespace v1

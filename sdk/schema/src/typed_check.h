@@ -1,6 +1,9 @@
 // Validation at publishing time, where a document is checked with its own types.
 #pragma once
 
+#include <functional>
+#include <string>
+
 #include "conclave/result.h"
 #include "conclave/schema.h"
 #include "config/reader.h"
@@ -8,9 +11,17 @@
 
 namespace conclave::inline v1::internal {
 
+// Whether an encrypted value may supply the member with this dotted path, or members within it. The root's path is
+// empty. Such members count as present. Null: the document is complete.
+using HiddenMembers = std::function<bool(const std::string& path)>;
+
 // kNested: `document` has no untyped text, and the verdict is the specification's.
 // kFlat: `document` is one mapping of untyped texts, whose dotted names stand for nesting.
 // The members of every mapping are sorted by name. Errors are those of Schema::check_document.
-Status check_typed(const Schema& schema, const config::Value& document, config::Layout layout);
+Status check_typed(const Schema& schema, const config::Value& document, config::Layout layout,
+                   const HiddenMembers& hidden = nullptr);
+
+// Schema::check for a set that may be incomplete.
+Status check_coercing(const Schema& schema, const ConfigSet& set, const HiddenMembers& hidden);
 
 }  // namespace conclave::inline v1::internal
