@@ -1,5 +1,7 @@
 #include "ctl/cli/age_options.h"
 
+#include <filesystem>
+
 #include "ctl/output/failure.h"
 
 namespace ctl {
@@ -15,6 +17,20 @@ conclave::AgeRecipient parse_recipient(std::string_view text, const std::string&
   auto recipient = conclave::parse_age_recipient(text);
   if (!recipient) throw Failure(Exit::kBadArguments, origin + ": " + recipient.error().message);
   return std::move(*recipient);
+}
+
+std::vector<conclave::AgeRecipient> read_recipients(const std::vector<std::string>& values, const std::string& origin) {
+  std::vector<conclave::AgeRecipient> recipients;
+  for (const std::string& value : values) {
+    if (std::error_code ignored; conclave::parse_age_recipient(value) || !std::filesystem::exists(value, ignored)) {
+      recipients.push_back(parse_recipient(value, origin + " names no file"));
+      continue;
+    }
+    const auto listed = conclave::read_age_recipients(value);
+    if (!listed) throw key_file_failure(listed.error());
+    recipients.insert(recipients.end(), listed->begin(), listed->end());
+  }
+  return recipients;
 }
 
 std::vector<conclave::AgeIdentity> read_identities(const std::string& path) {

@@ -98,15 +98,20 @@ std::vector<Command> config_commands() {
                   "published as a tree, with names relative to it. Other keys keep their values. Changed keys whose "
                   "names end in .json, .yaml, .yml, .toml, .properties or .env must be well-formed. A release has at "
                   "most 100 keys and 512 KiB.\n"
+                  "With --encrypt-to, each given key is checked as NAME, encrypted and stored as NAME.age.\n"
                   "With --wait, a canary is aborted if an instance rejects it or stops reporting.",
        .example = "conclavectl config publish config/orders/ app.yaml -m 'Raise the pool size' --wait\n"
                   "conclavectl config publish config/nginx/ conf --replace\n"
                   "conclavectl config publish config/nginx/ sites/a.conf=conf/sites/a.conf\n"
+                  "conclavectl config publish config/orders/ app.yaml=secrets.yaml --encrypt-to recipients.txt\n"
                   "conclavectl config publish config/orders/ --set workers=16 --canary 10 --wait",
        .options = with_release_options(
            {{.name = "set", .value = "KEY=VALUE", .help = "Set the key PREFIX + KEY; repeatable"},
             {.name = "remove", .value = "KEY", .help = "Remove the key PREFIX + KEY; repeatable"},
-            {.name = "replace", .help = "Remove all keys that are not given"},
+            {.name = "replace", .help = "Remove all keys that are not given; with --encrypt-to, only encrypted ones"},
+            {.name = "encrypt-to",
+             .value = "RECIPIENT",
+             .help = "Encrypt the given keys to this age public key, or to those in this file; repeatable"},
             {.name = "no-validate", .help = "Skip the syntax check, for templates; a schema still applies"}}),
        .run = explain_denial<run_config_publish>},
       {.name = "rollback",

@@ -1,8 +1,10 @@
 // The config commands that write: publish, rollback, promote, abort, schema set, schema remove and retention.
+#include <algorithm>
 #include <filesystem>
 #include <optional>
 #include <utility>
 
+#include "ctl/cli/age_options.h"
 #include "ctl/cli/input.h"
 #include "ctl/commands/config.h"
 #include "ctl/commands/config_files.h"
@@ -24,6 +26,15 @@ std::pair<std::string, std::string> split_assignment(const std::string& text, co
   if (equals == std::string::npos || name.empty())
     throw Failure(Exit::kBadArguments, option + ": \"" + text + "\" is not KEY=VALUE");
   return {std::string(name), text.substr(equals + 1)};
+}
+
+// A secret without its KEY would otherwise be quoted. In base64, it would even pass for a KEY with the value "=".
+void check_secret_assignment(const std::string& text, bool may_be_empty) {
+  const std::size_t equals = text.find('=');
+  if (equals == std::string::npos || trim(text.substr(0, equals)).empty() ||
+      (!may_be_empty && text.find_first_not_of('=', equals) == std::string::npos))
+    throw Failure(Exit::kBadArguments,
+                  "--set: expected KEY=VALUE with a value; the argument may be secret and is not shown");
 }
 
 std::optional<conclave::CanarySelector> canary_selector(const Arguments& arguments) {
@@ -77,15 +88,23 @@ std::vector<ConfigArgument> read_config_arguments(const Arguments& arguments) {
                                            "\" is a file; if it is meant as the prefix, end it with \"/\"");
   }
   std::vector<ConfigArgument> given;
-  for (std::size_t i = 1; i < arguments.positional.size(); ++i)
-    given.push_back(read_config_argument(arguments.positional[i]));
+  for (std::size_t i = 1; i < arguments.positional.size(); ++i) {
+    const std::string& text = arguments.positional[i];
+    if (std::error_code ignored; arguments.given("encrypt-to") && !std::filesystem::exists(text, ignored) &&
+                                 !std::filesystem::exists(text.substr(text.find('=') + 1), ignored)) {
+      throw Failure(Exit::kIo, "cannot find PATH number " + std::to_string(i) +
+                                   ", which may be secret and is not shown; a value needs --set KEY=VALUE, in quotes");
+    }
+    given.push_back(read_config_argument(text));
+  }
   return given;
 }
 
 conclave::ConfigEdit read_edit(const Arguments& arguments, const std::vector<ConfigArgument>& given) {
   conclave::ConfigEdit edit{.replace = arguments.flag("replace"),
                             .based_on = edit_base(arguments),
-                            .check_syntax = !arguments.flag("no-validate")};
+                            .check_syntax = !arguments.flag("no-validate"),
+                            .encrypt_to = read_recipients(repeated_option(arguments, "encrypt-to"), "--encrypt-to")};
   const auto add = [&](const std::string& name, std::string value) {
     if (!edit.set.emplace(name, std::move(value)).second)
       throw Failure(Exit::kBadArguments, "the key \"" + name + "\" is given twice; NAME=FILE gives a file another key");
@@ -94,6 +113,7 @@ conclave::ConfigEdit read_edit(const Arguments& arguments, const std::vector<Con
     for (const ConfigFile& file : argument.files) add(file.name, file.bytes);
   }
   for (const std::string& assignment : repeated_option(arguments, "set")) {
+    if (!edit.encrypt_to.empty()) check_secret_assignment(assignment, !edit.check_syntax);
     auto [name, value] = split_assignment(assignment, "--set");
     add(name, std::move(value));
   }
@@ -101,25 +121,36 @@ conclave::ConfigEdit read_edit(const Arguments& arguments, const std::vector<Con
   return edit;
 }
 
-// Names --no-validate only where it would help.
+// Names --no-validate only where it would help, and never where it would publish a secret in plain text.
 conclave::Released publish_or_explain(const conclave::ConfigReleases& releases, conclave::ConfigEdit edit,
-                                      conclave::ReleaseOptions options) {
+                                      conclave::ReleaseOptions options, const conclave::ReleaseStatus& before) {
   auto released = releases.publish(edit, options);
+  if (!released && released.error().code == conclave::Code::kFailedPrecondition && before.canary && options.canary &&
+      !edit.encrypt_to.empty()) {
+    released.error().message +=
+        " (encryption yields new content each time; to widen the canary, pass the new --canary or --canary-label to: " +
+        config_command_line("rollback", before.prefix, std::to_string(before.canary->release.number)) + ")";
+  }
   if (!released && released.error().code == conclave::Code::kInvalidArgument && edit.check_syntax) {
     const auto strict = releases.check(edit);
     edit.check_syntax = false;
     options.dry_run = true;
-    if (strict && !strict->problems.empty() && releases.publish(edit, options))
+    const auto concerns_secret = [&](const conclave::ConfigProblem& problem) {
+      return conclave::name_without_age(problem.name).has_value();
+    };
+    if (strict && !strict->problems.empty() && std::ranges::none_of(strict->problems, concerns_secret) &&
+        releases.publish(edit, options))
       released.error().message += " (to publish a template or another dialect, pass --no-validate)";
   }
   return std::move(released).or_throw();
 }
 
 void warn_of_included_drift(const conclave::ReleaseStatus& before, const conclave::ConfigEdit& edit) {
+  const std::set<std::string> named = named_keys(edit);
   std::vector<std::string> names;
   for (const conclave::ConfigChange& change : before.drift) {
-    if (!edit.replace && !edit.set.contains(change.name) && !edit.remove.contains(change.name))
-      names.push_back(change.name + (change.after ? "" : " (removed)"));
+    const bool replaced = edit.replace && (edit.encrypt_to.empty() || conclave::is_encrypted(change));
+    if (!replaced && !named.contains(change.name)) names.push_back(change.name + (change.after ? "" : " (removed)"));
   }
   if (!names.empty()) warn("the release includes direct changes to these keys: " + join(names, ", "));
 }
@@ -133,7 +164,7 @@ void run_config_publish(Context& context, const Arguments& arguments) {
   const conclave::ConfigEdit edit = read_edit(arguments, given);
   const conclave::ConfigReleases releases = open_releases(context, arguments);
   const conclave::ReleaseStatus before = releases.status().or_throw();
-  const conclave::Released released = publish_or_explain(releases, edit, options);
+  const conclave::Released released = publish_or_explain(releases, edit, options, before);
   for (const ConfigArgument& argument : given)
     warn_of_missed_keys(argument, edit, before, !options.dry_run && !options.canary);
   warn_of_included_drift(before, edit);

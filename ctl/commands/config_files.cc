@@ -121,23 +121,40 @@ ConfigArgument read_config_argument(const std::string& text) {
   return argument;
 }
 
+std::set<std::string> named_keys(const conclave::ConfigEdit& edit) {
+  std::set<std::string> keys = edit.remove;
+  for (const auto& [name, value] : edit.set) keys.insert(conclave::stored_name(edit, name));
+  return keys;
+}
+
 void warn_of_missed_keys(const ConfigArgument& argument, const conclave::ConfigEdit& edit,
                          const conclave::ReleaseStatus& before, bool published) {
   if (edit.replace) return;
+  const std::set<std::string> named = named_keys(edit);
+  const bool encrypting = !edit.encrypt_to.empty();
+  const bool has_secrets = encrypting || std::ranges::any_of(argument.files, [](const ConfigFile& file) {
+                             return conclave::is_encrypted(file.name, file.bytes);
+                           });
+  // Secrets and plain keys are often published by separate commands.
   std::set<std::string> untouched;
   for (const auto& [key, value] : before.values) {
-    if (!edit.set.contains(key) && !edit.remove.contains(key)) untouched.insert(key);
+    if (!named.contains(key) && (conclave::is_encrypted(key, value) ? has_secrets : !encrypting)) untouched.insert(key);
   }
   bool misplaced = false;
   for (const ConfigFile& file : argument.files) {
-    const bool is_new = !before.values.contains(file.name);
-    const std::string key = argument.name.empty() ? intended_key(file, is_new, argument.is_directory, untouched) : "";
+    const ConfigFile stored{.name = conclave::stored_name(edit, file.name),
+                            .path = conclave::stored_name(edit, file.path)};
+    const bool is_new = !before.values.contains(stored.name);
+    const std::string key = argument.name.empty() ? intended_key(stored, is_new, argument.is_directory, untouched) : "";
     if (key.empty()) continue;
     misplaced = true;
-    const std::string undo = is_new && published ? " --remove " + shell_word(file.name) : "";
-    warn(file.path + " becomes the key \"" + file.name + "\", and \"" + key +
-         "\" keeps its value; to change that one, run: " +
-         config_command_line("publish", before.prefix, shell_word(key + "=" + file.path) + undo));
+    const std::string undo = is_new && published ? " --remove " + shell_word(stored.name) : "";
+    const std::string name(encrypting ? conclave::name_without_age(key).value_or(key) : key);
+    warn(
+        file.path + " becomes the key \"" + stored.name + "\", and \"" + key +
+        "\" keeps its value; to change that one, run: " +
+        config_command_line("publish", before.prefix,
+                            shell_word(name + "=" + file.path) + (encrypting ? " --encrypt-to RECIPIENT" : "") + undo));
   }
   std::erase_if(untouched, [&](const std::string& key) { return !key.starts_with(argument.name); });
   if (argument.is_directory && !misplaced && !untouched.empty()) {

@@ -1,6 +1,7 @@
 // The files and directories that `config publish` is given, and the keys that they become.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,9 @@ struct ConfigArgument {
 
 // Reads FILE, DIRECTORY, NAME=FILE or NAME=DIRECTORY. Throws Failure.
 ConfigArgument read_config_argument(const std::string& text);
+
+// The keys that the edit sets or removes by name.
+std::set<std::string> named_keys(const conclave::ConfigEdit& edit);
 
 // Warns of live keys that stay as they are, although the argument was probably meant to change or remove them.
 void warn_of_missed_keys(const ConfigArgument& argument, const conclave::ConfigEdit& edit,

@@ -68,7 +68,9 @@ void print_config_changes(const std::vector<conclave::ConfigChange>& changes) {
     const std::string name = escape(change.name);
     print_line("--- " + (change.before ? "a/" + name : "/dev/null"));
     print_line("+++ " + (change.after ? "b/" + name : "/dev/null"));
-    if (is_plain_text(before) && is_plain_text(after)) {
+    if (conclave::is_encrypted(change)) {
+      print_line("Encrypted value " + std::string(to_string(change.kind)));
+    } else if (is_plain_text(before) && is_plain_text(after)) {
       const std::string diff = unified_diff(before, after);
       print(::isatty(STDOUT_FILENO) == 1 ? escape_diff(diff) : diff);
     } else {
@@ -85,10 +87,15 @@ Json config_value_json(const std::string& value) {
 Json config_changes_json(const std::vector<conclave::ConfigChange>& changes) {
   Json list = Json::array();
   for (const conclave::ConfigChange& change : changes) {
+    const auto side = [&](const std::optional<std::string>& value) {
+      if (!value) return Json();
+      return conclave::is_encrypted(change) ? Json{{"encrypted", conclave::is_age_file(*value)}}
+                                            : config_value_json(*value);
+    };
     list.push_back({{"name", change.name},
                     {"kind", to_string(change.kind)},
-                    {"before", change.before ? config_value_json(*change.before) : Json()},
-                    {"after", change.after ? config_value_json(*change.after) : Json()}});
+                    {"before", side(change.before)},
+                    {"after", side(change.after)}});
   }
   return list;
 }

@@ -92,6 +92,9 @@ std::string change_summary(const std::vector<conclave::ConfigChange>& changes) {
     if (const auto count = std::ranges::count(changes, kind, &conclave::ConfigChange::kind); count != 0)
       parts.push_back(std::to_string(count) + " " + std::string(to_string(kind)));
   }
+  const auto encrypted =
+      std::ranges::count_if(changes, [](const auto& change) { return conclave::is_encrypted(change); });
+  if (encrypted != 0) parts.back() += "; " + std::to_string(encrypted) + " encrypted";
   return parts.empty() ? "no key changed" : join(parts, ", ");
 }
 

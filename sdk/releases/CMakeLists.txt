@@ -6,7 +6,8 @@ endif()
 conclave_sdk_component(releases LIBS conclave_schema
   SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/jsonc.cc src/nesting.cc
           src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
-          src/validation.cc src/wait.cc)
+          src/validation.cc src/wait.cc
+          src/exposure.cc src/secrets.cc)
 target_include_directories(conclave_releases PRIVATE ../schema/src ../yaml/src)
 set_target_properties(conclave_releases PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 foreach(format toml yaml)

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "exposure.h"
 #include "nesting.h"
+#include "secrets.h"
 #include "steps.h"
 #include "validation.h"
 
@@ -52,6 +54,21 @@ Status check_base(const Store& store, const Draft& draft, const EditBase& base) 
   return {};
 }
 
+Status add_secret_findings(const Store& store, const ConfigEdit& edit, const EncryptedEdit& encrypted, Draft& draft) {
+  EditCheck& check = draft.check;
+  check.problems.insert(check.problems.begin(), encrypted.problems.begin(), encrypted.problems.end());
+  check.warnings.insert(check.warnings.end(), encrypted.warnings.begin(), encrypted.warnings.end());
+  for (const ConfigChange& change : check.changes) {
+    if (!change.after && edit.encrypt_to.empty() && !edit.remove.contains(change.name) && is_encrypted(change))
+      check.warnings.push_back({.name = change.name, .message = "this secret is removed, because it is not given"});
+  }
+  if (encrypted.secrets.empty() || !check.problems.empty()) return {};
+  const auto exposed = find_exposed_secrets(store, draft.snapshot, encrypted.secrets);
+  if (!exposed) return fail(exposed.error());
+  check.warnings.insert(check.warnings.end(), exposed->begin(), exposed->end());
+  return {};
+}
+
 }  // namespace
 
 Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOptions options) {
@@ -59,9 +76,13 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
   if (!snapshot) return fail(snapshot.error());
   if (auto valid = check_new_prefix(store, snapshot->state); !valid) return fail(valid.error());
   if (auto counted = check_live_key_count(store, *snapshot); !counted) return fail(counted.error());
-  Draft draft{.snapshot = std::move(*snapshot), .values = edit.set};
+  const auto encrypted = encrypt_edit(edit);
+  if (!encrypted) return fail(encrypted.error());
+  const Values& set = encrypted->set;
+  Draft draft{.snapshot = std::move(*snapshot), .values = set};
   for (const auto& live : draft.snapshot.values) {
-    if (!edit.replace && !edit.remove.contains(live.first)) draft.values.insert(live);
+    const bool replaced = edit.replace && (edit.encrypt_to.empty() || is_encrypted(live.first, live.second));
+    if (!replaced && !edit.remove.contains(live.first)) draft.values.insert(live);
   }
   if (auto current = check_base(store, draft, edit.based_on); !current) return fail(current.error());
 
@@ -71,7 +92,7 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
   if (!options.force && !is_canary) {
     std::set<std::string> named = edit.remove;
     if (!options.rollback) {
-      for (const auto& value : edit.set) named.insert(value.first);
+      for (const auto& value : set) named.insert(value.first);
     }
     left_alone = leave_nested_keys(store, draft.snapshot, named, draft.values);
     if (!left_alone) return fail(left_alone.error());
@@ -91,16 +112,19 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
           {.name = name, .message = "may belong to a nested prefix; if it is yours, force the rollback"});
   }
   for (const std::string& name : edit.remove) {
-    if (edit.set.contains(name)) {
+    if (set.contains(name)) {
       problems.push_back({.name = name, .message = "cannot be both set and removed"});
     } else if (!draft.snapshot.values.contains(name)) {
       problems.push_back({.name = name, .message = "cannot be removed, because there is no such key"});
     }
   }
   for (const std::string& name : draft.snapshot.leased) {
-    if (edit.set.contains(name) || edit.remove.contains(name)) continue;
+    if (set.contains(name) || edit.remove.contains(name)) continue;
     problems.push_back(
         {.name = name, .message = "has a lease, so a running program may own it; set or remove it explicitly"});
+  }
+  if (!options.rollback) {
+    if (auto checked = add_secret_findings(store, edit, *encrypted, draft); !checked) return fail(checked.error());
   }
   return draft;
 }

@@ -10,6 +10,7 @@
 #include "config/text.h"
 #include "drift.h"
 #include "formats.h"
+#include "secrets.h"
 #include "steps.h"
 #include "typed_check.h"
 
@@ -42,16 +43,6 @@ std::optional<std::string> look_alike_problem(const std::string& text) {
   return std::nullopt;
 }
 
-std::optional<std::string> name_problem(const std::string& name, bool is_new) {
-  if (name.size() > kReleaseNameBytesMax)
-    return "the name is longer than " + std::to_string(kReleaseNameBytesMax) + " bytes";
-  if (!is_utf8(name)) return "the name is not UTF-8";
-  if (!is_new) return std::nullopt;
-  if (name.empty()) return "a key has an empty name";
-  if (const auto problem = look_alike_problem(name)) return "the name " + config::quote(name) + " " + *problem;
-  return std::nullopt;
-}
-
 std::optional<std::string> size_problem(const Values& values) {
   if (values.empty()) return "the release would have no keys";
   if (values.size() > kReleaseKeysMax) {
@@ -65,22 +56,25 @@ std::optional<std::string> size_problem(const Values& values) {
          std::to_string(kReleaseBytesMax);
 }
 
-Status check_keys(const Schema& schema, bool typed, const std::string& prefix, const Values& values) {
-  if (!typed) return schema.check(config::set_below(prefix, values, {}));
+Status check_keys(const Schema& schema, bool typed, const std::string& prefix, const Values& values,
+                  const HiddenMembers& hidden) {
+  if (!typed) return check_coercing(schema, config::set_below(prefix, values, {}), hidden);
   config::Value mapping{.kind = config::Value::Kind::kMapping};
   for (const auto& [name, text] : values)
     mapping.members.emplace_back(name, config::Value{.kind = config::Value::Kind::kUntyped, .text = text});
-  return check_typed(schema, mapping, config::Layout::kFlat);
+  return check_typed(schema, mapping, config::Layout::kFlat, hidden);
 }
 
-Status check_file(const Schema& schema, bool typed, const std::string& name, const Values& values) {
+Status check_file(const Schema& schema, bool typed, const std::string& name, const Values& values,
+                  const HiddenMembers& hidden) {
   const auto file = values.find(name);
+  if (file == values.end() && hidden) return {};
   if (file == values.end()) return fail(Code::kInvalidArgument, "missing, but the schema requires it");
   const Format* format = format_of(name);
   if (format == nullptr) return fail(Code::kInvalidArgument, "the format is unknown");
   if (!typed && format->read_as_reloader != nullptr) {
     // Coercion is defined only for the files that a reloader reads.
-    if (const auto set = format->read_as_reloader(file->second, {}, {})) return schema.check(*set);
+    if (const auto set = format->read_as_reloader(file->second, {}, {})) return check_coercing(schema, *set, hidden);
   }
   config::Warnings ignored;
   auto documents = read_documents(*format, name, file->second, ignored);
@@ -94,25 +88,9 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
   // Programs read a YAML file without documents as having no settings, so `required` must see it as such.
   if (documents->empty()) documents->push_back({.kind = config::Value::Kind::kMapping});
   for (const config::Value& document : *documents) {
-    if (auto checked = check_typed(schema, document, format->layout); !checked) return checked;
+    if (auto checked = check_typed(schema, document, format->layout, hidden); !checked) return checked;
   }
   return {};
-}
-
-// Returns the syntax error, if any.
-std::optional<ConfigProblem> check_syntax(const std::string& name, const std::string& bytes,
-                                          std::vector<ConfigProblem>& warnings) {
-  const std::size_t conflict = ("\n" + bytes).find("\n<<<<<<< ");
-  if (bytes.find("\n>>>>>>> ", conflict) != bytes.npos)
-    warnings.push_back(problem_from(
-        name, config::error_at(config::PositionFinder(bytes).at(conflict), "an unresolved merge conflict").value()));
-  const Format* format = format_of(name);
-  if (format == nullptr) return std::nullopt;
-  config::Warnings found;
-  if (const auto documents = read_documents(*format, name, bytes, found); !documents)
-    return problem_from(name, documents.error());
-  for (const Error& warning : found.items()) warnings.push_back(problem_from(name, warning));
-  return std::nullopt;
 }
 
 // A new file may be blank. One that replaces settings is more often what a failed export has left.
@@ -132,12 +110,61 @@ void refuse_emptied_files(EditCheck& check) {
 
 }  // namespace
 
+std::optional<std::string> name_problem(const std::string& name, bool is_new) {
+  if (name.size() > kReleaseNameBytesMax)
+    return "the name is longer than " + std::to_string(kReleaseNameBytesMax) + " bytes";
+  if (!is_utf8(name)) return "the name is not UTF-8";
+  if (!is_new) return std::nullopt;
+  if (name.empty()) return "a key has an empty name";
+  if (const auto problem = look_alike_problem(name)) return "the name " + config::quote(name) + " " + *problem;
+  return std::nullopt;
+}
+
+std::optional<ConfigProblem> check_syntax(const std::string& name, const std::string& bytes,
+                                          std::vector<ConfigProblem>& warnings) {
+  if (name_without_age(name)) {
+    if (auto problem = age_file_problem(bytes)) return ConfigProblem{.name = name, .message = std::move(*problem)};
+    return std::nullopt;
+  }
+  const std::size_t conflict = ("\n" + bytes).find("\n<<<<<<< ");
+  if (bytes.find("\n>>>>>>> ", conflict) != bytes.npos)
+    warnings.push_back(problem_from(
+        name, config::error_at(config::PositionFinder(bytes).at(conflict), "an unresolved merge conflict").value()));
+  const Format* format = format_of(name);
+  if (format == nullptr) return std::nullopt;
+  config::Warnings found;
+  if (const auto documents = read_documents(*format, name, bytes, found); !documents)
+    return problem_from(name, documents.error());
+  for (const Error& warning : found.items()) warnings.push_back(problem_from(name, warning));
+  return std::nullopt;
+}
+
 std::optional<ConfigProblem> find_violation(const std::string& prefix, const Values& values,
                                             const SchemaRecord& schema) {
   const auto parsed = Schema::parse(schema.text);
   if (!parsed) return ConfigProblem{.message = "the stored schema is invalid: " + parsed.error().message};
-  const Status checked = schema.document.empty() ? check_keys(*parsed, schema.typed, prefix, values)
-                                                 : check_file(*parsed, schema.typed, schema.document, values);
+  const auto check = [&](const Values& visible, const HiddenMembers& hidden) {
+    return schema.document.empty() ? check_keys(*parsed, schema.typed, prefix, visible, hidden)
+                                   : check_file(*parsed, schema.typed, schema.document, visible, hidden);
+  };
+  // A schema may describe NAME.age itself, so the values are first checked as they are stored.
+  Status checked = check(values, nullptr);
+  if (checked) return std::nullopt;
+  Values visible;
+  std::vector<std::string> secrets;
+  for (const auto& [name, value] : values) {
+    if (!is_encrypted(name, value)) {
+      visible.emplace(name, value);
+    } else if (const std::string secret(name_without_age(name).value_or(""));
+               schema.document.empty() || secret == schema.document) {
+      secrets.push_back(secret + ".");
+    }
+  }
+  const auto is_hidden = [&](const std::string& path) {
+    const auto is_within = [&](const std::string& secret) { return path.empty() || secret.starts_with(path + "."); };
+    return !schema.document.empty() || std::ranges::any_of(secrets, is_within);
+  };
+  if (!secrets.empty()) checked = check(visible, is_hidden);
   if (checked) return std::nullopt;
   return problem_from(schema.document, checked.error());
 }
@@ -165,10 +192,16 @@ Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const
   }
   if (checks.syntax) refuse_emptied_files(check);
   if (const auto& schema = snapshot.schema;
-      schema && std::ranges::count(check.problems, schema->document, &ConfigProblem::name) == 0) {
-    const bool unchanged = schema->document.empty()
-                               ? changed.empty()
-                               : values.contains(schema->document) && !changed.contains(schema->document);
+      schema && std::ranges::none_of(check.problems, [&](const ConfigProblem& problem) {
+        // A violation could quote the plain text in NAME.age.
+        return problem.name == schema->document || name_without_age(problem.name);
+      })) {
+    const bool loses_secret = std::ranges::any_of(check.changes, [&](const ConfigChange& change) {
+      return !change.after && is_encrypted(change) && name_without_age(change.name) == schema->document;
+    });
+    const bool unchanged = schema->document.empty() ? changed.empty()
+                                                    : values.contains(schema->document) &&
+                                                          !changed.contains(schema->document) && !loses_secret;
     if (auto violation = find_violation(store.prefix(), values, *schema))
       (unchanged ? check.warnings : check.problems).push_back(std::move(*violation));
   }

@@ -19,6 +19,12 @@ struct Checks {
 // Checks the step from the live keys to `values`. The fault of a value that stays the same is at most a warning.
 Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const Values& values, Checks checks);
 
+std::optional<std::string> name_problem(const std::string& name, bool is_new);
+
+// Returns the syntax error, if any.
+std::optional<ConfigProblem> check_syntax(const std::string& name, const std::string& bytes,
+                                          std::vector<ConfigProblem>& warnings);
+
 // Refuses a prefix that only looks like another one, unless it has releases already.
 Status check_new_prefix(const Store& store, const StateRecord& state);
 

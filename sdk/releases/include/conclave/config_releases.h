@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/age.h"
 #include "conclave/call.h"
 #include "conclave/client.h"
 #include "conclave/config_publisher.h"
@@ -76,6 +77,11 @@ struct ConfigChange {
 
 // The differences between two sets, ordered by name.
 std::vector<ConfigChange> diff_config(const ConfigMap& before, const ConfigMap& after);
+
+// Whether the key is named NAME.age and holds an age file.
+bool is_encrypted(std::string_view name, std::string_view value);
+// Whether the value is encrypted before or after the change, so that comparing its lines is useless.
+bool is_encrypted(const ConfigChange& change);
 
 struct ConfigProblem {
   std::string name = {};  // empty if it concerns the whole set
@@ -172,7 +178,14 @@ struct ConfigEdit {
   bool replace = false;  // also remove every key that is not in `set`
   EditBase based_on = {};
   bool check_syntax = true;  // false for templates; the schema still applies
+  // If not empty, each value of `set` is checked as NAME, encrypted and stored as NAME.age, and `replace` removes only
+  // encrypted keys. An age file is not encrypted again. No result or error contains the plain text. Encryption yields
+  // new content each time, so change the selector of such a canary with rollback() to its number.
+  std::vector<AgeRecipient> encrypt_to = {};
 };
+
+// The key that `name` in `edit.set` becomes.
+std::string stored_name(const ConfigEdit& edit, const std::string& name);
 
 struct EditCheck {
   std::vector<ConfigProblem> problems = {};  // the edit can be published if there are none
@@ -259,7 +272,8 @@ class [[nodiscard]] ConfigReleases {
   Result<ConfigMap> overwritten(std::int64_t number, const CallOptions& call = {}) const;
 
   // Checks limits, syntax and the schema, and writes nothing. A changed key whose name ends in .json, .yaml, .yml,
-  // .toml, .properties or .env, in any letter case, must be well-formed. A reloader may still reject it.
+  // .toml, .properties or .env, in any letter case, must be well-formed, and one that ends in .age must be an age file.
+  // A reloader may still reject it.
   Result<EditCheck> check(const ConfigEdit& edit, const CallOptions& call = {}) const;
 
   // Checks the edit and writes the release together with the live keys. An edit that changes nothing creates no

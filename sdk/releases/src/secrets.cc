@@ -1,0 +1,86 @@
+#include "secrets.h"
+
+#include <utility>
+
+#include "conclave/fields.h"
+#include "validation.h"
+
+namespace conclave::inline v1 {
+namespace internal::releases {
+namespace {
+
+// A parser's message can quote names and values, so only its position is kept.
+ConfigProblem position_only(ConfigProblem problem, const std::string& finding) {
+  const std::size_t end = problem.message.find_first_not_of("0123456789", std::string_view("column ").size());
+  const bool has_column = problem.line && problem.message.starts_with("column ");
+  problem.message =
+      (has_column ? problem.message.substr(0, end) + ": " : "") + finding + " (the details could reveal the secret)";
+  return problem;
+}
+
+void check_secret(const std::string& name, const std::string& plain, EncryptedEdit& result) {
+  if (trim_value(plain).empty())
+    return result.problems.push_back({.name = name, .message = "the secret is empty, as after a failed export"});
+  if (plain.size() > kReleaseBytesMax) return;  // the release is refused for its size
+  std::vector<ConfigProblem> warnings;
+  if (auto error = check_syntax(name, plain, warnings))
+    result.problems.push_back(position_only(std::move(*error), "the syntax check failed"));
+  for (ConfigProblem& warning : warnings)
+    result.warnings.push_back(position_only(std::move(warning), "a probable mistake, such as a repeated name"));
+}
+
+}  // namespace
+
+Result<EncryptedEdit> encrypt_edit(const ConfigEdit& edit) {
+  if (edit.encrypt_to.empty()) return EncryptedEdit{.set = edit.set};
+  EncryptedEdit result;
+  for (const auto& [name, value] : edit.set) {
+    const std::string stored = stored_name(edit, name);
+    const auto refuse = [&](const std::string& why) { result.problems.push_back({.name = stored, .message = why}); };
+    if (stored != name && edit.set.contains(stored)) refuse("is given both in plain text and encrypted");
+    const auto not_encrypted = age_file_problem(value);
+    if (!not_encrypted) {
+      result.warnings.push_back({.name = stored, .message = "is already encrypted, so it keeps its recipients"});
+      result.set[stored] = value;
+      continue;
+    }
+    if (is_age_file(value)) {
+      refuse(*not_encrypted);
+    } else if (stored == name) {
+      refuse("is not an age file; to encrypt plain text, give it the name without \".age\"");
+    } else if (const auto problem = name_problem(name, true); problem || !name_without_age(stored)) {
+      refuse(problem.value_or("the name ends in \"/\""));
+    } else if (edit.check_syntax) {
+      check_secret(name, value, result);
+    }
+    auto file = age_encrypt(value, edit.encrypt_to);
+    if (!file) return fail(file.error());
+    result.set[stored] = std::move(*file);
+    result.secrets[name] = value;
+  }
+  return result;
+}
+
+std::optional<std::string> age_file_problem(const std::string& value) {
+  if (!is_age_file(value))
+    return "is not an age file; encrypt it, or skip the syntax check if this plain text is no secret";
+  const auto opened = age_decrypt(value, {});
+  if (opened || opened.error().code == Code::kPermissionDenied) return std::nullopt;
+  return opened.error().message;
+}
+
+}  // namespace internal::releases
+
+std::string stored_name(const ConfigEdit& edit, const std::string& name) {
+  return edit.encrypt_to.empty() || name_without_age(name) ? name : name + ".age";
+}
+
+bool is_encrypted(std::string_view name, std::string_view value) {
+  return name_without_age(name) && is_age_file(value);
+}
+
+bool is_encrypted(const ConfigChange& change) {
+  return is_encrypted(change.name, change.before.value_or("")) || is_encrypted(change.name, change.after.value_or(""));
+}
+
+}  // namespace conclave::inline v1
