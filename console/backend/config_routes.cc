@@ -39,6 +39,7 @@ Json values_json(const conclave::ConfigMap& values) {
   return array_of(values, [](const auto& value) {
     const auto& [name, bytes] = value;
     Json entry = {{"name", name}, {"text", editable_text(bytes)}, {"bytes", bytes.size()}};
+    if (conclave::is_encrypted(name, bytes)) entry.update({{"text", nullptr}, {"encrypted", true}});
     if (entry["text"].is_null()) entry["base64"] = conclave::base64_encode(bytes);
     return entry;
   });
@@ -46,10 +47,12 @@ Json values_json(const conclave::ConfigMap& values) {
 
 Json changes_json(const std::vector<conclave::ConfigChange>& changes) {
   return array_of(changes, [](const conclave::ConfigChange& change) {
-    return Json{{"name", change.name},
-                {"kind", to_string(change.kind)},
-                {"before", editable_text(change.before)},
-                {"after", editable_text(change.after)}};
+    Json entry = {{"name", change.name},
+                  {"kind", to_string(change.kind)},
+                  {"before", editable_text(change.before)},
+                  {"after", editable_text(change.after)}};
+    if (conclave::is_encrypted(change)) entry.update({{"before", nullptr}, {"after", nullptr}, {"encrypted", true}});
+    return entry;
   });
 }
 

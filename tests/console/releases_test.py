@@ -1,5 +1,6 @@
 """The Config page in Chromium: comparisons, canaries, schemas, overwritten values and roles."""
 import json
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -35,6 +36,25 @@ class Releases(ConsoleTest):
         expect(self.page.locator(".diff-line.added")).to_contain_text(["size: 2", "DEBUG=1"])
         self.page.goto("/config/compare?prefix=staging/&with=mistyped/")
         expect(self.alert("mistyped/ has no values")).to_be_visible()
+
+    def test_encrypted_values_are_marked_and_not_editable(self):
+        key = subprocess.check_output(["age-keygen"], text=True, stderr=subprocess.DEVNULL)
+        public = subprocess.check_output(["age-keygen", "-y"], input=key, text=True).strip()
+        for prefix in ("secret/", "secret/", "other-secret/"):
+            self.ctl("config", "publish", prefix, "--set", "token=hunter2", "--encrypt-to", public)
+        self.page.goto("/config/compare?prefix=secret/&with=other-secret/")
+        expect(self.page.get_by_text("Encrypted value changed.")).to_be_visible()
+        self.page.goto("/config/values?prefix=secret/")
+        expect(self.page.get_by_text("This value is encrypted.")).to_be_visible()
+        expect(self.field("Content of token.age")).to_have_count(0)
+
+        armored = subprocess.check_output(["age", "-a", "-r", public], input=b"hunter3")
+        self.page.locator("[type=file]").set_input_files({"name": "token.age", "mimeType": "text/plain", "buffer": armored})
+        self.confirm("Upload")
+        expect(self.page.get_by_text("This value is encrypted.")).to_be_visible()
+        self.button("Review and publish").click()
+        expect(self.dialog).to_contain_text("Encrypted value changed.")
+        expect(self.page.locator("body")).not_to_contain_text("BEGIN AGE")
 
     def test_canary_is_widened_but_not_restarted(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -5,7 +5,7 @@
 export type EncodedKey = string;
 export type Base64 = string;
 /** The bytes of a value: a string if they are UTF-8. */
-export type Content = string | { base64: Base64 };
+export type Content = string | { base64: Base64; encrypted?: boolean };
 
 /**
  * The body of every failed request. 400: bad input. 401: a login is needed. 403: permission denied, read-only console or
@@ -142,16 +142,18 @@ export interface Release {
 
 export interface ConfigValue {
   name: string;
-  text: string | null; // null: not UTF-8
+  text: string | null; // null: not UTF-8, or encrypted
   base64?: Base64; // if `text` is null
+  encrypted?: boolean;
   bytes: number;
 }
 
 export interface ConfigChange {
   name: string;
   kind: "added" | "changed" | "removed";
-  before: string | null; // null: absent or not UTF-8
+  before: string | null; // null: absent, not UTF-8 or encrypted
   after: string | null;
+  encrypted?: boolean; // before or after the change
 }
 
 export interface ConfigProblem {

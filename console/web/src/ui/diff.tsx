@@ -77,7 +77,7 @@ export function Changes({ changes, ifNone }: { changes: ConfigChange[]; ifNone: 
   if (changes.length === 0) return <p class="muted">{ifNone}</p>;
   return (
     <div class="stack">
-      {changes.map(({ name, kind, before, after }) => (
+      {changes.map(({ name, kind, before, after, encrypted }) => (
         <section key={name} class="card change">
           <header>
             <h3 class="mono">
@@ -87,7 +87,9 @@ export function Changes({ changes, ifNone }: { changes: ConfigChange[]; ifNone: 
               {kind}
             </Badge>
           </header>
-          {(before === null && kind !== "added") || (after === null && kind !== "removed") ? (
+          {encrypted ? (
+            <p class="padded muted">Encrypted value {kind}.</p>
+          ) : (before === null && kind !== "added") || (after === null && kind !== "removed") ? (
             <p class="padded muted">Binary content cannot be compared.</p>
           ) : (
             <Diff before={before ?? ""} after={after ?? ""} />

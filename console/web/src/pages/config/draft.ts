@@ -86,12 +86,14 @@ export function valuesOf({ base, edits }: ConfigDraft): DraftValue[] {
 export function changesBetween(before: ConfigValue[], after: ConfigValue[]): ConfigChange[] {
   const old = new Map(before.map((value) => [value.name, value]));
   const changes: ConfigChange[] = [];
-  for (const { name, text, base64 } of after) {
+  for (const { name, text, base64, encrypted = false } of after) {
     const was = old.get(name);
     old.delete(name);
     if (was?.text === text && was.base64 === base64) continue;
-    changes.push({ name, kind: was ? "changed" : "added", before: was?.text ?? null, after: text });
+    const kind = was ? "changed" : "added";
+    changes.push({ name, kind, before: was?.text ?? null, after: text, encrypted: was?.encrypted || encrypted });
   }
-  for (const { name, text } of old.values()) changes.push({ name, kind: "removed", before: text, after: null });
+  for (const { name, text, encrypted = false } of old.values())
+    changes.push({ name, kind: "removed", before: text, after: null, encrypted });
   return changes;
 }

@@ -21,7 +21,7 @@ function Content({ values }: { values: ConfigValue[] }) {
   if (values.length === 0) return <p class="muted">This release has no values.</p>;
   return (
     <>
-      {values.map(({ name, text, bytes, base64 = "" }) => (
+      {values.map(({ name, text, bytes, base64 = "", encrypted }) => (
         <Card
           key={name}
           title={
@@ -37,7 +37,7 @@ function Content({ values }: { values: ConfigValue[] }) {
           }
         >
           {text === null ? (
-            <p class="padded muted">Binary content</p>
+            <p class="padded muted">{encrypted ? "Encrypted value" : "Binary content"}</p>
           ) : (
             <Editor label={visible(name)} text={text} language={languageOf(name)} />
           )}

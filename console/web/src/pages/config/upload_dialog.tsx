@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Content } from "../../api/types";
+import { markEncrypted } from "../../text/content";
 import { plural } from "../../text/format";
 import { visible } from "../../text/visible";
 import { Field } from "../../ui/controls";
@@ -30,7 +31,7 @@ export function UploadDialog({ files, values, onEdit, onClose }: UploadDialogPro
     const contents = new Map<string, Content>();
     for (const { file, name } of uploads) {
       if (contents.has(name)) throw new Error(`Two files have the name ${name}.`);
-      contents.set(name, await readFile(file, MAX_CONFIG_BYTES));
+      contents.set(name, markEncrypted(name, await readFile(file, MAX_CONFIG_BYTES)));
     }
     for (const [name, content] of contents) onEdit(name, content);
   };

@@ -72,6 +72,11 @@ export function Workbench({ prefix, values, selected, problems, onEdit }: Workbe
         </header>
         {removed ? (
           <p class="padded muted">This value will be removed when you publish.</p>
+        ) : typeof content === "object" && content.encrypted ? (
+          <p class="padded muted">
+            This value is encrypted. To change it, run <code>conclavectl config publish --encrypt-to</code>, or upload a
+            file that age has encrypted.
+          </p>
         ) : text === null ? (
           <p class="padded muted">
             This value is not UTF-8 text. To change it, download it and upload the edited file.
