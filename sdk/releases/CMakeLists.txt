@@ -4,7 +4,7 @@ if(NOT TARGET conclave_schema)
   return()
 endif()
 conclave_sdk_component(releases LIBS conclave_schema
-  SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/jsonc.cc src/nesting.cc
+  SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/nesting.cc
           src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
           src/validation.cc src/wait.cc
           src/exposure.cc src/secrets.cc)

@@ -54,6 +54,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     require(published || !bound);
   }
   const auto json = read_json(text);
-  if (json) require(read_yaml(text)->values() == json->values());
+  if (json && internal::config::read_tree(internal::config::parse_json, text, {}))  // without comments
+    require(read_yaml(text)->values() == json->values());
   return 0;
 }

@@ -1,10 +1,9 @@
 #include "formats.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "conclave/fields.h"
-#include "jsonc.h"
+#include "config/jsonc.h"
 #include "libyaml_syntax.h"
 #ifdef CONCLAVE_WITH_TOML
 #include "conclave/toml.h"
@@ -15,10 +14,6 @@
 
 namespace conclave::inline v1::internal::releases {
 namespace {
-
-// A file that fits a release reaches the number of values only through YAML aliases.
-constexpr DocumentLimits kFileLimits{
-    .depth_max = 100, .values_max = 300'000, .expanded_bytes_max = std::size_t{64} << 20U};
 
 constexpr Format kJson{.parse = config::parse_lenient_json, .read_as_reloader = read_json};
 constexpr Format kEnv{config::Layout::kFlat, config::parse_lenient_env, read_env};
@@ -45,14 +40,9 @@ std::string utf8_from_latin1(std::string_view bytes) {
 }  // namespace
 
 const Format* format_of(std::string_view name) {
-  constexpr std::pair<std::string_view, const Format*> kFormats[] = {
-      {".json", &kJson}, {".yaml", &kYaml}, {".yml", &kYaml}, {".toml", &kToml}, {".properties", &kProperties},
-      {".env", &kEnv}};
-  const std::string_view extension = name.substr(std::min(name.rfind('.'), name.size()));
-  for (const auto& [known, format] : kFormats) {
-    if (config::equals_ignoring_case(extension, known)) return format;
-  }
-  return nullptr;
+  constexpr const Format* kFormats[] = {&kJson, &kYaml, &kToml, &kProperties, &kEnv};  // in the order of FormatId
+  const auto id = config::format_id_of(name);
+  return id ? kFormats[static_cast<std::size_t>(*id)] : nullptr;
 }
 
 Result<config::Documents> read_documents(const Format& format, std::string_view name, std::string_view bytes,
@@ -65,9 +55,9 @@ Result<config::Documents> read_documents(const Format& format, std::string_view 
   if (!text) return fail(std::move(text.error()));
   if (&format == &kJson) {
     if (trim_value(*text).empty()) return config::error_at({}, "the document is empty");
-    text = plain_json(name, std::move(*text));
+    text = config::plain_json(name, std::move(*text));
   }
-  auto documents = format.parse(*text, kFileLimits, warnings);
+  auto documents = format.parse(*text, config::kFileLimits, warnings);
   if (!documents || documents->size() != 1) return documents;
   const config::Value& root = documents->front();
   if (root.is(config::Value::Kind::kNull)) warnings.add(root.position, "the whole document is null");

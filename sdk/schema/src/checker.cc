@@ -44,7 +44,7 @@ std::string type_names(const Value& types) {  // one, or a list
 Status Checker::check(const Value& document) {
   const Fault fault = check(evaluation_.root(), document, {});
   if (auto finished = evaluation_.status(); !finished) return finished;
-  if (fault) return config::error_at({.line = fault->line}, fault->message);
+  if (fault) return config::error_at({.line = fault->position.line, .origin = fault->position.origin}, fault->message);
   return {};
 }
 
@@ -59,7 +59,8 @@ Checker::Fault Checker::check(const Value& schema, const Value& given, const Pla
     stack_.pop();
   }
   // The first line of a document says nothing about a fault of the document as a whole.
-  if (fault && fault->line == 0 && place.above != nullptr) fault->line = given.position.line;
+  if (fault && fault->position.line == 0 && fault->position.origin == nullptr && place.above != nullptr)
+    fault->position = given.position;
   return fault;
 }
 
@@ -197,7 +198,7 @@ Checker::Fault Checker::repeated(const Value& list, const Place& place) {
     if (order(items[row[i - 1]], items[row[i]]) == 0) first = std::min(first, row[i]);
   if (first == items.size()) return std::nullopt;
   Violation duplicate = fault_at({.above = &place, .index = first}, shown_value(items[first]) + " is a duplicate");
-  duplicate.line = items[first].position.line;
+  duplicate.position = items[first].position;
   return duplicate;
 }
 

@@ -33,7 +33,7 @@ class Checker {
     Violation(ErrorText text) : message(std::move(text)) {}
     Violation(const char* text) : message(text) {}
     ErrorText message;
-    std::uint32_t line = 0;
+    config::Position position = {};
   };
   using Fault = std::optional<Violation>;
 

@@ -19,7 +19,9 @@ internal::Value mapping_of(const internal::config::SetContent& content, bool kee
   for (const auto& [name, text] : content.values) {
     const bool strip =
         content.slash_optional && !keep_slashes && name.starts_with('/') && !content.values.contains(name.substr(1));
-    mapping.members.emplace_back(name.substr(strip ? 1 : 0), Value{.kind = Value::Kind::kUntyped, .text = text});
+    mapping.members.emplace_back(
+        name.substr(strip ? 1 : 0),
+        Value{.kind = Value::Kind::kUntyped, .position = content.position_of(name), .text = text});
   }
   std::ranges::sort(mapping.members, {}, &Value::Member::first);
   return mapping;

@@ -36,14 +36,15 @@ class TomlConverter {
       return builder_.scalar(Kind::kNumber, std::to_string(whole->get()), position);
     if (const auto* real = node.as_floating_point()) {
       const bool is_number = std::isfinite(real->get()) || builder_.lenient() != nullptr;
-      return builder_.scalar(is_number ? Kind::kNumber : Kind::kString, float_text(real->get(), position), position);
+      return builder_.scalar(is_number ? Kind::kNumber : Kind::kString, float_text(real->get(), position), position,
+                             true);
     }
     std::ostringstream out;
     out.imbue(std::locale::classic());
     if (const auto* date = node.as_date()) out << date->get();
     if (const auto* time = node.as_time()) out << time->get();
     if (const auto* date_time = node.as_date_time()) out << date_time->get();
-    return builder_.scalar(Kind::kString, out.str(), position);
+    return builder_.scalar(Kind::kString, out.str(), position, true);
   }
 
   Value take() { return builder_.take(); }
@@ -103,10 +104,15 @@ Result<Documents> parse_lenient_toml(std::string_view text, const DocumentLimits
   return single_document(convert_toml(text, limits, &warnings));
 }
 
+const DocumentFormat& toml_format() noexcept {
+  static constexpr DocumentFormat kFormat{FormatId::kToml, Layout::kNested, parse_toml};
+  return kFormat;
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_toml(std::string_view text, Revision revision, const DocumentLimits& limits) {
-  return read_set(internal::config::parse_toml, internal::config::Layout::kNested, text, revision, limits);
+  return read_set(internal::config::toml_format(), text, revision, limits);
 }
 
 }  // namespace v1

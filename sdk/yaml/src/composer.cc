@@ -156,7 +156,7 @@ class Composer {
       if (event.text == "<<" && ((event.plain && event.tag.empty()) || short_tag(event.tag) == "!!merge")) {
         builder_.merge_key(event.position);
       } else {
-        builder_.key(event.text, event.position);
+        builder_.key(event.text, event.position, event.plain && event.tag.empty());
       }
       return {};
     }

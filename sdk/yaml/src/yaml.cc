@@ -49,10 +49,15 @@ Result<Documents> parse_lenient_yaml(std::string_view text, const DocumentLimits
   return parse_yaml_stream(text, limits, &warnings);
 }
 
+const DocumentFormat& yaml_format() noexcept {
+  static constexpr DocumentFormat kFormat{FormatId::kYaml, Layout::kNested, parse_yaml};
+  return kFormat;
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_yaml(std::string_view text, Revision revision, const YamlLimits& limits) {
-  return read_set(internal::config::parse_yaml, internal::config::Layout::kNested, text, revision, limits);
+  return read_set(internal::config::yaml_format(), text, revision, limits);
 }
 
 }  // namespace v1

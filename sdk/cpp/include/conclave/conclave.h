@@ -12,6 +12,7 @@
 #include "conclave/cluster_admin.h"
 #include "conclave/completion.h"
 #include "conclave/config.h"
+#include "conclave/config_layers.h"
 #include "conclave/config_publisher.h"
 #include "conclave/contender.h"
 #include "conclave/counter.h"

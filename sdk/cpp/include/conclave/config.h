@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "conclave/call.h"
 #include "conclave/client.h"
@@ -63,6 +64,8 @@ struct ReloaderHooks {
   std::optional<AdoptionOptions> adoption = std::nullopt;
   bool allow_empty = false;
   std::function<bool()> recheck = nullptr;
+  std::vector<std::string> inherits = {};
+  std::string identity_file = {};
 };
 
 class [[nodiscard]] Reloader {
@@ -101,12 +104,19 @@ struct ConfigOptions {
   CallOptions call = {};                                                  // of open
   std::chrono::milliseconds settle{100};  // changes are taken over together after so much quiet, at most ten times that
   std::optional<AdoptionOptions> adoption = std::nullopt;  // unset: follows the live keys only, and writes nothing
-  // Whether a cluster that has lost all keys of the prefix may replace the values in use or in `cache_file`.
+  // Whether a cluster that has lost all keys of a layer may replace the values in use or in `cache_file`.
   bool allow_empty = false;
   // For a `bind` that depends on local state. Called about once a second from the first set on, also during open(), and
   // never concurrently with `bind`. If it returns true, the newest set is bound and validated again, unless it was
   // rejected with a code other than kUnavailable. Binding the active set again does not call on_change.
   std::function<bool()> recheck = nullptr;
+  // Up to 16 further prefixes, the layers below `prefix`. Later ones win, and `prefix` wins over all; merge_layers() in
+  // conclave/config_layers.h has the rules. A snapshot has all layers at one revision. With `adoption`, the instance
+  // also reports to each of them, as ID@PREFIX.
+  std::vector<std::string> inherits = {};
+  // A file of age-keygen. Each key NAME.age is then decrypted and laid over NAME. open() fails if the file is unusable.
+  // It is read again every second, and a set that its previous keys could not open is then tried again.
+  std::string identity_file = {};
 };
 
 template <class T>
@@ -125,7 +135,9 @@ class [[nodiscard]] ConfigReloader {
                                   .settle = options.settle,
                                   .adoption = std::move(options.adoption),
                                   .allow_empty = options.allow_empty,
-                                  .recheck = std::move(options.recheck)};
+                                  .recheck = std::move(options.recheck),
+                                  .inherits = std::move(options.inherits),
+                                  .identity_file = std::move(options.identity_file)};
     if (!options.bind) return fail(Code::kInvalidArgument, "ConfigReloader: bind is not set");
     hooks.build = [bind = std::move(options.bind), validate = std::move(options.validate)](
                       const ConfigSet& set, ViewSource source,
@@ -157,7 +169,7 @@ class [[nodiscard]] ConfigReloader {
   // rejected does not count; on_rejected reports it.
   std::chrono::milliseconds staleness() const { return reloader_.staleness(); }
 
-  // The release of the current snapshot; it is updated before on_change runs. All zero without `adoption`.
+  // The release of `prefix` in the current snapshot; it is updated before on_change runs. All zero without `adoption`.
   RunningRelease release() const { return reloader_.release(); }
   // The ID under which this reloader reports. Empty without `adoption`.
   std::string instance_id() const { return reloader_.instance_id(); }

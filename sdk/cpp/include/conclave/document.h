@@ -5,11 +5,13 @@
 //
 // Names are joined with dots: {"pool": {"workers": 4}} has the value "pool.workers". A list of scalars is one value,
 // for a std::vector field. In other lists the index is the name: "servers.0.host". A null value counts as missing.
+// Nested fields (conclave/fields.h) follow the document's structure instead.
 //
 // JSON, .properties and .env are part of conclave::sdk. conclave/yaml.h and conclave/toml.h add YAML and TOML.
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,6 +36,7 @@ struct DocumentLimits {
 
 // The readers fail with kInvalidArgument, naming the line where there is one, if the text is empty, is not UTF-8 (or
 // UTF-16 with a byte order mark), has a syntax error, defines a name twice or exceeds a limit.
+// JSON may have comments, and then also trailing commas.
 Result<ConfigSet> read_json(std::string_view text, Revision revision = {}, const DocumentLimits& limits = {});
 // Java's .properties format: `name=value`, `name: value` or `name value`, with backslash escapes.
 Result<ConfigSet> read_properties(std::string_view text, Revision revision = {}, const DocumentLimits& limits = {});
@@ -44,21 +47,29 @@ namespace internal {
 
 using DocumentReader = Result<ConfigSet> (*)(std::string_view, Revision, const DocumentLimits&);
 
-// Adds the unread names of `document`, which was stored under `name`, to those of `set`.
-void report_unread(const ConfigSet& set, const std::string& name, const ConfigSet& document);
+namespace config {
+struct DocumentFormat;
+const DocumentFormat& json_format() noexcept;
+const DocumentFormat& properties_format() noexcept;
+const DocumentFormat& env_format() noexcept;
+bool link_format(const DocumentFormat& format) noexcept;  // announces an optional component to the reloaders
+}  // namespace config
+
+// Calls `bind` with the values of the document `name`, merged from all layers of `set`.
+Status with_document(const ConfigSet& set, const config::DocumentFormat& format, const std::string& name,
+                     const DocumentLimits& limits, const std::function<Status(const ConfigSet&)>& bind);
 
 template <class Bind>
-auto bind_document(DocumentReader read, std::string name, Bind bind, DocumentLimits limits) {
-  return [read, name = std::move(name), bind = std::move(bind),
-          limits](const ConfigSet& set) -> std::invoke_result_t<const Bind&, const ConfigSet&> {
-    const std::string* text = set.find(name);
-    if (text == nullptr) return fail(Code::kInvalidArgument, name + ": missing");
-    const auto document = read(*text, set.revision(), limits);
-    if (!document) return caused_by(name, document.error());
-    auto bound = bind(*document);
-    if (!bound) bound.error().message.insert(0, name + ": ");
-    report_unread(set, name, *document);
-    return bound;
+auto bind_document(const config::DocumentFormat& format, std::string name, Bind bind, DocumentLimits limits) {
+  using Bound = std::invoke_result_t<const Bind&, const ConfigSet&>;
+  return [format = &format, name = std::move(name), bind = std::move(bind), limits](const ConfigSet& set) -> Bound {
+    std::optional<Bound> bound;
+    const Status done = with_document(set, *format, name, limits, [&](const ConfigSet& document) -> Status {
+      if (!bound.emplace(bind(document))) return fail(bound->error());
+      return {};
+    });
+    if (!done) return fail(done.error());
+    return std::move(*bound);
   };
 }
 
@@ -67,15 +78,15 @@ auto bind_document(DocumentReader read, std::string name, Bind bind, DocumentLim
 // Each returns a `bind` for ConfigReloader that reads the document in the key `name` and passes its values to `bind`.
 template <class Bind>
 auto json_document(std::string name, Bind bind, DocumentLimits limits = {}) {
-  return internal::bind_document(read_json, std::move(name), std::move(bind), limits);
+  return internal::bind_document(internal::config::json_format(), std::move(name), std::move(bind), limits);
 }
 template <class Bind>
 auto properties_document(std::string name, Bind bind, DocumentLimits limits = {}) {
-  return internal::bind_document(read_properties, std::move(name), std::move(bind), limits);
+  return internal::bind_document(internal::config::properties_format(), std::move(name), std::move(bind), limits);
 }
 template <class Bind>
 auto env_document(std::string name, Bind bind, DocumentLimits limits = {}) {
-  return internal::bind_document(read_env, std::move(name), std::move(bind), limits);
+  return internal::bind_document(internal::config::env_format(), std::move(name), std::move(bind), limits);
 }
 
 }  // namespace v1

@@ -23,6 +23,9 @@
 namespace conclave {
 inline namespace v1 {
 
+template <class T>
+class Fields;
+
 namespace internal {
 
 // The parsers ignore a leading byte order mark and surrounding white space. Their errors quote the text and name the
@@ -117,7 +120,8 @@ Result<T> parse_value(std::string_view text) {
     }
     return list;
   } else {
-    static_assert(!sizeof(T), "Fields cannot read this type: give one_of(...) or a parser as third argument");
+    static_assert(!sizeof(T),
+                  "Fields cannot read this type: give one_of(...), a parser or its Fields as third argument");
   }
 }
 
@@ -236,27 +240,102 @@ const Parser&, std::string_view > Result<Member> read_value(std::string_view tex
   return parser(trimmed);
 }
 
+// A place in a ConfigSet: a value, or a collection of further settings. Errors of these functions name its full path.
+struct Setting;
+
+enum class Shape : std::uint8_t { kValue, kValueOrList, kList, kMapping };
+
 struct FieldSpec {
   std::string name;
   bool required = false;
-  bool accepts_list = false;
+  Shape shape = Shape::kValue;
 };
 
-// Checks the presence and shape of each field's value, and calls `read` with the field's index and the value's text.
-Status bind_fields(const ConfigSet& set, const std::vector<FieldSpec>& fields,
-                   const std::function<Status(std::size_t, std::string_view)>& read);
+using ReadPart = std::function<Status(std::string_view key, const Setting&)>;
+
+Status read_root(const ConfigSet& set, const std::function<Status(const Setting&)>& read);
+Status read_text(const Setting& at, Shape shape, const std::function<Status(std::string_view)>& read);
+// Calls `read` with the index of each field that is present.
+Status read_fields(const Setting& at, const std::vector<FieldSpec>& fields,
+                   const std::function<Status(std::size_t, const Setting&)>& read);
+Status read_entries(const Setting& at, Shape of_entries, const ReadPart& read);
+Status read_items(const Setting& at, Shape of_items, const ReadPart& read);
+
+template <class T>
+concept StringMap = std::is_same_v<typename T::key_type, std::string> && requires {
+  typename T::mapped_type;
+};
+
+template <class Rule>
+struct IsFields : std::false_type {};
+template <class T>
+struct IsFields<Fields<T>> : std::true_type {};
+
+// A rule that does not fit a collection as a whole applies to its elements.
+template <class Member, class Rule>
+constexpr Shape shape_of() {
+  using Type = typename Unwrap<Member>::Type;
+  if constexpr (std::is_invocable_r_v<Result<Member>, const Rule&, std::string_view>) {
+    return Shape::kValueOrList;
+  } else if constexpr (std::is_same_v<Rule, OneOf<Type>> || std::is_same_v<Rule, OneOf<Member>>) {
+    return IsVector<Type>::value ? Shape::kValueOrList : Shape::kValue;
+  } else if constexpr (IsVector<Type>::value) {
+    constexpr bool kOfValues = shape_of<typename Type::value_type, Rule>() == Shape::kValue;
+    return kOfValues && std::is_same_v<Rule, ByType> ? Shape::kValueOrList : Shape::kList;
+  } else {
+    return StringMap<Type> || IsFields<Rule>::value ? Shape::kMapping : Shape::kValue;
+  }
+}
+
+// `into` has its default. What the setting leaves out of a struct stays as it is.
+template <class Member, class Rule>
+Status read_setting(Member& into, const Setting& at, const Rule& rule) {
+  constexpr Shape kShape = shape_of<Member, Rule>();
+  if constexpr (kShape == Shape::kValue || kShape == Shape::kValueOrList) {
+    return read_text(at, kShape, [&](std::string_view text) -> Status {
+      auto parsed = read_value<Member>(text, rule);
+      if (!parsed) return fail(std::move(parsed.error()));
+      into = std::move(*parsed);
+      return {};
+    });
+  } else if constexpr (IsOptional<Member>::value) {
+    if (!into) into = typename Member::value_type{};
+    return read_setting(*into, at, rule);
+  } else if constexpr (IsVector<Member>::value) {
+    using Item = typename Member::value_type;
+    into.clear();
+    return read_items(at, shape_of<Item, Rule>(), [&](std::string_view /*key*/, const Setting& part) {
+      Item item{};
+      Status done = read_setting(item, part, rule);
+      into.push_back(std::move(item));
+      return done;
+    });
+  } else if constexpr (StringMap<Member>) {
+    Member defaults = std::exchange(into, Member());
+    const auto read_entry = [&](std::string_view key, const Setting& part) {
+      const std::string name(key);
+      into.insert(defaults.extract(name));
+      return read_setting(into[name], part, rule);
+    };
+    return read_entries(at, shape_of<typename Member::mapped_type, Rule>(), read_entry);
+  } else {
+    return rule.read_into(into, at);
+  }
+}
 
 }  // namespace internal
 
 template <class T>
 class Fields {
  public:
-  // `rule`: between(...), one_of(...), or a parser; left out, the member's type alone decides.
+  // `rule`: between(...), one_of(...), a parser, or the Fields of a nested struct; left out, the member's type alone
+  // decides. The member may also be a std::optional, std::vector or std::map<std::string, ...> of what the rule reads,
+  // at any depth. A list or map that is present replaces the default's elements.
   template <class Member, class Rule = internal::ByType>
   Fields& required(std::string name, Member T::*member, Rule rule = {}) {
     return add(std::move(name), true, member, std::move(rule));
   }
-  // A key that is missing leaves the member as T has it.
+  // A key that is missing leaves the member as T has it, or as the struct that encloses T has set it.
   template <class Member, class Rule = internal::ByType>
   Fields& optional(std::string name, Member T::*member, Rule rule = {}) {
     return add(std::move(name), false, member, std::move(rule));
@@ -266,29 +345,30 @@ class Fields {
   // ConfigSet::unread.
   Result<T> operator()(const ConfigSet& set) const {
     T value{};
-    auto bound = internal::bind_fields(
-        set, fields_, [&](std::size_t index, std::string_view text) { return readers_[index](value, text); });
+    auto bound = internal::read_root(set, [&](const internal::Setting& root) { return read_into(value, root); });
     if (!bound) return fail(std::move(bound.error()));
     return value;
   }
 
  private:
   template <class Member, class Rule>
+  friend Status internal::read_setting(Member& into, const internal::Setting& at, const Rule& rule);
+
+  Status read_into(T& value, const internal::Setting& at) const {
+    return internal::read_fields(
+        at, fields_, [&](std::size_t index, const internal::Setting& part) { return readers_[index](value, part); });
+  }
+
+  template <class Member, class Rule>
   Fields& add(std::string name, bool required, Member T::*member, Rule rule) {
-    auto read = [member, rule = std::move(rule)](T& into, std::string_view text) -> Status {
-      auto parsed = internal::read_value<Member>(text, rule);
-      if (!parsed) return fail(std::move(parsed.error()));
-      into.*member = std::move(*parsed);
-      return {};
-    };
-    constexpr bool kAcceptsList = internal::IsVector<typename internal::Unwrap<Member>::Type>::value ||
-                                  std::is_invocable_v<const Rule&, std::string_view>;
-    fields_.push_back({std::move(name), required, kAcceptsList});
-    readers_.emplace_back(std::move(read));
+    fields_.push_back({std::move(name), required, internal::shape_of<Member, Rule>()});
+    readers_.emplace_back([member, rule = std::move(rule)](T& into, const internal::Setting& at) {
+      return internal::read_setting(into.*member, at, rule);
+    });
     return *this;
   }
   std::vector<internal::FieldSpec> fields_;
-  std::vector<std::function<Status(T&, std::string_view)>> readers_;  // one for each field
+  std::vector<std::function<Status(T&, const internal::Setting&)>> readers_;  // one for each field
 };
 
 }  // namespace v1

@@ -2,16 +2,19 @@
 // whole or not at all.
 #include "conclave/config.h"
 
+#include <algorithm>
 #include <exception>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
 #include <utility>
 
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "config/config_applier.h"
+#include "config/layer_follower.h"
 #include "config/redaction.h"
-#include "config/release_follower.h"
+#include "config/text.h"
 #include "runtime/blocking.h"
 #include "runtime/callbacks.h"
 #include "runtime/settle.h"
@@ -23,6 +26,25 @@ namespace internal {
 namespace {
 
 constexpr std::chrono::seconds kRecheckInterval{1};
+constexpr std::size_t kInheritsMax = 16;  // one transaction reads them all
+
+// Completes the prefixes as publishers do, so that the names of all layers line up.
+Status prepare_layers(ReloaderHooks& hooks) {
+  if (hooks.inherits.empty()) return {};
+  const auto refuse = [](const std::string& why) { return fail(Code::kInvalidArgument, "inherits: " + why); };
+  if (hooks.inherits.size() > kInheritsMax) return refuse("more than " + std::to_string(kInheritsMax) + " prefixes");
+  if (!releases::ends_prefix(hooks.prefix.back())) hooks.prefix += '/';
+  for (std::string& prefix : hooks.inherits) {
+    auto managed = releases::managed_prefix(prefix);
+    if (!managed) return refuse(managed.error().message);
+    prefix = std::move(*managed);
+  }
+  const std::vector<std::string> layers = layers_of(hooks);
+  for (const std::string& prefix : layers) {
+    if (std::ranges::count(layers, prefix) > 1) return refuse(config::quote(prefix) + " would be a layer twice");
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -37,14 +59,16 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   Status open();
   void end();
   const ConfigApplier& applier() const { return *applier_; }
-  std::string instance_id() const { return reporter_ ? reporter_->id() : ""; }
+  std::string instance_id() const { return reporters_.empty() ? "" : reporters_.back()->id(); }
   std::chrono::milliseconds staleness() const {
     return core().closed() ? std::chrono::milliseconds::max() : source_->staleness();
   }
 
  private:
   Core& core() const { return *handle_->core(); }
-  void start();
+  Status start();
+  bool follows_live_keys() const { return !hooks_.adoption && hooks_.inherits.empty(); }
+  bool rechecks() const { return hooks_.recheck || !hooks_.identity_file.empty(); }
   void wake_open();
   void on_change();
   void on_view();
@@ -62,7 +86,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   const ReloaderHooks hooks_;
   const std::unique_ptr<CallbackQueue> queue_;
   // Set by start().
-  std::shared_ptr<AdoptionReporter> reporter_;  // null without adoption
+  ConfigApplier::Reporters reporters_;
   std::shared_ptr<ConfigSource> source_;
   std::unique_ptr<ConfigApplier> applier_;
   std::uint64_t closer_ = 0;
@@ -78,33 +102,41 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   Loop::TimerId timer_ = 0;
 };
 
-void Reloader::Impl::start() {
+Status Reloader::Impl::start() {
   const ConfigSource::Hooks hooks{weak_call(this, &Impl::on_change), weak_call(this, &Impl::on_view),
                                   weak_call(this, &Impl::on_trouble)};
+  const std::vector<std::string> layers = layers_of(hooks_);
+  LayerFollower::Selected selected;
   if (const auto& adoption = hooks_.adoption) {
-    // The current view may be from before an outage, or selected by a former ID, so the state is read again.
-    reporter_ = std::make_shared<AdoptionReporter>(handle_->core(), hooks_.prefix, adoption->id, adoption->ttl,
-                                                   weak_call(this, &Impl::refresh));
-    const auto selected = [reporter = reporter_, labels = adoption->labels](const releases::Selector& selector) {
-      return releases::selects(selector, reporter->id(), labels);
+    for (const std::string& layer : layers) {
+      // Instances of different services may have the same ID.
+      std::string id =
+          layer == hooks_.prefix ? adoption->id : adoption->id + '@' + config::printable(hooks_.prefix, 256);
+      // The current view may be from before an outage, or selected by a former ID, so the state is read again.
+      reporters_.push_back(std::make_shared<AdoptionReporter>(handle_->core(), layer, std::move(id), adoption->ttl,
+                                                              weak_call(this, &Impl::refresh)));
+    }
+    selected = [reporters = reporters_, labels = adoption->labels](std::size_t layer, const releases::Selector& by) {
+      return releases::selects(by, reporters[layer]->id(), labels);
     };
-    source_ = std::make_shared<ReleaseFollower>(handle_->core(), hooks_.prefix, selected, hooks);
-  } else {
-    source_ = make_live_source(handle_->core(), hooks_.prefix, hooks);
   }
-  applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporter_.get());
+  source_ = follows_live_keys() ? make_live_source(handle_->core(), hooks_.prefix, hooks)
+                                : std::make_shared<LayerFollower>(handle_->core(), layers, selected, hooks);
+  applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_);
+  if (const auto read = applier_->refresh_identities(); !read) return fail(read.error());
   source_->start();
-  closer_ = core().on_close([source = source_, reporter = reporter_, wake = weak_call(this, &Impl::wake_open)] {
+  closer_ = core().on_close([source = source_, reporters = reporters_, wake = weak_call(this, &Impl::wake_open)] {
     source->end();
-    if (reporter) reporter->end();
+    for (const auto& reporter : reporters) reporter->end();
     wake();
   });
   schedule_recheck();
+  return {};
 }
 
 // Builds in the caller's thread until there is a valid set.
 Status Reloader::Impl::open() {
-  start();
+  if (auto started = start(); !started) return started;
   const TimePoint now = BootClock::now();
   const TimePoint deadline = deadline_of(hooks_.call, core().call_timeout());
   // Disk copies are used when no member gave a good set within half of the time.
@@ -150,14 +182,14 @@ Status Reloader::Impl::open() {
                  .detail = trouble_.value_or(Error{}).detail});
   }
   applier_->report();
-  if (reporter_) reporter_->wait(deadline, hooks_.call.stop);
+  for (const auto& reporter : reporters_) reporter->wait(deadline, hooks_.call.stop);
   {
     const std::lock_guard lock(mutex_);
     open_ = true;
     if (recheck_due_) schedule_recheck();
     if (!news_) return {};
   }
-  hooks_.adoption ? on_view() : on_change();  // see on_change()
+  follows_live_keys() ? on_change() : on_view();  // see on_change()
   return {};
 }
 
@@ -165,7 +197,7 @@ void Reloader::Impl::end() {
   if (core().forked()) return;
   core().forget_close(closer_);
   source_->end();
-  if (reporter_) reporter_->end();
+  for (const auto& reporter : reporters_) reporter->end();
   {
     const std::lock_guard lock(mutex_);
     core().loop().cancel(timer_);
@@ -179,7 +211,7 @@ void Reloader::Impl::wake_open() { news_came_.notify(); }
 void Reloader::Impl::on_change() {
   // The first list of the live keys counts as a change, so those are debounced only after open().
   const std::lock_guard lock(mutex_);
-  if (!hooks_.adoption && !open_) {
+  if (follows_live_keys() && !open_) {
     news_ = true;
     return news_came_.notify();
   }
@@ -214,7 +246,7 @@ bool Reloader::Impl::is_open() const {
 }
 
 void Reloader::Impl::schedule_recheck() {
-  if (hooks_.recheck) core().loop().at(after(kRecheckInterval), weak_call(this, &Impl::on_recheck_timer));
+  if (rechecks()) core().loop().at(after(kRecheckInterval), weak_call(this, &Impl::on_recheck_timer));
 }
 
 void Reloader::Impl::on_recheck_timer() {
@@ -228,18 +260,19 @@ void Reloader::Impl::on_recheck_timer() {
 std::optional<Status> Reloader::Impl::recheck() {
   schedule_recheck();
   if (!applied_view_) return std::nullopt;
+  bool again = false;
   try {
-    if (!hooks_.recheck()) return std::nullopt;
+    again = hooks_.recheck && hooks_.recheck();
   } catch (...) {
     core().log(LogLevel::kWarning, hooks_.prefix + ": recheck threw an exception");
-    return std::nullopt;
   }
-  return apply_view(*applied_view_, true);
+  if (!applier_->refresh_identities().value_or(false) && !again) return std::nullopt;
+  return apply_view(*applied_view_, again);
 }
 
 std::optional<Status> Reloader::Impl::apply() {
   const ConfigView view = source_->view();
-  if (hooks_.recheck) applied_view_ = view;
+  if (rechecks()) applied_view_ = view;
   return apply_view(view, false);
 }
 
@@ -256,11 +289,13 @@ std::optional<Status> Reloader::Impl::apply_view(const ConfigView& view, bool ag
   const auto notify = [&](const auto& callback) {
     try {
       if (!before || is_open()) callback();  // an earlier callback may have destroyed the reloader
+    } catch (const std::exception& e) {
+      thrown = std::make_exception_ptr(std::runtime_error(applier_->mask_secrets(e.what())));
     } catch (...) {
       thrown = std::current_exception();
     }
   };
-  for (const Error& why : choice->rejections) notify([&] { rejected(view.live.revision, why); });
+  for (const Error& why : choice->rejections) notify([&] { rejected(view.revision, why); });
   if (before && hooks_.on_change && applier_->content() != content_before)
     notify([&] { hooks_.on_change(before, applier_->snapshot()); });
   applier_->report();
@@ -304,6 +339,7 @@ Result<Reloader> Reloader::open(const Client& client, ReloaderHooks hooks) {
   if (hooks.call.timeout && *hooks.call.timeout <= std::chrono::milliseconds(0)) {
     return fail(Code::kDeadlineExceeded, hooks.prefix + ": the timeout is zero or negative");
   }
+  if (auto prepared = prepare_layers(hooks); !prepared) return fail(prepared.error());
   if (hooks.adoption) {
     if (auto prepared = prepare_adoption(hooks.prefix, *hooks.adoption); !prepared) return fail(prepared.error());
   }

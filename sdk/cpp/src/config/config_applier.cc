@@ -1,11 +1,8 @@
 #include "config/config_applier.h"
 
-#include <exception>
+#include <algorithm>
 
-#include "codec/codec.h"
-#include "config/set_content.h"
-#include "config/text.h"
-#include "runtime/exception_type.h"
+#include "config/redaction.h"
 
 namespace conclave::inline v1::internal {
 
@@ -15,142 +12,232 @@ constexpr std::uint64_t kCanaryBit = 1;
 constexpr std::uint64_t kDriftBit = 2;
 constexpr int kReleaseShift = 2;
 
+ConfigOffer live_offer(const ConfigView& view) {
+  ConfigOffer offer{.revision = view.revision, .resets = view.resets};
+  for (const ConfigView::Layer& layer : view.layers) {
+    const releases::StateRecord state = layer.state.value_or(releases::StateRecord{});
+    const std::string digest = releases::digest_of(layer.live);
+    offer.parts.push_back({.values = std::make_shared<Result<releases::Values>>(layer.live),
+                           .digest = digest,
+                           .release = {.number = state.live, .drift = state.live != 0 && digest != state.digest}});
+  }
+  return offer;
+}
+
+// Set if the layer has a canary that selects this instance.
+std::optional<ConfigOffer::Part> canary_part(const ConfigView::Layer& layer) {
+  if (!layer.canary || !layer.state || !layer.state->canary) return std::nullopt;
+  return {{layer.canary, layer.state->canary->digest, {.number = layer.state->canary->number, .canary = true}}};
+}
+
 }  // namespace
+
+std::vector<ConfigApplier::Layer> ConfigApplier::make_layers(const ReloaderHooks& hooks) {
+  std::vector<Layer> layers;
+  for (std::string& prefix : layers_of(hooks)) layers.push_back({std::move(prefix)});
+  return layers;
+}
+
+bool ConfigApplier::runs_canary(std::size_t layer, std::int64_t number) const {
+  return running_ && running_->parts[layer].release == RunningRelease{.number = number, .canary = true};
+}
 
 // An instance that publishers cannot see takes no canary. An outage alone does not take a canary away from it, because
 // the canary may have been promoted meanwhile.
-bool ConfigApplier::may_run_canary(const releases::CanaryRecord& canary) const {
-  const AdoptionReporter::Standing standing = reporter_->standing();
-  const bool runs_it = running_ && running_->release.canary && running_->release.number == canary.number;
-  return standing == AdoptionReporter::Standing::kVisible ||
-         (runs_it && standing != AdoptionReporter::Standing::kRefused);
+ConfigApplier::Canaries ConfigApplier::allowed_canaries(const ConfigView& view) const {
+  Canaries canaries;
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    auto& canary = canaries.emplace_back(canary_part(view.layers[i]));
+    if (!canary) continue;
+    const AdoptionReporter::Standing standing = reporters_[i]->standing();
+    const bool stays = runs_canary(i, canary->release.number) && standing != AdoptionReporter::Standing::kRefused;
+    if (standing != AdoptionReporter::Standing::kVisible && !stays) canary.reset();
+  }
+  return canaries;
+}
+
+// In order of preference: all canaries, all but a new one, those that run already, all but one of those, and none. A
+// bad canary of one layer therefore does not abort that of another.
+std::vector<ConfigOffer> ConfigApplier::offers(const Offer& live, const Canaries& canaries) const {
+  const auto is_new = [&](std::size_t i) { return canaries[i] && !runs_canary(i, canaries[i]->release.number); };
+  std::vector<Offer> all;
+  const auto add = [&](const auto& includes) {
+    Offer offer = live;
+    for (std::size_t i = 0; i < canaries.size(); ++i) {
+      if (canaries[i] && includes(i)) offer.parts[i] = *canaries[i];
+    }
+    if (offer.has_canary() && std::ranges::none_of(all, std::bind_front(&Offer::same_releases_as, &offer)))
+      all.push_back(std::move(offer));
+  };
+  add([](std::size_t /*layer*/) { return true; });
+  for (std::size_t out = 0; out < canaries.size(); ++out) {
+    if (is_new(out)) add([&](std::size_t i) { return i != out; });
+  }
+  add([&](std::size_t i) { return !is_new(i); });
+  for (std::size_t out = 0; out < canaries.size(); ++out) {
+    if (!is_new(out)) add([&](std::size_t i) { return i != out; });
+  }
+  all.push_back(live);
+  return all;
 }
 
 std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view, bool again) {
-  reports_ = view.state.has_value();
-  const releases::StateRecord state = view.state.value_or(releases::StateRecord{});
-  Choice choice;
-
-  if (view.canary && !running_ && reporter_->standing() == AdoptionReporter::Standing::kUntried) {
+  bool invisible = false;
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    layers_[i].reports = view.layers[i].state.has_value();
+    invisible |= view.layers[i].canary && reporters_[i]->standing() == AdoptionReporter::Standing::kUntried;
+  }
+  if (invisible && !running_) {
     report();  // become visible first, so that the program can start with the canary
     return std::nullopt;
   }
-  if (view.canary && state.canary && may_run_canary(*state.canary)) {
-    const Result<releases::Values>& content = *view.canary;
-    const Offer canary{.values = {content.value_or(releases::Values{}), view.live.revision, view.live.resets},
-                       .digest = state.canary->digest,
-                       .release = {.number = state.canary->number, .canary = true}};
-    refused_canary_ = attempt(canary, content ? Status{} : fail(content.error()), again, choice);
-    if (!refused_canary_) {
-      refused_live_.reset();
+  (void)refresh_identities();
+  const Offer live = live_offer(view);
+  const Canaries canaries = allowed_canaries(view);
+  forget_outdated(live, view);
+
+  Choice choice;
+  std::vector<Refusal> refused;
+  for (const Offer& offer : offers(live, canaries)) {
+    auto refusal = attempt(offer, view, again, choice);
+    if (!refusal) {
+      if (offer.has_canary()) {
+        std::erase_if(refusals_, [](const Refusal& known) { return !known.offer.has_canary(); });
+      } else {
+        last_good_.set(offer);
+      }
+      record_rejections(refused, true);
       return choice;
     }
     if (!running_ && hooks_.call.stop.stop_requested()) return std::nullopt;  // open() was stopped
+    refused.push_back(std::move(*refusal));
   }
-
-  const std::string digest = releases::digest_of(view.live.values);
-  const Offer live{.values = view.live,
-                   .digest = digest,
-                   .release = {.number = state.live, .drift = state.live != 0 && digest != state.digest}};
-  refused_live_ = attempt(live, check_not_emptied(view), again, choice);
-  if (!view.canary || !state.canary || (refused_canary_ && refused_canary_->release != state.canary->number))
-    refused_canary_.reset();
-  if (refused_live_) {
-    choice.accepted = fail(refused_live_->why);
-    const bool wiped = view.live.values.empty() && state.last == 0;  // the canary was lost, not aborted
-    if (running_ && running_->release.canary && !wiped) leave_canary(view);
-    return choice;
-  }
-  if (!last_live_ || !last_live_->same_as(live)) save(live.values);
-  last_live_ = live;
+  choice.accepted = fail(refused.back().failure.why);
+  leave_canaries(view, canaries);
+  record_rejections(refused, false);
   return choice;
 }
 
-// Whether the cluster once had these keys, so that a client has deleted them.
-bool ConfigApplier::history_has(const Offer& former, const ConfigView& view) const {
-  const RangeOptions range{
-      .key = hooks_.prefix, .prefix = true, .revision = former.values.revision, .count_only = true};
-  const auto reply =
-      core_.call(range_request(core_.keys(), range), {.timeout = std::chrono::seconds(2), .stop = hooks_.call.stop});
-  if (reply) return decode_range(reply->json, core_.keys()).count != 0;
-  // The revision may be compacted. A reloader that has followed the cluster since then would have noticed a reset.
-  return former.source == ViewSource::kServer && former.values.resets == view.live.resets;
-}
-
-// Deleting the last key restores the defaults, but losing the cluster's data does not. A release is never empty.
-Status ConfigApplier::check_not_emptied(const ConfigView& view) const {
-  if (hooks_.allow_empty || !view.live.values.empty()) return {};
-  const bool only_canaries = view.state && view.state->live == 0 && view.state->last != 0;
-  const bool loses_canary = running_ && running_->release.canary && !only_canaries;
-  const Result<Offer> former = last_live_ ? *last_live_ : load();
-  if (!loses_canary && (!former || former->values.values.empty())) return {};
-  const bool released = view.state && view.state->live != 0;
-  if (!loses_canary && !released && history_has(*former, view)) return {};
-  return fail(
-      Code::kFailedPrecondition,
-      hooks_.prefix +
-          ": the prefix no longer has any keys; restore them, or set allow_empty to give up the previous values");
-}
-
-std::optional<ConfigApplier::Refusal> ConfigApplier::attempt(const Offer& offer, const Status& usable, bool again,
-                                                             Choice& choice) {
-  // The same content in a later release is validated again: the cause may have been temporary.
-  bool retry = false;
-  for (const std::optional<Refusal>& known : {refused_canary_, refused_live_}) {
-    if (!known || known->release != offer.reported_number() || known->digest != offer.digest) continue;
-    retry = again && known->why.code == Code::kUnavailable;
-    if (!retry) return known;
+void ConfigApplier::forget_outdated(const Offer& live, const ConfigView& view) {
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    const auto canary = canary_part(view.layers[i]);
+    std::erase_if(refusals_, [&](const Refusal& known) {
+      const Offer::Part& part = known.offer.parts[i];
+      return !part.same_release_as(live.parts[i]) && !(canary && part.same_release_as(*canary));
+    });
+    auto& refused = layers_[i].refused_canary;
+    if (refused && (!canary || canary->release.number != refused->release)) refused.reset();
   }
-  const bool same = !again && running_ && running_->same_as(offer);
-  std::string thrown;
-  const Status installed = !usable || same ? usable : install(offer.values, offer.source, &thrown);
-  if (installed) {
+}
+
+std::optional<ConfigApplier::Refusal> ConfigApplier::attempt(const Offer& offer, const ConfigView& view, bool again,
+                                                             Choice& choice) {
+  const auto known =
+      std::ranges::find_if(refusals_, [&](const Refusal& refusal) { return refusal.offer.same_releases_as(offer); });
+  const bool retry = known != refusals_.end();
+  if (retry && !(again && known->failure.why.code == Code::kUnavailable)) return Refusal{offer, known->failure};
+  if (retry) refusals_.erase(known);
+  std::optional<SnapshotBuilder::Failure> failure;
+  for (std::size_t i = 0; i < layers_.size() && !failure; ++i) {
+    const Offer::Part& part = offer.parts[i];
+    const Status usable = !part.release.canary ? last_good_.check_not_lost(view, i, running_)
+                          : *part.values       ? Status()
+                                               : fail(part.values->error());
+    if (!usable) failure = {usable.error()};
+  }
+  if (!failure && (again || !running_ || !running_->same_values_as(offer))) failure = install(offer);
+  if (!failure) {
     run(offer);
     return std::nullopt;
   }
-  if (!retry || installed.error().code != Code::kUnavailable) choice.rejections.push_back(installed.error());
-  return Refusal{
-      .release = offer.reported_number(),
-      .digest = offer.digest,
-      .why = installed.error(),
-      .reported = thrown.empty() ? installed.error().message : hooks_.prefix + ": bind or validate threw " + thrown};
+  if (!retry || failure->why.code != Code::kUnavailable) choice.rejections.push_back(failure->why);
+  return refusals_.emplace_back(Refusal{offer, std::move(*failure)});
 }
 
-// The canary is over, but the live keys are not acceptable. Returns to the last live values that were.
-void ConfigApplier::leave_canary(const ConfigView& view) {
-  if (running_ && view.state && view.state->live == running_->release.number &&
-      view.state->digest == running_->digest) {
-    Offer promoted = *running_;  // and changed directly afterwards
-    promoted.release.canary = false;
-    save(promoted.values);
-    last_live_ = promoted;
+// If nothing was accepted, a layer whose offered values are running already is not to blame, unless all are.
+void ConfigApplier::record_rejections(const std::vector<Refusal>& refused, bool accepted) {
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    Layer& layer = layers_[i];
+    layer.refused_live.reset();
+    if (accepted && running_->parts[i].release.canary) {
+      layer.refused_canary.reset();
+      continue;
+    }
+    for (const Refusal& refusal : refused) {
+      const Offer::Part& part = refusal.offer.parts[i];
+      if (!part.release.canary && (accepted || refusal.offer.has_canary())) continue;
+      const bool runs = running_ && running_->parts[i].digest == part.digest;
+      if (accepted || !runs || running_->same_values_as(refusal.offer) || layers_.size() == 1) {
+        (part.release.canary ? layer.refused_canary : layer.refused_live) = rejection_for(i, refusal);
+      } else if (!part.release.canary && !running_->parts[i].release.canary) {
+        Offer renumbered = *running_;
+        renumbered.parts[i].release = part.release;
+        run(std::move(renumbered));
+      }
+    }
+  }
+}
+
+// The cluster stores the reason, so it omits an exception's message. Other services may read a shared layer's reports,
+// so those quote only that layer's values.
+releases::Rejection ConfigApplier::rejection_for(std::size_t layer, const Refusal& refusal) const {
+  const auto& [why, thrown, needs_identity] = refusal.failure;
+  const config::Origin* const origin = config::origin_of(why);
+  const bool may_quote = layer + 1 == layers_.size() || (origin != nullptr && origin->layer == layers_[layer].prefix);
+  std::string reason = may_quote ? why.message : config::without_values(why);
+  if (!thrown.empty()) reason = hooks_.prefix + ": bind or validate threw " + thrown;
+  const Offer::Part& part = refusal.offer.parts[layer];
+  return {.release = part.reported_number(), .digest = part.digest, .reason = std::move(reason)};
+}
+
+// Nothing on offer is acceptable. If a running canary is over, this returns to the last live values that were.
+void ConfigApplier::leave_canaries(const ConfigView& view, const Canaries& allowed) {
+  if (!running_ || !running_->has_canary()) return;
+  Offer promoted = *running_;
+  bool aborted = false;
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    Offer::Part& part = promoted.parts[i];
+    if (!part.release.canary || (allowed[i] && allowed[i]->same_release_as(part))) continue;
+    const releases::StateRecord state = view.layers[i].state.value_or(releases::StateRecord{});
+    if (view.layers[i].live.empty() && state.last == 0) continue;  // the canary was lost, not aborted
+    part.release.canary = false;
+    aborted |= state.live != part.release.number || state.digest != part.digest;
+  }
+  if (!aborted) {
+    if (!promoted.has_canary()) last_good_.set(promoted);
     return run(std::move(promoted));
   }
-  Result<Offer> former = last_live_ ? *last_live_ : load();
+  Result<Offer> former = last_good_.get();
   if (!former) return;  // there is nothing else to run; the report shows both facts
-  former->values.revision = view.live.revision;
-  former->values.resets = view.live.resets;
-  if (install(former->values, former->source)) run(std::move(*former));
+  former->revision = view.revision;
+  former->resets = view.resets;
+  if (!install(*former)) run(std::move(*former));
 }
 
 bool ConfigApplier::apply_cache_file() {
-  const auto cached = load();
+  const auto cached = last_good_.load();
   if (!cached && cached.error().code != Code::kNotFound) core_.log(LogLevel::kWarning, cached.error().message);
-  if (!cached || !install(cached->values, cached->source)) return false;
-  last_live_ = *cached;
+  if (!cached) return false;
+  if (const auto failure = install(*cached)) {
+    if (failure->needs_identity) core_.log(LogLevel::kWarning, hooks_.cache_file + ": " + failure->why.message);
+    return false;
+  }
+  last_good_.set(*cached);
   run(*cached);
   return true;
 }
 
-Result<ConfigApplier::Offer> ConfigApplier::load() const {
-  const auto cached = read_config(hooks_.cache_file, hooks_.prefix);
-  if (!cached) return fail(cached.error());
-  return Offer{.values = *cached, .digest = releases::digest_of(cached->values), .source = ViewSource::kDisk};
+Result<bool> ConfigApplier::refresh_identities() {
+  auto changed = builder_.read_identities();
+  if (!changed || !*changed) return changed;
+  return std::erase_if(refusals_, [](const Refusal& known) { return known.failure.needs_identity; }) != 0;
 }
 
 std::pair<std::string, std::uint64_t> ConfigApplier::content() const {
   if (!running_) return {};
-  return {running_->digest, running_->values.resets};
+  std::string digests;
+  for (const Offer::Part& part : running_->parts) digests += part.digest;
+  return {digests, running_->resets};
 }
 
 std::shared_ptr<const void> ConfigApplier::snapshot() const CONCLAVE_ANNOTATE(no_thread_safety_analysis) {
@@ -160,8 +247,9 @@ std::shared_ptr<const void> ConfigApplier::snapshot() const CONCLAVE_ANNOTATE(no
 }
 
 void ConfigApplier::run(Offer offer) {
-  release_ = static_cast<std::uint64_t>(offer.release.number) << kReleaseShift |
-             (offer.release.canary ? kCanaryBit : 0) | (offer.release.drift ? kDriftBit : 0);
+  const RunningRelease& own = offer.parts.back().release;
+  release_ = static_cast<std::uint64_t>(own.number) << kReleaseShift | (own.canary ? kCanaryBit : 0) |
+             (own.drift ? kDriftBit : 0);
   running_ = std::move(offer);
 }
 
@@ -173,75 +261,29 @@ RunningRelease ConfigApplier::release() const {
 }
 
 void ConfigApplier::report() {
-  if (!hooks_.adoption) return;
-  if (!reports_) return reporter_->set(std::nullopt);
-  releases::ReportRecord record{.labels = hooks_.adoption->labels, .accepts_canary = true};
-  if (running_) {
-    record.release = running_->reported_number();
-    record.digest = running_->digest;
-  }
-  if (const std::optional<Refusal>& refusal = refused_canary_ ? refused_canary_ : refused_live_)
-    record.rejected = {.release = refusal->release, .digest = refusal->digest, .reason = refusal->reported};
-  reporter_->set(releases::encode(record));
-}
-
-// An exception from the application's code rejects the set.
-Result<std::shared_ptr<const void>> ConfigApplier::call_build(const ConfigSet& set, ViewSource source,
-                                                              std::uint64_t resets, std::string* thrown) const {
-  try {
-    return hooks_.build(set, source, resets);
-  } catch (const std::exception& e) {
-    if (thrown != nullptr) *thrown = exception_type(e);
-    const auto* own = dynamic_cast<const Exception*>(&e);
-    return caused_by("bind or validate threw",
-                     {.message = e.what(), .text = own != nullptr ? own->error().text : nullptr});
-  } catch (...) {
-    return fail(Code::kInvalidArgument, "bind or validate threw");
+  for (std::size_t i = 0; i < reporters_.size(); ++i) {
+    const Layer& layer = layers_[i];
+    releases::ReportRecord record{.labels = hooks_.adoption->labels, .accepts_canary = true};
+    if (running_) {
+      record.release = running_->parts[i].reported_number();
+      record.digest = running_->parts[i].digest;
+    }
+    record.rejected = layer.refused_canary ? layer.refused_canary : layer.refused_live;
+    reporters_[i]->set(layer.reports ? std::optional(releases::encode(record)) : std::nullopt);
   }
 }
 
-void ConfigApplier::warn_of_unread(const ConfigSet& set) {
-  std::vector<std::string> unread = set.unread();
-  if (unread == unread_) return;
-  unread_ = std::move(unread);
-  if (unread_.empty()) return;
-  std::string names;
-  for (const std::string& name : unread_) names += (names.empty() ? "" : "; ") + name;
-  core_.log(LogLevel::kWarning,
-            "configuration " + config::quote(hooks_.prefix) + " has keys that no field reads: " + names);
-}
-
-Status ConfigApplier::install(const ConfigValues& state, ViewSource source, std::string* thrown) {
-  if (state.values.empty() && source == ViewSource::kServer) {
-    core_.log(LogLevel::kWarning, "configuration: there are no keys below the prefix " + config::quote(hooks_.prefix) +
-                                      "; check its spelling, including a leading \"/\"");
-  }
-  const ConfigSet set = config::set_below(hooks_.prefix, state.values, state.revision);
-  auto built = call_build(set, source, state.resets, thrown);
-  if (!built) {
-    Error why = std::move(built.error());
-    why.message = hooks_.prefix + (config::is_alphanumeric(hooks_.prefix.back()) ? ": " : "") + why.message;
-    return fail(std::move(why));
-  }
-  warn_of_unread(set);
+std::optional<SnapshotBuilder::Failure> ConfigApplier::install(const Offer& offer) {
+  std::vector<ConfigLayer> layers;
+  for (std::size_t i = 0; i < layers_.size(); ++i) layers.push_back({layers_[i].prefix, **offer.parts[i].values});
+  auto built = builder_.build(std::move(layers), offer.revision, offer.source, offer.resets);
+  if (!built) return std::move(built.error());
   const MutexGuard lock(mutex_);
   const std::size_t next = 1 - current_;
   sets_[next] = std::move(*built);
   sets_[current_.exchange(next)] = nullptr;
-  from_disk_ = source == ViewSource::kDisk ? core_.connection().serving_from_cache() : nullptr;
-  return {};
-}
-
-void ConfigApplier::save(const ConfigValues& state) {
-  if (hooks_.cache_file.empty()) return;
-  if (state.values.empty() && !hooks_.allow_empty) {
-    // After a start with a mistyped prefix, the file still holds the values of the right one.
-    if (const auto cached = load(); !cached && cached.error().code == Code::kInvalidArgument)
-      return core_.log(LogLevel::kWarning, "cannot write the configuration cache file: " + cached.error().message);
-  }
-  if (auto written = write_config(hooks_.cache_file, hooks_.prefix, state); !written) {
-    core_.log(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
-  }
+  from_disk_ = offer.source == ViewSource::kDisk ? core_.connection().serving_from_cache() : nullptr;
+  return std::nullopt;
 }
 
 }  // namespace conclave::inline v1::internal

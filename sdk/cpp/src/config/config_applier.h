@@ -1,5 +1,5 @@
-// The part of a ConfigReloader that applies values: it chooses between the live keys and a canary, builds and validates
-// the snapshot, remembers rejections and keeps the cache file.
+// The part of a ConfigReloader that applies values: it chooses between the live keys and the canary of each layer,
+// remembers rejections, and reports the result.
 #pragma once
 
 #include <array>
@@ -13,7 +13,10 @@
 
 #include "conclave/config.h"
 #include "config/adoption_reporter.h"
+#include "config/config_offer.h"
 #include "config/config_source.h"
+#include "config/last_good_config.h"
+#include "config/snapshot_builder.h"
 
 namespace conclave::inline v1::internal {
 
@@ -21,59 +24,57 @@ class ConfigApplier {
  public:
   struct Choice {
     std::vector<Error> rejections = {};  // new ones; each set is rejected once
-    Status accepted = {};                // fails if neither the canary nor the live keys are usable
+    Status accepted = {};                // fails if neither a canary nor the live keys are usable
   };
+  using Reporters = std::vector<std::shared_ptr<AdoptionReporter>>;  // one for each layer; none without adoption
 
-  // `reporter` is null without adoption. The arguments must outlive this object.
-  ConfigApplier(Core& core, const ReloaderHooks& hooks, AdoptionReporter* reporter)
-      : core_(core), hooks_(hooks), reporter_(reporter) {}
+  // The references must outlive this object.
+  ConfigApplier(Core& core, const ReloaderHooks& hooks, Reporters reporters)
+      : core_(core), hooks_(hooks), reporters_(std::move(reporters)) {}
 
   // These are called by one thread at a time. apply() returns nothing while it cannot decide yet. For `again`, see
   // ConfigOptions::recheck.
   std::optional<Choice> apply(const ConfigView& view, bool again);
   bool apply_cache_file();
+  // Reads the identity file again. Returns whether a set that was rejected for a wrong key is worth another apply().
+  Result<bool> refresh_identities();
   void report();
-  std::pair<std::string, std::uint64_t> content() const;  // the digest and reset count of the current snapshot
+  std::pair<std::string, std::uint64_t> content() const;  // the digests and reset count of the current snapshot
+  std::string mask_secrets(std::string message) const { return builder_.mask_secrets(std::move(message)); }
 
   std::shared_ptr<const void> snapshot() const;
   RunningRelease release() const;
 
  private:
-  struct Offer {
-    ConfigValues values;
-    std::string digest;
-    RunningRelease release = {};
-    ViewSource source = ViewSource::kServer;
-    std::int64_t reported_number() const { return release.drift ? 0 : release.number; }
-    bool same_as(const Offer& other) const {
-      return digest == other.digest && values.resets == other.values.resets && source == other.source;
-    }
-  };
+  using Offer = ConfigOffer;
+  using Canaries = std::vector<std::optional<Offer::Part>>;  // by layer
   struct Refusal {
-    std::int64_t release;
-    std::string digest;
-    Error why;
-    std::string reported;  // the reason that the cluster stores; it omits an exception's message
+    Offer offer;
+    SnapshotBuilder::Failure failure;
+  };
+  struct Layer {
+    std::string prefix;
+    bool reports = false;  // the release data is readable
+    std::optional<releases::Rejection> refused_canary = std::nullopt;
+    std::optional<releases::Rejection> refused_live = std::nullopt;
   };
 
-  bool may_run_canary(const releases::CanaryRecord& canary) const;
-  // Runs the offer, unless it is not `usable`, was refused before, or fails validation.
-  std::optional<Refusal> attempt(const Offer& offer, const Status& usable, bool again, Choice& choice);
-  bool history_has(const Offer& former, const ConfigView& view) const;
-  Status check_not_emptied(const ConfigView& view) const;
-  void leave_canary(const ConfigView& view);
+  bool runs_canary(std::size_t layer, std::int64_t number) const;
+  Canaries allowed_canaries(const ConfigView& view) const;
+  std::vector<Offer> offers(const Offer& live, const Canaries& canaries) const;
+  // Runs the offer, unless a layer is unusable, it was refused before, or it fails validation.
+  std::optional<Refusal> attempt(const Offer& offer, const ConfigView& view, bool again, Choice& choice);
+  void forget_outdated(const Offer& live, const ConfigView& view);
+  void record_rejections(const std::vector<Refusal>& refused, bool accepted);
+  releases::Rejection rejection_for(std::size_t layer, const Refusal& refusal) const;
+  void leave_canaries(const ConfigView& view, const Canaries& allowed);
   void run(Offer offer);
-  // Validates a set and makes it current. If the application throws a std::exception, `thrown` gets its type.
-  Status install(const ConfigValues& state, ViewSource source, std::string* thrown = nullptr);
-  Result<std::shared_ptr<const void>> call_build(const ConfigSet& set, ViewSource source, std::uint64_t resets,
-                                                 std::string* thrown) const;
-  void warn_of_unread(const ConfigSet& set);
-  void save(const ConfigValues& state);
-  Result<Offer> load() const;
+  std::optional<SnapshotBuilder::Failure> install(const Offer& offer);  // validates it and makes it current
+  static std::vector<Layer> make_layers(const ReloaderHooks& hooks);
 
   Core& core_;
   const ReloaderHooks& hooks_;
-  AdoptionReporter* const reporter_;
+  const Reporters reporters_;
 
   mutable AnnotatedMutex mutex_;
   // The current snapshot and a slot for the next one, so that a forked child has a whole one whenever it was made.
@@ -81,12 +82,11 @@ class ConfigApplier {
   std::atomic<std::size_t> current_{0};
   std::atomic<std::uint64_t> release_{0};  // a packed RunningRelease, which a forked child reads without a lock
 
-  bool reports_ = false;  // the release data is readable
+  SnapshotBuilder builder_{core_, hooks_};
+  LastGoodConfig last_good_{core_, hooks_};
+  std::vector<Layer> layers_ = make_layers(hooks_);
   std::optional<Offer> running_;
-  std::optional<Offer> last_live_;  // the last accepted set that was no canary
-  std::optional<Refusal> refused_canary_;
-  std::optional<Refusal> refused_live_;
-  std::vector<std::string> unread_;  // as last logged
+  std::vector<Refusal> refusals_;    // of combinations that are still on offer
   std::shared_ptr<void> from_disk_;  // held while the snapshot comes from the cache file
 };
 

@@ -22,6 +22,7 @@ struct SetUsage {
   std::atomic<bool> enabled = false;
   AnnotatedMutex mutex;
   std::set<std::string> unread_in_documents CONCLAVE_GUARDED_BY(mutex);
+  std::set<const Value*> read_nodes CONCLAVE_GUARDED_BY(mutex);  // only if the document has ambiguous names
 };
 
 TextMap::const_iterator SetContent::find(std::string_view name) const {
@@ -34,9 +35,10 @@ const Value* SetContent::node(std::string_view name) const {
   return found == nodes.end() ? nullptr : found->second;
 }
 
-std::uint32_t SetContent::line_of(std::string_view name) const {
-  const Value* value = node(name);
-  return value == nullptr ? 0 : value->position.line;
+Position SetContent::position_of(std::string_view name) const {
+  if (const Value* value = node(name)) return value->position;
+  const auto found = sources.find(name);
+  return {.origin = found == sources.end() ? nullptr : &found->second.back().origin};
 }
 
 ConfigSet SetAccess::make(std::shared_ptr<const SetContent> content, Revision revision) {
@@ -77,19 +79,34 @@ ConfigSet set_below(std::string_view prefix, TextMap values, Revision revision) 
   return SetAccess::make(std::move(content), revision);
 }
 
-}  // namespace internal::config
+void mark_read(const ConfigSet& document, const Value& value) {
+  if (SetAccess::content(document).ambiguous.empty()) return;
+  SetUsage& usage = *SetAccess::usage(document);
+  const MutexGuard lock(usage.mutex);
+  usage.read_nodes.insert(&value);
+}
 
-void internal::report_unread(const ConfigSet& set, const std::string& name, const ConfigSet& document) {
-  config::SetUsage* usage = config::SetAccess::usage(set);
+bool was_read(const ConfigSet& document, const Value& value) {
+  SetUsage& usage = *SetAccess::usage(document);
+  const MutexGuard lock(usage.mutex);
+  return usage.read_nodes.contains(&value);
+}
+
+void report_unread(const ConfigSet& set, const std::string& name, const ConfigSet& document) {
+  SetUsage* usage = SetAccess::usage(set);
   if (usage == nullptr) return;
   usage->enabled = true;
   const std::vector<std::string> names = document.unread();
   const MutexGuard lock(usage->mutex);
   std::set<std::string>& unread = usage->unread_in_documents;
+  // A name that has an origin begins with its key already.
+  const bool has_origins = SetAccess::content(document).document->position.origin != nullptr;
   for (const std::string& inner : names) {
-    if (unread.size() < config::kUnreadNamesMax) unread.insert(config::printable(name) + ": " + inner);
+    if (unread.size() < kUnreadNamesMax) unread.insert(has_origins ? inner : printable(name) + ": " + inner);
   }
 }
+
+}  // namespace internal::config
 
 ConfigSet::ConfigSet(std::map<std::string, std::string, std::less<>> values, Revision revision)
     : ConfigSet(internal::config::set_below("/", std::move(values), revision)) {}
@@ -118,7 +135,14 @@ std::vector<std::string> ConfigSet::unread() const {
   }
   for (const auto& [name, read] : usage_->read) {
     if (usage_->all_read || names.size() == config::kUnreadNamesMax) break;
-    if (!read) names.push_back(config::line_prefix(content_->line_of(name)) + config::printable(name));
+    if (read) continue;
+    const config::Position position = content_->position_of(name);
+    const std::string inner = config::line_prefix(position.line) + config::printable(name, config::kPathBytesMax);
+    if (position.origin == nullptr) {
+      names.push_back(inner);
+    } else {
+      names.push_back(config::key_of(*position.origin) + (content_->document ? ": " + inner : ""));
+    }
   }
   return names;
 }

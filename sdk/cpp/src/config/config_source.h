@@ -1,4 +1,4 @@
-// Where a ConfigReloader gets its values: the live keys alone, or together with their release state.
+// Where a ConfigReloader gets its values: the live keys of its layers, alone or with their release states.
 #pragma once
 
 #include <chrono>
@@ -6,18 +6,34 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/core.h"
+#include "conclave/config.h"
 #include "config/config_values.h"
 #include "config/release_layout.h"
 
 namespace conclave::inline v1::internal {
 
+// The prefixes of a reloader. Later ones win.
+inline std::vector<std::string> layers_of(const ReloaderHooks& hooks) {
+  std::vector<std::string> layers = hooks.inherits;
+  layers.push_back(hooks.prefix);
+  return layers;
+}
+
+// All layers at one revision.
 struct ConfigView {
-  ConfigValues live = {};
-  std::optional<releases::StateRecord> state = std::nullopt;  // unset if it is not followed, denied or unreadable
-  // Set if the canary selects this instance: its values, or why they are unreadable.
-  std::shared_ptr<const Result<releases::Values>> canary = nullptr;
+  struct Layer {
+    releases::Values live = {};
+    std::optional<releases::StateRecord> state = std::nullopt;  // unset if it is not followed, denied or unreadable
+    // Set if the canary selects this instance: its values, or why they are unreadable.
+    std::shared_ptr<const Result<releases::Values>> canary = nullptr;
+  };
+
+  std::vector<Layer> layers = {};
+  Revision revision{};
+  std::uint64_t resets = 0;
 };
 
 class ConfigSource {
@@ -37,7 +53,7 @@ class ConfigSource {
   virtual void end() = 0;                             // must precede destruction
 };
 
-// Follows the live keys with one watch, and needs no permission outside `prefix`.
+// Follows the live keys of one prefix with one watch, and needs no permission outside `prefix`.
 std::shared_ptr<ConfigSource> make_live_source(std::shared_ptr<Core> core, const std::string& prefix,
                                                ConfigSource::Hooks hooks);
 

@@ -9,6 +9,22 @@ namespace {
 
 constexpr const char* kConfigurationFile = "conclave-configuration";
 
+Json encode_values(const ConfigMap& values) {
+  Json::Object encoded;
+  for (const auto& [name, value] : values) encoded.emplace_back(base64_encode(name), base64_encode(value));
+  return encoded;
+}
+
+bool decode_values(const Json& encoded, ConfigMap& values) {
+  for (const auto& [name, value] : encoded.members()) {
+    auto plain_name = base64_decode(name);
+    auto plain_value = base64_decode(value.text());
+    if (!plain_name || !plain_value) return false;
+    values.emplace(std::move(*plain_name), std::move(*plain_value));
+  }
+  return true;
+}
+
 }  // namespace
 
 ConfigValues ConfigValues::of(const std::string& prefix, const RangeResult& list) {
@@ -29,29 +45,39 @@ void ConfigValues::apply(const std::string& prefix, const WatchBatch& batch) {
   revision = batch.revision;
 }
 
-Status write_config(const std::string& path, const std::string& prefix, const ConfigValues& config) {
-  Json values = Json::object();
-  for (const auto& [name, value] : config.values) values.set(base64_encode(name), base64_encode(value));
-  return write_cache_file(path, kConfigurationFile,
-                          Json::object()
-                              .set("prefix", base64_encode(prefix))
-                              .set("revision", number(config.revision))
-                              .set("values", std::move(values)));
+const ConfigMap* CachedConfig::find(const std::string& layer, const std::string& prefix) const {
+  if (layer == prefix) return &values;
+  const auto found = inherited.find(layer);
+  return found == inherited.end() ? nullptr : &found->second;
 }
 
-Result<ConfigValues> read_config(const std::string& path, const std::string& prefix) {
+Status write_config(const std::string& path, const std::string& prefix, const ConfigValues& config,
+                    const InheritedValues& inherited) {
+  Json content = Json::object();
+  content.set("prefix", base64_encode(prefix))
+      .set("revision", number(config.revision))
+      .set("values", encode_values(config.values));
+  if (!inherited.empty()) {
+    Json layers = Json::object();
+    for (const auto& [layer, values] : inherited) layers.set(base64_encode(layer), encode_values(values));
+    content.set("inherited", std::move(layers));
+  }
+  return write_cache_file(path, kConfigurationFile, content);
+}
+
+Result<CachedConfig> read_config(const std::string& path, const std::string& prefix) {
   const auto content = read_cache_file(path, kConfigurationFile);
   if (!content) return fail(content.error());
   if ((*content)["prefix"].text() != base64_encode(prefix)) {
     return fail(Code::kInvalidArgument, path + ": holds the configuration of another prefix");
   }
-  ConfigValues config{.values = {}, .revision = Revision{(*content)["revision"].integer()}};
-  for (const auto& [name, value] : (*content)["values"].members()) {
-    auto plain_name = base64_decode(name);
-    auto plain_value = base64_decode(value.text());
-    if (!plain_name || !plain_value) return fail(Code::kDataLoss, path + ": a value is not base64");
-    config.values.emplace(std::move(*plain_name), std::move(*plain_value));
+  CachedConfig config{{.revision = Revision{(*content)["revision"].integer()}}};
+  bool valid = decode_values((*content)["values"], config.values);
+  for (const auto& [layer, values] : (*content)["inherited"].members()) {
+    const auto plain_layer = base64_decode(layer);
+    valid = valid && plain_layer && decode_values(values, config.inherited[*plain_layer]);
   }
+  if (!valid) return fail(Code::kDataLoss, path + ": a value is not base64");
   return config;
 }
 

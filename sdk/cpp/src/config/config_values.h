@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "conclave/fields.h"
+#include "conclave/config_publisher.h"
 #include "conclave/kv.h"
 #include "conclave/result.h"
 #include "conclave/watch.h"
@@ -21,8 +21,18 @@ struct ConfigValues {
   void apply(const std::string& prefix, const WatchBatch& batch);
 };
 
+using InheritedValues = std::map<std::string, ConfigMap>;  // by prefix
+
+struct CachedConfig : ConfigValues {
+  InheritedValues inherited = {};
+
+  // Null if the file, which is that of `prefix`, lacks this layer.
+  const ConfigMap* find(const std::string& layer, const std::string& prefix) const;
+};
+
 // As cache_file.h; kInvalidArgument: it holds another prefix.
-Status write_config(const std::string& path, const std::string& prefix, const ConfigValues& config);
-Result<ConfigValues> read_config(const std::string& path, const std::string& prefix);
+Status write_config(const std::string& path, const std::string& prefix, const ConfigValues& config,
+                    const InheritedValues& inherited = {});
+Result<CachedConfig> read_config(const std::string& path, const std::string& prefix);
 
 }  // namespace conclave::inline v1::internal

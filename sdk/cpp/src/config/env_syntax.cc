@@ -148,10 +148,15 @@ Result<Documents> parse_lenient_env(std::string_view text, const DocumentLimits&
   return single_document(EnvParser(text, limits, &warnings).parse());
 }
 
+const DocumentFormat& env_format() noexcept {
+  static constexpr DocumentFormat kFormat{FormatId::kEnv, Layout::kFlat, parse_env};
+  return kFormat;
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_env(std::string_view text, Revision revision, const DocumentLimits& limits) {
-  return read_set(internal::config::parse_env, internal::config::Layout::kFlat, text, revision, limits);
+  return read_set(internal::config::env_format(), text, revision, limits);
 }
 
 }  // namespace v1

@@ -59,7 +59,7 @@ class JsonParser {
   }
 
   // The SAX interface. Returning false stops the parser.
-  bool null() { return scalar(Value::Kind::kNull, ""); }
+  bool null() { return scalar(Value::Kind::kNull, "null"); }
   bool boolean(bool value) { return scalar(Value::Kind::kBoolean, value ? "true" : "false"); }
   bool number_integer(std::int64_t value) { return scalar(Value::Kind::kNumber, std::to_string(value)); }
   bool number_unsigned(std::uint64_t value) { return scalar(Value::Kind::kNumber, std::to_string(value)); }
@@ -110,10 +110,15 @@ Result<Documents> parse_lenient_json(std::string_view text, const DocumentLimits
   return single_document(JsonParser(text, limits, &warnings).parse());
 }
 
+const DocumentFormat& json_format() noexcept {
+  static constexpr DocumentFormat kFormat{FormatId::kJson, Layout::kNested, parse_json};
+  return kFormat;
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_json(std::string_view text, Revision revision, const DocumentLimits& limits) {
-  return read_set(internal::config::parse_json, internal::config::Layout::kNested, text, revision, limits);
+  return read_set(internal::config::json_format(), text, revision, limits);
 }
 
 }  // namespace v1

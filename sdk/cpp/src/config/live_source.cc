@@ -32,7 +32,7 @@ class LiveSource final : public ConfigSource {
   std::chrono::milliseconds staleness() override { return keys_->staleness(); }
   ConfigView view() override {
     const MutexGuard lock(mutex_);
-    return {.live = live_};
+    return {.layers = {{.live = live_.values}}, .revision = live_.revision, .resets = live_.resets};
   }
 
  private:

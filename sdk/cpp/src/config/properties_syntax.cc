@@ -157,10 +157,15 @@ Result<Documents> parse_lenient_properties(std::string_view text, const Document
   return documents;
 }
 
+const DocumentFormat& properties_format() noexcept {
+  static constexpr DocumentFormat kFormat{FormatId::kProperties, Layout::kFlat, parse_properties};
+  return kFormat;
+}
+
 }  // namespace internal::config
 
 Result<ConfigSet> read_properties(std::string_view text, Revision revision, const DocumentLimits& limits) {
-  return read_set(internal::config::parse_properties, internal::config::Layout::kFlat, text, revision, limits);
+  return read_set(internal::config::properties_format(), text, revision, limits);
 }
 
 }  // namespace v1

@@ -1,13 +1,14 @@
 #include "config/reader.h"
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "conclave/fields.h"
-#include "config/set_content.h"
+#include "config/jsonc.h"
 
 namespace conclave::inline v1::internal::config {
 namespace {
@@ -34,52 +35,110 @@ std::string join_items(const Value& list) {
   return joined;
 }
 
-// Enters `value` and everything below it into the content under their dotted names.
-Status flatten(const std::string& name, const Value& value, SetContent& content) {
-  if (value.is(Value::Kind::kNull)) return {};
-  if (is_scalar(value) || (value.is(Value::Kind::kList) && std::ranges::all_of(value.items, is_scalar))) {
-    if (!content.values.emplace(name, is_scalar(value) ? value.text : join_items(value)).second) {
-      const auto later = [](Position a, Position b) { return std::tie(a.line, a.column) < std::tie(b.line, b.column); };
-      return error_at(std::max(value.position, content.nodes.at(name)->position, later),
-                      printable(name) + ": given twice");
-    }
-    content.nodes.insert_or_assign(name, &value);
-    return {};
-  }
-  content.nodes.emplace(name, &value);
-  for (std::size_t i = 0; i < value.items.size(); ++i) {
-    if (auto done = flatten(name + '.' + std::to_string(i), value.items[i], content); !done) return done;
-  }
-  for (const auto& [key, member] : value.members) {
-    if (auto done = flatten(name + '.' + key, member, content); !done) return done;
-  }
-  return {};
+bool is_one_value(const Value& value) {
+  return is_scalar(value) || (value.is(Value::Kind::kList) && std::ranges::all_of(value.items, is_scalar));
 }
 
-}  // namespace
+// Enters `value` and everything below it into the content under their dotted names.
+void flatten(const std::string& name, const Value& value, SetContent& content) {
+  if (value.is(Value::Kind::kNull)) return;
+  if (is_one_value(value)) {
+    if (content.values.emplace(name, text_of(value)).second) {
+      content.nodes.insert_or_assign(name, &value);
+    } else {
+      content.ambiguous.push_back({name, content.nodes.at(name), &value});
+    }
+    return;
+  }
+  content.nodes.emplace(name, &value);
+  for (std::size_t i = 0; i < value.items.size(); ++i) flatten(name + '.' + std::to_string(i), value.items[i], content);
+  for (const auto& [key, member] : value.members) flatten(std::string(name).append(".").append(key), member, content);
+}
 
-Result<Value> read_tree(Syntax syntax, std::string_view bytes, const DocumentLimits& limits) {
+void set_origin(Value& value, const Origin* origin) {
+  value.position.origin = origin;
+  for (Value& item : value.items) set_origin(item, origin);
+  for (Value::Member& member : value.members) set_origin(member.second, origin);
+}
+
+Result<std::string> decode_within(std::string_view bytes, const DocumentLimits& limits) {
   if (limits.depth_max > kDepthLimitMax) {
     return error_at({}, "DocumentLimits: depth_max: at most " + std::to_string(kDepthLimitMax));
   }
-  const auto text = decode_document(bytes, limits.bytes_max);
+  return decode_document(bytes, limits.bytes_max);
+}
+
+constinit std::atomic<const DocumentFormat*> linked_yaml = nullptr;
+constinit std::atomic<const DocumentFormat*> linked_toml = nullptr;
+
+}  // namespace
+
+bool link_format(const DocumentFormat& format) noexcept {
+  (format.id == FormatId::kYaml ? linked_yaml : linked_toml) = &format;
+  return true;
+}
+
+const DocumentFormat* linked_format(FormatId id) {
+  if (id == FormatId::kYaml || id == FormatId::kToml) return id == FormatId::kYaml ? linked_yaml : linked_toml;
+  return id == FormatId::kJson ? &json_format() : id == FormatId::kEnv ? &env_format() : &properties_format();
+}
+
+std::optional<FormatId> format_id_of(std::string_view name) {
+  constexpr std::pair<std::string_view, FormatId> kExtensions[] = {{".json", FormatId::kJson},
+                                                                   {".yaml", FormatId::kYaml},
+                                                                   {".yml", FormatId::kYaml},
+                                                                   {".toml", FormatId::kToml},
+                                                                   {".properties", FormatId::kProperties},
+                                                                   {".env", FormatId::kEnv}};
+  const std::string_view extension = name.substr(std::min(name.rfind('.'), name.size()));
+  for (const auto& [known, id] : kExtensions) {
+    if (equals_ignoring_case(extension, known)) return id;
+  }
+  return std::nullopt;
+}
+
+std::string text_of(const Value& value) { return value.is_collection() ? join_items(value) : value.text; }
+
+Result<Value> read_tree(Syntax syntax, std::string_view bytes, const DocumentLimits& limits) {
+  const auto text = decode_within(bytes, limits);
   if (!text) return fail(text.error());
   return syntax(*text, limits);
 }
 
-Result<ConfigSet> read_set(Syntax syntax, Layout layout, std::string_view bytes, Revision revision,
-                           const DocumentLimits& limits) {
-  auto tree = read_tree(syntax, bytes, limits);
-  if (!tree) return fail(std::move(tree.error()));
-  if (!tree->is(Value::Kind::kMapping)) {
-    return error_at(tree->position, "expected a mapping of names to values, but found " + describe(*tree));
-  }
+Result<Value> read_file(const DocumentFormat& format, std::string_view name, std::string_view bytes,
+                        const DocumentLimits& limits, const Origin* origin) {
+  auto text = decode_within(bytes, limits);
+  if (text && format.id == FormatId::kJson) text = plain_json(name, std::move(*text));
+  auto tree = text ? format.syntax(*text, limits) : fail(text.error());
+  if (!tree) return from_origin(origin, std::move(tree.error()));
+  if (origin != nullptr) set_origin(*tree, origin);
+  return tree;
+}
+
+Status check_is_mapping(const Value& document) {
+  if (document.is(Value::Kind::kMapping)) return {};
+  return error_at(document.position, "expected a mapping of names to values, but found " + describe(document));
+}
+
+std::shared_ptr<SetContent> content_of(Value document, Layout layout) {
   auto content = std::make_shared<SetContent>();
   content->nested = layout == Layout::kNested;
-  content->document = std::make_shared<const Value>(std::move(*tree));
-  for (const auto& [name, member] : content->document->members) {
-    if (auto done = flatten(name, member, *content); !done) return fail(std::move(done.error()));
-  }
+  content->document = std::make_shared<const Value>(std::move(document));
+  for (const auto& [name, member] : content->document->members) flatten(name, member, *content);
+  return content;
+}
+
+tl::unexpected<Error> given_twice(const AmbiguousName& name) {
+  const auto later = [](Position a, Position b) { return std::tie(a.line, a.column) < std::tie(b.line, b.column); };
+  return error_at(std::max(name.second->position, name.first->position, later), printable(name.name) + ": given twice");
+}
+
+Result<ConfigSet> read_set(const DocumentFormat& format, std::string_view bytes, Revision revision,
+                           const DocumentLimits& limits) {
+  auto tree = read_file(format, {}, bytes, limits, nullptr);
+  if (const Status valid = tree ? check_is_mapping(*tree) : fail(tree.error()); !valid) return fail(valid.error());
+  auto content = content_of(std::move(*tree), format.layout);
+  if (!content->ambiguous.empty()) return given_twice(content->ambiguous.front());
   return SetAccess::make(std::move(content), revision);
 }
 

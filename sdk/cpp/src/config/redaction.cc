@@ -55,6 +55,19 @@ tl::unexpected<Error> config::invalid(ErrorText text) {
   return error;
 }
 
+tl::unexpected<Error> config::from_origin(const Origin* origin, Error error) {
+  if (origin != nullptr) {
+    auto text = error.text ? std::make_shared<ErrorText>(*error.text) : std::make_shared<ErrorText>();
+    text->origin = *origin;
+    error.text = std::move(text);
+  }
+  return fail(std::move(error));
+}
+
+const config::Origin* config::origin_of(const Error& error) {
+  return error.text && error.text->origin ? &*error.text->origin : nullptr;
+}
+
 std::string config::without_values(const Error& error) {
   const std::string& message = error.message;
   const std::size_t begin = error.text ? message.find(error.text->complete()) : message.npos;

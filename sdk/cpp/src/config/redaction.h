@@ -1,10 +1,12 @@
 // Keeps configuration values, which may be secrets, out of the log.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "conclave/result.h"
+#include "config/origin.h"
 
 namespace conclave::inline v1::internal {
 
@@ -25,6 +27,8 @@ class ErrorText {
   const std::string& complete() const { return complete_; }
   const std::string& redacted() const { return redacted_; }
 
+  std::optional<config::Origin> origin;  // of the faulty value
+
  private:
   std::string complete_;
   std::string redacted_;
@@ -34,6 +38,10 @@ namespace config {
 
 // A kInvalidArgument error that keeps both forms of its text.
 tl::unexpected<Error> invalid(ErrorText text);
+
+// Records where the faulty value is stored, unless `origin` is null.
+tl::unexpected<Error> from_origin(const Origin* origin, Error error);
+const Origin* origin_of(const Error& error);  // null if unknown
 
 // The error's message for the log. Text that was not written as an ErrorText, such as an application's own error, has
 // its values in double quotes.

@@ -67,8 +67,10 @@ tl::unexpected<Error> error_at(Position position, const ErrorText& problem) {
   }
   auto error = invalid(message + problem);
   error.value().detail.line = position.line;
-  return error;
+  return from_origin(position.origin, std::move(error.value()));
 }
+
+std::string key_of(const Origin& origin) { return printable(origin.layer, 256) + printable(origin.name, 256); }
 
 std::string line_prefix(std::uint32_t line) { return line == 0 ? "" : "line " + std::to_string(line) + ": "; }
 

@@ -24,6 +24,7 @@ bool equals_ignoring_case(std::string_view a, std::string_view b);
 struct Position {
   std::uint32_t line = 0;
   std::uint32_t column = 0;
+  const Origin* origin = nullptr;  // only in a set with layers or decrypted values
 };
 
 // Converts byte offsets to positions, in linear time for ascending offsets. LF, CRLF and CR each end a line.
@@ -39,6 +40,7 @@ class PositionFinder {
 };
 
 tl::unexpected<Error> error_at(Position position, const ErrorText& problem);  // "line 3, column 7: problem"
+std::string key_of(const Origin& origin);                                     // printable, with its layer
 std::string line_prefix(std::uint32_t line);                                  // "line 3: ", or empty for line 0
 
 // Makes a user's text safe for a message: escapes control characters and invalid UTF-8, and cuts it with "...".

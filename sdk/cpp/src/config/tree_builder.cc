@@ -38,10 +38,11 @@ TreeBuilder::TreeBuilder(const DocumentLimits& limits, Warnings* lenient)
       lenient_(lenient),
       expanded_bytes_max_(limits.expanded_bytes_max.value_or(default_expanded_bytes_max(limits.bytes_max))) {}
 
-void TreeBuilder::key(std::string name, Position position) {
+void TreeBuilder::key(std::string name, Position position, bool unquoted) {
   Collection& mapping = open_.back();
   mapping.has_key = true;
   mapping.merging = false;
+  mapping.unquoted_key = unquoted;
   mapping.key = std::move(name);
   mapping.key_position = position;
 }
@@ -51,8 +52,8 @@ void TreeBuilder::merge_key(Position position) {
   open_.back().merging = true;
 }
 
-Status TreeBuilder::scalar(Value::Kind kind, std::string text, Position position) {
-  Value value{.kind = kind, .position = position, .text = std::move(text)};
+Status TreeBuilder::scalar(Value::Kind kind, std::string text, Position position, bool unquoted) {
+  Value value{.kind = kind, .unquoted = unquoted, .position = position, .text = std::move(text)};
   if (auto counted = count(value); !counted) return counted;
   if (kind == Value::Kind::kNumber) value.number = numeric_value(value.text);
   return add(std::move(value));
@@ -123,6 +124,7 @@ Status TreeBuilder::add(Value value) {
     parent.value.items.push_back(std::move(value));
   } else if (!parent.merging) {
     value.position = parent.key_position;
+    value.unquoted_key = parent.unquoted_key;
     parent.value.members.emplace_back(std::move(parent.key), std::move(value));
   } else {
     return add_merged(std::move(value));

@@ -23,11 +23,11 @@ class TreeBuilder {
   bool expects_key() const {
     return !open_.empty() && open_.back().value.is(Value::Kind::kMapping) && !open_.back().has_key;
   }
-  void key(std::string name, Position position);
+  void key(std::string name, Position position, bool unquoted = false);
   // YAML's `<<`: the next value, a mapping or a list of mappings, supplies the members that this mapping lacks.
   void merge_key(Position position);
 
-  Status scalar(Value::Kind kind, std::string text, Position position);
+  Status scalar(Value::Kind kind, std::string text, Position position, bool unquoted = false);
   Status open(Value::Kind kind, Position position);  // a list or a mapping
   Status close();
 
@@ -40,6 +40,7 @@ class TreeBuilder {
     std::size_t path_bytes = 0;  // of its dotted name
     bool has_key = false;
     bool merging = false;
+    bool unquoted_key = false;
     std::string key = {};
     Position key_position = {};
     std::vector<Value> merged = {};  // in order of precedence

@@ -26,9 +26,11 @@ struct Value {
   using Member = std::pair<std::string, Value>;
 
   Kind kind = Kind::kNull;
-  Position position = {};  // for a member of a mapping, that of its key
-  long double number = 0;  // of a kNumber; holds every 64-bit integer exactly
-  std::string text = {};   // of a scalar
+  bool unquoted = false;      // a TOML date, time or float
+  bool unquoted_key = false;  // YAML programs read the keys 80 and "80" differently
+  Position position = {};     // for a member of a mapping, that of its key
+  long double number = 0;     // of a kNumber; holds every 64-bit integer exactly
+  std::string text = {};      // of a scalar; empty for a null that is not spelled out
   std::vector<Value> items = {};
   std::vector<Member> members = {};  // sorted by name, without duplicates
 

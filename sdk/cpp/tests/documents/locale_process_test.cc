@@ -17,7 +17,7 @@
 #include "conclave/schema.h"
 #include "conclave/toml.h"
 #include "conclave/yaml.h"
-#include "sdk/releases/src/jsonc.h"
+#include "config/jsonc.h"
 #include "support/test_documents.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -107,7 +107,7 @@ TEST_F(HostLocale, MayHaveADecimalPointOfSeveralBytes) {
 }
 
 TEST_F(HostLocale, DoesNotChangeWhichFilesMayHaveTrailingCommas) {
-  EXPECT_EQ(internal::releases::plain_json("APPSETTINGS.JSON", "[1,]"), "[1 ]");
+  EXPECT_EQ(internal::config::plain_json("APPSETTINGS.JSON", "[1,]"), "[1 ]");
 }
 
 TEST_F(HostLocale, DoesNotTranslateSystemErrors) {

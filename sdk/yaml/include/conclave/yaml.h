@@ -18,6 +18,12 @@
 namespace conclave {
 inline namespace v1 {
 
+namespace internal::config {
+const DocumentFormat& yaml_format() noexcept;
+// Including this header lets a reloader merge the YAML documents of its layers, whichever parser its `bind` uses.
+inline const bool yaml_is_linked = link_format(yaml_format());
+}  // namespace internal::config
+
 using YamlLimits = DocumentLimits;
 
 // Resolves aliases and merge keys (<<). Rejects application-specific tags, and more than one non-empty document.
@@ -26,7 +32,7 @@ Result<ConfigSet> read_yaml(std::string_view text, Revision revision = {}, const
 // Returns a `bind` for ConfigReloader that reads the document in the key `name` and passes its values to `bind`.
 template <class Bind>
 auto yaml_document(std::string name, Bind bind, YamlLimits limits = {}) {
-  return internal::bind_document(read_yaml, std::move(name), std::move(bind), limits);
+  return internal::bind_document(internal::config::yaml_format(), std::move(name), std::move(bind), limits);
 }
 
 }  // namespace v1

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-namespace conclave::inline v1::internal::releases {
+namespace conclave::inline v1::internal::config {
 
 // Replaces comments with spaces, so that lines keep their numbers. A trailing comma breaks most programs, so it is
 // replaced only if a comment or the file's name shows that this dialect is meant.
 std::string plain_json(std::string_view name, std::string text);
 
-}  // namespace conclave::inline v1::internal::releases
+}  // namespace conclave::inline v1::internal::config

@@ -1,4 +1,4 @@
-#include "jsonc.h"
+#include "config/jsonc.h"
 
 #include <fnmatch.h>
 
@@ -8,7 +8,7 @@
 #include "config/text.h"
 #include "runtime/classic_locale.h"
 
-namespace conclave::inline v1::internal::releases {
+namespace conclave::inline v1::internal::config {
 namespace {
 
 bool is_jsonc_name(std::string_view name) {
@@ -38,7 +38,7 @@ std::string plain_json(std::string_view name, std::string text) {
   std::vector<std::size_t> trailing_commas;
   char previous = '[';
   std::size_t comma = text.npos;  // set if the previous token is a comma, and not the first of its collection
-  for (std::size_t at = 0; (at = text.find_first_not_of(config::kWhiteSpace, at)) != text.npos;) {
+  for (std::size_t at = 0; (at = text.find_first_not_of(kWhiteSpace, at)) != text.npos;) {
     const std::size_t comment = comment_length(std::string_view(text).substr(at));
     if (comment == text.npos) break;
     if (comment != 0) {
@@ -62,4 +62,4 @@ std::string plain_json(std::string_view name, std::string text) {
   return text;
 }
 
-}  // namespace conclave::inline v1::internal::releases
+}  // namespace conclave::inline v1::internal::config

@@ -1,0 +1,104 @@
+#include "conclave/config_layers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "config/merge.h"
+#include "config/secret_mask.h"
+
+namespace conclave {
+inline namespace v1 {
+namespace internal::config {
+namespace {
+
+// If "config/orders/eu/" is a layer too, its keys are not also settings of "config/orders/".
+bool belongs_to_inner_layer(const std::vector<ConfigLayer>& layers, const ConfigLayer& layer, const std::string& name) {
+  return std::ranges::any_of(layers, [&](const ConfigLayer& other) {
+    return other.prefix.size() > layer.prefix.size() && (layer.prefix + name).starts_with(other.prefix);
+  });
+}
+
+tl::unexpected<Error> at_key(const Origin& origin, Error error) {
+  error.message.insert(0, key_of(origin) + ": ");
+  return from_origin(&origin, std::move(error));
+}
+
+// Names are in order, so NAME precedes NAME.age.
+Status add_layer(SetContent& content, const std::vector<ConfigLayer>& layers, const ConfigLayer& layer,
+                 const std::vector<AgeIdentity>& identities) {
+  for (const auto& [name, text] : layer.values) {
+    if (belongs_to_inner_layer(layers, layer, name)) continue;
+    const Origin origin{layer.prefix, name};
+    const auto plain_name = identities.empty() ? std::nullopt : name_without_age(name);
+    auto plain = plain_name ? age_decrypt(text, identities) : Result<std::string>(text);
+    if (!plain) {
+      const ErrorText problem = "cannot decrypt it: " + plain.error().message;
+      Error error = invalid(problem).value();
+      error.code = plain.error().code;
+      return at_key(origin, std::move(error));
+    }
+    if (plain_name && !content.field_names) content.field_names = std::make_shared<FieldNames>();
+    content.sources[std::string(plain_name.value_or(name))].push_back(
+        {origin, std::move(*plain), plain_name.has_value()});
+  }
+  return {};
+}
+
+Result<std::string> effective_text(const std::string& name, const std::vector<Source>& sources) {
+  const auto id = format_id_of(name);
+  if (!id || sources.size() == 1) return sources.back().text;
+  const DocumentFormat* const format = linked_format(*id);
+  if (format == nullptr) {
+    const std::string component = *id == FormatId::kYaml ? "yaml" : "toml";
+    return at_key(sources.back().origin, {.code = Code::kUnimplemented,
+                                          .message = "cannot be merged with " + key_of(sources.front().origin) +
+                                                     " without conclave/" + component + ".h and its library"});
+  }
+  auto text = merge_texts(*format, name, sources);
+  if (text) return text;
+  const Origin origin = *origin_of(text.error());
+  return at_key(origin, std::move(text.error()));
+}
+
+}  // namespace
+}  // namespace internal::config
+
+Result<ConfigSet> merge_layers(const std::vector<ConfigLayer>& layers, Revision revision,
+                               const std::vector<AgeIdentity>& identities) {
+  namespace config = internal::config;
+  auto content = std::make_shared<config::SetContent>();
+  content->slash_optional = !layers.empty() && !layers.back().prefix.ends_with('/');
+  for (const ConfigLayer& layer : layers) {
+    if (auto added = config::add_layer(*content, layers, layer, identities); !added) return fail(added.error());
+  }
+  for (const auto& [name, sources] : content->sources) {
+    auto text = config::effective_text(name, sources);
+    if (!text) return fail(config::without_secrets(std::move(text.error()), *content));
+    content->values.emplace_hint(content->values.end(), name, std::move(*text));
+  }
+  return config::SetAccess::make(std::move(content), revision);
+}
+
+std::vector<EffectiveValue> effective_values(const ConfigSet& set) {
+  namespace config = internal::config;
+  std::vector<EffectiveValue> values;
+  for (const auto& [key, sources] : config::SetAccess::content(set).sources) {
+    const auto id = config::format_id_of(key);
+    const config::DocumentFormat* const format = id ? config::linked_format(*id) : nullptr;
+    auto tree = format != nullptr ? config::merge_trees(*format, key, sources, config::kFileLimits) : config::Value();
+    if (format == nullptr || !tree || !tree->is(config::Value::Kind::kMapping)) {
+      values.push_back({.key = key, .value = *set.find(key), .layer = sources.back().origin.layer});
+      continue;
+    }
+    const auto document = config::content_of(std::move(*tree), format->layout);
+    std::multimap<std::string_view, const config::Value*> nodes;
+    for (const auto& [name, text] : document->values) nodes.emplace(name, document->node(name));
+    for (const config::AmbiguousName& other : document->ambiguous) nodes.emplace(other.name, other.second);
+    for (const auto& [name, node] : nodes)
+      values.push_back({key, std::string(name), config::text_of(*node), node->position.origin->layer});
+  }
+  return values;
+}
+
+}  // namespace v1
+}  // namespace conclave

@@ -1,0 +1,47 @@
+// The live keys that a ConfigReloader accepted last, in memory and in its cache file. They also show whether a layer
+// that has become empty was emptied or lost. For one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "config/config_offer.h"
+#include "config/config_source.h"
+
+namespace conclave::inline v1::internal {
+
+class LastGoodConfig {
+ public:
+  // The arguments must outlive this object.
+  LastGoodConfig(Core& core, const ReloaderHooks& hooks) : core_(core), hooks_(hooks), layers_(layers_of(hooks)) {}
+
+  void set(const ConfigOffer& offer);  // writes the file unless the offer is from there, or has the same values
+  Result<ConfigOffer> get() const { return offer_ ? *offer_ : load(); }
+  // kNotFound: there is no file. kInvalidArgument: it holds another prefix. kFailedPrecondition: it lacks a layer.
+  Result<ConfigOffer> load() const;
+
+  // Fails if the layer has no live keys because the cluster has lost them. `running` is what the reloader runs.
+  Status check_not_lost(const ConfigView& view, std::size_t layer, const std::optional<ConfigOffer>& running) const;
+
+ private:
+  // How a layer was last seen.
+  struct Former {
+    bool has_keys = false;
+    Revision revision{};
+    bool followed_since = false;  // without a reset of the history
+  };
+
+  Former former(const ConfigView& view, std::size_t layer, const std::optional<ConfigOffer>& running) const;
+  bool history_has(std::size_t layer, const Former& former) const;
+  void save(const ConfigOffer& offer) const;
+
+  Core& core_;
+  const ReloaderHooks& hooks_;
+  const std::vector<std::string> layers_;
+  std::optional<ConfigOffer> offer_;
+};
+
+}  // namespace conclave::inline v1::internal

@@ -1,0 +1,85 @@
+// Follows the layers of a configuration, with adoption also their release states. Watches only signal that something
+// changed. The data comes from one linearizable transaction, so all of it belongs together, and revisions never go
+// back.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/core.h"
+#include "config/config_source.h"
+#include "runtime/guarded.h"
+#include "watch/follower.h"
+
+namespace conclave::inline v1::internal {
+
+// Thread-safe. The members without a mutex belong to the timer thread.
+class LayerFollower final : public ConfigSource, public std::enable_shared_from_this<LayerFollower> {
+ public:
+  // Whether that layer's canary selects this instance. Null: the release states are not followed.
+  using Selected = std::function<bool(std::size_t layer, const releases::Selector&)>;
+
+  LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, Selected selected, Hooks hooks);
+
+  void start() override;
+  void refresh() override CONCLAVE_EXCLUDES(mutex_);
+  ConfigView view() override CONCLAVE_EXCLUDES(mutex_);
+  std::chrono::milliseconds staleness() override CONCLAVE_EXCLUDES(mutex_);
+  void end() override;
+
+ private:
+  using States = std::vector<bool>;  // for each layer, whether a follower reads its state
+  struct Layer {
+    const std::string prefix;
+    const releases::Keys keys{prefix};
+    std::string canary_digest = {};
+    std::shared_ptr<const Result<releases::Values>> canary = nullptr;
+    std::string warning = {};  // the one logged last
+  };
+
+  std::shared_ptr<Follower> make_follower(const States& states, bool is_fallback);
+  void on_list(const States& states, Listing listing) CONCLAVE_EXCLUDES(mutex_);
+  void on_change() CONCLAVE_EXCLUDES(mutex_);
+  void on_trouble(bool of_fallback, const Error& error);
+  Task<void> find_denied();
+  void use_fallback(const States& states) CONCLAVE_EXCLUDES(mutex_);
+  void drop_fallback() CONCLAVE_EXCLUDES(mutex_);
+
+  Task<void> publish(States states, Listing listing);
+  std::optional<releases::StateRecord> state_in(Layer& layer, const RangeResult& stored);
+  // Sets the layer's `canary` to the content of `canary`, as it was at `revision`.
+  Task<Status> read_canary(Layer& layer, releases::CanaryRecord canary, Revision revision);
+  Limit read_limit() const { return Limit(after(core_->call_timeout()), ended_.get_token()); }
+  void retry_later(const Error& error) CONCLAVE_EXCLUDES(mutex_);
+  void set_view(ConfigView view) CONCLAVE_EXCLUDES(mutex_);
+  void warn_of_denial(Layer& layer);
+  void warn_once(Layer& layer, std::string message);
+
+  const std::shared_ptr<Core> core_;
+  const Selected selected_;
+  const Hooks hooks_;
+  const States all_states_;
+  std::shared_ptr<Follower> primary_;  // of all states; set by start()
+  std::stop_source ended_;
+
+  std::vector<Layer> layers_;
+  std::optional<std::uint64_t> first_epoch_;
+  std::pair<std::uint64_t, Revision> newest_{};  // epoch and revision of the latest listing
+  std::uint64_t listings_ = 0;
+  std::uint64_t searches_ = 0;  // of find_denied(); a later one, or a complete listing, outdates its result
+  Backoff backoff_;
+
+  AnnotatedMutex mutex_;
+  std::optional<ConfigView> view_ CONCLAVE_GUARDED_BY(mutex_);
+  std::optional<TimePoint> outdated_since_ CONCLAVE_GUARDED_BY(mutex_);  // a listing has not become the view
+  bool settling_ CONCLAVE_GUARDED_BY(mutex_) = false;                    // there was a change, and no refresh() since
+  bool due_ CONCLAVE_GUARDED_BY(mutex_) = false;                         // there was a refresh(), and no listing since
+  std::shared_ptr<Follower> fallback_ CONCLAVE_GUARDED_BY(mutex_);       // without the states that are denied
+  States fallback_states_ CONCLAVE_GUARDED_BY(mutex_);
+};
+
+}  // namespace conclave::inline v1::internal

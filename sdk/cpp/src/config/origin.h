@@ -1,0 +1,13 @@
+// Where a value of a layered configuration is stored, for messages.
+#pragma once
+
+#include <string>
+
+namespace conclave::inline v1::internal::config {
+
+struct Origin {
+  std::string layer = {};  // its prefix
+  std::string name = {};   // of the key below that prefix: "app.yaml", or "app.yaml.age"
+};
+
+}  // namespace conclave::inline v1::internal::config

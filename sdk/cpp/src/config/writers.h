@@ -1,0 +1,15 @@
+// Writes a value tree in the format that it was read from. Numbers and unquoted YAML scalars keep their spelling, so
+// that any parser gives them the same type as before. Comments are lost, and mappings are sorted by name.
+#pragma once
+
+#include <string>
+
+#include "config/value.h"
+
+namespace conclave::inline v1::internal::config {
+
+std::string write_json(const Value& document);
+std::string write_yaml(const Value& document);
+std::string write_toml(const Value& document);
+
+}  // namespace conclave::inline v1::internal::config
