@@ -28,11 +28,24 @@ target_compile_options(conclave_c_objects PRIVATE -fvisibility=hidden -fvisibili
 target_include_directories(conclave_c_objects PRIVATE include)
 target_link_libraries(conclave_c_objects PRIVATE conclave_sdk)
 
+# Adds src/formats.cc and the optional document formats to a library that contains the C SDK.
+function(conclave_c_formats target)
+  target_sources(${target} PRIVATE ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/src/formats.cc)
+  foreach(format toml yaml)
+    if(TARGET conclave_${format})
+      string(TOUPPER ${format} name)
+      target_link_libraries(${target} PRIVATE conclave_${format})
+      target_compile_definitions(${target} PRIVATE CONCLAVE_WITH_${name})
+    endif()
+  endforeach()
+endfunction()
+
 # Nothing but the symbols of src/conclave.map is exported; a new one gets the version of the release that brings it.
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
 add_library(conclave_c SHARED $<TARGET_OBJECTS:conclave_c_objects>)
 set_target_properties(conclave_c PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
   LINKER_LANGUAGE CXX LINK_DEPENDS ${map} EXPORT_NAME c)
+conclave_c_formats(conclave_c)
 # nodelete: what runs when the program forks or ends must still be there after a dlclose.
 target_link_options(conclave_c PRIVATE -Wl,--version-script=${map} -Wl,-z,nodelete)
 if(CONCLAVE_SANITIZE MATCHES undefined AND CMAKE_C_COMPILER_ID MATCHES Clang)

@@ -48,6 +48,7 @@ conclave::ConfigOptions<Bound> options_from(const conclave_config_options& given
   conclave::ConfigOptions<Bound> options;
   options.prefix = text(given.prefix);
   options.cache_file = text(given.cache_file);
+  options.identity_file = text(given.identity_file);
   options.call = call_of(given.timeout_ms, given.stop);
   options.allow_empty = given.allow_empty != 0;
   options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<Bound> {
@@ -102,6 +103,9 @@ conclave_code conclave_config_open(conclave_client* client, const conclave_confi
     if (!read) return fail(std::move(read.error()));
     auto converted = options_from(*read);
     if (auto valid = read_adoption(*read, converted.adoption); !valid) return valid;
+    auto inherits = texts_of(read->inherits, read->inherits_count, "inherits");
+    if (!inherits) return fail(std::move(inherits.error()));
+    converted.inherits = std::move(*inherits);
     auto opened = Reloader::open(client->client, std::move(converted));
     if (!opened) return fail(std::move(opened.error()));
     *config = new conclave_config{std::move(*opened)};

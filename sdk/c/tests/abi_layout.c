@@ -19,7 +19,7 @@ SIZE_IS(conclave_session_options, 56);
 SIZE_IS(conclave_service_options, 200);
 SIZE_IS(conclave_discovery_options, 128);
 SIZE_IS(conclave_pick_options, 88);
-SIZE_IS(conclave_config_options, 144);
+SIZE_IS(conclave_config_options, 176);
 SIZE_IS(conclave_leader_view_options, 40);
 
 LIES_AT(conclave_error, message, 8);
@@ -54,6 +54,8 @@ LIES_AT(conclave_client_options, inline_done, 216);
 LIES_AT(conclave_config_options, allow_empty, 136);
 // The same for release 0.5.
 LIES_AT(conclave_service_options, check_timeout_ms, 192);
+LIES_AT(conclave_config_options, inherits, 144);
+LIES_AT(conclave_config_options, identity_file, 160);
 #endif
 
 // Nothing to do at run time: that this file compiles is the check.

@@ -146,6 +146,12 @@ void conclave_relay_changed(const conclave_config_set* /*before*/, const conclav
   relay_of(user).exchange(request_of(CONCLAVE_RELAY_CHANGED));
 }
 
+void conclave_relay_rejected(int64_t /*revision*/, const conclave_error* why, void* user) {
+  Rows rows = request_of(CONCLAVE_RELAY_REJECTED);
+  rows.add({why->code}, {}, why->message);
+  relay_of(user).exchange(std::move(rows));
+}
+
 void conclave_relay_opened(conclave_relay* relay) { relay->exchange(request_of(CONCLAVE_RELAY_OPENED)); }
 
 conclave_health conclave_relay_check(char* reason, size_t reason_size, void* user) {

@@ -11,7 +11,12 @@ extern "C" {
 
 typedef struct conclave_relay conclave_relay;
 
-enum { CONCLAVE_RELAY_VALIDATE = 1, CONCLAVE_RELAY_CHANGED = 2, CONCLAVE_RELAY_OPENED = 3 };
+enum {
+  CONCLAVE_RELAY_VALIDATE = 1,
+  CONCLAVE_RELAY_CHANGED = 2,
+  CONCLAVE_RELAY_OPENED = 3,
+  CONCLAVE_RELAY_REJECTED = 4
+};
 
 // Returns a relay whose callbacks wait that long for a response. The caller frees it after the handle that uses it.
 CONCLAVE_API conclave_relay* conclave_relay_new(int64_t timeout_ms);
@@ -33,6 +38,8 @@ CONCLAVE_API void conclave_relay_instances(const conclave_instances* now, void* 
 CONCLAVE_API int conclave_relay_validate(const conclave_config_set* set, char* reason, size_t reason_size, void* user);
 // (CONCLAVE_RELAY_CHANGED).
 CONCLAVE_API void conclave_relay_changed(const conclave_config_set* before, const conclave_config_set* now, void* user);
+// (CONCLAVE_RELAY_REJECTED), then (code) with the message as its value.
+CONCLAVE_API void conclave_relay_rejected(int64_t revision, const conclave_error* why, void* user);
 // (CONCLAVE_RELAY_OPENED). Python calls it when conclave_config_open has returned.
 CONCLAVE_API void conclave_relay_opened(conclave_relay* relay);
 // One empty row. After the timeout, this and later checks are critical until Python has responded.

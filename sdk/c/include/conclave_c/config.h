@@ -44,13 +44,21 @@ typedef struct conclave_config_options {
   const conclave_pair* labels;  // `labels_count` of them, copied
   size_t labels_count;
   int64_t adoption_ttl_s;  // how long the report outlives a crash; 1 s to 1 day
-  // Not 0: a cluster that has lost all keys of the prefix may replace the values in use or in `cache_file`.
+  // Not 0: a cluster that has lost all keys of a layer may replace the values in use or in `cache_file`.
   int64_t allow_empty;
+  // Up to 16 further prefixes, copied. Later ones win, and `prefix` wins over all. Documents of the same name merge,
+  // and the set has the merged text. The static library merges no YAML or TOML unless the program also uses
+  // conclave/yaml.h or conclave/toml.h.
+  const conclave_str* inherits;
+  size_t inherits_count;
+  conclave_str identity_file;  // of age-keygen; each key NAME.age is then decrypted and laid over NAME. Empty: none
 } conclave_config_options;
 #define CONCLAVE_CONFIG_OPTIONS_INIT                                                                                \
   {                                                                                                                 \
     sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL, 0, {NULL, 0}, NULL, 0, \
-        10, 0                                                                                                       \
+        10, 0, NULL, 0, {                                                                                           \
+      NULL, 0                                                                                                       \
+    }                                                                                                               \
   }
 
 // Waits for a valid set, from the server or from disk; without one there is no object. No keys are a set too, of size

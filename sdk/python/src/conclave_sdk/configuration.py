@@ -1,7 +1,7 @@
 """Configuration that is reloaded when it changes."""
 import signal
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
@@ -13,7 +13,7 @@ from ._relay import Relay, Response, callback_of, notify
 from ._reports import type_and_place
 from ._resource import AsyncResource, Resource
 from .connection import Connection
-from .errors import Code, Error
+from .errors import Code, Error, Outcome
 
 T = TypeVar("T")
 
@@ -54,6 +54,7 @@ class _Parser(Generic[T]):
     on_change: Callable[[T], object] | None
     on_rejected: Callable[[BaseException], object] | None
     report_messages: bool
+    prefix: str
     value: T = field(init=False)
     failure: BaseException | None = None
 
@@ -61,9 +62,19 @@ class _Parser(Generic[T]):
         if request.numbers()[0] == lib.CONCLAVE_RELAY_CHANGED:
             notify("on_change", self.on_change, self.value)
             return None
+        if request.numbers()[0] == lib.CONCLAVE_RELAY_REJECTED:
+            self.rejected(request)
+            return None
         if rejection := self.validate(request):
             notify("on_rejected", self.on_rejected, self.failure)
         return rejection
+
+    def rejected(self, request: Call) -> None:
+        """Passes on a rejection that did not come from `parse`, such as that for a wrong key."""
+        (_, (_, begin, end, code, *_)), data = request.rows()
+        message = data[begin:end].decode(errors="replace")
+        if code != Code.INVALID_ARGUMENT or not message.startswith(f"{self.prefix}: "):  # as _reason() begins
+            notify("on_rejected", self.on_rejected, Error(message, Code(code), Outcome.NOTHING_HAPPENED))
 
     def validate(self, request: Call) -> Response | None:
         (_, *rows), data = request.rows()
@@ -111,6 +122,8 @@ class _Opener(Generic[T]):
         if request.numbers()[0] == lib.CONCLAVE_RELAY_CHANGED:
             self._missed = request
             return None
+        if request.numbers()[0] == lib.CONCLAVE_RELAY_REJECTED:
+            return self._parser(request)
         handlers = _signal_handlers()  # their exceptions interrupt the call, and reject nothing
         if (rejection := self._parser.validate(request)) and (failure := self._parser.failure) is not None:
             if isinstance(failure, KeyboardInterrupt) or any(
@@ -209,7 +222,8 @@ async def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, 
                  on_rejected: Callable[[BaseException], object] | None = None,
                  cache_file: File | None = None, adoption: bool = True, id: str | None = None,
                  labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
-                 timeout: float | None = None) -> Config[T]:
+                 timeout: float | None = None, inherits: Iterable[str] | None = None,
+                 identity_file: File | None = None) -> Config[T]:
     """Returns once `parse` has accepted a set, from the cluster or from `cache_file`.
 
     `parse` gets all values below the prefix, by the rest of their keys. An exception rejects them, keeps the last good
@@ -219,15 +233,20 @@ async def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, 
     With `adoption`, the program reports which release it runs or why it rejected one, and takes part in the canaries
     that select its `id` or `labels`. The report has an exception's type and place. `report_messages` adds its message,
     which the cluster then keeps in the release history, so set it only if no message can quote a secret.
+
+    `inherits` names further prefixes. Later ones win, and `prefix` wins over all. Documents of the same name merge, and
+    `parse` gets the merged text. With `identity_file`, each key NAME.age is decrypted and laid over NAME. With either
+    option, `on_rejected` also gets an Error for a set that does not reach `parse`, for example because of a wrong key.
     """
+    if isinstance(prefix, str) and prefix[-1:].isalnum():
+        prefix += "/"  # as publishers do, so that config/orders excludes config/orders-eu
     parser = _Parser(callback_of(parse, "parse", awaits=False),
                      None if on_change is None else callback_of(on_change, "on_change", client._awaits),
                      None if on_rejected is None else callback_of(on_rejected, "on_rejected", client._awaits),
-                     report_messages)
-    if isinstance(prefix, str) and prefix[-1:].isalnum():
-        prefix += "/"  # as publishers do, so that config/orders excludes config/orders-eu
+                     report_messages, prefix)
     client._use()
     return await _Opener(client, parser).open(prefix, options(
         "config", prefix=prefix, cache_file=cache_file, adoption=adoption, instance_id=id, labels=labels,
         allow_empty=allow_empty, timeout_ms=milliseconds(timeout), validate=lib.conclave_relay_validate,
-        on_change=lib.conclave_relay_changed))
+        on_change=lib.conclave_relay_changed, inherits=inherits, identity_file=identity_file,
+        on_rejected=lib.conclave_relay_rejected if inherits or identity_file else None))
