@@ -153,9 +153,12 @@ std::vector<Command> config_commands() {
        .min_arguments = 1,
        .max_arguments = 2,
        .summary = "Print the live keys or the content of a release",
-       .details = "With NAME, the command prints exactly that key's value.",
-       .example = "conclavectl config get config/orders/ app.yaml --release 6 > app.yaml",
-       .options = {{.name = "release", .value = "NUMBER", .help = "Read this release, or \"canary\""},
+       .details = "With NAME, the command prints exactly that key's value. With --inherits, it prints each "
+                  "effective value and its layer, or with NAME the merged document.",
+       .example = "conclavectl config get config/orders/ app.yaml --release 6 > app.yaml\n"
+                  "conclavectl config get config/orders/ --inherits config/common/",
+       .options = {{.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
+                   {.name = "release", .value = "NUMBER", .help = "Read this release, or \"canary\""},
                    {.name = "overwritten-by",
                     .value = "NUMBER",
                     .help = "Read the directly written values that this release replaced"}},

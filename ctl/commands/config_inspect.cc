@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "ctl/commands/config.h"
+#include "ctl/commands/config_layers.h"
 #include "ctl/commands/config_output.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -187,6 +188,7 @@ void run_config_status(Context& context, const Arguments& arguments) {
 }
 
 void run_config_get(Context& context, const Arguments& arguments) {
+  if (arguments.given("inherits")) return print_layered_config(context, arguments);
   const conclave::ConfigReleases releases = open_releases(context, arguments);
   const conclave::ConfigMap values = read_requested_values(releases, arguments);
   if (arguments.positional.size() == 2) {

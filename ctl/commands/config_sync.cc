@@ -7,6 +7,8 @@
 #include <charconv>
 #include <csignal>
 #include <filesystem>
+#include <future>
+#include <memory>
 #include <optional>
 
 #include "conclave/config.h"
@@ -20,7 +22,9 @@ namespace ctl {
 namespace {
 
 mode_t read_sync_mode(const Arguments& arguments) {
+  const bool decrypts = arguments.given("identity");
   if (!arguments.given("mode")) {
+    if (decrypts) return S_IRUSR | S_IWUSR;
     const mode_t mask = ::umask(0);
     ::umask(mask);
     return (0644 & ~mask) | S_IRUSR;
@@ -30,6 +34,8 @@ mode_t read_sync_mode(const Arguments& arguments) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
   if (error != std::errc() || end != text.data() + text.size() || mode > 0777 || (mode & S_IRUSR) == 0)
     throw Failure(Exit::kBadArguments, "--mode must be an octal mode that lets the owner read, such as 0640");
+  if (decrypts && (mode & S_IRWXO) != 0)
+    throw Failure(Exit::kBadArguments, "with --identity, --mode must not give access to all users; try 0640");
   return mode;
 }
 
@@ -76,12 +82,29 @@ conclave::Client open_sync_client(Context& context) {
   return conclave::Client::open(std::move(options)).or_throw();
 }
 
+conclave::ConfigOptions<bool> read_sync_source(const Arguments& arguments, const std::string& prefix) {
+  conclave::ConfigOptions<bool> options{.prefix = prefix, .identity_file = arguments.text("identity")};
+  if (arguments.given("identity") && options.identity_file.empty())
+    throw Failure(Exit::kBadArguments, "--identity must not be empty");
+  if (arguments.given("inherits")) options.inherits = arguments.setting("inherits").values;
+  // FileSync decides whether there may be no files, but only the reloader sees that one of several layers is lost.
+  options.allow_empty = options.inherits.empty() || arguments.flag("allow-empty");
+  return options;
+}
+
 // The reloader would wait for an acceptable set, so a rejection cancels it.
-void sync_files_once(Context& context, FileSync& files, const std::string& prefix) {
+void sync_files_once(Context& context, FileSync& files, conclave::ConfigOptions<bool> options) {
   std::stop_source rejected;
   std::string reason;
+  const auto unbound = std::make_shared<std::promise<std::string>>();  // a rejection that precedes `bind`
   const conclave::AnyStop stop{context.stop(), rejected.get_token()};
-  const auto bind = [&](const conclave::ConfigSet& set) {
+  options.call.stop = stop.token();
+  options.on_rejected = [rejected, unbound](conclave::Revision, const conclave::Error& why) mutable {
+    if (rejected.stop_requested()) return;
+    unbound->set_value(why.message);
+    rejected.request_stop();
+  };
+  options.bind = [&](const conclave::ConfigSet& set) {
     auto applied = files.apply(set);
     if (!applied) {
       reason = applied.error().message;
@@ -89,9 +112,10 @@ void sync_files_once(Context& context, FileSync& files, const std::string& prefi
     }
     return applied;
   };
-  auto reloader = conclave::ConfigReloader<bool>::open(
-      context.client(), {.prefix = prefix, .bind = bind, .call = {.stop = stop.token()}});
-  if (rejected.stop_requested()) throw Failure(files.rejection_code(), reason);
+  const conclave::Client client = options.inherits.empty() ? context.client() : open_sync_client(context);
+  auto reloader = conclave::ConfigReloader<bool>::open(client, std::move(options));
+  if (!reason.empty()) throw Failure(files.rejection_code(), reason);
+  if (!reloader && rejected.stop_requested()) throw Failure(Exit::kError, unbound->get_future().get());
   (void)std::move(reloader).or_throw();
 }
 
@@ -103,6 +127,7 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   const auto last = static_cast<unsigned char>(prefix.back());
   if (last >= 0x80 || std::isalnum(last) != 0) prefix += '/';
   auto adoption = read_sync_adoption(arguments);
+  conclave::ConfigOptions<bool> options = read_sync_source(arguments, prefix);
   const std::stop_token stop = context.stop();
   FileSync files({.prefix = prefix,
                   .path = arguments.positional[1],
@@ -110,25 +135,22 @@ void run_config_sync(Context& context, const Arguments& arguments) {
                   .mode = read_sync_mode(arguments),
                   .allow_empty = arguments.flag("allow-empty"),
                   .once = arguments.flag("once")});
-  if (arguments.flag("once")) return sync_files_once(context, files, prefix);
+  if (arguments.flag("once")) return sync_files_once(context, files, std::move(options));
 
   std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   conclave::Client client = open_sync_client(context);
   {
-    const auto bind = [&files](const conclave::ConfigSet& set) {
+    options.bind = [&files](const conclave::ConfigSet& set) {
       auto applied = files.apply(set);
       // The reloader puts the prefix in front, and expects the name of a key to follow it.
       if (!applied) applied.error().message.insert(0, ": ");
       return applied;
     };
-    const auto reloader = conclave::ConfigReloader<bool>::open(
-        client, {.prefix = prefix,
-                 .bind = bind,
-                 .on_rejected = log_sync_rejection,
-                 .call = {.timeout = std::chrono::milliseconds::max(), .stop = stop},
-                 .adoption = std::move(adoption),
-                 .allow_empty = true,  // FileSync decides
-                 .recheck = [&files] { return files.recheck(); }});
+    options.on_rejected = log_sync_rejection;
+    options.call = {.timeout = std::chrono::milliseconds::max(), .stop = stop};
+    options.adoption = std::move(adoption);
+    options.recheck = [&files] { return files.recheck(); };
+    const auto reloader = conclave::ConfigReloader<bool>::open(client, std::move(options));
     if (!reloader && !stop.stop_requested()) throw Failure(Exit::kBadArguments, reloader.error().message);
     wait_for_any({stop});
   }
@@ -139,31 +161,37 @@ void run_config_sync(Context& context, const Arguments& arguments) {
 }  // namespace
 
 Command config_sync_command() {
-  return {.name = "sync",
-          .usage = "PREFIX DIR",
-          .min_arguments = 2,
-          .max_arguments = 2,
-          .summary = "Keep the files in a directory up to date with a prefix",
-          .details =
-              "Each key below PREFIX becomes a file in DIR, and all files change at once. Other files in DIR are "
-              "never replaced or removed. If the command of --exec fails, the change is rejected: the previous "
-              "files are restored and the command runs again, unless it exited with 75 to report that it "
-              "has not touched the program. Local failures are retried. A prefix without keys is "
-              "rejected. With --id or --label, the instance reports which "
-              "release it runs and takes part in canaries.",
-          .example =
-              "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec '"
-              "nginx -t || exit 75; nginx -s reload || nginx'",
-          .options =
-              {{.name = "allow-empty", .help = "Accept a prefix without keys, and remove the synced files"},
-               {.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},
-               {.name = "exec-timeout", .value = "DURATION", .help = "Time limit of the command", .fallback = "30s"},
-               {.name = "id", .value = "ID", .help = "Report adoption under this instance ID"},
-               {.name = "label", .value = "KEY=VALUE", .help = "Report adoption with this label; may be repeated"},
-               {.name = "mode", .value = "OCTAL", .help = "Permissions of the files; by default 0644 less the umask"},
-               {.name = "once", .help = "Update the files once and exit"}},
-          .output = Output::kFixed,
-          .run = run_config_sync};
+  return {
+      .name = "sync",
+      .usage = "PREFIX DIR",
+      .min_arguments = 2,
+      .max_arguments = 2,
+      .summary = "Keep the files in a directory up to date with a prefix",
+      .details =
+          "Each key below PREFIX becomes a file in DIR, and all files change at once. Other files in DIR are "
+          "never replaced or removed. If the command of --exec fails, the change is rejected: the previous "
+          "files are restored and the command runs again, unless it exited with 75 to report that it "
+          "has not touched the program. Local failures are retried. A prefix without keys is "
+          "rejected. With --id or --label, the instance reports which "
+          "release it runs and takes part in canaries.",
+      .example =
+          "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec '"
+          "nginx -t || exit 75; nginx -s reload || nginx'",
+      .options = {{.name = "allow-empty", .help = "Accept a prefix without keys, and remove the synced files"},
+                  {.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},
+                  {.name = "exec-timeout", .value = "DURATION", .help = "Time limit of the command", .fallback = "30s"},
+                  {.name = "id", .value = "ID", .help = "Report adoption under this instance ID"},
+                  {.name = "identity",
+                   .value = "FILE",
+                   .help = "Decrypt each key NAME.age into NAME with these keys of age-keygen"},
+                  {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
+                  {.name = "label", .value = "KEY=VALUE", .help = "Report adoption with this label; may be repeated"},
+                  {.name = "mode",
+                   .value = "OCTAL",
+                   .help = "Permissions of the files; by default 0644 less the umask, with --identity 0600"},
+                  {.name = "once", .help = "Update the files once and exit"}},
+      .output = Output::kFixed,
+      .run = run_config_sync};
 }
 
 }  // namespace ctl
