@@ -5,6 +5,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <cstdlib>
 #include <iostream>
 #include <mutex>
 #include <string>
@@ -28,12 +29,19 @@ std::uint16_t parse_port(std::string_view text) {
 }
 
 conclave::ConfigReloader<Limits> open_limits(const conclave::Client& client) {
+  const auto partner = conclave::Fields<Partner>{}
+                           .required("token", &Partner::token)
+                           .optional("max_quantity", &Partner::max_quantity, conclave::between(1, 1'000'000));
   conclave::Fields<Limits> fields;
   fields.optional("max_quantity", &Limits::max_quantity, conclave::between(1, 1'000'000))
       .optional("max_in_flight", &Limits::max_in_flight, conclave::between(1, 4096))
-      .optional("lock_timeout", &Limits::lock_timeout, conclave::between(100ms, 60'000ms));
+      .optional("lock_timeout", &Limits::lock_timeout, conclave::between(100ms, 60'000ms))
+      .optional("partners", &Limits::partners, partner);
   conclave::ConfigOptions<Limits> options;
   options.prefix = "config/order-service/";
+  options.inherits = {"config/common/"};
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+  if (const char* path = std::getenv("ORDER_SERVICE_IDENTITY_FILE")) options.identity_file = path;
   options.bind = fields;
   options.on_change = [](const auto&, const auto& now) {
     log_line("limits reloaded at revision " + std::to_string(number(now->revision)));

@@ -6,16 +6,24 @@
 
 #include <atomic>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 
 #include "order_store.h"
 
-// Reloaded from config/order-service/.
+// A caller that sends "Authorization: Bearer TOKEN" and has its own limit.
+struct Partner {
+  std::string token;
+  int max_quantity = 1000;
+};
+
+// Reloaded from config/common/ and config/order-service/.
 struct Limits {
   int max_quantity = 100;
   int max_in_flight = 256;  // orders per instance; more get 429
   std::chrono::milliseconds lock_timeout = std::chrono::seconds(10);
+  std::map<std::string, Partner> partners;
 };
 
 class OrderApi {
