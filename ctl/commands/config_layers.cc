@@ -11,6 +11,8 @@
 namespace ctl {
 namespace {
 
+constexpr const char* kEncryptedMark = "(encrypted)";
+
 // The live keys of all layers, at one revision.
 std::vector<conclave::ConfigLayer> read_config_layers(Context& context, const Arguments& arguments) {
   std::vector<std::string> prefixes = arguments.setting("inherits").values;
@@ -25,7 +27,7 @@ std::vector<conclave::ConfigLayer> read_config_layers(Context& context, const Ar
     layers.push_back({releases->prefix()});
     txn.then(conclave::op::range({.key = releases->prefix(), .prefix = true}));
   }
-  auto read = context.client().txn(txn);
+  auto read = context.client().commit(txn);
   if (!read && read.error().code == conclave::Code::kPermissionDenied) {
     for (const conclave::ConfigLayer& layer : layers) {
       if (const auto one = context.client().range({.key = layer.prefix, .prefix = true, .count_only = true}); !one)
@@ -46,8 +48,8 @@ std::vector<conclave::EffectiveValue> take_encrypted(std::vector<conclave::Confi
   std::vector<conclave::EffectiveValue> encrypted;
   for (conclave::ConfigLayer& layer : layers) {
     std::erase_if(layer.values, [&](const auto& value) {
-      if (!conclave::name_without_age(value.first)) return false;
-      encrypted.push_back({.key = value.first, .value = "(encrypted)", .layer = layer.prefix});
+      if (!conclave::is_encrypted(value.first, value.second)) return false;
+      encrypted.push_back({.key = value.first, .value = kEncryptedMark, .layer = layer.prefix});
       return true;
     });
   }
@@ -83,7 +85,7 @@ void print_layered_config(Context& context, const Arguments& arguments) {
   Json list = Json::array();
   for (const auto& [key, name, value, layer] : values) {
     if (context.json()) {
-      const bool is_encrypted = conclave::name_without_age(key).has_value();
+      const bool is_encrypted = conclave::name_without_age(key) && value == kEncryptedMark;
       list.push_back({{"key", key},
                       {"name", name},
                       {"value", is_encrypted ? Json{{"encrypted", true}} : config_value_json(value)},

@@ -92,13 +92,14 @@ class Secrets(PrefixTest):
         self.assertIn("no public key", self.refused_quietly(3, "--set", "a=b", "--encrypt-to", self.file("none", "# a\n")))
         self.assertIn("private key", self.refused_quietly(3, "--set", "a=b", "--encrypt-to", self.identity))
 
-    def test_plain_text_under_an_encrypted_name_is_refused(self):
-        self.config("schema set", self.file("schema.json", '{"additionalProperties": {"type": "integer"}}'))
-        for options in ((), ("--dry-run",), self.encrypt, (*self.encrypt, "--no-validate")):
+    def test_plain_text_under_an_encrypted_name(self):
+        self.assertEqual(self.warnings("publish", "--set", "cache.max.age=60", "--set", "log.age=7d"), "")
+        self.assertIn("max.age: is stored in plain text", self.warnings("publish", "--set", "max.age=forever"))
+        self.config("schema set", self.file("schema.json", '{"additionalProperties": {"type": "integer"}}'), "--force")
+        for options in (self.encrypt, (*self.encrypt, "--no-validate")):
             self.assertIn("not an age file", self.refused_quietly(1, "--set", f"token.age={SECRET}", *options))
         appended = self.age_file("token.age", "-a").read_text() + SECRET
         self.assertIn("corrupt", self.refused_quietly(1, self.file("token.age", appended)))
-        self.assertIn("+60", self.config("publish", "--set", "max.age=60", "--no-validate", "--dry-run"))
 
     def test_plain_text_in_the_history_is_reported(self):
         self.config("publish", "--set", f"old.env=PASSWORD={SECRET}", "--set", "app.yaml=pin: 1234\nsize: 8\ntls: true")

@@ -62,8 +62,6 @@ Result<EncryptedEdit> encrypt_edit(const ConfigEdit& edit) {
 }
 
 std::optional<std::string> age_file_problem(const std::string& value) {
-  if (!is_age_file(value))
-    return "is not an age file; encrypt it, or skip the syntax check if this plain text is no secret";
   const auto opened = age_decrypt(value, {});
   if (opened || opened.error().code == Code::kPermissionDenied) return std::nullopt;
   return opened.error().message;

@@ -6,6 +6,7 @@
 #include "conclave/document.h"
 #include "conclave/schema.h"
 #include "conclave/text.h"
+#include "config/merge.h"
 #include "config/set_content.h"
 #include "config/text.h"
 #include "drift.h"
@@ -122,9 +123,11 @@ std::optional<std::string> name_problem(const std::string& name, bool is_new) {
 
 std::optional<ConfigProblem> check_syntax(const std::string& name, const std::string& bytes,
                                           std::vector<ConfigProblem>& warnings) {
-  if (name_without_age(name)) {
-    if (auto problem = age_file_problem(bytes)) return ConfigProblem{.name = name, .message = std::move(*problem)};
-    return std::nullopt;
+  if (const auto problem = name_without_age(name) ? age_file_problem(bytes) : std::nullopt) {
+    if (is_age_file(bytes)) return ConfigProblem{.name = name, .message = *problem};
+    if (!config::is_ordinary_age(bytes))
+      warnings.push_back(
+          {.name = name, .message = "is stored in plain text, which a reloader with an identity rejects"});
   }
   const std::size_t conflict = ("\n" + bytes).find("\n<<<<<<< ");
   if (bytes.find("\n>>>>>>> ", conflict) != bytes.npos)
@@ -192,10 +195,7 @@ Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const
   }
   if (checks.syntax) refuse_emptied_files(check);
   if (const auto& schema = snapshot.schema;
-      schema && std::ranges::none_of(check.problems, [&](const ConfigProblem& problem) {
-        // A violation could quote the plain text in NAME.age.
-        return problem.name == schema->document || name_without_age(problem.name);
-      })) {
+      schema && std::ranges::count(check.problems, schema->document, &ConfigProblem::name) == 0) {
     const bool loses_secret = std::ranges::any_of(check.changes, [&](const ConfigChange& change) {
       return !change.after && is_encrypted(change) && name_without_age(change.name) == schema->document;
     });

@@ -29,7 +29,7 @@ Status add_layer(SetContent& content, const std::vector<ConfigLayer>& layers, co
   for (const auto& [name, text] : layer.values) {
     if (belongs_to_inner_layer(layers, layer, name)) continue;
     const Origin origin{layer.prefix, name};
-    const auto plain_name = identities.empty() ? std::nullopt : name_without_age(name);
+    const auto plain_name = identities.empty() || is_ordinary_age(text) ? std::nullopt : name_without_age(name);
     auto plain = plain_name ? age_decrypt(text, identities) : Result<std::string>(text);
     if (!plain) {
       const ErrorText problem = "cannot decrypt it: " + plain.error().message;

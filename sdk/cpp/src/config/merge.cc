@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "conclave/fields.h"
 #include "config/writers.h"
 
 namespace conclave::inline v1::internal::config {
@@ -52,6 +53,8 @@ Result<std::string> effective_lines(const DocumentFormat& format, std::string_vi
 }
 
 }  // namespace
+
+bool is_ordinary_age(std::string_view value) { return parse_double(value) || parse_duration(value); }
 
 Result<Value> merge_trees(const DocumentFormat& format, std::string_view name, const std::vector<Source>& sources,
                           const DocumentLimits& limits) {

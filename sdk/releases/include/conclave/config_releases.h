@@ -272,7 +272,7 @@ class [[nodiscard]] ConfigReleases {
   Result<ConfigMap> overwritten(std::int64_t number, const CallOptions& call = {}) const;
 
   // Checks limits, syntax and the schema, and writes nothing. A changed key whose name ends in .json, .yaml, .yml,
-  // .toml, .properties or .env, in any letter case, must be well-formed, and one that ends in .age must be an age file.
+  // .toml, .properties or .env, in any letter case, must be well-formed, as must an age file under the name NAME.age.
   // A reloader may still reject it.
   Result<EditCheck> check(const ConfigEdit& edit, const CallOptions& call = {}) const;
 
