@@ -15,7 +15,7 @@ from ._calls import Call, Wait
 from ._durations import FOREVER, milliseconds
 from ._native import Pointer, c_str, create, ffi, lib, owned
 from ._operations import run
-from ._reports import logger
+from ._reports import logger, type_and_place
 from .errors import Code, Error, Outcome
 
 Response = tuple[int, str]  # a status and a reason
@@ -29,7 +29,8 @@ def require_real_threads() -> None:
                         Outcome.NEVER_WORKS)
 
 
-def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = None) -> Callable[..., Any]:
+def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = None, *,
+                secret: bool = False) -> Callable[..., Any]:
     """A function for a relay's thread. With `awaits`, the running loop awaits its result, for at most `timeout`."""
     if not callable(function):
         raise TypeError(f"{name} must be a function, not {type(function).__name__}")
@@ -49,20 +50,24 @@ def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = 
                 with suppress(concurrent.futures.TimeoutError):
                     future.exception(timeout=1)
             return future.result()
-        future.add_done_callback(lambda done: notify(name, type(done).result, done))  # waiting would deadlock
+        future.add_done_callback(lambda done: notify(name, type(done).result, done, secret))  # waiting would deadlock
         return None
 
     return call
 
 
-def notify(name: str, callback: Callable[..., object] | None, argument: object) -> None:
+def notify(name: str, callback: Callable[..., object] | None, argument: object, secret: bool = False) -> None:
+    """Logs the callback's exception. With `secret`, the log gets only its type and place."""
     try:
         if callback is not None:
             callback(argument)
     except BaseException as error:
         if not isinstance(error, Exception) and threading.current_thread() is threading.main_thread():
             raise  # such as Ctrl-C
-        logger.exception("%s raised an exception", name)
+        if secret:
+            logger.error("%s raised %s", name, type_and_place(error))
+        else:
+            logger.exception("%s raised an exception", name)
 
 
 class Relay:

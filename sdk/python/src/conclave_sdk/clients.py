@@ -76,14 +76,15 @@ class AsyncClient(AsyncResource[Client]):
                on_change: Callable[[T], object] | None = None,
                on_rejected: Callable[[BaseException], object] | None = None, cache_file: File | None = None,
                adoption: bool = True, id: str | None = None, labels: Mapping[str, str] | None = None,
-               allow_empty: bool = False, report_messages: bool = False,
-               timeout: float | None = None) -> Opening[AsyncConfig[T]]:
+               allow_empty: bool = False, report_messages: bool = False, timeout: float | None = None,
+               inherits: Iterable[str] | None = None, identity_file: File | None = None) -> Opening[AsyncConfig[T]]:
         """Like Client.config."""
         async def opened() -> AsyncConfig[T]:  # `opening` would lose the type of the value
             return AsyncConfig(await run_async(
                 operation_of(configuration.config), self._inner, prefix, parse=parse, on_change=on_change,
                 on_rejected=on_rejected, cache_file=cache_file, adoption=adoption, id=id, labels=labels,
-                allow_empty=allow_empty, report_messages=report_messages, timeout=timeout))
+                allow_empty=allow_empty, report_messages=report_messages, timeout=timeout, inherits=inherits,
+                identity_file=identity_file))
 
         return Opening(opened())
 

@@ -55,26 +55,31 @@ class _Parser(Generic[T]):
     on_rejected: Callable[[BaseException], object] | None
     report_messages: bool
     prefix: str
+    decrypts: bool  # an exception's message may then quote a decrypted value
     value: T = field(init=False)
     failure: BaseException | None = None
 
     def __call__(self, request: Call) -> Response | None:
         if request.numbers()[0] == lib.CONCLAVE_RELAY_CHANGED:
-            notify("on_change", self.on_change, self.value)
+            notify("on_change", self.on_change, self.value, self.decrypts)
             return None
         if request.numbers()[0] == lib.CONCLAVE_RELAY_REJECTED:
             self.rejected(request)
             return None
         if rejection := self.validate(request):
-            notify("on_rejected", self.on_rejected, self.failure)
+            self.notify_rejected(self.failure)
         return rejection
+
+    def notify_rejected(self, error: BaseException | None) -> None:
+        notify("on_rejected", self.on_rejected, error, self.decrypts)
 
     def rejected(self, request: Call) -> None:
         """Passes on a rejection that did not come from `parse`, such as that for a wrong key."""
         (_, (_, begin, end, code, *_)), data = request.rows()
         message = data[begin:end].decode(errors="replace")
-        if code != Code.INVALID_ARGUMENT or not message.startswith(f"{self.prefix}: "):  # as _reason() begins
-            notify("on_rejected", self.on_rejected, Error(message, Code(code), Outcome.NOTHING_HAPPENED))
+        from_parse = message.startswith((f"{self.prefix}: ", f"{self.prefix}/: "))  # as _reason() begins
+        if code != Code.INVALID_ARGUMENT or not from_parse:
+            self.notify_rejected(Error(message, Code(code), Outcome.NOTHING_HAPPENED))
 
     def validate(self, request: Call) -> Response | None:
         (_, *rows), data = request.rows()
@@ -107,8 +112,8 @@ class _Opener(Generic[T]):
             while (request := await self._relay.receive()) and request.numbers()[0] != lib.CONCLAVE_RELAY_OPENED:
                 self._relay.respond(self._handle(request))
             if isinstance(error := self._result, Error):
-                cause = self._parser.failure if error.code == Code.INVALID_ARGUMENT else None
-                raise self._client._explain(error) from cause
+                chained = error.code == Code.INVALID_ARGUMENT and not self._parser.decrypts  # a traceback shows it
+                raise self._client._explain(error) from (self._parser.failure if chained else None)
             opened = Config(self._result, self._client, prefix, self._relay, self._parser)
             self._result = None
             self._relay.respond(None)
@@ -129,7 +134,7 @@ class _Opener(Generic[T]):
             if isinstance(failure, KeyboardInterrupt) or any(
                     frame.f_code in handlers for frame, _ in traceback.walk_tb(failure.__traceback__)):
                 raise failure
-            notify("on_rejected", self._parser.on_rejected, failure)
+            self._parser.notify_rejected(failure)
         return rejection
 
     def _run(self, settings: Pointer) -> None:
@@ -237,13 +242,17 @@ async def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, 
     `inherits` names further prefixes. Later ones win, and `prefix` wins over all. Documents of the same name merge, and
     `parse` gets the merged text. With `identity_file`, each key NAME.age is decrypted and laid over NAME. With either
     option, `on_rejected` also gets an Error for a set that does not reach `parse`, for example because of a wrong key.
+    With `identity_file`, an exception's message reaches only `on_rejected`, even if `report_messages` is set.
     """
     if isinstance(prefix, str) and prefix[-1:].isalnum():
         prefix += "/"  # as publishers do, so that config/orders excludes config/orders-eu
-    parser = _Parser(callback_of(parse, "parse", awaits=False),
-                     None if on_change is None else callback_of(on_change, "on_change", client._awaits),
-                     None if on_rejected is None else callback_of(on_rejected, "on_rejected", client._awaits),
-                     report_messages, prefix)
+    decrypts = bool(identity_file)
+
+    def optional(callback: object, name: str) -> Callable[..., object] | None:
+        return None if callback is None else callback_of(callback, name, client._awaits, secret=decrypts)
+
+    parser = _Parser(callback_of(parse, "parse", awaits=False), optional(on_change, "on_change"),
+                     optional(on_rejected, "on_rejected"), report_messages and not decrypts, prefix, decrypts)
     client._use()
     return await _Opener(client, parser).open(prefix, options(
         "config", prefix=prefix, cache_file=cache_file, adoption=adoption, instance_id=id, labels=labels,
