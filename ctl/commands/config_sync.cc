@@ -62,7 +62,8 @@ std::optional<ReloadCommand> read_reload_command(const Arguments& arguments, con
   if (trim(arguments.text("exec")).empty()) throw Failure(Exit::kBadArguments, "--exec must not be empty");
   const std::string directory = std::filesystem::absolute(arguments.positional[1]);
   return ReloadCommand(arguments.text("exec"), timeout,
-                       {{"CONCLAVE_SYNC_DIR", directory}, {"CONCLAVE_SYNC_PREFIX", prefix}});
+                       {{"CONCLAVE_SYNC_DIR", directory}, {"CONCLAVE_SYNC_PREFIX", prefix}},
+                       arguments.given("identity"));
 }
 
 void log_sync_rejection(conclave::Revision revision, const conclave::Error& why) {

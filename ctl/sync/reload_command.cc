@@ -102,8 +102,8 @@ class ErrorPipe {
 }  // namespace
 
 ReloadCommand::ReloadCommand(std::string command, std::chrono::milliseconds timeout,
-                             std::map<std::string, std::string> variables)
-    : command_(std::move(command)), timeout_(timeout), variables_(std::move(variables)) {
+                             std::map<std::string, std::string> variables, bool reads_secrets)
+    : command_(std::move(command)), timeout_(timeout), variables_(std::move(variables)), reads_secrets_(reads_secrets) {
   ::signal(SIGCHLD, SIG_DFL);  // if it was inherited as ignored, the exit status would be lost
 }
 
@@ -118,7 +118,7 @@ conclave::Status ReloadCommand::run(bool quiet) const try {
     running = ::waitpid(pid, &status, WNOHANG) == 0;
     const std::string text = errors.read(running ? kRunningPollMillis : 0);
     if (!quiet && !text.empty()) write_stderr(text);
-    tail += text;
+    if (!reads_secrets_) tail += text;
     if (tail.size() > kErrorTailMax) tail.erase(0, tail.size() - kErrorTailMax);
     const auto elapsed = std::chrono::steady_clock::now() - started;
     if (running && std::chrono::duration_cast<std::chrono::milliseconds>(elapsed) >= timeout_) {

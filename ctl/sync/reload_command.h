@@ -11,8 +11,9 @@ namespace ctl {
 
 class ReloadCommand {
  public:
-  // `variables` are added to the environment.
-  ReloadCommand(std::string command, std::chrono::milliseconds timeout, std::map<std::string, std::string> variables);
+  // `variables` are added to the environment. With `reads_secrets`, errors omit the command's output.
+  ReloadCommand(std::string command, std::chrono::milliseconds timeout, std::map<std::string, std::string> variables,
+                bool reads_secrets);
 
   // Runs it with /bin/sh in a process group of its own, which is killed at the timeout. Its stderr is copied to this
   // process's unless `quiet`. An error has the exit status and the end of that output. Programs that the command leaves
@@ -24,6 +25,7 @@ class ReloadCommand {
   std::string command_;
   std::chrono::milliseconds timeout_;
   std::map<std::string, std::string> variables_;
+  bool reads_secrets_;
 };
 
 }  // namespace ctl
