@@ -4,9 +4,14 @@ if(NOT CONCLAVE_TESTS)
 endif()
 find_program(GO go PATHS /usr/local/go/bin)
 
+add_executable(secret_service secret_service.cc)
+target_compile_options(secret_service PRIVATE -O0 -Wall -Wextra -Wpedantic -Werror)
+target_link_libraries(secret_service PRIVATE conclave::yaml)
+set_target_properties(secret_service PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
 set(environment PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster
   TEST_SERVER=$<TARGET_FILE:conclave> TEST_CTL=$<TARGET_FILE:conclavectl> TEST_STUCK_DISK=$<TARGET_FILE:stuck_disk>
-  TEST_ETCDCTL=${CMAKE_BINARY_DIR}/tests/clients/go/etcdctl)
+  TEST_SECRET_SERVICE=$<TARGET_FILE:secret_service> TEST_ETCDCTL=${CMAKE_BINARY_DIR}/tests/clients/go/etcdctl)
 file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
 foreach(script ${scripts})
   cmake_path(GET script STEM name)
@@ -25,7 +30,7 @@ foreach(script ${scripts})
   endif()
 endforeach()
 
-add_dependencies(memory_tests conclave conclavectl stuck_disk)
+add_dependencies(memory_tests conclave conclavectl secret_service stuck_disk)
 
 conclave_released_versions(versions)
 foreach(version ${versions})
