@@ -5,8 +5,8 @@ set(CONCLAVE_C_WARNINGS -std=c99 -Wall -Wextra -Wpedantic -Werror)
 set(scenarios main.c abi_layout.c adoption_scenarios.c
   async_lock_scenarios.c async_scenarios.c connection_scenarios.c discovery_scenarios.c
   election_scenarios.c empty_prefix_scenarios.c
-  kv_scenarios.c lease_scenarios.c multi_mutex_scenarios.c nonblocking_scenarios.c options_scenarios.c
-  recipe_scenarios.c sharing_scenarios.c view_scenarios.c)
+  kv_scenarios.c layer_scenarios.c lease_scenarios.c multi_mutex_scenarios.c nonblocking_scenarios.c
+  options_scenarios.c recipe_scenarios.c sharing_scenarios.c view_scenarios.c)
 add_executable(c_scenarios ${scenarios})
 target_compile_options(c_scenarios PRIVATE ${CONCLAVE_C_WARNINGS})
 target_link_libraries(c_scenarios PRIVATE conclave_c Threads::Threads)

@@ -116,6 +116,16 @@ TEST_F(CCredentials, PasswordLogin) {
   EXPECT_EQ(run_program("password_login", server, directory_), 0);
 }
 
+TEST_F(CCredentials, ConfigurationMergesLayersAndDecrypts) {
+  const std::string command = "cd " + directory_ +
+                              " && age-keygen -o orders.key && age-keygen -o other.key"
+                              " && echo 'db: {password: hunter2}' | age -e -a -i orders.key -o right.age"
+                              " && echo 'db: {password: other}' | age -e -a -i other.key -o wrong.age";
+  ASSERT_EQ(std::system(command.c_str()), 0);
+  const testing::TestServer server;
+  EXPECT_EQ(run_program("config_layers", server, directory_), 0);
+}
+
 TEST(CScenarios, ThatAreUnknownFail) { EXPECT_EQ(run_scenario("no_such_scenario"), 2); }
 
 }  // namespace

@@ -89,6 +89,7 @@ int main(int argc, char** argv) {
       {"configuration", configuration},
       {"config_emptied", config_emptied},
       {"config_adoption", config_adoption},
+      {"config_layers", config_layers},
       {"election_changes_leader", election_changes_leader},
       {"leadership_is_lost", leadership_is_lost},
       {"filter_update_and_list", filter_update_and_list},

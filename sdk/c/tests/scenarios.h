@@ -60,6 +60,7 @@ void health_check_timeout(const char* endpoint);
 void configuration(const char* endpoint);
 void config_emptied(const char* endpoint);
 void config_adoption(const char* endpoint);
+void config_layers(const char* endpoint);
 void election_changes_leader(const char* endpoint);
 void leadership_is_lost(const char* endpoint);
 void filter_update_and_list(const char* endpoint);
