@@ -1,8 +1,11 @@
 #include "order_api.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <cctype>
 #include <optional>
+#include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -25,6 +28,7 @@ void reply(const http_request& request, status_code status, const std::string& b
   web::http::http_response response{status};
   response.set_body(std::vector<unsigned char>(body.begin(), body.end()));
   response.headers().set_content_type(type);
+  if (status == status_codes::Unauthorized) response.headers().add("WWW-Authenticate", "Bearer");
   request.reply(response);
 }
 
@@ -51,6 +55,34 @@ std::optional<int> quantity_in(const pplx::task<value>& body) try {
   return quantity.as_integer();
 } catch (const std::exception&) {  // not JSON, or the connection was closed
   return std::nullopt;
+}
+
+// The time depends only on the length of `given`, so that it reveals nothing about `token`.
+bool is_token(std::string_view given, std::string_view token) {
+  if (token.empty()) return false;
+  std::size_t difference = given.size() ^ token.size();
+  for (std::size_t i = 0; i < given.size(); ++i)
+    difference |= static_cast<unsigned char>(given[i] ^ token[i % token.size()]);
+  return difference == 0;
+}
+
+std::optional<std::string> bearer_token(const http_request& request) {
+  std::string header;
+  request.headers().match("Authorization", header);
+  const std::string scheme = header.substr(0, header.find(' '));
+  if (::strcasecmp(scheme.c_str(), "Bearer") != 0) return std::nullopt;
+  return header.erase(0, header.find_first_not_of(' ', scheme.size()));
+}
+
+// Empty if the request has a token that belongs to no partner.
+std::optional<int> max_quantity_for(const http_request& request, const Limits& limits) {
+  const auto token = bearer_token(request);
+  if (!token || limits.partners.empty()) return limits.max_quantity;
+  std::optional<int> found;
+  for (const auto& [name, partner] : limits.partners) {
+    if (is_token(*token, partner.token)) found = partner.max_quantity;
+  }
+  return found;
 }
 
 }  // namespace
@@ -113,11 +145,14 @@ void OrderApi::put_order(const http_request& request, const std::string& id) {
 }
 
 void OrderApi::lock_order(const std::shared_ptr<Job>& job, const pplx::task<value>& body) {
-  const Limits limits = limits_.snapshot()->value;
+  const auto snapshot = limits_.snapshot();
+  const Limits& limits = snapshot->value;
   job->quantity = quantity_in(body).value_or(0);
-  if (job->quantity < 1 || job->quantity > limits.max_quantity)
+  const auto max_quantity = max_quantity_for(job->request, limits);
+  if (!max_quantity) return reply_error(job->request, status_codes::Unauthorized, "the bearer token is unknown");
+  if (job->quantity < 1 || job->quantity > *max_quantity)
     return reply_error(job->request, status_codes::BadRequest,
-                       R"(the body must be {"quantity": N} with N from 1 to )" + std::to_string(limits.max_quantity));
+                       R"(the body must be {"quantity": N} with N from 1 to )" + std::to_string(*max_quantity));
 
   const conclave::Mutex mutex{session_, "locks/orders/" + job->id};
   const conclave::CallOptions call{.timeout = limits.lock_timeout, .stop = stopping_.get_token()};

@@ -41,13 +41,14 @@ LIMIT = 60  # seconds for any one step on a busy machine
 class Service:
     """One order_service process."""
 
-    def __init__(self, program, cluster, database):
+    def __init__(self, program, cluster, database, identity):
         self.port = reserve_port()
         self.log_path = Path(cluster.folder) / f"service-{self.port}.log"
         endpoints = ",".join(f"http://127.0.0.1:{member.port}" for member in cluster)
         with self.log_path.open("wb") as log:
             self.process = subprocess.Popen([program, "127.0.0.1", str(self.port), database], stdout=log, stderr=log,
-                                            env={**os.environ, "CONCLAVE_ENDPOINTS": endpoints})
+                                            env={**os.environ, "CONCLAVE_ENDPOINTS": endpoints,
+                                                 "ORDER_SERVICE_IDENTITY_FILE": identity})
 
     def __enter__(self):
         return self
@@ -64,14 +65,15 @@ class Service:
     def wait_for_log(self, text):
         eventually(lambda: text in self.log(), LIMIT, f"{text!r} in the log")
 
-    def request(self, method, path, body=None):
+    def request(self, method, path, body=None, headers=None):
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=LIMIT)) as connection:
-            connection.request(method, path, body)
+            connection.request(method, path, body, headers or {})
             response = connection.getresponse()
             return response.status, response.read().decode()
 
-    def order(self, name, quantity=1):
-        return self.request("PUT", f"/orders/{name}", json.dumps({"quantity": quantity}))
+    def order(self, name, quantity=1, authorization=None):
+        headers = {"Authorization": authorization} if authorization else None
+        return self.request("PUT", f"/orders/{name}", json.dumps({"quantity": quantity}), headers)
 
     def descriptors(self):
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))
@@ -177,6 +179,30 @@ def check_api_and_reload(member, services):
             assert service.order("small", 10)[0] in (200, 201)
 
 
+def check_partners(member, service, identity):
+    def encrypted(text):
+        return subprocess.check_output(["age", "-e", "-i", identity], input=text.encode())
+
+    def put_and_wait(key, value):
+        before = service.log().count("limits reloaded")
+        member.put(key, value)
+        eventually(lambda: service.log().count("limits reloaded") > before, LIMIT, f"the reload of {key}")
+
+    assert [service.order("anyone", quantity, "Bearer unknown")[0] for quantity in (11, 10)] == [400, 201]
+    put_and_wait("config/order-service/max_quantity", "9")
+    put_and_wait("config/common/partners/acme/token.age", encrypted("acme-s3cret"))
+    put_and_wait("config/common/partners/acme/max_quantity", "20")
+    put_and_wait("config/order-service/partners/acme/max_quantity", "30")
+    put_and_wait("config/order-service/partners/blank/token", "")
+    put_and_wait("config/order-service/partners/zeta/token.age", encrypted("zeta-s3cret"))
+    for name, authorization, limit in (("acme", "Bearer acme-s3cret", 30), ("zeta", "bearer  zeta-s3cret", 1000),
+                                       ("anonymous", None, 9), ("proxied", "Basic YTpi", 9)):
+        assert [service.order(name, quantity, authorization)[0] for quantity in (limit + 1, limit)] == [400, 201], name
+    for token in ("", "unknown", "acme-s3cre", "acme-s3cretacme-s3cret"):
+        assert service.order("refused", 1, f"Bearer {token}")[0] == 401, token
+    assert service.request("GET", "/orders/refused")[0] == 404 and "s3cret" not in service.log()
+
+
 def check_fencing(service, database):
     with contextlib.closing(sqlite3.connect(database, timeout=LIMIT)) as connection, connection:
         connection.execute("INSERT INTO orders VALUES ('taken', 1, 'new', 1 << 60)")  # as by a later lock holder
@@ -199,9 +225,11 @@ def main(server, program):
     with Cluster(server) as cluster, contextlib.ExitStack() as stack:
         database = os.path.join(cluster.folder, "orders.db")
         cluster.leader().put("config/order-service/lock_timeout", f"{LIMIT - 10}s")
+        identity = os.path.join(cluster.folder, "orders.key")
+        subprocess.run(["age-keygen", "-o", identity], check=True, capture_output=True)
         services = []
         for _ in range(3):
-            services.append(stack.enter_context(Service(program, cluster, database)))
+            services.append(stack.enter_context(Service(program, cluster, database, identity)))
             services[-1].wait_for_log("listening on")
         # Each instance has a session, a candidate and a registration.
         eventually(lambda: len(leases(cluster.leader())) == 9, LIMIT, "nine leases")
@@ -220,6 +248,7 @@ def main(server, program):
         assert all(any(str(service.port) in record for record in registered) for service in services), registered
 
         check_api_and_reload(member, services)
+        check_partners(member, services[0], identity)
         check_fencing(services[0], database)
         check_scheduler_failover(services, database)
         for service in services:
