@@ -1,7 +1,11 @@
 // Scripted forms of the faults that random runs have found after the restore of a backup.
 #include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
 
 #include "conclave/barrier.h"
+#include "conclave/config.h"
 #include "conclave/counter.h"
 #include "conclave/mutex.h"
 #include "conclave/queue.h"
@@ -58,6 +62,38 @@ TEST(Scenario, AWatchReportsARestoreBeforeAnyEventOfTheNewHistory) {
     EXPECT_TRUE(watch.next().or_throw().gap);
   };
   for (std::uint64_t seed = 1; seed <= 20; ++seed) play(script, seed);  // the transport races with the timer thread
+}
+
+TEST(Scenario, AReloaderCountsAResetIfTheClusterIsBehindItsCacheFile) {
+  for (const bool layered : {false, true}) {
+    play([layered](Simulation& sim, const conclave::Client& client) {
+      int changes = 0;
+      conclave::ConfigOptions<int> options{
+          .prefix = "own/",
+          .bind = [](const conclave::ConfigSet&) { return 0; },
+          .cache_file = testing::TempDir() + "conclave-restored-" + std::to_string(::getpid()),
+          .on_change = [&changes](const auto&, const auto&) { ++changes; },
+          .call = {.timeout = 1s}};
+      if (layered) options.inherits = {"common/"};
+      ASSERT_TRUE(client.put("own/key", "value"));
+      sim.members->back_up();
+      ASSERT_TRUE(client.put("own/key", "value"));
+      ASSERT_TRUE(conclave::ConfigReloader<int>::open(client, options));
+      sim.members->restore(true);
+      sim.scheduler.run_for(3s);
+      ASSERT_TRUE(client.get("own/key"));
+
+      sim.network.hold_requests(0, true);
+      const auto reloader = conclave::ConfigReloader<int>::open(client, options).or_throw();
+      const auto cached = reloader.snapshot();
+      sim.network.hold_requests(0, false);
+      sim.scheduler.run_for(5s);
+      EXPECT_LT(reloader.snapshot()->revision, cached->revision);
+      EXPECT_EQ(reloader.snapshot()->resets, cached->resets + 1);
+      EXPECT_EQ(changes, 1);
+      std::filesystem::remove(options.cache_file);
+    });
+  }
 }
 
 TEST(Scenario, APushDoesNotOverwriteARestoredItem) {

@@ -237,7 +237,7 @@ std::pair<std::string, std::uint64_t> ConfigApplier::content() const {
   if (!running_) return {};
   std::string digests;
   for (const Offer::Part& part : running_->parts) digests += part.digest;
-  return {digests, running_->resets};
+  return {digests, running_->resets + unnoticed_resets_};
 }
 
 std::shared_ptr<const void> ConfigApplier::snapshot() const CONCLAVE_ANNOTATE(no_thread_safety_analysis) {
@@ -276,8 +276,13 @@ void ConfigApplier::report() {
 std::optional<SnapshotBuilder::Failure> ConfigApplier::install(const Offer& offer) {
   std::vector<ConfigLayer> layers;
   for (std::size_t i = 0; i < layers_.size(); ++i) layers.push_back({layers_[i].prefix, **offer.parts[i].values});
-  auto built = builder_.build(std::move(layers), offer.revision, offer.source, offer.resets);
+  // If the cluster is behind the cache file, its history was replaced before the source could notice.
+  const bool behind_file = running_ && running_->source == ViewSource::kDisk && offer.resets == running_->resets &&
+                           offer.revision < running_->revision;
+  const std::uint64_t unnoticed = unnoticed_resets_ + (behind_file ? 1 : 0);
+  auto built = builder_.build(std::move(layers), offer.revision, offer.source, offer.resets + unnoticed);
   if (!built) return std::move(built.error());
+  unnoticed_resets_ = unnoticed;
   const MutexGuard lock(mutex_);
   const std::size_t next = 1 - current_;
   sets_[next] = std::move(*built);

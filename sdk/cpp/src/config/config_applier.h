@@ -86,8 +86,9 @@ class ConfigApplier {
   LastGoodConfig last_good_{core_, hooks_};
   std::vector<Layer> layers_ = make_layers(hooks_);
   std::optional<Offer> running_;
-  std::vector<Refusal> refusals_;    // of combinations that are still on offer
-  std::shared_ptr<void> from_disk_;  // held while the snapshot comes from the cache file
+  std::uint64_t unnoticed_resets_ = 0;  // snapshots count them in addition to those of their offer
+  std::vector<Refusal> refusals_;       // of combinations that are still on offer
+  std::shared_ptr<void> from_disk_;     // held while the snapshot comes from the cache file
 };
 
 }  // namespace conclave::inline v1::internal
