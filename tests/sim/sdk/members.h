@@ -94,7 +94,8 @@ class Members {
   virtual void revoke(std::int64_t lease) = 0;
   virtual void compact(std::int64_t revision) = 0;
   virtual void permit(Permission permission) = 0;
-  virtual void evict_clients() = 0;  // ends all client identities
+  virtual void permit_all_but(const std::string& prefix) = 0;  // until the next permit()
+  virtual void evict_clients() = 0;                            // ends all client identities
 
   // Proposes an entry without effect through the member. `applied` runs once that member has applied it, or never, and
   // must not call Members. It does not run if the leader cannot renew `lease`, because it has yet to apply its grant or
@@ -110,7 +111,7 @@ class Members {
   virtual bool converged(std::optional<std::size_t> except) = 0;  // all others are up and have applied equal logs
   // These describe the leader's state, and return nothing if there is no leader.
   virtual std::optional<std::size_t> leases() = 0;
-  virtual std::optional<Permission> permission() = 0;
+  virtual std::optional<Permission> permission() = 0;  // kNone unless it is one range of all keys
   virtual std::optional<std::size_t> leader() = 0;
 
   virtual std::uint64_t trace() const = 0;  // a hash of all steps

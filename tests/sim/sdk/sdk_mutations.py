@@ -176,4 +176,22 @@ TABLE = [
     Mutation("drain_forgets_former_lease", "drain succeeds while the record remains under a lost lease", FALLBACK, [
         (SRC + "keeper/key_keeper.cc", "      if (entry->former_leases.empty()) end_entry(", "      end_entry("),
     ]),
+    # --- Configuration layers
+    Mutation("denied_layer_is_empty", "a snapshot omits a layer that the user may not read", SDK, [
+        (SRC + "config/layer_follower.cc", "    if (has_live) continue;\n",
+         ("    if (has_live) continue;\n"
+          "    if (ConfigView rest = view(); !rest.layers.empty()) {\n"
+          "      rest.layers[i].live.clear();\n      set_view(std::move(rest));\n      hooks_.on_view();\n    }\n")),
+    ]),
+    Mutation("layers_read_separately", "a snapshot has a part of a transaction over two layers", SDK, [
+        (SRC + "config/layer_follower.cc", "    if (states[i]) seen.state = state_in(layer, *range++);\n",
+         ("    const RangeOptions alone{.key = layer.prefix, .prefix = true};\n"
+          "    const auto later = co_await read_range(*core_, alone, read_limit(), Purpose::kRefresh);\n"
+          "    if (number != listings_ || ended_.stop_requested()) co_return;\n"
+          "    if (later && i == 0) seen.live = ConfigValues::of(layer.prefix, *later).values;\n"
+          "    if (states[i]) seen.state = state_in(layer, *range++);\n")),
+    ]),
+    Mutation("lost_layer_is_empty", "a snapshot omits an inherited layer that a restore has lost", SDK, [
+        (SRC + "config/last_good_config.cc", "  if (hooks_.allow_empty || !view", "  if (layer + 1 < layers_.size() || !view"),
+    ]),
 ]

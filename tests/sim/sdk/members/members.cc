@@ -50,14 +50,22 @@ conclavepb::Entry auth_change(AuthChange::Kind kind, const std::string& user = "
   return entry;
 }
 
-conclavepb::Entry permission_change(Members::Permission permission) {
+// An empty bound is open.
+authpb::Permission key_range(const std::string& from = "", const std::string& to = "") {
+  authpb::Permission range;
+  range.set_permtype(authpb::Permission::READWRITE);
+  range.set_key(from.empty() ? std::string(1, '\0') : from);
+  range.set_range_end(to.empty() ? std::string(1, '\0') : to);
+  return range;
+}
+
+bool has_all_keys(const authpb::Permission& range) { return range.key() == range.range_end(); }
+
+conclavepb::Entry permission_change(Members::Permission permission, authpb::Permission range = key_range()) {
   const bool revokes = permission == Members::Permission::kNone;
   auto entry = auth_change(revokes ? AuthChange::REVOKE_PERMISSION : AuthChange::GRANT_PERMISSION, "", kUser);
-  authpb::Permission& range = *entry.mutable_auth_change()->mutable_permission();
-  range.set_permtype(permission == Members::Permission::kRead ? authpb::Permission::READ
-                                                              : authpb::Permission::READWRITE);
-  range.set_key(std::string(1, '\0'));
-  range.set_range_end(std::string(1, '\0'));
+  if (permission == Members::Permission::kRead) range.set_permtype(authpb::Permission::READ);
+  *entry.mutable_auth_change()->mutable_permission() = std::move(range);
   return entry;
 }
 
@@ -178,7 +186,24 @@ class SimulatedMembers final : public Members {
     histories_.back().compacted = std::max(histories_.back().compacted, revision);
     propose(command::compaction(revision));
   }
-  void permit(Permission permission) override { propose(permission_change(permission)); }
+  void permit(Permission permission) override {
+    propose(permission_change(permission));
+    const auto leader = cluster_.leader();
+    if (!leader || !options_.authentication) return;
+    const auth::StatePtr state = cluster_.member(*leader).auth().state();
+    for (const authpb::Permission& range : state->role(kUser)->permissions()) {
+      if (!has_all_keys(range)) propose(permission_change(Permission::kNone, range));
+    }
+  }
+  // The grants precede the revocation, so the other keys stay readable throughout.
+  void permit_all_but(const std::string& prefix) override {
+    std::string end = prefix;
+    ++end.back();
+    permit(Permission::kReadWrite);
+    propose(permission_change(Permission::kReadWrite, key_range("", prefix)));
+    propose(permission_change(Permission::kReadWrite, key_range(end, "")));
+    propose(permission_change(Permission::kNone));
+  }
   void evict_clients() override {
     if (!options_.etcd_features) propose(end_of_identities());
   }
@@ -236,7 +261,7 @@ class SimulatedMembers final : public Members {
     if (!leader) return std::nullopt;
     const auth::StatePtr state = cluster_.member(*leader).auth().state();
     const auto& ranges = state->role(kUser)->permissions();
-    if (ranges.empty()) return Permission::kNone;
+    if (ranges.size() != 1 || !has_all_keys(ranges[0])) return Permission::kNone;
     return ranges[0].permtype() == authpb::Permission::READ ? Permission::kRead : Permission::kReadWrite;
   }
 

@@ -20,6 +20,7 @@ const std::vector<WorkloadType>& workload_types() {
       {"watch", make_watch, true},
       {"discovery", make_discovery, true},
       {"config", make_config, true},
+      {"layers", make_layers, true},
   };
   return types;
 }

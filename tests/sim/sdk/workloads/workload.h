@@ -51,5 +51,6 @@ std::unique_ptr<Workload> make_double_barrier(Simulation& sim);
 std::unique_ptr<Workload> make_watch(Simulation& sim);
 std::unique_ptr<Workload> make_discovery(Simulation& sim);
 std::unique_ptr<Workload> make_config(Simulation& sim);
+std::unique_ptr<Workload> make_layers(Simulation& sim);
 
 }  // namespace sim::sdk
