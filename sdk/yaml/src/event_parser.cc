@@ -127,8 +127,10 @@ tl::unexpected<Error> YamlEventParser::syntax_error() {
   const fy_diag_error* error = fy_diag_errors_iterate(diagnostics_.get(), &iterator);
   if (error == nullptr) return error_at(position_, "not YAML");
   error_position_ = to_position(error->line, error->column);
-  // Name the usual cause of the messages that describe it only in the parser's terms.
   const std::string_view cause = error->msg;
+  lenient_may_help_ =
+      (cause.starts_with("wrongly indented") && cause.find("flow") != cause.npos) || cause.starts_with("tab character");
+  // Name the usual cause of the messages that describe it only in the parser's terms.
   std::string_view hint;
   if (cause.starts_with("wrongly indented") && cause.ends_with("quoted scalar")) {
     hint = "; is the closing quote missing?";

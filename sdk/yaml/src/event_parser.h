@@ -35,6 +35,7 @@ class YamlEventParser {
 
   Result<YamlEvent> next();
   Position error_position() const { return error_position_; }  // after next() has failed
+  bool lenient_may_help() const { return lenient_may_help_; }  // likewise
 
  private:
   tl::unexpected<Error> syntax_error();
@@ -43,6 +44,7 @@ class YamlEventParser {
   std::unique_ptr<fy_parser, void (*)(fy_parser*)> parser_;
   Position position_{1, 1};
   Position error_position_;
+  bool lenient_may_help_ = false;
 };
 
 }  // namespace conclave::inline v1::internal::config

@@ -29,9 +29,10 @@ Result<Documents> parse_yaml_stream(std::string_view text, const DocumentLimits&
   {
     YamlEventParser strict(text, false);
     auto documents = compose_yaml([&] { return strict.next(); }, limits, lenient);
-    if (documents || !is_closing_bracket_at(text, strict.error_position())) return documents;
+    if (documents || !(strict.lenient_may_help() || is_closing_bracket_at(text, strict.error_position())))
+      return documents;
   }
-  // YAML 1.2 requires the ] or } that ends a multi-line value to be indented. Most files do not indent it.
+  // YAML 1.2 requires all further lines of a [...] or {...} to be indented with spaces. Common parsers do not.
   YamlEventParser unindented(text, true);
   return compose_yaml([&] { return unindented.next(); }, limits, lenient);
 }

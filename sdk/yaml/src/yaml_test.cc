@@ -79,6 +79,13 @@ TEST(Yaml, ReadsOrdinaryVariations) {
   EXPECT_EQ(values("{}"), Values{});
 }
 
+TEST(Yaml, ReadsBracketsWhoseLinesAreNotIndented) {
+  for (const char* text : {"db:\n  hosts: [\n  a,\n  b\n  ]\nport: 1", "db:\n  hosts: [\"a\",\n\"b\"]\nport: 1",
+                           "db: {\nhosts: [\na, b]\n}\nport: 1", "db: {\n\thosts: [a, b]\n}\nport: 1"}) {
+    EXPECT_EQ(values(text), (Values{{"db.hosts", "a, b"}, {"port", "1"}})) << text;
+  }
+}
+
 TEST(Yaml, MergesMappings) {
   const Values merged{{"a.size", "9"}, {"pool.size", "9"}};
   EXPECT_EQ(values("a: &a {size: 9}\npool: {<<: *a}\n"), merged);
@@ -98,7 +105,8 @@ TEST(Yaml, RejectsMistakesWithTheirLine) {
   EXPECT_THAT(why("host: a\nworkers:8\n"), AllOf(StartsWith("line 2, "), HasSubstr("name: value")));
   EXPECT_THAT(why("workers:8\nhost: a\n"), AllOf(StartsWith("line 1, "), HasSubstr("name: value")));
   EXPECT_THAT(why("a: [1"), HasSubstr("without a closing bracket"));
-  EXPECT_THAT(why("a: [1,\n2]"), StartsWith("line 2, "));
+  EXPECT_THAT(why("a: [1, 2\nb: 3\nc: 4\n"), AllOf(StartsWith("line 3, "), EndsWith("(in a)")));
+  EXPECT_THAT(why("a:\n\tb: 1\n"), AllOf(StartsWith("line 2, "), HasSubstr("tab character")));
   EXPECT_THAT(why("a: 1\nhost: !secret"),
               AllOf(StartsWith("line 2, "), HasSubstr("the tag !secret is unknown"), EndsWith("(in host)")));
   EXPECT_THAT(why("a: !!int x"), HasSubstr("the tag !!int is unknown or does not fit"));
