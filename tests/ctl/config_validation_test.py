@@ -91,6 +91,25 @@ class ValidationTest(PrefixTest):
             self.assertIn("the document is empty", self.refused(1, "publish", self.file(name, "\n")))
         self.assertIn("site.conf: the new value is empty", self.warnings("publish", self.file("site.conf", "")))
 
+    def test_the_remedy_for_a_blank_file_fits_its_format(self):
+        for name, live, advice, remedy in (("a.json", '{"a": 1}', "write {}", "{}"), ("a.yml", "a: 1", "write {}", "{}"),
+                                           ("a.toml", "a = 1", "comment", "# none"), ("a.env", "A=1", "comment", "# none"),
+                                           ("a.properties", "a=1", "comment", "# none")):
+            self.config("publish", self.file(name, live))
+            for blank in "\n", "\r\n".encode("utf-16").decode(errors="surrogateescape"):
+                self.assertIn(advice, self.refused(1, "publish", self.file(name, blank)))
+            self.assertEqual(self.warnings("publish", self.file(name, remedy)), "")
+
+    def test_a_file_that_reloaders_would_begin_to_reject_gets_a_warning(self):
+        live = {"tag.yaml": "a: 1", "list.json": "{}", "variable.env": "A=1", "latin1.properties": "a=1"}
+        unloadable = {"tag.yaml": "\n\na: !secret b", "list.json": "\n\n[]", "variable.env": "\n\nA=${B}",
+                      "latin1.properties": "\n\na=caf\udce9"}
+        self.config("publish", *self.files(live | {"appsettings.json": "{}"}))
+        warnings = self.warnings("publish", *self.files(unloadable | {"appsettings.json": '{"a": 1,}'}))
+        self.assertEqual(self.lines(warnings), dict.fromkeys(unloadable, "3"))
+        self.assertEqual(warnings.count("would reject this one"), len(unloadable))
+        self.assertEqual(self.warnings("publish", self.file("list.json", "[1]")), "")
+
     def test_a_template_never_blocks_a_later_step(self):
         text = "{{- if .on }}\na: 1\n{{- end }}\n"
         template = self.file("app.yaml", text)

@@ -54,7 +54,7 @@ Result<config::Documents> read_documents(const Format& format, std::string_view 
   if (!text && format.layout == config::Layout::kFlat) text = config::decode_text(utf8_from_latin1(bytes));
   if (!text) return fail(std::move(text.error()));
   if (&format == &kJson) {
-    if (trim_value(*text).empty()) return config::error_at({}, "the document is empty");
+    if (trim_value(*text).empty()) return config::error_at({}, "the document is empty; for no settings, write {}");
     text = config::plain_json(name, std::move(*text));
   }
   auto documents = format.parse(*text, config::kFileLimits, warnings);
@@ -64,6 +64,14 @@ Result<config::Documents> read_documents(const Format& format, std::string_view 
   if (&format == &kYaml && root.is(config::Value::Kind::kString))
     warnings.add(root.position, "the whole document is one text; a mapping needs a space after each colon");
   return documents;
+}
+
+Status check_loads(std::string_view name, std::string_view bytes) {
+  const auto id = config::format_id_of(name);
+  const config::DocumentFormat* const format = id ? config::linked_format(*id) : nullptr;
+  if (format == nullptr) return fail(Code::kUnimplemented, "the format is unknown");
+  const auto tree = config::read_file(*format, name, bytes, {}, nullptr);
+  return tree ? config::check_is_mapping(*tree) : fail(tree.error());
 }
 
 }  // namespace conclave::inline v1::internal::releases

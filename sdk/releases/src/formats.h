@@ -22,4 +22,7 @@ const Format* format_of(std::string_view name);  // null if the extension is unk
 Result<config::Documents> read_documents(const Format& format, std::string_view name, std::string_view bytes,
                                          config::Warnings& warnings);
 
+// Fails if json_document() or its sibling, with the default limits, would reject the file whatever its fields are.
+Status check_loads(std::string_view name, std::string_view bytes);
+
 }  // namespace conclave::inline v1::internal::releases

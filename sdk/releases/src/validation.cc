@@ -94,18 +94,34 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
   return {};
 }
 
+// Windows PowerShell writes even an empty result as UTF-16.
+bool is_blank_file(std::string_view bytes) { return trim_value(config::decode_text(bytes).value_or("?")).empty(); }
+
 // A new file may be blank. One that replaces settings is more often what a failed export has left.
 void refuse_emptied_files(EditCheck& check) {
   for (const ConfigChange& change : check.changes) {
-    if (!change.before || !change.after || trim_value(*change.before).empty() || !trim_value(*change.after).empty())
-      continue;
+    if (!change.before || !change.after || !is_blank_file(*change.after) || is_blank_file(*change.before)) continue;
     if (format_of(change.name) == nullptr) {
       check.warnings.push_back({.name = change.name, .message = "the new value is empty"});
     } else if (std::ranges::count(check.problems, change.name, &ConfigProblem::name) == 0) {
+      const bool is_yaml = config::format_id_of(change.name) == config::FormatId::kYaml;  // JSON has a syntax error
+      const std::string remedy = is_yaml ? "write {}" : "put a comment in it";
       check.problems.push_back(
           {.name = change.name,
-           .message = "the document is empty, but the live one is not; if that is intended, put a comment in it"});
+           .message = "the document is empty, but the live one is not; if that is intended, " + remedy});
     }
+  }
+}
+
+// Other programs read more than a reloader does. A live file that loads suggests that the prefix has reloaders.
+void warn_of_unloadable_files(EditCheck& check) {
+  for (const ConfigChange& change : check.changes) {
+    if (!change.before || !change.after || std::ranges::count(check.problems, change.name, &ConfigProblem::name) != 0)
+      continue;
+    const Status loads = check_loads(change.name, *change.after);
+    if (loads || !check_loads(change.name, *change.before)) continue;
+    check.warnings.push_back(problem_from(change.name, loads.error()));
+    check.warnings.back().message += "; a C++ reloader loads the live document, but would reject this one";
   }
 }
 
@@ -193,7 +209,10 @@ Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const
         (changed.contains(name) ? check.problems : check.warnings).push_back(std::move(*error));
     }
   }
-  if (checks.syntax) refuse_emptied_files(check);
+  if (checks.syntax) {
+    refuse_emptied_files(check);
+    warn_of_unloadable_files(check);
+  }
   if (const auto& schema = snapshot.schema;
       schema && std::ranges::count(check.problems, schema->document, &ConfigProblem::name) == 0) {
     const bool loses_secret = std::ranges::any_of(check.changes, [&](const ConfigChange& change) {
