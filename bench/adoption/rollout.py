@@ -3,6 +3,9 @@
 
     rollout.py build/bin/conclave build/bin/conclavectl build/bench/adoption_worker [--instances 200] [--rounds 5]
 
+With --services N, the instances belong to N services that inherit the released prefix, and only the first service
+rejects the bad canaries.
+
 Each reloader has its own client and default options. Times run from the start of conclavectl, or from the kill of the
 leader. The exit status is 1 if an instance misses a release or sees one that it must not; times are never checked.
 """
@@ -76,7 +79,10 @@ class Rollouts:
         self.number = 0
         self.live = self.next_version("good")
         self.ctl("config", "publish", PREFIX, "--set", f"version={self.live}", "-m", "first")
-        worker = self.spawn([options.worker, PREFIX, str(options.instances), str(REPORT_TTL), *endpoints])
+        services = [f"config/service-{number}/" for number in range(options.services)]
+        for service in services:
+            self.ctl("config", "publish", service, "--set", "strict=1" if service == services[0] else "tolerant=1", "-m", "first")
+        worker = self.spawn([options.worker, ",".join([PREFIX, *services]), str(options.instances), str(REPORT_TTL), *endpoints])
         self.fleet = Fleet(worker, options.instances)
         self.fleet.wait_running(self.live)
         self.selected: set[str] = set()  # by a canary of 10%
@@ -164,7 +170,7 @@ class Rollouts:
             self.finish(publisher, code=-signal.SIGKILL)
         status = self.status()
         assert status["canary"], status
-        selected = {instance["id"] for instance in status["instances"] if instance["canary"]}
+        selected = {instance["id"].partition("@")[0] for instance in status["instances"] if instance["canary"]}
         assert 0 < len(selected) < self.fleet.size / 4, f"10% selected {len(selected)} instances"
         assert self.selected in (set(), selected), "the selection is not stable"
         self.selected = selected
@@ -221,6 +227,7 @@ def main() -> None:
     parser.add_argument("worker")
     parser.add_argument("--instances", type=int, default=200)
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--services", type=int, default=0)
     options = parser.parse_args()
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors, descriptors))

@@ -1,11 +1,13 @@
 // Runs reloaders that report adoption, each with its own client, until stdin is closed. rollout.py starts it.
 //
-//   adoption_worker PREFIX COUNT TTL_SECONDS ENDPOINT...
+//   adoption_worker PREFIX[,SERVICE_PREFIX...] COUNT TTL_SECONDS ENDPOINT...
 //
+// With services, the instances are spread over them and inherit PREFIX.
 // Prints "ID applied|rejected VERSION" for every set, where VERSION is the key "version". Versions that begin with
-// "bad" are rejected.
+// "bad" are rejected, unless the key "tolerant" exists.
 #include <algorithm>
 #include <cstdio>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -19,13 +21,14 @@ void print_event(const std::string& id, const char* event, const std::string& ve
   std::printf("%s %s %s\n", id.c_str(), event, version.c_str());
 }
 
-Reloader open_instance(const std::string& id, const std::string& prefix, std::chrono::seconds ttl,
-                       const std::vector<std::string>& endpoints) {
+Reloader open_instance(const std::string& id, const std::string& prefix, const std::string& shared,
+                       std::chrono::seconds ttl, const std::vector<std::string>& endpoints) {
   conclave::ConfigOptions<std::string> options;
   options.prefix = prefix;
+  if (prefix != shared) options.inherits = {shared};
   options.bind = [id](const conclave::ConfigSet& set) -> conclave::Result<std::string> {
     const std::string* version = set.find("version");
-    if (version != nullptr && !version->starts_with("bad")) return *version;
+    if (version != nullptr && (!version->starts_with("bad") || set.find("tolerant") != nullptr)) return *version;
     print_event(id, "rejected", version != nullptr ? *version : "none");
     return conclave::fail(conclave::Code::kInvalidArgument, "version: not supported");
   };
@@ -42,16 +45,23 @@ Reloader open_instance(const std::string& id, const std::string& prefix, std::ch
 
 int main(int argc, char** argv) try {
   if (argc < 5) {
-    std::fputs("usage: adoption_worker PREFIX COUNT TTL_SECONDS ENDPOINT...\n", stderr);
+    std::fputs("usage: adoption_worker PREFIX[,SERVICE_PREFIX...] COUNT TTL_SECONDS ENDPOINT...\n", stderr);
     return 2;
   }
   std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
   std::vector<std::string> endpoints(argv + 4, argv + argc);
+  std::vector<std::string> prefixes;
+  std::istringstream list(argv[1]);
+  for (std::string prefix; std::getline(list, prefix, ',');) prefixes.push_back(prefix);
+  const std::string shared = prefixes.at(0);
+  if (prefixes.size() > 1) prefixes.erase(prefixes.begin());
+  const int count = std::stoi(argv[2]);
+  const std::chrono::seconds ttl(std::stoi(argv[3]));
   std::vector<Reloader> instances;
-  for (int i = 0; i < std::stoi(argv[2]); ++i) {
+  for (int i = 0; i < count; ++i) {
     std::rotate(endpoints.begin(), endpoints.begin() + 1, endpoints.end());
-    instances.push_back(
-        open_instance("instance-" + std::to_string(i), argv[1], std::chrono::seconds(std::stoi(argv[3])), endpoints));
+    const std::string& prefix = prefixes[instances.size() * prefixes.size() / static_cast<std::size_t>(count)];
+    instances.push_back(open_instance("instance-" + std::to_string(i), prefix, shared, ttl, endpoints));
   }
   while (std::getchar() != EOF) {
   }
