@@ -90,6 +90,10 @@ conclave::ConfigOptions<bool> read_sync_source(const Arguments& arguments, const
   if (arguments.given("inherits")) options.inherits = arguments.setting("inherits").values;
   // FileSync decides whether there may be no files, but only the reloader sees that one of several layers is lost.
   options.allow_empty = options.inherits.empty() || arguments.flag("allow-empty");
+  if (!options.inherits.empty()) {
+    options.cache_file = std::filesystem::path(arguments.positional[1]) / kSyncStateDirectory / "layers";
+    options.start_from_cache = false;
+  }
   return options;
 }
 

@@ -4,6 +4,7 @@
 //   current    a link to the visible generation; replacing it switches all files at once
 //   accepted   a link to the last generation that the program accepted
 //   pending    exists from the start of a change until the program is known to have loaded `current`
+//   layers     with --inherits: the reloader's cache file, which shows at the next start whether a layer is lost
 //   prefix     the key prefix that the directory belongs to
 //
 // Errors throw Failure. One thread at a time.

@@ -79,7 +79,7 @@ class Sync(SyncCase):
         self.merged = {"app.yaml": f"host: a\npassword: {SECRET}\npool: 2\n", "tls/key": SECRET}
 
     def modes(self, wanted=lambda path: True):
-        paths = (path for path in (self.dir, *self.dir.rglob("*")) if not path.is_symlink())
+        paths = (path for path in (self.dir, *self.dir.rglob("*")) if not path.is_symlink() and path.name != "layers")
         return {stat.S_IMODE(path.stat().st_mode) for path in paths if wanted(path)}
 
     def test_once_writes_the_merged_files_privately(self):
@@ -98,6 +98,9 @@ class Sync(SyncCase):
         self.assertFalse(self.dir.exists())
         self.once(*self.options, "--mode=0640")
         self.assertEqual(self.modes(), {0o640, 0o750})
+        record = self.dir / ".conclave/layers"
+        self.assertEqual(stat.S_IMODE(record.stat().st_mode), 0o600)
+        self.assertFalse(reveals(record.read_bytes(), SECRET))
 
     def test_secrets_stay_private_when_the_identity_is_added_and_removed(self):
         def has_secret(path):
@@ -151,6 +154,26 @@ class Sync(SyncCase):
         self.ctl("del", self.common + "app.yaml")
         self.assertIn(f'the layer "{self.common}" has no keys', self.once(*self.options))
         self.assertEqual(self.files(), own)
+
+    def test_a_layer_that_was_lost_before_the_start_keeps_the_files(self):
+        own = {"app.yaml": "pool: 3"}
+        self.once(*self.options)
+        self.wipe_cluster()
+        self.store(own)
+        self.assertIn(self.common + ": the prefix no longer has any keys", self.once(*self.options, code=1))
+        process = self.follow(*self.options)
+        self.log_until(process, self.common + ": the prefix no longer has any keys")
+        self.stop(process)
+        self.assertEqual(self.files(), self.merged)
+        self.once(*self.options, "--allow-empty")
+        self.once(*self.options)
+        self.assertEqual(self.files(), own)
+
+    def test_once_needs_the_cluster(self):
+        self.once(*self.options)
+        self.members[0].kill()
+        self.addCleanup(self.members[0].start)
+        self.assertIn("timed out", self.once(*self.options, "--command-timeout=1s", code=2))
 
     def test_reports_omit_the_output_of_the_command(self):
         for layer in (self.common, self.prefix):

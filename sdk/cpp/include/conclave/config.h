@@ -66,6 +66,7 @@ struct ReloaderHooks {
   std::function<bool()> recheck = nullptr;
   std::vector<std::string> inherits = {};
   std::string identity_file = {};
+  bool start_from_cache = true;
 };
 
 class [[nodiscard]] Reloader {
@@ -117,6 +118,8 @@ struct ConfigOptions {
   // A file of age-keygen. Each key NAME.age is then decrypted and laid over NAME. open() fails if the file is unusable.
   // It is read again every second, and a set that its previous keys could not open is then tried again.
   std::string identity_file = {};
+  // False: open() waits for the cluster, and uses `cache_file` only to recognize a layer that the cluster has lost.
+  bool start_from_cache = true;
 };
 
 template <class T>
@@ -137,7 +140,8 @@ class [[nodiscard]] ConfigReloader {
                                   .allow_empty = options.allow_empty,
                                   .recheck = std::move(options.recheck),
                                   .inherits = std::move(options.inherits),
-                                  .identity_file = std::move(options.identity_file)};
+                                  .identity_file = std::move(options.identity_file),
+                                  .start_from_cache = options.start_from_cache};
     if (!options.bind) return fail(Code::kInvalidArgument, "ConfigReloader: bind is not set");
     hooks.build = [bind = std::move(options.bind), validate = std::move(options.validate)](
                       const ConfigSet& set, ViewSource source,

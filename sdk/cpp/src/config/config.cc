@@ -140,7 +140,7 @@ Status Reloader::Impl::open() {
   const TimePoint now = BootClock::now();
   const TimePoint deadline = deadline_of(hooks_.call, core().call_timeout());
   // Disk copies are used when no member gave a good set within half of the time.
-  const bool has_file = !hooks_.cache_file.empty();
+  const bool has_file = !hooks_.cache_file.empty() && hooks_.start_from_cache;
   TimePoint until = deadline;
   if (has_file) until = deadline == kNever ? core().cache_due() : now + (deadline - now) / 2;
   std::optional<Error> why;
