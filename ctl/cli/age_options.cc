@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "ctl/output/failure.h"
+#include "ctl/output/text.h"
 
 namespace ctl {
 namespace {
@@ -34,7 +35,9 @@ std::vector<conclave::AgeRecipient> read_recipients(const std::vector<std::strin
 }
 
 std::vector<conclave::AgeIdentity> read_identities(const std::string& path) {
-  auto identities = conclave::read_age_identities(path);
+  std::string warning;
+  auto identities = conclave::read_age_identities(path, {}, &warning);
+  if (!warning.empty()) warn(warning);
   if (identities) return std::move(*identities);
   if (identities.error().code == conclave::Code::kInvalidArgument)
     throw Failure(Exit::kBadArguments, "--identity takes the name of a file, not the key itself");

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/call.h"
 #include "conclave/result.h"
 
 namespace conclave {
@@ -28,13 +29,15 @@ struct AgeRecipient {
 // Reads a public key, "age1...". Anything else is kInvalidArgument.
 Result<AgeRecipient> parse_age_recipient(std::string_view text);
 
-// Returns the private keys of an identity file, at least one, and skips all other lines. A pipe can be read only once.
-// It counts as empty if it has no writer, and otherwise the call waits up to a minute for each piece of data.
+// Returns the private keys of an identity file, at least one. It skips any line that is no key, comment or blank
+// line, and describes the first of those in `warning`. `wait` limits the wait for a pipe, by default to ten minutes.
 //
 //   kInvalidArgument                `path` is itself a private key
 //   kNotFound, kFailedPrecondition  the file is missing, or cannot be read
 //   kDataLoss                       it holds no valid key, or exceeds 1 MiB
-Result<std::vector<AgeIdentity>> read_age_identities(const std::string& path);
+//   kDeadlineExceeded, kCancelled   the writer of a pipe has not closed it
+Result<std::vector<AgeIdentity>> read_age_identities(const std::string& path, const CallOptions& wait = {},
+                                                     std::string* warning = nullptr);
 
 // Like read_age_identities, for a file of public keys. A line that is no key, comment or blank line is kDataLoss.
 Result<std::vector<AgeRecipient>> read_age_recipients(const std::string& path);

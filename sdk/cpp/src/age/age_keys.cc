@@ -3,8 +3,10 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <system_error>
 
 #include "age/age_text.h"
@@ -17,7 +19,8 @@ namespace {
 
 constexpr std::string_view kIdentityLabel = "age-secret-key-";
 constexpr std::size_t kKeyFileBytesMax = 1U << 20U;
-constexpr int kPipeTimeoutMs = 60'000;  // the writer may prompt for a passphrase
+constexpr int kPollMs = 50;
+constexpr std::chrono::milliseconds kPipeTimeout = std::chrono::minutes(10);  // the writer may prompt for a passphrase
 
 std::string ascii_lower(std::string_view given) {
   std::string text(given);
@@ -68,33 +71,41 @@ std::optional<std::string> decode_key(std::string_view given, std::string_view l
   return bytes.substr(0, internal::age::kKeyBytes);
 }
 
-// Stops early after kKeyFileBytesMax. Returns errno, or 0.
-int read_key_bytes(int descriptor, std::string& bytes) {
+// Stops early after kKeyFileBytesMax. Returns errno, or 0. Until a named pipe has had a writer, only poll() can tell it
+// from an empty one.
+int read_key_bytes(int descriptor, const CallOptions& wait, std::string& bytes) {
+  const auto started = std::chrono::steady_clock::now();
   std::array<char, 4096> buffer{};
   while (bytes.size() <= kKeyFileBytesMax) {
+    if (pollfd wanted{descriptor, POLLIN, 0}; ::poll(&wanted, 1, kPollMs) <= 0) {
+      const auto waited = std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - started);
+      if (wait.stop.stop_requested()) return ECANCELED;
+      if (waited >= wait.timeout.value_or(kPipeTimeout)) return ETIMEDOUT;
+      continue;
+    }
     const ssize_t count = ::read(descriptor, buffer.data(), buffer.size());
     if (count == 0) break;
-    if (count > 0) {
-      bytes.append(buffer.data(), static_cast<std::size_t>(count));
-    } else if (errno != EAGAIN && errno != EINTR) {
-      return errno;
-    } else if (pollfd wanted{descriptor, POLLIN, 0}; ::poll(&wanted, 1, kPipeTimeoutMs) == 0) {
-      return ETIMEDOUT;
-    }
+    if (count < 0 && errno != EAGAIN && errno != EINTR) return errno;
+    if (count > 0) bytes.append(buffer.data(), static_cast<std::size_t>(count));
   }
   return 0;
 }
 
-Result<std::vector<std::string>> read_key_lines(const std::string& path) {
+Code code_for_errno(int cause) {
+  if (cause == ETIMEDOUT) return Code::kDeadlineExceeded;
+  if (cause == ECANCELED) return Code::kCancelled;
+  return cause == ENOENT ? Code::kNotFound : Code::kFailedPrecondition;
+}
+
+Result<std::vector<std::string>> read_key_lines(const std::string& path, const CallOptions& wait = {}) {
   if (contains_identity(path)) return fail(Code::kInvalidArgument, "expected the name of a file, not a private key");
   const auto unreadable = [&](const std::string& action, int cause) {
-    return fail(cause == ENOENT ? Code::kNotFound : Code::kFailedPrecondition,
-                action + path + ": " + std::generic_category().message(cause));
+    return fail(code_for_errno(cause), action + path + ": " + std::generic_category().message(cause));
   };
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
   if (const int cause = errno; descriptor < 0) return unreadable("cannot open ", cause);
   std::string bytes;
-  const int cause = read_key_bytes(descriptor, bytes);
+  const int cause = read_key_bytes(descriptor, wait, bytes);
   ::close(descriptor);
   if (cause != 0) return unreadable("cannot read ", cause);
   if (bytes.size() > kKeyFileBytesMax)
@@ -115,17 +126,26 @@ Result<AgeRecipient> parse_age_recipient(std::string_view text) {
               "post-quantum keys are not supported");
 }
 
-Result<std::vector<AgeIdentity>> read_age_identities(const std::string& path) {
-  const auto lines = read_key_lines(path);
+Result<std::vector<AgeIdentity>> read_age_identities(const std::string& path, const CallOptions& wait,
+                                                     std::string* warning) {
+  const auto lines = read_key_lines(path, wait);
   if (!lines) return fail(lines.error());
   std::vector<AgeIdentity> identities;
-  for (const std::string& line : *lines) {
-    if (auto key = decode_key(line, kIdentityLabel)) identities.push_back({std::move(*key)});
+  std::string skipped;  // the number of the first such line
+  for (std::size_t i = 0; i < lines->size(); ++i) {
+    auto key = decode_key((*lines)[i], kIdentityLabel);
+    if (key) identities.push_back({std::move(*key)});
+    if (!key && !(*lines)[i].empty() && skipped.empty()) skipped = std::to_string(i + 1);
   }
-  if (!identities.empty()) return identities;
-  return fail(Code::kDataLoss, path +
-                                   " holds no valid private key of age-keygen (AGE-SECRET-KEY-1...); if it has a "
-                                   "passphrase, decrypt it with age first");
+  if (identities.empty()) {
+    const std::string remedy = std::ranges::any_of(*lines, contains_identity)
+                                   ? "check line " + skipped + " for typing errors and quotes"
+                                   : "if it has a passphrase, decrypt it with age first";
+    return fail(Code::kDataLoss, path + " holds no valid private key of age-keygen (AGE-SECRET-KEY-1...); " + remedy);
+  }
+  if (warning != nullptr && !skipped.empty())
+    *warning = path + ": line " + skipped + " is no valid private key, and is ignored";
+  return identities;
 }
 
 Result<std::vector<AgeRecipient>> read_age_recipients(const std::string& path) {

@@ -139,20 +139,29 @@ TEST_F(Age, KeyErrorsNameTheFileButNoKey) {
   EXPECT_THAT(read_age_identities(file_with(file + std::string(1 << 20, '\n'))).error().message, HasSubstr("limit"));
 }
 
-TEST_F(Age, WaitsForAPipeOnlyIfItHasAWriter) {
-  ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);
-  EXPECT_EQ(read_age_identities(path).error().code, Code::kDataLoss);
+TEST_F(Age, NamesTheLineOfADamagedKey) {
+  const std::string file = golden("test.key");
+  const std::string damaged = file.substr(file.find("AGE-SECRET"), 73);
+  std::string warning;
+  EXPECT_EQ(read_age_identities(file_with(file), {}, &warning).or_throw(), identities);
+  EXPECT_EQ(warning, "");
+  EXPECT_EQ(read_age_identities(file_with(file + damaged), {}, &warning).or_throw(), identities);
+  EXPECT_EQ(warning, path + ": line 4 is no valid private key, and is ignored");
+  EXPECT_THAT(read_age_identities(file_with("\n" + damaged)).error().message, HasSubstr("check line 2"));
+}
 
-  std::array<int, 2> ends{};
-  ASSERT_EQ(::pipe(ends.data()), 0);
+TEST_F(Age, WaitsForThePipesWriterWithinTheLimit) {
+  ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);
+  EXPECT_EQ(read_age_identities(path, {.timeout = std::chrono::milliseconds(1)}).error().code, Code::kDeadlineExceeded);
+  std::stop_source stopped;
+  stopped.request_stop();
+  EXPECT_EQ(read_age_identities(path, {.stop = stopped.get_token()}).error().code, Code::kCancelled);
+
   const std::jthread writer([&] {
-    std::this_thread::sleep_for(std::chrono::milliseconds(50));
-    const std::string key = golden("test.key");
-    EXPECT_EQ(::write(ends[1], key.data(), key.size()), std::ssize(key));
-    ::close(ends[1]);
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    std::ofstream(path) << golden("test.key");
   });
-  EXPECT_EQ(read_age_identities("/dev/fd/" + std::to_string(ends[0])).or_throw(), identities);
-  ::close(ends[0]);
+  EXPECT_EQ(read_age_identities(path).or_throw(), identities);
 }
 
 TEST_F(Age, StripsTheSuffixOfAName) {

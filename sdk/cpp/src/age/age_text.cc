@@ -7,11 +7,11 @@
 namespace conclave::inline v1::internal::age {
 namespace {
 
-// Concatenated files have byte order marks in the middle, and pasted text has no-break spaces.
+// Concatenated files have byte order marks in the middle, and pasted text has no-break and zero-width spaces.
 std::string_view trim_spaces(std::string_view line) {
   for (std::size_t size = 0; size != line.size();) {
     size = line.size();
-    for (const std::string_view space : {" ", "\t", "\xC2\xA0", "\xEF\xBB\xBF"}) {
+    for (const std::string_view space : {" ", "\t", "\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"}) {
       if (line.starts_with(space)) line.remove_prefix(space.size());
       if (line.ends_with(space)) line.remove_suffix(space.size());
     }
