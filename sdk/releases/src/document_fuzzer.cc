@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "conclave/config_layers.h"
 #include "conclave/toml.h"
 #include "conclave/yaml.h"
 #include "formats.h"
@@ -38,6 +39,17 @@ void parse_values(std::string_view text) {
     require(internal::parse_byte_size(internal::format_byte_size(*size)) == *size);
 }
 
+// Either half of the text is a layer. Their merge must be a document again.
+void merge_halves(const char* name, std::string_view text) {
+  const auto merged = merge_layers({{"a/", {{name, std::string(text.substr(0, text.size() / 2))}}},
+                                    {"b/", {{name, std::string(text.substr(text.size() / 2))}}}});
+  check_message(merged);
+  if (!merged) return;
+  (void)effective_values(*merged);
+  internal::config::Warnings warnings;
+  require(read_documents(*internal::releases::format_of(name), name, *merged->find(name), warnings).has_value());
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(readability-identifier-naming)
@@ -52,6 +64,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto published = read_documents(format, name, text, warnings);
     check_message(published);
     require(published || !bound);
+    merge_halves(name, text);
   }
   const auto json = read_json(text);
   if (json && internal::config::read_tree(internal::config::parse_json, text, {}))  // without comments

@@ -192,6 +192,6 @@ TABLE = [
           "    if (states[i]) seen.state = state_in(layer, *range++);\n")),
     ]),
     Mutation("lost_layer_is_empty", "a snapshot omits an inherited layer that a restore has lost", SDK, [
-        (SRC + "config/last_good_config.cc", "  if (hooks_.allow_empty || !view", "  if (layer + 1 < layers_.size() || !view"),
+        (SRC + "config/last_good_config.cc", "  if (hooks_.allow_empty || has_keys", "  if (layer + 1 < layers_.size() || has_keys"),
     ]),
 ]

@@ -208,6 +208,7 @@ struct Unwrap<std::optional<V>> {
 // How a text becomes a member: by its type alone, by its type within limits, by a table, or by the user's parser
 // (`Result<Member>(std::string_view)`).
 struct ByType {};
+struct EachByType : ByType {};  // for the items of a list, one by one
 
 template <class Member>
 Result<Member> read_value(std::string_view text, const ByType&) {
@@ -243,7 +244,7 @@ const Parser&, std::string_view > Result<Member> read_value(std::string_view tex
 // A place in a ConfigSet: a value, or a collection of further settings. Errors of these functions name its full path.
 struct Setting;
 
-enum class Shape : std::uint8_t { kValue, kValueOrList, kList, kMapping };
+enum class Shape : std::uint8_t { kValue, kValueOrList, kListOfValues, kList, kMapping };
 
 struct FieldSpec {
   std::string name;
@@ -260,6 +261,7 @@ Status read_fields(const Setting& at, const std::vector<FieldSpec>& fields,
                    const std::function<Status(std::size_t, const Setting&)>& read);
 Status read_entries(const Setting& at, Shape of_entries, const ReadPart& read);
 Status read_items(const Setting& at, Shape of_items, const ReadPart& read);
+bool has_numbered_values(const Setting& at);  // hosts/0 and hosts/1 rather than hosts
 
 template <class T>
 concept StringMap = std::is_same_v<typename T::key_type, std::string> && requires {
@@ -281,7 +283,7 @@ constexpr Shape shape_of() {
     return IsVector<Type>::value ? Shape::kValueOrList : Shape::kValue;
   } else if constexpr (IsVector<Type>::value) {
     constexpr bool kOfValues = shape_of<typename Type::value_type, Rule>() == Shape::kValue;
-    return kOfValues && std::is_same_v<Rule, ByType> ? Shape::kValueOrList : Shape::kList;
+    return kOfValues && std::is_same_v<Rule, ByType> ? Shape::kListOfValues : Shape::kList;
   } else {
     return StringMap<Type> || IsFields<Rule>::value ? Shape::kMapping : Shape::kValue;
   }
@@ -291,7 +293,10 @@ constexpr Shape shape_of() {
 template <class Member, class Rule>
 Status read_setting(Member& into, const Setting& at, const Rule& rule) {
   constexpr Shape kShape = shape_of<Member, Rule>();
-  if constexpr (kShape == Shape::kValue || kShape == Shape::kValueOrList) {
+  if constexpr (kShape == Shape::kListOfValues) {
+    if (has_numbered_values(at)) return read_setting(into, at, EachByType{});
+  }
+  if constexpr (kShape != Shape::kList && kShape != Shape::kMapping) {
     return read_text(at, kShape, [&](std::string_view text) -> Status {
       auto parsed = read_value<Member>(text, rule);
       if (!parsed) return fail(std::move(parsed.error()));

@@ -103,6 +103,7 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
     if (!refusal) {
       if (offer.has_canary()) {
         std::erase_if(refusals_, [](const Refusal& known) { return !known.offer.has_canary(); });
+        last_good_.set_below_canaries(live, offer);
       } else {
         last_good_.set(offer);
       }
@@ -230,6 +231,7 @@ bool ConfigApplier::apply_cache_file() {
 Result<bool> ConfigApplier::refresh_identities() {
   auto changed = builder_.read_identities();
   if (!changed || !*changed) return changed;
+  if (running_) builder_.warn_if_locked_out(values_of(*running_));
   return std::erase_if(refusals_, [](const Refusal& known) { return known.failure.needs_identity; }) != 0;
 }
 
@@ -273,14 +275,18 @@ void ConfigApplier::report() {
   }
 }
 
-std::optional<SnapshotBuilder::Failure> ConfigApplier::install(const Offer& offer) {
+std::vector<ConfigLayer> ConfigApplier::values_of(const Offer& offer) const {
   std::vector<ConfigLayer> layers;
   for (std::size_t i = 0; i < layers_.size(); ++i) layers.push_back({layers_[i].prefix, **offer.parts[i].values});
+  return layers;
+}
+
+std::optional<SnapshotBuilder::Failure> ConfigApplier::install(const Offer& offer) {
   // If the cluster is behind the cache file, its history was replaced before the source could notice.
   const bool behind_file = running_ && running_->source == ViewSource::kDisk && offer.resets == running_->resets &&
                            offer.revision < running_->revision;
   const std::uint64_t unnoticed = unnoticed_resets_ + (behind_file ? 1 : 0);
-  auto built = builder_.build(std::move(layers), offer.revision, offer.source, offer.resets + unnoticed);
+  auto built = builder_.build(values_of(offer), offer.revision, offer.source, offer.resets + unnoticed);
   if (!built) return std::move(built.error());
   unnoticed_resets_ = unnoticed;
   const MutexGuard lock(mutex_);

@@ -69,6 +69,7 @@ class ConfigApplier {
   releases::Rejection rejection_for(std::size_t layer, const Refusal& refusal) const;
   void leave_canaries(const ConfigView& view, const Canaries& allowed);
   void run(Offer offer);
+  std::vector<ConfigLayer> values_of(const Offer& offer) const;
   std::optional<SnapshotBuilder::Failure> install(const Offer& offer);  // validates it and makes it current
   static std::vector<Layer> make_layers(const ReloaderHooks& hooks);
 

@@ -11,12 +11,7 @@ inline namespace v1 {
 namespace internal::config {
 namespace {
 
-// If "config/orders/eu/" is a layer too, its keys are not also settings of "config/orders/".
-bool belongs_to_inner_layer(const std::vector<ConfigLayer>& layers, const ConfigLayer& layer, const std::string& name) {
-  return std::ranges::any_of(layers, [&](const ConfigLayer& other) {
-    return other.prefix.size() > layer.prefix.size() && (layer.prefix + name).starts_with(other.prefix);
-  });
-}
+constexpr const char* kWrongKeyRemedy = "; add that key to the identity file, or publish the value for one that it has";
 
 tl::unexpected<Error> at_key(const Origin& origin, Error error) {
   error.message.insert(0, key_of(origin) + ": ");
@@ -24,15 +19,16 @@ tl::unexpected<Error> at_key(const Origin& origin, Error error) {
 }
 
 // Names are in order, so NAME precedes NAME.age.
-Status add_layer(SetContent& content, const std::vector<ConfigLayer>& layers, const ConfigLayer& layer,
-                 const std::vector<AgeIdentity>& identities) {
-  for (const auto& [name, text] : layer.values) {
-    if (belongs_to_inner_layer(layers, layer, name)) continue;
-    const Origin origin{layer.prefix, name};
+Status add_layer(SetContent& content, const std::vector<std::string>& prefixes, std::size_t rank,
+                 const ConfigMap& values, const std::vector<AgeIdentity>& identities) {
+  for (const auto& [name, text] : values) {
+    if (belongs_to_inner_layer(prefixes, prefixes[rank], name)) continue;
+    const Origin origin{prefixes[rank], name, rank};
     const auto plain_name = identities.empty() || is_ordinary_age(text) ? std::nullopt : name_without_age(name);
     auto plain = plain_name ? age_decrypt(text, identities) : Result<std::string>(text);
     if (!plain) {
-      const ErrorText problem = "cannot decrypt it: " + plain.error().message;
+      const ErrorText problem = "cannot decrypt it: " + plain.error().message +
+                                (plain.error().code == Code::kPermissionDenied ? kWrongKeyRemedy : "");
       Error error = invalid(problem).value();
       error.code = plain.error().code;
       return at_key(origin, std::move(error));
@@ -56,7 +52,8 @@ Result<std::string> effective_text(const std::string& name, const std::vector<So
   }
   auto text = merge_texts(*format, name, sources);
   if (text) return text;
-  const Origin origin = *origin_of(text.error());
+  const Origin* const faulty = origin_of(text.error());
+  const Origin origin = faulty != nullptr ? *faulty : sources.back().origin;
   return at_key(origin, std::move(text.error()));
 }
 
@@ -68,8 +65,11 @@ Result<ConfigSet> merge_layers(const std::vector<ConfigLayer>& layers, Revision 
   namespace config = internal::config;
   auto content = std::make_shared<config::SetContent>();
   content->slash_optional = !layers.empty() && !layers.back().prefix.ends_with('/');
-  for (const ConfigLayer& layer : layers) {
-    if (auto added = config::add_layer(*content, layers, layer, identities); !added) return fail(added.error());
+  std::vector<std::string> prefixes(layers.size());
+  std::ranges::transform(layers, prefixes.begin(), &ConfigLayer::prefix);
+  for (std::size_t i = 0; i < layers.size(); ++i) {
+    if (auto added = config::add_layer(*content, prefixes, i, layers[i].values, identities); !added)
+      return fail(added.error());
   }
   for (const auto& [name, sources] : content->sources) {
     auto text = config::effective_text(name, sources);

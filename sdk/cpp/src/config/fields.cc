@@ -64,9 +64,22 @@ void for_each_name(const SetContent& content, const std::string& prefix, const V
   }
 }
 
-bool has_names_below(const Setting& at) {
-  const auto first = at.content().values.lower_bound(at.below());
-  return first != at.content().values.end() && first->first.starts_with(at.below());
+// Zero if there is no such name.
+std::size_t precedence_of(const SetContent& content, std::string_view name) {
+  if (content.find(name) == content.values.end()) return 0;
+  const Origin* const origin = content.position_of(name).origin;
+  return origin != nullptr ? origin->rank + 1 : 1;
+}
+
+// A single value hides the names below it that come from lower layers, and with `wins_ties` those of its own.
+bool has_names_below(const Setting& at, bool wins_ties = false) {
+  const std::size_t needed = at.is_root ? 0 : precedence_of(at.content(), at.path) + (wins_ties ? 1 : 0);
+  bool found = false;
+  for_each_name(at.content(), at.below(), [&](std::string_view name) {
+    found = precedence_of(at.content(), at.below().append(name)) >= needed;
+    return !found;
+  });
+  return found;
 }
 
 Setting part_of(const Setting& parent, std::string_view name) {
@@ -81,7 +94,8 @@ Setting part_of(const Setting& parent, std::string_view name) {
 
 bool is_present(const Setting& at, Shape shape) {
   if (at.content().nested) return at.node != nullptr;
-  return at.content().find(at.path) != at.content().values.end() || (is_nested(shape) && has_names_below(at));
+  if (at.content().find(at.path) != at.content().values.end()) return true;
+  return shape == Shape::kListOfValues ? has_numbered_values(at) : is_nested(shape) && has_names_below(at);
 }
 
 // Counts as reading it. Nothing for a collection, unless it is a list of scalars.
@@ -195,7 +209,7 @@ Status read_root(const ConfigSet& set, const std::function<Status(const Setting&
 }
 
 Status read_text(const Setting& at, Shape shape, const std::function<Status(std::string_view)>& read) {
-  if (auto fits = config::check_shape(at, shape == Shape::kValueOrList); !fits) return fits;
+  if (auto fits = config::check_shape(at, shape != Shape::kValue); !fits) return fits;
   const auto text = config::take_text(at);
   if (!text) return config::setting_error({}, at.path, "expected a single value, but found names below it");
   const Status done = read(*text);
@@ -238,6 +252,7 @@ Status read_entries(const Setting& at, Shape of_entries, const ReadPart& read) {
     }
     return {};
   }
+  if (!config::has_names_below(at)) return {};
   for (const std::string_view key : config::names_below(at, of_entries)) {
     if (at.content().document && config::is_nested(of_entries))
       return config::setting_error({}, at.path, "needs a format that nests, because the keys of a map may have dots");
@@ -246,11 +261,17 @@ Status read_entries(const Setting& at, Shape of_entries, const ReadPart& read) {
   return {};
 }
 
+bool has_numbered_values(const Setting& at) {
+  const auto is_number = [](std::string_view name) { return parse_uint(name).has_value(); };
+  return !at.content().nested && config::has_names_below(at, true) &&
+         std::ranges::all_of(config::names_below(at, Shape::kValue), is_number);
+}
+
 Status read_items(const Setting& at, Shape of_items, const ReadPart& read) {
   const bool is_text = at.node != nullptr ? !at.node->is_collection() : !config::has_names_below(at);
   if (is_text && of_items != Shape::kMapping) return config::read_split_items(at, read);
   if (auto fits = config::check_is_collection(at, config::Value::Kind::kList); !fits) return fits;
-  if (at.node == nullptr) return config::read_numbered_items(at, read);
+  if (at.node == nullptr) return is_text ? Status() : config::read_numbered_items(at, read);
   config::mark_read(at.set, *at.node);
   (void)at.set.find(at.path);  // a list of scalars has one name
   for (std::size_t i = 0; i < at.node->items.size(); ++i) {

@@ -19,6 +19,9 @@ class LastGoodConfig {
   LastGoodConfig(Core& core, const ReloaderHooks& hooks) : core_(core), hooks_(hooks), layers_(layers_of(hooks)) {}
 
   void set(const ConfigOffer& offer);  // writes the file unless the offer is from there, or has the same values
+  // `running` has a canary. The other layers' releases still count, provided that the keys below it are known to be
+  // good.
+  void set_below_canaries(const ConfigOffer& live, const ConfigOffer& running);
   Result<ConfigOffer> get() const { return offer_ ? *offer_ : load(); }
   // kNotFound: there is no file. kInvalidArgument: it holds another prefix. kFailedPrecondition: it lacks a layer.
   Result<ConfigOffer> load() const;
@@ -34,6 +37,7 @@ class LastGoodConfig {
     bool followed_since = false;  // without a reset of the history
   };
 
+  bool has_keys(std::size_t layer, const releases::Values& values) const;
   Former former(const ConfigView& view, std::size_t layer, const std::optional<ConfigOffer>& running) const;
   bool history_has(std::size_t layer, const Former& former) const;
   void save(const ConfigOffer& offer) const;

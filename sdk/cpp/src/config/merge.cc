@@ -11,6 +11,8 @@
 namespace conclave::inline v1::internal::config {
 namespace {
 
+bool is_written_null(const Value& value) { return value.is(Value::Kind::kNull) && !value.text.empty(); }
+
 void lay_over(Value& lower, Value upper) {
   if (upper.is(Value::Kind::kNull) && upper.text.empty()) return;  // its members are probably commented out
   if (!lower.is(Value::Kind::kMapping) || !upper.is(Value::Kind::kMapping)) {
@@ -22,7 +24,9 @@ void lay_over(Value& lower, Value upper) {
   for (Value::Member& member : upper.members) {
     while (below != lower.members.end() && below->first < member.first) merged.push_back(std::move(*below++));
     if (below != lower.members.end() && below->first == member.first) {
-      lay_over(merged.emplace_back(std::move(*below++)).second, std::move(member.second));
+      lay_over(below->second, std::move(member.second));
+      if (!is_written_null(below->second)) merged.push_back(std::move(*below));
+      ++below;
     } else {
       merged.push_back(std::move(member));
     }
@@ -54,6 +58,17 @@ Result<std::string> effective_lines(const DocumentFormat& format, std::string_vi
 
 }  // namespace
 
+bool belongs_to_inner_layer(const std::vector<std::string>& layers, const std::string& layer, const std::string& name) {
+  return std::ranges::any_of(layers, [&](const std::string& other) {
+    return other.size() > layer.size() && (layer + name).starts_with(other);
+  });
+}
+
+bool has_own_keys(const std::vector<std::string>& layers, const std::string& layer, const ConfigMap& values) {
+  return std::ranges::any_of(values,
+                             [&](const auto& value) { return !belongs_to_inner_layer(layers, layer, value.first); });
+}
+
 bool is_ordinary_age(std::string_view value) { return parse_double(value) || parse_duration(value); }
 
 Result<Value> merge_trees(const DocumentFormat& format, std::string_view name, const std::vector<Source>& sources,
@@ -62,8 +77,12 @@ Result<Value> merge_trees(const DocumentFormat& format, std::string_view name, c
   for (const Source& source : sources) {
     auto tree = read_file(format, name, source.text, limits, &source.origin);
     if (!tree) return tree;
+    if (&source == &sources.front()) {
+      merged = std::move(*tree);
+      continue;
+    }
     // A lost colon turns a YAML mapping into one text, which must neither hide the other layers nor vanish below them.
-    if (&source != &sources.front() && merged.is(Value::Kind::kMapping) != tree->is(Value::Kind::kMapping))
+    if (merged.is(Value::Kind::kMapping) != tree->is(Value::Kind::kMapping))
       return fail(check_is_mapping(merged.is(Value::Kind::kMapping) ? *tree : merged).error());
     lay_over(merged, std::move(*tree));
   }

@@ -14,8 +14,9 @@ constexpr std::size_t kPieceBytesMax = 8;
 
 using Pieces = std::unordered_set<std::string_view>;
 
+bool in_word(char c) { return is_alphanumeric(c) || static_cast<unsigned char>(c) >= 0x80; }
+
 bool is_word_boundary(std::string_view text, std::size_t at) {
-  const auto in_word = [](char c) { return is_alphanumeric(c) || static_cast<unsigned char>(c) >= 0x80; };
   return at == 0 || at == text.size() || !in_word(text[at - 1]) || !in_word(text[at]);
 }
 
@@ -29,7 +30,7 @@ void for_each_piece(std::string_view text, const Visit& visit) {
     if (longest.size() == kPieceBytesMax) visit(at, longest);
     if (!is_word_boundary(text, at)) continue;
     for (std::size_t size = kPieceBytesMin; size <= std::min(longest.size(), kPieceBytesMax - 1); ++size) {
-      if (is_word_boundary(text, at + size) && std::ranges::any_of(longest.substr(0, size), is_alphanumeric))
+      if (is_word_boundary(text, at + size) && std::ranges::any_of(longest.substr(0, size), in_word))
         visit(at, longest.substr(0, size));
     }
   }

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <exception>
+#include <filesystem>
 #include <utility>
 
+#include "config/config_source.h"
+#include "config/merge.h"
 #include "config/secret_mask.h"
 #include "config/text.h"
 #include "runtime/exception_type.h"
@@ -12,23 +15,35 @@ namespace conclave::inline v1::internal {
 
 Result<bool> SnapshotBuilder::read_identities() {
   if (hooks_.identity_file.empty()) return false;
-  auto identities = read_age_identities(hooks_.identity_file);
-  if (identities) {
-    identity_problem_.clear();
-    return std::exchange(identities_, *identities) != *identities;
+  const bool is_first = identities_.empty();
+  if (std::error_code ignored; !is_first && std::filesystem::is_other(hooks_.identity_file, ignored))
+    return false;  // a pipe can be read only once
+  CallOptions wait = hooks_.call;
+  wait.timeout = is_first ? wait.timeout.value_or(core_.call_timeout()) : std::chrono::milliseconds(0);
+  std::string problem;
+  auto identities = read_age_identities(hooks_.identity_file, wait, &problem);
+  if (!identities && is_first) {
+    const Code code = identities.error().code == Code::kCancelled ? Code::kCancelled : Code::kInvalidArgument;
+    return fail(code, "identity_file: " + identities.error().message);
   }
-  const std::string problem = "identity_file: " + identities.error().message;
-  if (identities_.empty()) return fail(Code::kInvalidArgument, problem);
-  if (std::exchange(identity_problem_, problem) != problem) {
-    core_.log(LogLevel::kWarning,
-              "configuration " + config::quote(hooks_.prefix) + ": " + problem + "; its previous keys stay in use");
-  }
-  return false;
+  if (!identities) problem = identities.error().message + "; its previous keys stay in use";
+  if (std::exchange(identity_problem_, problem) != problem && !problem.empty()) warn_of_identities(problem);
+  return identities && std::exchange(identities_, *identities) != *identities;
+}
+
+void SnapshotBuilder::warn_if_locked_out(const std::vector<ConfigLayer>& running) const {
+  if (const auto set = merge_layers(running, {}, identities_); !set)
+    warn_of_identities("the new keys do not open the settings in use, so a restart would fail: " + set.error().message);
+}
+
+void SnapshotBuilder::warn_of_identities(const std::string& problem) const {
+  core_.log(LogLevel::kWarning, "configuration " + config::quote(hooks_.prefix) + ": identity_file: " + problem);
 }
 
 tl::expected<std::shared_ptr<const void>, SnapshotBuilder::Failure> SnapshotBuilder::build(
     std::vector<ConfigLayer> layers, Revision revision, ViewSource source, std::uint64_t resets) {
   if (source == ViewSource::kServer) warn_of_empty(layers);
+  if (identities_.empty()) warn_of_encrypted(layers);
   const bool plain = layers.size() == 1 && identities_.empty();
   const auto set = plain ? config::set_below(hooks_.prefix, std::move(layers.front().values), revision)
                          : merge_layers(layers, revision, identities_);
@@ -39,18 +54,21 @@ tl::expected<std::shared_ptr<const void>, SnapshotBuilder::Failure> SnapshotBuil
   auto built = call_build(*set, source, resets, failure.thrown);
   if (!built) {
     failure.why = config::without_secrets(std::move(built.error()), config::SetAccess::content(*set));
+    failure.why = config::without_secrets(std::move(failure.why), config::SetAccess::content(current_set_));
     const config::Origin* const origin = config::origin_of(failure.why);
     const std::string layer = origin != nullptr ? origin->layer : hooks_.prefix;
     failure.why.message.insert(0, layer + (config::is_alphanumeric(layer.back()) ? ": " : ""));
     return tl::unexpected(std::move(failure));
   }
-  if (!identities_.empty()) with_secrets_ = *set;
+  if (!identities_.empty()) previous_set_ = std::exchange(current_set_, *set);
   warn_of_unread(*set);
   return std::move(*built);
 }
 
 std::string SnapshotBuilder::mask_secrets(std::string message) const {
-  return config::mask_secrets(std::move(message), config::SetAccess::content(with_secrets_));
+  for (const ConfigSet* set : {&current_set_, &previous_set_})
+    message = config::mask_secrets(std::move(message), config::SetAccess::content(*set));
+  return message;
 }
 
 // An exception from the application's code rejects the set.
@@ -72,7 +90,7 @@ Result<std::shared_ptr<const void>> SnapshotBuilder::call_build(const ConfigSet&
 void SnapshotBuilder::warn_of_empty(const std::vector<ConfigLayer>& layers) {
   const std::vector<std::string> reported = std::exchange(empty_, {});
   for (const ConfigLayer& layer : layers) {
-    if (!layer.values.empty()) continue;
+    if (config::has_own_keys(layers_of(hooks_), layer.prefix, layer.values)) continue;
     empty_.push_back(layer.prefix);
     if (layers.size() == 1) {
       core_.log(LogLevel::kWarning, "configuration: there are no keys below the prefix " + config::quote(layer.prefix) +
@@ -82,6 +100,17 @@ void SnapshotBuilder::warn_of_empty(const std::vector<ConfigLayer>& layers) {
                                         config::quote(layer.prefix) + " has no keys; if it should, check its spelling");
     }
   }
+}
+
+void SnapshotBuilder::warn_of_encrypted(const std::vector<ConfigLayer>& layers) {
+  std::string key;
+  for (const ConfigLayer& layer : layers) {
+    for (const auto& [name, value] : layer.values) {
+      if (name_without_age(name) && is_age_file(value)) key = layer.prefix + name;
+    }
+  }
+  if (std::exchange(encrypted_, key) == key || key.empty()) return;
+  warn_of_identities("not set, so " + config::printable(key, config::kPathBytesMax) + " stays encrypted");
 }
 
 void SnapshotBuilder::warn_of_unread(const ConfigSet& set) {

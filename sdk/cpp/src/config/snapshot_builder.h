@@ -31,20 +31,26 @@ class SnapshotBuilder {
   tl::expected<std::shared_ptr<const void>, Failure> build(std::vector<ConfigLayer> layers, Revision revision,
                                                            ViewSource source, std::uint64_t resets);
 
-  std::string mask_secrets(std::string message) const;  // those of the last snapshot
+  void warn_if_locked_out(const std::vector<ConfigLayer>& running) const;  // after a change of the identities
+  std::string mask_secrets(std::string message) const;                     // those of the last two snapshots
 
  private:
   Result<std::shared_ptr<const void>> call_build(const ConfigSet& set, ViewSource source, std::uint64_t resets,
                                                  std::string& thrown) const;
+  void warn_of_identities(const std::string& problem) const;
   void warn_of_empty(const std::vector<ConfigLayer>& layers);
+  void warn_of_encrypted(const std::vector<ConfigLayer>& layers);
   void warn_of_unread(const ConfigSet& set);
 
   Core& core_;
   const ReloaderHooks& hooks_;
   std::vector<AgeIdentity> identities_;
-  ConfigSet with_secrets_;  // the last snapshot's set, if there is an identity
+  // With an identity, the sets of the last snapshot and of the one before, which on_change gets too.
+  ConfigSet current_set_;
+  ConfigSet previous_set_;
   // As last logged.
   std::string identity_problem_;
+  std::string encrypted_;
   std::vector<std::string> empty_;
   std::vector<std::string> unread_;
 };

@@ -185,6 +185,23 @@ TEST_F(ConfigLayers, ALostLayerIsNotSkippedButADeletedOneIsEmpty) {
   EXPECT_TRUE(reaches(reloader, {0, 3}));
 }
 
+TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {
+  put("common/app.yaml", "pool: {shared: 1}");
+  put("common/eu/app.yaml", "pool: {own: 2}");
+  const Reloader reloader = start(options("common/eu/"));
+  server.kill();
+  server.replace();
+  server.start();
+  client = server.client();
+  for (const char* own : {"3", "4", "5"}) put("common/eu/app.yaml", std::string("pool: {own: ") + own + "}");
+  EXPECT_TRUE(rejections.gets("common/: the prefix no longer has any keys"));
+  put("common/app.yaml", "pool: {shared: 4}");
+  EXPECT_TRUE(reaches(reloader, {4, 5}));
+  EXPECT_THAT(log.text(), Not(HasSubstr("has no keys")));
+  (void)client.del("common/app.yaml").or_throw();
+  EXPECT_TRUE(reaches(reloader, {0, 5}) && log.gets("the layer \"common/\" has no keys"));
+}
+
 TEST_F(ConfigLayers, TheCacheFileHasAllLayersAndOnlyEncryptedSecrets) {
   put("common/app.yaml", "pool: {shared: 1}");
   put("orders/app.yaml.age", encrypted(std::string("password: ") + kSecret));
@@ -247,6 +264,22 @@ TEST_F(ConfigLayers, ABadCanaryLeavesThatOfAnotherLayerAlone) {
   EXPECT_TRUE(reaches(reloader, {1, 3}));
 }
 
+TEST_F(ConfigLayers, AReleaseDuringAnotherLayersCanaryBecomesTheLastGoodOne) {
+  (void)publish(common, {{"app.yaml", "pool: {shared: 1}"}});
+  (void)publish(orders, {{"app.yaml", "pool: {own: 1}"}});
+  auto config = options();
+  config.cache_file = cache;
+  const Reloader reloader = start_reporting(config);
+  EXPECT_EQ(roll_out(common, "pool: {shared: 2}", true).outcome, RolloutOutcome::kApplied);
+  EXPECT_EQ(roll_out(orders, "pool: {own: 2}").outcome, RolloutOutcome::kApplied);
+  const auto cached = internal::read_config(cache, "orders/").or_throw();
+  EXPECT_EQ(cached.values.at("app.yaml"), "pool: {own: 2}");
+  EXPECT_EQ(cached.inherited.at("common/").at("app.yaml"), "pool: {shared: 1}");
+  EXPECT_EQ(roll_out(orders, "pool: {own: 100}").outcome, RolloutOutcome::kFailed);
+  (void)common.abort().or_throw();
+  EXPECT_TRUE(reaches(reloader, {1, 2}));
+}
+
 TEST_F(ConfigLayers, ABadReleaseIsNotBlamedOnAnotherLayer) {
   (void)publish(common, {{"app.yaml", "pool: {shared: 1}"}});
   (void)publish(orders, {{"app.yaml", "pool: {own: 1}"}});
@@ -289,6 +322,31 @@ TEST_F(ConfigLayers, NoMessageQuotesASecret) {
   EXPECT_THAT(log.text() + rejections.text() + reports, Not(HasSubstr("s3cret")));
 }
 
+TEST_F(ConfigLayers, NoMessageQuotesThePreviousSecret) {
+  const std::string chinese = "\xE5\xAF\x86\xE7\xA0\x81";
+  put("orders/app.yaml.age", encrypted(std::string("password: ") + kSecret));
+  auto config = options();
+  config.identity_file = testing::identity_path();
+  config.validate = [&](const Settings& settings) -> Status {
+    if (settings.own == 0) return {};
+    return fail(Code::kInvalidArgument, std::string("cannot replace ") + kSecret + " with " + settings.password);
+  };
+  config.on_change = [](const auto& before, const auto&) { throw std::runtime_error("was " + before->value.password); };
+  const Reloader reloader = start(config);
+  put("orders/app.yaml.age", encrypted("pool: {own: 1}\npassword: " + chinese));
+  EXPECT_TRUE(log.gets("cannot replace <secret> with <secret>"));
+  put("orders/app.yaml.age", encrypted("password: next"));
+  EXPECT_TRUE(log.gets("was <secret>"));
+  EXPECT_THAT(log.text() + rejections.text(), Not(HasSubstr("s3cret")));
+}
+
+TEST_F(ConfigLayers, ASecretWithoutAnIdentityGetsAWarning) {
+  put("common/app.yaml", "password: plain");
+  put("common/app.yaml.age", encrypted("password: new"));
+  EXPECT_EQ(start(options()).snapshot()->value.password, "plain");
+  EXPECT_TRUE(log.gets("identity_file: not set, so common/app.yaml.age stays encrypted"));
+}
+
 TEST_F(ConfigLayers, AWrongKeyIsARejectionUntilTheIdentityFileHasTheRightOne) {
   put("orders/app.yaml", "password: old");
   auto config = options();
@@ -306,6 +364,8 @@ TEST_F(ConfigLayers, AWrongKeyIsARejectionUntilTheIdentityFileHasTheRightOne) {
   put("orders/app.yaml.age", encrypted("password: newer"));
   EXPECT_TRUE(reaches(reloader, {.password = "newer"}));
   EXPECT_TRUE(log.gets("its previous keys stay in use"));
+  std::ofstream(config.identity_file) << kOtherIdentity << "AGE-SECRET-KEY-1TYPO";
+  EXPECT_TRUE(log.gets("line 2 is no valid private key") && log.gets("so a restart would fail: orders/app.yaml.age"));
 }
 
 using ConfigLayerRoles = LayersTest;

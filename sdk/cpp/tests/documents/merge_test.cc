@@ -43,7 +43,7 @@ TEST(MergeLayers, AKeyReplacesThatOfALowerLayer) {
 TEST(MergeLayers, MappingsMergeWhileListsAndScalarsReplace) {
   EXPECT_EQ(merged_text("a.YML", "db: {host: a, port: 1}\nlist: [1, 2]\ngone: {a: 1}\nkept: {a: 1}\nversion: 1.10",
                         "db: {port: '2'}\nlist: [3]\ngone: null\nkept:\n"),
-            "db:\n  host: a\n  port: \"2\"\ngone: null\nkept:\n  a: 1\nlist:\n  - 3\nversion: 1.10\n");
+            "db:\n  host: a\n  port: \"2\"\nkept:\n  a: 1\nlist:\n  - 3\nversion: 1.10\n");
   EXPECT_EQ(merged_text("a.toml", "day = 2027-01-04\n[db]\nrate = 1.0\nport = 1\n[[peer]]\na = 1", "db.port = 2"),
             "day = 2027-01-04\npeer = [{a = 1}]\n\n[db]\nport = 2\nrate = 1.0\n");
   EXPECT_EQ(values_of(read_env(merged_text(".env", "A='one\ntwo'\nB=\"1\n2\"\nC=3", "export B=2"))),
@@ -91,6 +91,7 @@ TEST(MergeLayers, AMalformedDocumentIsNamedWithItsLayer) {
               StartsWith("orders/a.yaml: line 1, column 1: expected a mapping"));
   EXPECT_THAT(error_of(merged({{"a.yaml", "a 1"}}, {{"a.yaml", "a: 2"}})), StartsWith("common/a.yaml: line 1"));
   EXPECT_THAT(error_of(merged({{"a.yaml", "a: 1"}}, {{"a.yaml", "\n"}})), StartsWith("orders/a.yaml: "));
+  EXPECT_THAT(error_of(merged({{"a.yaml", "--- !!null"}}, {{"a.yaml", "a: 1"}})), StartsWith("common/a.yaml: "));
 }
 
 TEST(MergeLayers, EffectiveValuesNameTheirLayer) {

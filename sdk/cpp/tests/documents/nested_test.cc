@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "conclave/config_layers.h"
 #include "conclave/toml.h"
 #include "conclave/yaml.h"
 #include "sdk/cpp/tests/support/test_documents.h"
@@ -29,6 +30,7 @@ struct Settings {
   std::map<std::string, int> limits = {};
   std::map<std::string, std::vector<Peer>> pools = {};
   std::vector<int> ports = {};
+  std::vector<std::string> hosts = {};
   bool operator==(const Settings&) const = default;
 };
 
@@ -41,7 +43,8 @@ Fields<Settings> fields() {
       .optional("upstreams", &Settings::upstreams, peer)
       .optional("limits", &Settings::limits)
       .optional("pools", &Settings::pools, peer)
-      .optional("ports", &Settings::ports, between(1, 65535));
+      .optional("ports", &Settings::ports, between(1, 65535))
+      .optional("hosts", &Settings::hosts);
 }
 
 Result<Settings> bind(const ConfigSet& set) {
@@ -97,6 +100,21 @@ TEST(NestedFields, MissingCollectionsKeepTheirDefaultsAndEmptyOnesDoNot) {
   const Settings emptied{.listeners = {}, .upstreams = {}};
   EXPECT_EQ(from_yaml("listeners: []\nupstreams: {}").or_throw(), emptied);
   EXPECT_EQ(from({{"listeners", ""}, {"upstreams", "\n"}}).or_throw(), emptied);
+}
+
+TEST(NestedFields, AListOfValuesMayHaveNumberedKeys) {
+  EXPECT_THAT(from({{"hosts/1", "a,b"}, {"hosts/0", "c"}}).or_throw().hosts, ElementsAre("c", "a,b"));
+  EXPECT_THAT(from({{"hosts", "a,b"}, {"hosts/0", "c"}}).or_throw().hosts, ElementsAre("a", "b"));
+  EXPECT_THAT(from({{"hosts/timeout", "1s"}}).or_throw().hosts, IsEmpty());
+}
+
+TEST(NestedFields, TheHigherLayerDecidesBetweenAValueAndTheKeysBelowIt) {
+  const ConfigLayer parts{"a/", {{"hosts/0", "a"}, {"ports/0", "1"}, {"listeners/0/host", "a"}, {"limits/a", "1"}}};
+  const ConfigLayer single{"b/", {{"hosts", "b"}, {"ports", "2"}, {"listeners", ""}, {"limits", ""}}};
+  EXPECT_EQ(bind(merge_layers({parts, single}).or_throw()).or_throw(),
+            (Settings{.listeners = {}, .ports = {2}, .hosts = {"b"}}));
+  EXPECT_EQ(bind(merge_layers({single, parts}).or_throw()).or_throw(),
+            (Settings{.listeners = {{"a"}}, .limits = {{"a", 1}}, .ports = {1}, .hosts = {"a"}}));
 }
 
 TEST(NestedFields, MapKeysThatSpellAnotherPathStayApart) {

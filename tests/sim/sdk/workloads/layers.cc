@@ -40,6 +40,12 @@ Values live_at(const History& history, std::size_t layer, std::int64_t revision)
   return values;
 }
 
+Parts all_live_at(const History& history, std::int64_t revision) {
+  Parts parts;
+  for (std::size_t layer = 0; layer < kLayers.size(); ++layer) parts[layer] = live_at(history, layer, revision);
+  return parts;
+}
+
 releases::StateRecord state_at(const History& history, std::size_t layer, std::int64_t revision) {
   const Change* state = history.find(releases::Keys(kLayers[layer]).state(), revision);
   return state != nullptr ? releases::decode_state(state->value).or_throw() : releases::StateRecord{};
@@ -140,7 +146,7 @@ class LayersWorkload final : public Workload {
     std::string id = {};
     std::shared_ptr<const Reloader::Snapshot> last = nullptr;
     Seen current = {};                 // before the first snapshot, the content of the cache file
-    std::vector<Seen> fallbacks = {};  // the last snapshot without a canary, and all later ones
+    std::vector<Seen> fallbacks = {};  // the last snapshot without a canary, and all later ones with and without theirs
 
     bool adopts() const { return !labels.empty(); }
   };
@@ -280,7 +286,11 @@ class LayersWorkload final : public Workload {
         continue;
       }
       for (const std::size_t layer : seen.canaries) sim_.journal.count(std::string("canary of ") + kLayers[layer]);
-      if (seen.canaries.empty()) reader.fallbacks.clear();
+      if (seen.canaries.empty()) {
+        reader.fallbacks.clear();
+      } else {
+        reader.fallbacks.push_back({merged(all_live_at(history, revision)), revision});
+      }
       reader.current = reader.fallbacks.emplace_back(std::move(seen));
       return;
     }
