@@ -86,7 +86,8 @@ class Secrets(PrefixTest):
         for argument in (SECRET, f"={SECRET}", f"{SECRET}==", "token="):
             self.assertIn("KEY=VALUE", self.refused_quietly(128, "--set", argument, *self.encrypt))
         self.assertIn("needs --set", self.refused_quietly(6, f"token={SECRET}", *self.encrypt))
-        self.assertIn("secret is empty", self.refused_quietly(1, self.file("token", "\n"), *self.encrypt))
+        for blank in "\n", "\r\n".encode("utf-16").decode(errors="surrogateescape"):
+            self.assertIn("secret is empty", self.refused_quietly(1, self.file("token", blank), *self.encrypt))
         for recipient in ("", SECRET, self.public[:-1]):
             self.assertIn("public key", self.refused_quietly(128, "--set", f"token={SECRET}", "--encrypt-to", recipient))
         self.assertIn("no public key", self.refused_quietly(3, "--set", "a=b", "--encrypt-to", self.file("none", "# a\n")))
@@ -100,6 +101,26 @@ class Secrets(PrefixTest):
             self.assertIn("not an age file", self.refused_quietly(1, "--set", f"token.age={SECRET}", *options))
         appended = self.age_file("token.age", "-a").read_text() + SECRET
         self.assertIn("corrupt", self.refused_quietly(1, self.file("token.age", appended)))
+
+    def test_plain_text_does_not_replace_an_encrypted_value(self):
+        self.config("publish", "--set", "token=first", *self.encrypt)
+        self.assertIn("the new value is plain text", self.refused_quietly(1, "--set", f"token.age={SECRET}"))
+        self.assertEqual(self.opened("token.age"), "first")
+
+    def test_a_secret_that_reloaders_cannot_use_gets_a_warning(self):
+        for name, text, expected in (("a.yaml", f"a: 1\nb: !{SECRET} x", "need quotes"), ("a.env", f"A=1\nB=${{{SECRET}", "need quotes"),
+                                     ("b.yaml", f"db:\n  {SECRET}:\n", "has no value")):
+            warning = self.warnings("publish", self.file(name, text), *self.encrypt)
+            self.assertRegex(warning, f"{name}: line 2: .*{expected}")
+            self.assertNotIn(SECRET, warning)
+
+    def test_a_rollback_names_the_secrets_that_it_undoes(self):
+        self.config("publish", "--set", "a=1")
+        for password in ("first", "second"):
+            self.config("publish", "--set", f"token={password}", *self.encrypt)
+        self.assertIn("token.age: the rollback replaces this secret", self.warnings("rollback", 2))
+        self.assertIn("token.age: the rollback removes this secret", self.warnings("rollback", 1))
+        self.assertEqual(self.warnings("rollback", 3), "")
 
     def test_plain_text_in_the_history_is_reported(self):
         self.config("publish", "--set", f"old.env=PASSWORD={SECRET}", "--set", "app.yaml=pin: 1234\nsize: 8\ntls: true")

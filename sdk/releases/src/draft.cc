@@ -54,6 +54,15 @@ Status check_base(const Store& store, const Draft& draft, const EditBase& base) 
   return {};
 }
 
+// The old password may no longer work.
+void warn_of_reverted_secrets(EditCheck& check) {
+  for (const ConfigChange& change : check.changes) {
+    if (!is_encrypted(change.name, change.before.value_or(""))) continue;
+    const std::string effect = change.after ? "replaces" : "removes";
+    check.warnings.push_back({.name = change.name, .message = "the rollback " + effect + " this secret"});
+  }
+}
+
 Status add_secret_findings(const Store& store, const ConfigEdit& edit, const EncryptedEdit& encrypted, Draft& draft) {
   EditCheck& check = draft.check;
   check.problems.insert(check.problems.begin(), encrypted.problems.begin(), encrypted.problems.end());
@@ -61,6 +70,8 @@ Status add_secret_findings(const Store& store, const ConfigEdit& edit, const Enc
   for (const ConfigChange& change : check.changes) {
     if (!change.after && edit.encrypt_to.empty() && !edit.remove.contains(change.name) && is_encrypted(change))
       check.warnings.push_back({.name = change.name, .message = "this secret is removed, because it is not given"});
+    if (change.after && is_encrypted(change) && !is_age_file(*change.after))
+      check.problems.push_back({.name = change.name, .message = "is encrypted, but the new value is plain text"});
   }
   if (encrypted.secrets.empty() || !check.problems.empty()) return {};
   const auto exposed = find_exposed_secrets(store, draft.snapshot, encrypted.secrets);
@@ -123,8 +134,10 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
     problems.push_back(
         {.name = name, .message = "has a lease, so a running program may own it; set or remove it explicitly"});
   }
-  if (!options.rollback) {
-    if (auto checked = add_secret_findings(store, edit, *encrypted, draft); !checked) return fail(checked.error());
+  if (options.rollback) {
+    warn_of_reverted_secrets(draft.check);
+  } else if (auto checked = add_secret_findings(store, edit, *encrypted, draft); !checked) {
+    return fail(checked.error());
   }
   return draft;
 }

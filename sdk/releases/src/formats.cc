@@ -66,12 +66,16 @@ Result<config::Documents> read_documents(const Format& format, std::string_view 
   return documents;
 }
 
-Status check_loads(std::string_view name, std::string_view bytes) {
+Result<config::Value> load_as_reloader(std::string_view name, std::string_view bytes) {
   const auto id = config::format_id_of(name);
   const config::DocumentFormat* const format = id ? config::linked_format(*id) : nullptr;
   if (format == nullptr) return fail(Code::kUnimplemented, "the format is unknown");
-  const auto tree = config::read_file(*format, name, bytes, {}, nullptr);
-  return tree ? config::check_is_mapping(*tree) : fail(tree.error());
+  auto tree = config::read_file(*format, name, bytes, {}, nullptr);
+  if (const Status valid = tree ? config::check_is_mapping(*tree) : Status(); !valid) return fail(valid.error());
+  return tree;
 }
+
+// Windows PowerShell writes even an empty result as UTF-16.
+bool is_blank_file(std::string_view bytes) { return trim_value(config::decode_text(bytes).value_or("?")).empty(); }
 
 }  // namespace conclave::inline v1::internal::releases

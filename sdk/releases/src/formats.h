@@ -23,6 +23,8 @@ Result<config::Documents> read_documents(const Format& format, std::string_view 
                                          config::Warnings& warnings);
 
 // Fails if json_document() or its sibling, with the default limits, would reject the file whatever its fields are.
-Status check_loads(std::string_view name, std::string_view bytes);
+Result<config::Value> load_as_reloader(std::string_view name, std::string_view bytes);
+
+bool is_blank_file(std::string_view bytes);
 
 }  // namespace conclave::inline v1::internal::releases

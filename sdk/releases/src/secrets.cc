@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "conclave/fields.h"
+#include "formats.h"
 #include "validation.h"
 
 namespace conclave::inline v1 {
@@ -18,13 +19,36 @@ ConfigProblem position_only(ConfigProblem problem, const std::string& finding) {
   return problem;
 }
 
+const config::Value* find_missing_value(const config::Value& value) {
+  if (value.is(config::Value::Kind::kNull) && value.text.empty()) return &value;
+  for (const config::Value::Member& member : value.members) {
+    if (const config::Value* found = find_missing_value(member.second)) return found;
+  }
+  return nullptr;
+}
+
+// Only reloaders decrypt, and they read less than the syntax check accepts. An unset variable leaves "password:".
+void warn_unless_usable(const std::string& name, const std::string& plain, std::vector<ConfigProblem>& warnings) {
+  const auto warn = [&](std::uint32_t line, const char* message) {
+    warnings.push_back({.name = name, .message = message});
+    if (line != 0) warnings.back().line = static_cast<int>(line);
+  };
+  const auto tree = load_as_reloader(name, plain);
+  if (!tree) return warn(tree.error().detail.line, "a reloader cannot bind or merge this; does a value need quotes?");
+  if (const config::Value* missing = find_missing_value(*tree))
+    warn(missing->position.line, "a name has no value, so the plain or inherited one stays in effect");
+}
+
 void check_secret(const std::string& name, const std::string& plain, EncryptedEdit& result) {
-  if (trim_value(plain).empty())
+  if (is_blank_file(plain))
     return result.problems.push_back({.name = name, .message = "the secret is empty, as after a failed export"});
   if (plain.size() > kReleaseBytesMax) return;  // the release is refused for its size
   std::vector<ConfigProblem> warnings;
-  if (auto error = check_syntax(name, plain, warnings))
+  if (auto error = check_syntax(name, plain, warnings)) {
     result.problems.push_back(position_only(std::move(*error), "the syntax check failed"));
+  } else if (format_of(name) != nullptr) {
+    warn_unless_usable(name, plain, result.warnings);
+  }
   for (ConfigProblem& warning : warnings)
     result.warnings.push_back(position_only(std::move(warning), "a probable mistake, such as a repeated name"));
 }

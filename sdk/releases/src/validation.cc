@@ -45,7 +45,7 @@ std::optional<std::string> look_alike_problem(const std::string& text) {
 }
 
 std::optional<std::string> size_problem(const Values& values) {
-  if (values.empty()) return "the release would have no keys";
+  if (values.empty()) return "the release would have no keys; for no settings, publish a document with {}";
   if (values.size() > kReleaseKeysMax) {
     return "the release would have " + std::to_string(values.size()) + " keys; the limit is " +
            std::to_string(kReleaseKeysMax);
@@ -94,9 +94,6 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
   return {};
 }
 
-// Windows PowerShell writes even an empty result as UTF-16.
-bool is_blank_file(std::string_view bytes) { return trim_value(config::decode_text(bytes).value_or("?")).empty(); }
-
 // A new file may be blank. One that replaces settings is more often what a failed export has left.
 void refuse_emptied_files(EditCheck& check) {
   for (const ConfigChange& change : check.changes) {
@@ -118,8 +115,8 @@ void warn_of_unloadable_files(EditCheck& check) {
   for (const ConfigChange& change : check.changes) {
     if (!change.before || !change.after || std::ranges::count(check.problems, change.name, &ConfigProblem::name) != 0)
       continue;
-    const Status loads = check_loads(change.name, *change.after);
-    if (loads || !check_loads(change.name, *change.before)) continue;
+    const auto loads = load_as_reloader(change.name, *change.after);
+    if (loads || !load_as_reloader(change.name, *change.before)) continue;
     check.warnings.push_back(problem_from(change.name, loads.error()));
     check.warnings.back().message += "; a C++ reloader loads the live document, but would reject this one";
   }
