@@ -21,6 +21,12 @@
 namespace ctl {
 namespace {
 
+// As in the other config commands, "config/orders" must not cover "config/orders-eu/".
+std::string complete_sync_prefix(const std::string& prefix) {
+  const auto last = static_cast<unsigned char>(prefix.empty() ? '/' : prefix.back());
+  return last >= 0x80 || std::isalnum(last) != 0 ? prefix + '/' : prefix;
+}
+
 mode_t read_sync_mode(const Arguments& arguments) {
   const bool decrypts = arguments.given("identity");
   if (!arguments.given("mode")) {
@@ -88,6 +94,7 @@ conclave::ConfigOptions<bool> read_sync_source(const Arguments& arguments, const
   if (arguments.given("identity") && options.identity_file.empty())
     throw Failure(Exit::kBadArguments, "--identity must not be empty");
   if (arguments.given("inherits")) options.inherits = arguments.setting("inherits").values;
+  for (std::string& layer : options.inherits) layer = complete_sync_prefix(layer);
   // FileSync decides whether there may be no files, but only the reloader sees that one of several layers is lost.
   options.allow_empty = options.inherits.empty() || arguments.flag("allow-empty");
   if (!options.inherits.empty()) {
@@ -117,7 +124,8 @@ void sync_files_once(Context& context, FileSync& files, conclave::ConfigOptions<
     }
     return applied;
   };
-  const conclave::Client client = options.inherits.empty() ? context.client() : open_sync_client(context);
+  const bool is_plain = options.inherits.empty() && options.identity_file.empty();
+  const conclave::Client client = is_plain ? context.client() : open_sync_client(context);
   auto reloader = conclave::ConfigReloader<bool>::open(client, std::move(options));
   if (!reason.empty()) throw Failure(files.rejection_code(), reason);
   if (!reloader && rejected.stop_requested()) throw Failure(Exit::kError, unbound->get_future().get());
@@ -125,16 +133,14 @@ void sync_files_once(Context& context, FileSync& files, conclave::ConfigOptions<
 }
 
 void run_config_sync(Context& context, const Arguments& arguments) {
-  std::string prefix = arguments.positional[0];
+  const std::string prefix = complete_sync_prefix(arguments.positional[0]);
   if (prefix.empty() || arguments.positional[1].empty())
     throw Failure(Exit::kBadArguments, "PREFIX and DIR must not be empty");
-  // As in the other config commands, "config/orders" must not cover "config/orders-eu/".
-  const auto last = static_cast<unsigned char>(prefix.back());
-  if (last >= 0x80 || std::isalnum(last) != 0) prefix += '/';
   auto adoption = read_sync_adoption(arguments);
   conclave::ConfigOptions<bool> options = read_sync_source(arguments, prefix);
   const std::stop_token stop = context.stop();
   FileSync files({.prefix = prefix,
+                  .inherits = options.inherits,
                   .path = arguments.positional[1],
                   .command = read_reload_command(arguments, prefix),
                   .mode = read_sync_mode(arguments),

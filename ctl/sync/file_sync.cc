@@ -59,7 +59,7 @@ void FileSync::follow_path() {
   if (directory_)
     print_diagnostic("conclavectl: " + options_.path + " was moved, replaced or deleted; opening it again");
   directory_.reset();
-  auto opened = std::make_unique<SyncedDirectory>(options_.path, options_.prefix, options_.mode);
+  auto opened = std::make_unique<SyncedDirectory>(options_.path, options_.prefix, options_.inherits, options_.mode);
   if (!accepted_) {
     if (SyncFiles found = opened->accepted_files(); !found.empty()) accepted_ = std::move(found);
   } else if (!opened->shows(*accepted_)) {

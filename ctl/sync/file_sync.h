@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/config_set.h"
 #include "ctl/output/failure.h"
@@ -20,6 +21,7 @@ class FileSync {
  public:
   struct Options {
     std::string prefix;
+    std::vector<std::string> inherits;
     std::string path;
     std::optional<ReloadCommand> command;
     mode_t mode;

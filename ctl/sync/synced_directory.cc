@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <set>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -24,6 +25,7 @@ constexpr std::string_view kGenerationStem = "files-";
 constexpr const char* kAcceptedGeneration = "accepted";
 constexpr const char* kPendingMarker = "pending";
 constexpr const char* kPrefixRecord = "prefix";
+constexpr const char* kInheritsRecord = "inherits";
 
 // Whoever may read the files may enter their directories.
 mode_t directory_mode_for(mode_t file_mode) {
@@ -50,9 +52,11 @@ void collect_files(const Directory& directory, const std::string& below, SyncFil
 
 }  // namespace
 
-SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, mode_t file_mode)
+SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, std::vector<std::string> inherits,
+                                 mode_t file_mode)
     : path_(std::move(path)),
       prefix_(std::move(prefix)),
+      inherits_(std::move(inherits)),
       file_mode_(file_mode),
       directory_mode_(directory_mode_for(file_mode)),
       root_(create_sync_root(path_, directory_mode_)),
@@ -64,13 +68,7 @@ SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, mode_t fi
     if (errno == EWOULDBLOCK) throw Failure(Exit::kIo, path_ + " is in use by another config sync");
     throw io_failure("cannot lock " + path_);
   }
-  // A mistyped prefix may name another program's keys, which would replace all files.
-  const std::string owner = recorded_prefix().value_or(prefix_);
-  if (owner != prefix_ && !(accepted_files().empty() && visible_files().empty())) {
-    throw Failure(Exit::kIo, "the directory holds the files of the prefix \"" + escape(owner) + "\", not \"" +
-                                 escape(prefix_) + "\"; correct the prefix or, to replace the files, remove " +
-                                 state_.path(kPrefixRecord));
-  }
+  check_owner();
   adopt_mode();
   shown_before_ = state_.link_target(kCurrentGeneration);
   if (is_pending()) roll_back();
@@ -79,10 +77,10 @@ SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, mode_t fi
 // The state directory has the mode of the previous start, and the prefix record that of the first one.
 void SyncedDirectory::adopt_mode() {
   const mode_t previous = state_.mode(".");
-  if ((directory_mode_ & ~previous) != 0 && recorded_prefix())
+  if ((directory_mode_ & ~previous) != 0 && read_record(kPrefixRecord))
     warn("the files in " + path_ + " become readable by more users than before; check --mode");
   mode_changed_ = previous != directory_mode_ ||
-                  (recorded_prefix() && directory_mode_for(state_.mode(kPrefixRecord)) != directory_mode_);
+                  (read_record(kPrefixRecord) && directory_mode_for(state_.mode(kPrefixRecord)) != directory_mode_);
   if (root_.mode(".") == previous) links_.update_mode("");  // any other mode was chosen by the operator
   update_subdirectory_modes(visible_files());
   state_.set_mode(directory_mode_);
@@ -98,18 +96,41 @@ void SyncedDirectory::update_subdirectory_modes(const SyncFiles& files) const {
   for (const std::string& name : directories) links_.update_mode(name);
 }
 
-std::optional<std::string> SyncedDirectory::recorded_prefix() const {
-  if (state_.entry(kPrefixRecord) == Directory::Entry::kMissing) return std::nullopt;
-  return state_.read(kPrefixRecord);
+std::optional<std::string> SyncedDirectory::read_record(const std::string& name) const {
+  if (state_.entry(name) == Directory::Entry::kMissing) return std::nullopt;
+  return state_.read(name);
+}
+
+void SyncedDirectory::write_record(const std::string& name, const std::string& content) const {
+  if (read_record(name) == content) return;
+  const std::string scratch = name + ".new";
+  state_.remove(scratch);
+  state_.create_file(scratch, content, file_mode_);
+  if (::renameat(state_.descriptor(), scratch.c_str(), state_.descriptor(), name.c_str()) != 0)
+    throw io_failure("cannot write " + state_.path(name));
+}
+
+// A mistyped prefix may name another program's keys, which would replace all files. A mistyped layer is empty.
+void SyncedDirectory::check_owner() const {
+  const auto has_files = [this] { return !accepted_files().empty() || !visible_files().empty(); };
+  if (const std::string owner = read_record(kPrefixRecord).value_or(prefix_); owner != prefix_ && has_files()) {
+    throw Failure(Exit::kIo, "the directory holds the files of the prefix \"" + escape(owner) + "\", not \"" +
+                                 escape(prefix_) + "\"; correct the prefix or, to replace the files, remove " +
+                                 state_.path(kPrefixRecord));
+  }
+  std::istringstream layers(read_record(kInheritsRecord).value_or(""));
+  for (std::string layer; std::getline(layers, layer);) {
+    if (std::ranges::count(inherits_, layer, escape) != 0 || !has_files()) continue;
+    throw Failure(Exit::kIo, "the directory holds the files of the layer \"" + layer +
+                                 "\"; pass it to --inherits or, to give it up, remove " + state_.path(kInheritsRecord));
+  }
 }
 
 void SyncedDirectory::claim() const {
-  if (recorded_prefix() == prefix_) return;
-  const std::string scratch = std::string(kPrefixRecord) + ".new";
-  state_.remove(scratch);
-  state_.create_file(scratch, prefix_, file_mode_);
-  if (::renameat(state_.descriptor(), scratch.c_str(), state_.descriptor(), kPrefixRecord) != 0)
-    throw io_failure("cannot write " + state_.path(kPrefixRecord));
+  write_record(kPrefixRecord, prefix_);
+  std::string layers;
+  for (const std::string& layer : inherits_) layers += escape(layer) + '\n';
+  layers.empty() ? state_.remove(kInheritsRecord) : write_record(kInheritsRecord, layers);
 }
 
 std::vector<std::string> SyncedDirectory::generations() const {

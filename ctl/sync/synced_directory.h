@@ -4,6 +4,7 @@
 //   current    a link to the visible generation; replacing it switches all files at once
 //   accepted   a link to the last generation that the program accepted
 //   pending    exists from the start of a change until the program is known to have loaded `current`
+//   inherits   with --inherits: those prefixes, one per line
 //   layers     with --inherits: the reloader's cache file, which shows at the next start whether a layer is lost
 //   prefix     the key prefix that the directory belongs to
 //
@@ -26,8 +27,8 @@ namespace ctl {
 class SyncedDirectory {
  public:
   // Creates and locks the directory, and rolls back a change that was interrupted. Throws if the directory holds
-  // the files of another prefix.
-  SyncedDirectory(std::string path, std::string prefix, mode_t file_mode);
+  // the files of another prefix, or of a layer that is not in `inherits`.
+  SyncedDirectory(std::string path, std::string prefix, std::vector<std::string> inherits, mode_t file_mode);
   SyncedDirectory(const SyncedDirectory&) = delete;
   SyncedDirectory& operator=(const SyncedDirectory&) = delete;
 
@@ -39,7 +40,7 @@ class SyncedDirectory {
   // Whether exactly these files are visible. Throws if a foreign file is in the way of one.
   bool shows(const SyncFiles& files) const;
 
-  void claim() const;  // records the prefix
+  void claim() const;  // records the prefix and the layers
   // Makes the files visible and pending. If that fails, it rolls back and throws. The previous generation is kept for
   // programs that are still reading it.
   void show(const SyncFiles& files);
@@ -49,7 +50,9 @@ class SyncedDirectory {
   bool roll_back();
 
  private:
-  std::optional<std::string> recorded_prefix() const;
+  std::optional<std::string> read_record(const std::string& name) const;
+  void write_record(const std::string& name, const std::string& content) const;
+  void check_owner() const;
   void adopt_mode();
   void update_subdirectory_modes(const SyncFiles& files) const;
   void keep_generations(std::initializer_list<std::optional<std::string>> kept) const;
@@ -60,6 +63,7 @@ class SyncedDirectory {
 
   const std::string path_;
   const std::string prefix_;
+  const std::vector<std::string> inherits_;
   const mode_t file_mode_;
   const mode_t directory_mode_;
   const Directory root_;

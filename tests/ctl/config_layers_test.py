@@ -1,6 +1,7 @@
 """config get --inherits, and config sync with --inherits and --identity."""
 import stat
 import unittest
+from pathlib import Path
 
 from accounts import FAST_HASHES, add_user, enable_auth, password, prefix
 from config_harness import PrefixTest
@@ -117,8 +118,8 @@ class Sync(SyncCase):
 
     def test_once_fails_and_keeps_the_files(self):
         self.once(*self.options)
-        self.assertRegex(self.once("--identity", str(self.other.path), code=1), r"^Error: \S+app.yaml.age: cannot decrypt it.*\n$")
-        self.assertIn("identity_file", self.once("--identity", str(self.outer / "missing"), code=1))
+        self.assertRegex(self.once(*self.options[:3], str(self.other.path), code=1), r"^Error: \S+app.yaml.age: cannot decrypt it.*\n$")
+        self.assertIn("identity_file", self.once(*self.options[:3], str(self.outer / "missing"), code=1))
         self.members[0].put(self.common + "app.yaml", "host: [")
         self.assertIn(self.common + "app.yaml: line", self.once(*self.options, code=1))
         self.assertEqual(self.files(), self.merged)
@@ -168,6 +169,18 @@ class Sync(SyncCase):
         self.once(*self.options, "--allow-empty")
         self.once(*self.options)
         self.assertEqual(self.files(), own)
+
+    def test_a_mistyped_or_forgotten_layer_keeps_the_files(self):
+        self.once(*self.options)
+        for inherits in ((), ("--inherits", "typo/")):
+            self.assertIn(f'the files of the layer "{self.common}"', self.once(*inherits, code=6))
+        self.once("--inherits", "further/", "--inherits", self.common.rstrip("/"), *self.options[2:])
+        self.assertEqual(self.files(), self.merged)
+        record = self.dir / ".conclave/inherits"
+        record.unlink()
+        self.once("--inherits", "config/common", "--inherits", "config/zone-eu/", *self.options[2:])
+        self.assertEqual(self.files()["app.yaml"], f"password: {SECRET}\npool: 2\n")
+        self.assertEqual(record.read_bytes(), (Path(__file__).resolve().parents[1] / "golden/layers-1/inherits").read_bytes())
 
     def test_once_needs_the_cluster(self):
         self.once(*self.options)
