@@ -32,7 +32,6 @@ namespace asio_test {
 
 using namespace std::chrono_literals;
 namespace ops = conclave::asio;
-using conclave::Code;
 using conclave::Lock;
 using conclave::Result;
 using conclave::Status;

@@ -5,6 +5,8 @@
 namespace asio_test {
 namespace {
 
+using conclave::Code;
+
 conclave::Txn put_txn(const std::string& key, const std::string& value) {
   return conclave::Txn().then(conclave::op::put(key, value));
 }

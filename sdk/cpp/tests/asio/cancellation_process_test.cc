@@ -25,6 +25,8 @@ using asio::experimental::deferred;
 namespace asio_test {
 namespace {
 
+using conclave::Code;
+
 TEST_F(Asio, CancellationSlotAndStopTokenBothEndAWait) {
   const Lock held = rival_.lock().or_throw();
   for (const bool through_slot : {true, false}) {
