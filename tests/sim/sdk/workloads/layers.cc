@@ -146,7 +146,7 @@ class LayersWorkload final : public Workload {
     std::string id = {};
     std::shared_ptr<const Reloader::Snapshot> last = nullptr;
     Seen current = {};                 // before the first snapshot, the content of the cache file
-    std::vector<Seen> fallbacks = {};  // the last snapshot without a canary, and all later ones with and without theirs
+    std::vector<Seen> fallbacks = {};  // the last snapshot without a canary, and all later ones
 
     bool adopts() const { return !labels.empty(); }
   };
@@ -286,20 +286,31 @@ class LayersWorkload final : public Workload {
         continue;
       }
       for (const std::size_t layer : seen.canaries) sim_.journal.count(std::string("canary of ") + kLayers[layer]);
-      if (seen.canaries.empty()) {
-        reader.fallbacks.clear();
-      } else {
-        reader.fallbacks.push_back({merged(all_live_at(history, revision)), revision});
-      }
+      if (seen.canaries.empty()) reader.fallbacks.clear();
       reader.current = reader.fallbacks.emplace_back(std::move(seen));
       return;
     }
-    const auto fallback = std::ranges::find(reader.fallbacks, now->value, &Seen::settings);
+    const auto fallback = find_fallback(reader, now->value);
     const auto must_return = [&](const History& history) { return leaves_canary(reader, history, revision); };
-    if (fallback == reader.fallbacks.end() || !was_live(now->value) || !sim_.in_any_history(must_return))
+    if (!fallback || !was_live(now->value) || !sim_.in_any_history(must_return))
       return sim_.journal.violation(name + problem);
     sim_.journal.count("last good layers after a canary");
-    reader.current = {now->value, fallback->revision};
+    reader.current = {now->value, *fallback};
+  }
+
+  // Returns the revision of the settings if the reader has run them, or if they were the live keys while it ran a
+  // canary. A promotion changes the live keys without a new snapshot.
+  std::optional<std::int64_t> find_fallback(const Reader& reader, const Values& settings) const {
+    for (const Seen& seen : reader.fallbacks) {
+      if (seen.settings == settings) return seen.revision;
+      for (const History& history : sim_.members->histories()) {
+        for (Seen later{seen.settings, seen.revision}; later.revision <= history.revision(); ++later.revision) {
+          if (merged(all_live_at(history, later.revision)) == settings && is_merge(reader, history, later))
+            return later.revision;
+        }
+      }
+    }
+    return std::nullopt;
   }
 
   // Whether the settings have each layer's live keys, or a canary for this reader. Fills in the canaries.
