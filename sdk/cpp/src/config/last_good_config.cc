@@ -89,7 +89,7 @@ Status LastGoodConfig::check_not_lost(const ConfigView& view, std::size_t layer,
   const Former before = former(view, layer, running);
   if (!loses_canary && !before.has_keys) return {};
   const bool released = state && state->live != 0 && view.layers[layer].live.empty();
-  if (!loses_canary && !released && history_has(layer, before)) return {};
+  if (!loses_canary && !released && before.revision <= view.revision && history_has(layer, before)) return {};
   return fail(
       Code::kFailedPrecondition,
       layers_[layer] +

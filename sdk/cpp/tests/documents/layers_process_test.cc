@@ -11,6 +11,7 @@
 #include "conclave/config_releases.h"
 #include "conclave/yaml.h"
 #include "config/config_values.h"
+#include "config/last_good_config.h"
 #include "config/release_layout.h"
 #include "runtime/guarded.h"
 #include "runtime/random.h"
@@ -183,6 +184,20 @@ TEST_F(ConfigLayers, ALostLayerIsNotSkippedButADeletedOneIsEmpty) {
   EXPECT_TRUE(reaches(reloader, {4, 3}));
   (void)client.del("common/app.yaml").or_throw();
   EXPECT_TRUE(reaches(reloader, {0, 3}));
+}
+
+// After a restore, the cluster can reach the revision of the previous values again before the reloader checks them.
+TEST_F(ConfigLayers, KeysThatAreWrittenAfterAViewDoNotHideALoss) {
+  const Revision restored = client.put("other", "").or_throw().revision;
+  const Revision written = client.put("orders/key", "new").or_throw().revision;
+  const Revision deleted = client.del("orders/key").or_throw().revision;
+  internal::ReloaderHooks hooks;
+  hooks.prefix = "orders/";
+  internal::LastGoodConfig last_good(*internal::Access::handle(client)->core(), hooks);
+  const auto values = std::make_shared<Result<ConfigMap>>(ConfigMap{{"key", "old"}});
+  last_good.set({.parts = {{.values = values}}, .revision = written});
+  EXPECT_FALSE(last_good.check_not_lost({.layers = {{}}, .revision = restored, .resets = 1}, 0, std::nullopt));
+  EXPECT_TRUE(last_good.check_not_lost({.layers = {{}}, .revision = deleted, .resets = 1}, 0, std::nullopt));
 }
 
 TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {
