@@ -137,8 +137,8 @@ class Sync(SyncCase):
         self.members[0].put(self.common + "app.yaml", "host: b")
         self.log_until(process, "synced 2 files")
         self.assertIn("host: b", self.files()["app.yaml"])
-        self.assertEqual(self.modes(), {0o600, 0o700})
         self.stop(process)
+        self.assertEqual(self.modes(), {0o600, 0o700})
 
     def test_a_lost_layer_keeps_the_files(self):
         own = {"app.yaml": "pool: 3"}
