@@ -18,6 +18,14 @@ class ReservedPort(unittest.TestCase):
             with socket.create_server((HOST, 0)) as other:
                 self.assertFalse(other.getsockname()[1] in reserved)
 
+    def test_is_not_in_use_on_another_address(self):
+        others = [self.enterContext(socket.create_server(("127.0.0.2", 0))) for _ in range(200)]
+        reserved = {reserve_port() for _ in range(400)}
+        self.assertEqual(reserved & {other.getsockname()[1] for other in others}, set())
+        for _ in range(3000):
+            with socket.create_server(("127.0.0.2", 0)) as other:
+                self.assertFalse(other.getsockname()[1] in reserved)
+
     def test_cannot_become_a_source_port_while_its_server_is_down(self):
         address = HOST, reserve_port()
         socket.create_server(address).close()

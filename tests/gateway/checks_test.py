@@ -49,7 +49,7 @@ class Backend(http.server.ThreadingHTTPServer):
     started = False
 
     def __init__(self, host="127.0.0.1", tls=None):
-        super().__init__((host, reserve_port(host)), Handler)
+        super().__init__((host, reserve_port()), Handler)
         self.statuses, self.requests = {}, collections.defaultdict(list)
         self.address = f"{host}:{self.server_port}"
         if tls:
