@@ -376,19 +376,17 @@ TEST(Client, EndsElsewhereWhenItsLastObjectGoesWithAnAnswer) {
   auto client = std::make_unique<Client>(server.client());
   const auto core = internal::Access::handle(*client)->core();
   const auto busy = core->busy();  // something that the end of a client waits for
-  std::promise<void> alone;
   std::promise<std::chrono::nanoseconds> took;
-  core->start(
-      range_request(core->keys(), {.key = "a"}), {internal::Purpose::kApplication, internal::kNever},
-      [handle = internal::Access::handle(*client), &alone, &took](const Result<internal::Reply>& reply) mutable {
-        EXPECT_TRUE(reply);
-        alone.get_future().wait();
-        const auto begin = std::chrono::steady_clock::now();
-        handle = nullptr;
-        took.set_value(std::chrono::steady_clock::now() - begin);
-      });
+  server.pause();  // until the handler has the last object; a quick response would run it inside start()
+  core->start(range_request(core->keys(), {.key = "a"}), {internal::Purpose::kApplication, internal::kNever},
+              [handle = internal::Access::handle(*client), &took](const Result<internal::Reply>& reply) mutable {
+                EXPECT_TRUE(reply);
+                const auto begin = std::chrono::steady_clock::now();
+                handle = nullptr;
+                took.set_value(std::chrono::steady_clock::now() - begin);
+              });
   client = nullptr;
-  alone.set_value();
+  server.resume();
   EXPECT_LT(took.get_future().get(), 100ms);
 }
 
