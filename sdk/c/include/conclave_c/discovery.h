@@ -108,7 +108,8 @@ typedef struct conclave_pick_result conclave_pick_result;
 CONCLAVE_API conclave_code conclave_pick(const conclave_discovery* discovery, const conclave_pick_options* options,
                                          conclave_pick_result** pick, conclave_error* error);
 CONCLAVE_API const conclave_instance* conclave_pick_instance(const conclave_pick_result* pick);
-// The call did not work. Three in a row keep the instance out for 10 s, never more than half of the list at once.
+// The call did not work. Three in a row keep the instance out for 10 s, never more than half of the list at once,
+// apart from instances that expiry protection keeps.
 CONCLAVE_API void conclave_pick_failed(conclave_pick_result* pick);
 CONCLAVE_API void conclave_pick_free(conclave_pick_result* pick);  // a success, unless it failed
 

@@ -101,7 +101,7 @@ class [[nodiscard]] Pick {
   ~Pick();
   const Instance& instance() const;
   // The call did not work; at most once effective. Three in a row keep the instance out for 10 s, never more than half
-  // of the list at once. A Pick destroyed without it was a success.
+  // of the list at once, apart from `expiry_protected` instances. A Pick destroyed without it was a success.
   void failed();
 
  private:

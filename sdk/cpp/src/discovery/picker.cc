@@ -37,6 +37,7 @@ struct Picker::Load {
   std::int64_t pending = 0;
   int failures = 0;  // in a row
   TimePoint out_until{};
+  bool expiry_protected = false;
   std::int64_t credit = 0;  // of the weighted round robin
 };
 
@@ -50,6 +51,7 @@ void Picker::update(std::shared_ptr<const InstanceList> list) {
   for (const Instance& instance : list->instances) {
     const auto it = known.find({instance.id, instance.start});
     loads.push_back(it != known.end() ? it->second : std::make_shared<Load>(instance.id));
+    loads.back()->expiry_protected = instance.expiry_protected;
   }
   list_ = std::move(list);
   loads_ = std::move(loads);
@@ -158,11 +160,18 @@ std::size_t Picker::by_key(const std::vector<std::size_t>& candidates, std::stri
   return best;
 }
 
+// The limit of one half keeps a fault that all instances share from emptying the list. Protected instances are outside
+// it, because their expiry already suggests that they have crashed.
 void Picker::failed(const Choice& choice, TimePoint now) {
   std::scoped_lock lock(mutex_);
   if (++choice.load->failures < kFailuresMax) return;
-  const auto out = std::ranges::count_if(loads_, [now](const auto& load) { return load->out_until > now; });
-  if (static_cast<std::size_t>(out + 1) * 2 > loads_.size()) return;
+  std::size_t in = 0;
+  std::size_t out = 0;
+  for (const auto& load : loads_) {
+    if (load->out_until <= now) ++in;
+    if (load->out_until > now && !load->expiry_protected) ++out;
+  }
+  if (!choice.load->expiry_protected && (out + 1) * 2 > in + out) return;
   choice.load->out_until = now + kOutFor;
   choice.load->failures = 0;
 }

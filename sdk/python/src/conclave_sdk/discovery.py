@@ -51,7 +51,7 @@ def _instance(c: Pointer) -> Instance:
 
 
 class Pick:
-    """One call to an instance. Three failed calls in a row keep it out for 10 s, for at most half of the instances.
+    """One call to an instance. Three failed calls in a row keep it out for 10 s, for at most half of the unexpired instances.
 
     An exception or a cancellation in the `with` block counts as a failure, unless the block has stated the outcome.
     """
