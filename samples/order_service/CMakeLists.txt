@@ -1,4 +1,4 @@
-# The only sample that needs libraries besides the SDK. It is left out when they are missing.
+# Left out where cpprestsdk or SQLite is missing.
 find_package(cpprestsdk QUIET)
 find_package(SQLite3 3.35 QUIET)
 if(NOT cpprestsdk_FOUND OR NOT SQLite3_FOUND)

@@ -215,7 +215,7 @@ def c_register(world):
 
 def main(program, samples, *names):
     names = names or [name for name in sorted(os.listdir(samples)) if os.path.isdir(os.path.join(samples, name))]
-    names = [name for name in names if name not in ("asio_transfers", "order_service", "python_orders")]  # they have their own tests
+    names = [name for name in names if name not in ("asio_transfers", "grpc_quotes", "order_service", "python_orders")]  # they have their own tests
     assert names, f"no samples found in {samples}"
     with Server(program) as server, tempfile.TemporaryDirectory() as folder:
         world = World(server, folder)
