@@ -6,6 +6,8 @@ conclave_library(gateway_catalog SOURCES view/catalog.cc DEPS probe sdk LIBS abs
 add_subdirectory(dns)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc access/*.cc agent/*.cc checks/*.cc definition/*.cc http/*.cc support/*.cc)
+list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
 conclave_library(gateway SOURCES ${sources} view/definition_view.cc view/key_table.cc view/views.cc
   DEPS gateway_catalog gateway_dns log_queue probe sdk serve
   LIBS absl::random_random absl::synchronization nlohmann_json::nlohmann_json)
+conclave_test(gateway_rules_test SOURCES agent/ownership_test.cc checks/address_reuse_test.cc checks/results_test.cc DEPS gateway)

@@ -22,6 +22,7 @@ struct GatewayOptions {
   std::string datacenter = {};
   std::string advertised_address = {};  // of this host; may be empty
   std::string check_networks = {};      // "CIDR,..."; empty: no active checks
+  std::string check_ca_file = {};
   std::string registry_prefix = {};
   std::chrono::milliseconds expiry_protection{};
   std::vector<std::string> key_prefixes = {};

@@ -1,5 +1,7 @@
 #include "probe/exchange.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/strip.h>
 #include <sys/socket.h>
@@ -8,14 +10,13 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "probe/system_authorities.h"
-
 namespace probe {
 namespace {
 
 using conclave::Health;
 
 constexpr std::size_t kHeaderBytesMax = 131072;
+constexpr std::size_t kBodyBytesMax = 1048576;
 constexpr std::size_t kHeaderOverhead = 64;  // libcurl keeps each line in a list
 constexpr std::size_t kGrpcFrameBytesMax = 256;
 constexpr std::size_t kGrpcPrefixBytes = 5;
@@ -39,7 +40,7 @@ std::string grpc_prefix(std::size_t size) { return {0, 0, 0, static_cast<char>(s
 
 }  // namespace
 
-Exchange::Exchange(const Target& target, const std::vector<IpAddress>& addresses) {
+Exchange::Exchange(const Target& target, const std::vector<IpAddress>& addresses, const char* ca_bundle) {
   auto url = Url::parse(target.url);
   if (!url || !curl_ || !dns_cache_) {
     ready_ = false;
@@ -51,7 +52,7 @@ Exchange::Exchange(const Target& target, const std::vector<IpAddress>& addresses
     for (const std::string& value : values)  // "Name;" is libcurl's syntax for an empty value
       append(headers_, name + (value.find_first_not_of(' ') == std::string::npos ? ";" : ": " + value));
   }
-  if (url->get(CURLUPART_SCHEME) == "https") prepare_tls(target, *url);
+  if (url->get(CURLUPART_SCHEME) == "https") prepare_tls(target, *url, ca_bundle);
   if (protocol_ == Protocol::kTcp) {
     set(CURLOPT_CONNECT_ONLY, 1L);
   } else if (protocol_ == Protocol::kGrpc) {
@@ -98,8 +99,8 @@ void Exchange::pin(const Url& url, const std::vector<IpAddress>& addresses) {
   set(CURLOPT_OPENSOCKETDATA, this);
 }
 
-void Exchange::prepare_tls(const Target& target, Url& url) {
-  use_system_authorities(curl_.get());
+void Exchange::prepare_tls(const Target& target, Url& url, const char* ca_bundle) {
+  set(CURLOPT_CAINFO, ca_bundle);
   set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
   if (target.tls_skip_verify) {
     set(CURLOPT_SSL_VERIFYPEER, 0L);
@@ -138,16 +139,19 @@ curl_socket_t Exchange::open_socket(void* self, curlsocktype, curl_sockaddr* add
 std::size_t Exchange::on_header(char* data, std::size_t, std::size_t size, void* self) {
   Exchange& exchange = *static_cast<Exchange*>(self);
   absl::string_view line(data, size);
+  if (absl::StartsWithIgnoreCase(line, "location:"))
+    exchange.location_ = std::string(absl::StripAsciiWhitespace(line.substr(line.find(':') + 1)));
   if (unsigned status = 0; absl::ConsumePrefix(&line, "grpc-status:") && absl::SimpleAtoi(line, &status))
     exchange.grpc_status_ = status;
   exchange.header_bytes_ += size + kHeaderOverhead;
   return exchange.header_bytes_ > kHeaderBytesMax ? 0 : size;
 }
 
-// Returning 0 ends the transfer with CURLE_WRITE_ERROR.
+// Returning 0 ends the transfer with CURLE_WRITE_ERROR. An HTTP body is read only so that the target can finish it.
 std::size_t Exchange::on_body(char* data, std::size_t, std::size_t size, void* self) {
   Exchange& exchange = *static_cast<Exchange*>(self);
-  if (exchange.protocol_ != Protocol::kGrpc || exchange.grpc_frame_.size() + size > kGrpcFrameBytesMax) return 0;
+  if (exchange.protocol_ != Protocol::kGrpc) return (exchange.body_bytes_ += size) > kBodyBytesMax ? 0 : size;
+  if (exchange.grpc_frame_.size() + size > kGrpcFrameBytesMax) return 0;
   exchange.grpc_frame_.append(data, size);
   return size;
 }
@@ -156,6 +160,12 @@ long Exchange::http_status() const {
   long status = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &status);
   return status;
+}
+
+std::string Exchange::location() const {
+  const long status = http_status();
+  const bool redirects = (status >= 301 && status <= 303) || status == 307 || status == 308;
+  return redirects && protocol_ == Protocol::kHttp ? location_ : "";
 }
 
 // Besides causing a timeout, a late request may find its connection closed, with or without status 408.
@@ -168,16 +178,17 @@ bool Exchange::delay_explains(CURLcode code) const {
 
 // CURLE_OUT_OF_MEMORY is no shortage: a target can cause it with one long header.
 Outcome Exchange::outcome(CURLcode code, bool delayed) const {
+  if (body_bytes_ != 0) code = CURLE_OK;  // the status decides, however the body ends
   long error = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_OS_ERRNO, &error);
   const bool unconnected = code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT;
   const bool local = (unconnected && (lacked_socket_ || is_shortage(error))) || code == CURLE_SSL_CACERT_BADFILE ||
                      (delayed && delay_explains(code));
-  return {local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed, health(code)};
-}
-
-bool is_response(const Health& failure) {
-  return failure.reason.starts_with("HTTP status") || failure.reason.find("gRPC") != std::string::npos;
+  long connections = 0;
+  curl_easy_getinfo(curl_.get(), CURLINFO_NUM_CONNECTS, &connections);
+  auto contact = connections != 0 || error == ECONNREFUSED ? Outcome::Contact::kHost : Outcome::Contact::kNone;
+  if (code == CURLE_OK || code == CURLE_WRITE_ERROR) contact = Outcome::Contact::kResponse;
+  return {local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed, health(code), contact};
 }
 
 Health Exchange::health(CURLcode code) const {
@@ -187,7 +198,7 @@ Health Exchange::health(CURLcode code) const {
   const long status = http_status();
   const std::string reason = "HTTP status " + std::to_string(status);
   if (protocol_ == Protocol::kGrpc) return status == 200 ? grpc_health() : Health::critical(reason);
-  if (status >= 200 && status < 400) return Health::passing();
+  if (status >= 200 && status < 300) return Health::passing();
   return status == 429 ? Health::warning(reason) : Health::critical(reason);
 }
 

@@ -17,13 +17,14 @@ namespace probe {
 class Exchange {
  public:
   // Prepares a transfer that connects only to `addresses`, and resolves nothing. `target` must be valid.
-  Exchange(const Target& target, const std::vector<IpAddress>& addresses);
+  Exchange(const Target& target, const std::vector<IpAddress>& addresses, const char* ca_bundle);
   Exchange(const Exchange&) = delete;
   Exchange& operator=(const Exchange&) = delete;
 
   CURL* handle() const { return ready_ ? curl_.get() : nullptr; }  // null if libcurl refused the setup
   // `delayed`: this process lost a significant part of the timeout.
   Outcome outcome(CURLcode code, bool delayed) const;
+  std::string location() const;  // empty unless the response is a redirect
 
  private:
   using List = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
@@ -34,7 +35,7 @@ class Exchange {
   }
   void append(List& list, const std::string& line);
   void pin(const Url& url, const std::vector<IpAddress>& addresses);
-  void prepare_tls(const Target& target, Url& url);
+  void prepare_tls(const Target& target, Url& url, const char* ca_bundle);
   void prepare_grpc(Url& url);
   long http_status() const;
   bool delay_explains(CURLcode code) const;
@@ -48,6 +49,8 @@ class Exchange {
   bool ready_ = true;
   bool lacked_socket_ = false;
   std::size_t header_bytes_ = 0;
+  std::size_t body_bytes_ = 0;
+  std::string location_;
   std::optional<unsigned> grpc_status_;
   std::string grpc_frame_;
   List headers_{nullptr, curl_slist_free_all};

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "probe/authorities.h"
 #include "probe/event_loop.h"
 #include "probe/exchange.h"
 #include "probe/system_authorities.h"
@@ -22,6 +23,7 @@ namespace {
 
 constexpr int kResolverThreads = 16;
 constexpr std::size_t kAddressesMax = 32;
+constexpr int kRedirectsMax = 5;
 // The thread reads the clock this often while probes are in flight. A gap of two ticks is a stall.
 constexpr std::chrono::milliseconds kTick{50};
 constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::days(7);  // libcurl stores milliseconds in an int
@@ -31,10 +33,10 @@ Outcome failure(Outcome::Kind kind, std::string reason) {
 }
 
 // Without a free descriptor, getaddrinfo() may report that the name does not exist.
-bool lookup_lacked_resource(int error) {
+bool proves_absence(int error) {
   const int descriptor = ::eventfd(0, EFD_CLOEXEC);
   if (descriptor >= 0) ::close(descriptor);
-  return descriptor < 0 || error == EAI_SYSTEM || error == EAI_MEMORY;
+  return descriptor >= 0 && (error == EAI_NONAME || error == EAI_NODATA);
 }
 
 // Threads started in its scope leave all signals to the program's own threads.
@@ -55,8 +57,8 @@ class SignalsBlocked {
 
 class Runner::Impl {
  public:
-  Impl(std::optional<Networks> allowed, serve::Resolver::Lookup lookup)
-      : allowed_(std::move(allowed)), resolver_(kResolverThreads, std::move(lookup)) {
+  Impl(std::optional<Networks> allowed, serve::Resolver::Lookup lookup, const std::string& ca_file)
+      : allowed_(std::move(allowed)), authorities_(ca_file), resolver_(kResolverThreads, std::move(lookup)) {
     const SignalsBlocked blocked;
     thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
   }
@@ -67,18 +69,18 @@ class Runner::Impl {
     tasks_.push_back(std::move(task));
   }
 
-  void begin(const std::string& host, Target target, std::function<void(Outcome)> done) {
+  void begin(const std::string& host, Target target, std::function<void(Outcome)> done,
+             std::vector<std::string> last_known) {
     if (const auto valid = validate(target); !valid) return done(failure(Kind::kProbed, valid.error().message));
     target.timeout = std::min(target.timeout, kTimeoutMax);
     const Key key{now() + target.timeout, ++started_};
-    Probe& probe = probes_[key] = {key, std::move(target), std::move(done), stalled_};
+    Probe& probe = probes_[key] = {key, host, std::move(target), std::move(done), std::move(last_known), stalled_};
     if (is_ip_address(host)) return connect(probe, {host});
     if (is_local_host(host)) return connect(probe, {"127.0.0.1", "::1"});  // RFC 6761
     const auto deliver = [this, key, host](const serve::Resolver::Result& result) {
       post([this, key, host, result] { resolved(key, host, result); });
     };
-    if (!resolver_.resolve(host, deliver))
-      return finish(probe, failure(Kind::kInconclusive, "too many host name lookups are in flight"));
+    if (!resolver_.resolve(host, deliver)) return use_last_known(probe);
     probe.queued = lookups_.try_emplace(host, lookups_.size() >= kResolverThreads).first->second;
   }
 
@@ -88,11 +90,16 @@ class Runner::Impl {
 
   struct Probe {
     Key key;
-    Target target;
+    std::string host;
+    Target target;  // after a redirect, with its URL
     std::function<void(Outcome)> done;
+    std::vector<std::string> addresses;  // the last known ones, until the lookup returns
     Clock::duration stalled_before{};
     bool queued = false;  // its lookup had to wait for a thread
     Clock::duration queue_time{};
+    bool resolved = false;
+    bool lookup_failed = false;
+    int redirects = 0;
     std::unique_ptr<Exchange> exchange = nullptr;
   };
 
@@ -104,8 +111,7 @@ class Runner::Impl {
       for (const auto& [transfer, code] : loop_.poll(until)) {
         void* owner = nullptr;
         curl_easy_getinfo(transfer, CURLINFO_PRIVATE, &owner);
-        Probe& probe = *static_cast<Probe*>(owner);
-        finish(probe, probe.exchange->outcome(code, delayed(probe)));
+        follow_or_finish(*static_cast<Probe*>(owner), code);
       }
       while (!probes_.empty() && probes_.begin()->first.first <= now()) time_out(probes_.begin()->second);
       for (const auto& task : take_tasks()) task();
@@ -132,22 +138,53 @@ class Runner::Impl {
     if (found == probes_.end()) return;
     Probe& probe = found->second;
     if (probe.queued) probe.queue_time = now() - (key.first - probe.target.timeout);
-    if (!result.addresses.empty()) return connect(probe, result.addresses);
-    const bool local = lookup_lacked_resource(result.error) || (result.error == EAI_AGAIN && delayed(probe));
-    finish(probe,
-           failure(local ? Kind::kInconclusive : Kind::kNoAddress, curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
+    probe.resolved = !result.addresses.empty();
+    probe.lookup_failed = !probe.resolved;
+    if (probe.resolved) return connect(probe, result.addresses);
+    if (!proves_absence(result.error)) return use_last_known(probe);
+    finish(probe, failure(Kind::kNoAddress, curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
   }
 
-  void connect(Probe& probe, const std::vector<std::string>& candidates) {
+  // Under a new key, so the probe has its whole timeout, and a late result of the lookup does not find it.
+  void use_last_known(Probe& probe) {
+    probe.lookup_failed = true;
+    if (probe.addresses.empty())
+      return finish(probe, failure(Kind::kInconclusive, "the resolver failed, and no earlier address is known"));
+    auto entry = probes_.extract(probe.key);
+    probe.key = entry.key() = {now() + probe.target.timeout, ++started_};
+    probes_.insert(std::move(entry));
+    probe.stalled_before = stalled_;
+    probe.queue_time = {};
+    connect(probe, probe.addresses);
+  }
+
+  void follow_or_finish(Probe& probe, CURLcode code) {
+    Outcome outcome = probe.exchange->outcome(code, delayed(probe));
+    const std::string location = probe.target.follow_redirects ? probe.exchange->location() : "";
+    if (location.empty()) return finish(probe, std::move(outcome));
+    auto next = redirect(probe.target, location, probe.host, probe.addresses);
+    if (!next || probe.redirects++ == kRedirectsMax) {
+      outcome.health.reason += next ? " after too many redirects" : " redirects away from the instance";
+      return finish(probe, std::move(outcome));
+    }
+    loop_.remove(probe.exchange->handle());
+    probe.exchange = nullptr;
+    probe.target = std::move(*next);
+    connect(probe, probe.addresses);
+  }
+
+  void connect(Probe& probe, std::vector<std::string> candidates) {
     std::vector<IpAddress> addresses;
-    for (const std::string& candidate : candidates) {
+    probe.addresses.clear();
+    for (std::string& candidate : candidates) {
       const auto address = parse_ip(candidate);
-      if (address && addresses.size() < kAddressesMax && (!allowed_ || allowed_->allows(candidate)))
-        addresses.push_back(*address);
+      if (!address || addresses.size() == kAddressesMax || (allowed_ && !allowed_->allows(candidate))) continue;
+      addresses.push_back(*address);
+      probe.addresses.push_back(std::move(candidate));
     }
     if (addresses.empty())
       return finish(probe, failure(Kind::kNoAddress, "the host has no address in --check-networks"));
-    auto exchange = std::make_unique<Exchange>(probe.target, addresses);
+    auto exchange = std::make_unique<Exchange>(probe.target, addresses, authorities_.bundle());
     CURL* const transfer = exchange->handle();
     if (transfer == nullptr || !loop_.add(transfer))
       return finish(probe, failure(Kind::kInconclusive, "libcurl lacks memory or support for the protocol"));
@@ -159,9 +196,8 @@ class Runner::Impl {
   }
 
   void time_out(Probe& probe) {
-    if (probe.exchange) return finish(probe, probe.exchange->outcome(CURLE_OPERATION_TIMEDOUT, delayed(probe)));
-    finish(probe, failure(probe.queued || delayed(probe) ? Kind::kInconclusive : Kind::kNoAddress,
-                          curl_easy_strerror(CURLE_COULDNT_RESOLVE_HOST)));
+    if (!probe.exchange) return use_last_known(probe);
+    finish(probe, probe.exchange->outcome(CURLE_OPERATION_TIMEDOUT, delayed(probe)));
   }
 
   bool delayed(const Probe& probe) {
@@ -171,12 +207,16 @@ class Runner::Impl {
 
   void finish(Probe& probe, Outcome outcome) {
     if (probe.exchange) loop_.remove(probe.exchange->handle());
+    if (probe.redirects != 0) outcome.contact = Outcome::Contact::kResponse;
+    if (probe.resolved) outcome.addresses = std::move(probe.addresses);
+    outcome.lookup_failed = probe.lookup_failed;
     const auto done = std::move(probe.done);
     probes_.erase(probes_.find(probe.key));
     done(std::move(outcome));
   }
 
   const std::optional<Networks> allowed_;
+  const Authorities authorities_;
   EventLoop loop_;
   const bool has_bundle_ = system_bundle() != nullptr;
   absl::Mutex mutex_;
@@ -193,15 +233,17 @@ class Runner::Impl {
   std::jthread thread_;
 };
 
-Runner::Runner(std::optional<Networks> allowed, serve::Resolver::Lookup lookup)
-    : impl_(std::make_unique<Impl>(std::move(allowed), std::move(lookup))) {}
+Runner::Runner(std::optional<Networks> allowed, serve::Resolver::Lookup lookup, const std::string& ca_file)
+    : impl_(std::make_unique<Impl>(std::move(allowed), std::move(lookup), ca_file)) {}
 
 Runner::~Runner() = default;
 
-void Runner::start(const std::string& host, const Target& target, std::function<void(Outcome)> done) {
-  impl_->post([impl = impl_.get(), host, target = target, done = std::move(done)]() mutable {
-    impl->begin(host, std::move(target), std::move(done));
-  });
+void Runner::start(const std::string& host, const Target& target, std::function<void(Outcome)> done,
+                   std::vector<std::string> last_known) {
+  impl_->post(
+      [impl = impl_.get(), host, target = target, done = std::move(done), known = std::move(last_known)]() mutable {
+        impl->begin(host, std::move(target), std::move(done), std::move(known));
+      });
 }
 
 }  // namespace probe

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/registry.h"
 #include "probe/networks.h"
@@ -19,25 +20,33 @@ struct Outcome {
   enum class Kind : std::uint8_t {
     kProbed,
     kNoAddress,     // the host does not resolve, or only to addresses outside the networks
-    kInconclusive,  // this process lacked a resource or stalled, so the result says nothing about the target
+    kInconclusive,  // this process or its resolver failed, so the result says nothing about the target
+  };
+  enum class Contact : std::uint8_t {
+    kNone,      // the host may be down, or this process may be cut off from it
+    kHost,      // it accepted or refused the connection
+    kResponse,  // with any status, so the target is running
   };
   Kind kind = Kind::kProbed;
   conclave::Health health = {};  // the same cause gives the same reason, which has no URL and no text of the target
+  Contact contact = Contact::kNone;
+  std::vector<std::string> addresses = {};  // the allowed ones that the lookup of a host name found
+  bool lookup_failed = false;
 };
-
-// Whether the failure is a response of the target, which is therefore still running.
-bool is_response(const conclave::Health& failure);
 
 class Runner {
  public:
   // Without networks, any address is allowed. Tests replace getaddrinfo() with `lookup`. Throws std::system_error
-  // without a descriptor or thread.
-  explicit Runner(std::optional<Networks> allowed, serve::Resolver::Lookup lookup = nullptr);
+  // without a descriptor or thread, and std::invalid_argument if it cannot use `ca_file` (see Authorities).
+  explicit Runner(std::optional<Networks> allowed, serve::Resolver::Lookup lookup = nullptr,
+                  const std::string& ca_file = "");
   ~Runner();  // drops the probes in flight
 
   // Connects to `host`, at the URL's port. Does not block. Calls `done` once, on the runner's thread, by about the
-  // target's timeout. The caller bounds the number of probes in flight.
-  void start(const std::string& host, const Target& target, std::function<void(Outcome)> done);
+  // target's timeout. If the resolver fails, it uses the `last_known` addresses, and the timeout starts again. The
+  // caller bounds the number of probes in flight.
+  void start(const std::string& host, const Target& target, std::function<void(Outcome)> done,
+             std::vector<std::string> last_known = {});
 
  private:
   class Impl;

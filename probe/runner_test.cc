@@ -18,6 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using conclave::Health;
+using Contact = Outcome::Contact;
 using Kind = Outcome::Kind;
 using Resolved = serve::Resolver::Result;
 
@@ -37,10 +38,12 @@ class RunnerTest : public testing::Test {
     return {scheme + authority_, timeout};
   }
 
-  static std::future<Outcome> start(Runner& runner, const Target& target, const std::string& host = "127.0.0.1") {
+  static std::future<Outcome> start(Runner& runner, const Target& target, const std::string& host = "127.0.0.1",
+                                    std::vector<std::string> last_known = {}) {
     const auto result = std::make_shared<std::promise<Outcome>>();
     auto future = result->get_future();
-    runner.start(host, target, [result](Outcome outcome) { result->set_value(std::move(outcome)); });
+    runner.start(
+        host, target, [result](Outcome outcome) { result->set_value(std::move(outcome)); }, std::move(last_known));
     return future;
   }
 
@@ -116,14 +119,57 @@ TEST_F(RunnerTest, SendsTheMethodAndHeaders) {
   EXPECT_EQ(outcome.get().health, Health::passing());
 }
 
-TEST_F(RunnerTest, ReadsOnlyBoundedHeaders) {
-  EXPECT_EQ(health_for("HTTP/1.1 500 Secret\r\n\r\nan endless body"), Health::critical("HTTP status 500"));
-  EXPECT_EQ(health_for("HTTP/1.1 302 Found\r\nLocation: /b\r\nContent-Length: 0\r\n\r\n"), Health::passing());
-  EXPECT_FALSE(has_connection());
+TEST_F(RunnerTest, ReadsOnlyABoundedResponse) {
+  EXPECT_EQ(health_for("HTTP/1.1 500 Secret\r\n\r\n" + std::string(2 << 20, 'a')), Health::critical("HTTP status 500"));
   std::string response = "HTTP/1.1 200 OK\r\n";
   EXPECT_NE(health_for(response + "A: " + std::string(200000, 'a')), Health::passing());
   for (int i = 0; i < 3000; ++i) response += "A: b\r\n";
   EXPECT_EQ(health_for(response), Health::critical("the response headers are too large"));
+}
+
+TEST_F(RunnerTest, TheStatusDecidesIfTheBodyNeverEnds) {
+  auto outcome = start(runner_, target("http", 3s));
+  respond("HTTP/1.1 200 OK\r\n\r\nthe first part");
+  EXPECT_EQ(outcome.get().health, Health::passing());
+}
+
+TEST_F(RunnerTest, FollowsFiveRedirects) {
+  const std::string moved = "HTTP/1.1 308 Moved\r\nlocation:  next/ \r\nContent-Length: 0\r\n\r\n";
+  for (const std::string& last : {moved, std::string("HTTP/1.1 204 No Content\r\n\r\n")}) {
+    auto outcome = start(runner_, target("http"));
+    for (int i = 0; i < 5; ++i) respond(moved);
+    EXPECT_THAT(respond(last), testing::StartsWith("GET /next/next/next/next/next/ HTTP/1.1\r\n"));
+    EXPECT_EQ(outcome.get().health.reason, last == moved ? "HTTP status 308 after too many redirects" : "");
+    EXPECT_FALSE(has_connection());
+  }
+  EXPECT_EQ(health_for("HTTP/1.1 302 Found\r\nContent-Length: 0\r\n\r\n"), Health::critical("HTTP status 302"));
+}
+
+TEST_F(RunnerTest, ReportsHowFarItGot) {
+  auto responding = start(runner_, target("http"));
+  respond("HTTP/1.1 503 Unavailable\r\nContent-Length: 0\r\n\r\n");
+  EXPECT_EQ(responding.get().contact, Contact::kResponse);
+  EXPECT_EQ(start(runner_, target("http"), "127.0.0.2").get().contact, Contact::kHost);  // refused
+  EXPECT_EQ(start(runner_, target("http", 2s)).get().contact, Contact::kHost);           // accepted, but silent
+}
+
+TEST_F(RunnerTest, UsesTheLastKnownAddressWhileTheResolverFails) {
+  std::promise<void> end;
+  Runner runner(Networks::parse("127.0.0.1/32").or_throw(),
+                [ended = end.get_future().share()](const std::string& host) {
+                  if (host == "hanging.test") ended.wait();
+                  if (host == "found.test") return Resolved{{"127.0.0.2", "127.0.0.1"}};
+                  return Resolved{.error = host == "missing.test" ? EAI_NONAME : EAI_AGAIN};
+                });
+  EXPECT_EQ(start(runner, target("tcp"), "found.test").get().addresses, std::vector<std::string>{"127.0.0.1"});
+  for (const char* host : {"failing.test", "hanging.test"}) {
+    EXPECT_EQ(start(runner, target("tcp", 50ms), host).get().kind, Kind::kInconclusive) << host;
+    const Outcome outcome = start(runner, target("tcp", 2s), host, {"127.0.0.1"}).get();
+    EXPECT_EQ(outcome.health, Health::passing()) << host;
+    EXPECT_TRUE(outcome.lookup_failed && outcome.addresses.empty()) << host;
+  }
+  EXPECT_EQ(start(runner, target("tcp"), "failing.test", {"127.0.0.2"}).get().kind, Kind::kNoAddress);  // the guard
+  EXPECT_EQ(start(runner, target("tcp"), "missing.test", {"127.0.0.1"}).get().kind, Kind::kNoAddress);
 }
 
 TEST_F(RunnerTest, ATimeoutDuringAStallIsInconclusive) {
@@ -143,7 +189,7 @@ TEST_F(RunnerTest, ATimeoutDuringAStallIsInconclusive) {
 TEST_F(RunnerTest, AResponseCountsDespiteAStall) {
   auto outcome = start(runner_, target("http", 4s));
   runner_.start("127.0.0.1", {}, [](const Outcome&) { std::this_thread::sleep_for(1100ms); });
-  respond("HTTP/1.1 503 Unavailable\r\n\r\nbody");
+  respond("HTTP/1.1 503 Unavailable\r\nContent-Length: 4\r\n\r\nbody");
   EXPECT_EQ(outcome.get().kind, Kind::kProbed);
 }
 

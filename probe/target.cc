@@ -1,10 +1,12 @@
 #include "probe/target.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 
 #include <algorithm>
 #include <string_view>
 
+#include "probe/networks.h"
 #include "probe/url.h"
 
 namespace probe {
@@ -15,6 +17,15 @@ constexpr std::size_t kRequestBytesMax = 8192;
 bool is_word(const std::string& text, std::string_view punctuation) {
   return std::ranges::all_of(
       text, [&](char c) { return absl::ascii_isalnum(c) || punctuation.find(c) != std::string_view::npos; });
+}
+
+// Without its port. Empty if the target sets none.
+std::string host_header(const Target& target) {
+  for (const auto& [name, values] : target.headers) {
+    if (!absl::EqualsIgnoreCase(name, "Host") || values.empty()) continue;
+    if (const auto url = Url::parse("http://" + values.front())) return url->get(CURLUPART_HOST);
+  }
+  return "";
 }
 
 }  // namespace
@@ -44,6 +55,27 @@ conclave::Result<std::string> validate(const Target& target) {
   if (!url) return refuse("expected http[s]://HOST/PATH, tcp://HOST:PORT or grpc[s]://HOST:PORT[/SERVICE]");
   const std::string host = url->get(CURLUPART_HOST);
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
+std::optional<Target> redirect(Target target, const std::string& location, const std::string& host,
+                               std::vector<std::string> addresses) {
+  auto url = Url::parse(target.url);
+  if (!url) return std::nullopt;
+  addresses.insert(addresses.end(), {host, url->get(CURLUPART_HOST), host_header(target), target.tls_server_name});
+  if (!url->set(CURLUPART_URL, location.c_str())) return std::nullopt;
+  target.url = url->get(CURLUPART_URL);
+  const auto next = validate(target);
+  const bool is_own = next && target.url.starts_with("http") &&
+                      std::ranges::any_of(addresses, [&](const std::string& own) { return is_same_host(*next, own); });
+  return is_own ? std::optional(std::move(target)) : std::nullopt;
+}
+
+std::optional<bool> requests_differ(const Target& a, const Target& b) {
+  const auto first = Url::parse(a.url);
+  const auto second = Url::parse(b.url);
+  if (!first || !second || first->protocol() == Protocol::kTcp || second->protocol() == Protocol::kTcp)
+    return std::nullopt;
+  return first->get(CURLUPART_PATH) != second->get(CURLUPART_PATH) || host_header(a) != host_header(b);
 }
 
 }  // namespace probe

@@ -13,6 +13,21 @@ TEST(Target, HasTheHostOfItsUrl) {
   EXPECT_EQ(validate({"grpc://[::1]:1", kSecond}).value_or(""), "::1");
 }
 
+TEST(Target, RedirectsOnlyToNamesOfTheInstance) {
+  const auto next = [](const std::string& location) {
+    const Target target{"http://localhost:81/a/b?c", kSecond, "GET", {{"host", {"shop:80"}}}, "shop.tls"};
+    return redirect(target, location, "web.test", {"127.0.0.2", "::1"}).value_or(Target{}).url;
+  };
+  EXPECT_EQ(next("c/"), "http://localhost:81/a/c/");
+  for (const char* own :
+       {"https://WEB.test:8443/", "http://127.0.0.2/", "http://[::1]:82/", "http://shop/", "https://shop.tls/"})
+    EXPECT_EQ(next(own), own);
+  for (const char* other : {"http://127.0.0.3/", "//other.test/", "http://web.test@other.test/", "ftp://web.test/",
+                            "file:///a", "tcp://web.test:80", "http://"})
+    EXPECT_EQ(next(other), "") << other;
+  EXPECT_EQ(next("/" + std::string(9000, 'a')), "");
+}
+
 TEST(Target, RefusesMalformedAndOversizedFields) {
   for (const char* url : {"", "web:80", "file:///a", "tcp://web", "grpc://web", "grpc://web:1/a?b", "http://",
                           "http://web:65536", "http://web/a b", "http://web/\r\nA:b"})

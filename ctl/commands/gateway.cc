@@ -46,22 +46,24 @@ void run_gateway(Context& context, const Arguments& arguments) try {
   context.report_warnings();
   const std::stop_token stop = context.stop();
   std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
-  const gateway::GatewayOptions options{.client = context.options(),
-                                        .listen = read_listen_options(arguments),
-                                        .allowed_hosts = read_allowed_hosts(arguments),
-                                        .dns_listen = read_listen_address(arguments, "dns-listen"),
-                                        .domain = std::string(trim(arguments.text("domain"))),
-                                        .dns_ttl = read_dns_ttl(arguments),
-                                        .datacenter = std::string(trim(arguments.text("datacenter"))),
-                                        .advertised_address = std::string(trim(arguments.text("advertise-address"))),
-                                        .check_networks = read_check_networks(arguments),
-                                        .registry_prefix = open_service_admin(context, arguments).prefix(),
-                                        .expiry_protection = arguments.duration("expiry-protection"),
-                                        .key_prefixes = read_kv_prefixes(arguments),
-                                        .anonymous_dns = arguments.flag("anonymous-dns"),
-                                        .anonymous_http = arguments.flag("anonymous-http"),
-                                        .version = CONCLAVE_PROJECT_VERSION,
-                                        .log = log_with_time};
+  const gateway::GatewayOptions options{
+      .client = context.options(),
+      .listen = read_listen_options(arguments),
+      .allowed_hosts = read_allowed_hosts(arguments),
+      .dns_listen = read_listen_address(arguments, "dns-listen"),
+      .domain = std::string(trim(arguments.text("domain"))),
+      .dns_ttl = read_dns_ttl(arguments),
+      .datacenter = std::string(trim(arguments.text("datacenter"))),
+      .advertised_address = std::string(trim(arguments.text("advertise-address"))),
+      .check_networks = read_check_networks(arguments),
+      .check_ca_file = arguments.given("check-cacert") ? arguments.text("check-cacert") : "",
+      .registry_prefix = open_service_admin(context, arguments).prefix(),
+      .expiry_protection = arguments.duration("expiry-protection"),
+      .key_prefixes = read_kv_prefixes(arguments),
+      .anonymous_dns = arguments.flag("anonymous-dns"),
+      .anonymous_http = arguments.flag("anonymous-http"),
+      .version = CONCLAVE_PROJECT_VERSION,
+      .log = log_with_time};
   if (options.datacenter.empty()) throw Failure(Exit::kBadArguments, "--datacenter must not be empty");
   const gateway::Gateway running(context.client(), options);
   warn_if_exposed(running.http(), "gateway");
@@ -98,6 +100,9 @@ std::vector<Command> gateway_commands() {
             {.name = "check-networks",
              .value = "CIDR,...",
              .help = "Run the HTTP, TCP and gRPC checks of instances in these networks; can be repeated"},
+            {.name = "check-cacert",
+             .value = "FILE",
+             .help = "Also trust these authorities in checks with TLS; by default, those in SSL_CERT_FILE"},
             registry_prefix_option(),
             {.name = "expiry-protection",
              .value = "DURATION",

@@ -32,12 +32,16 @@ void read_service_address(const std::string& text, conclave::ServiceOptions& ser
   service.port = static_cast<std::uint16_t>(port);
 }
 
-conclave::Health probe_once(const std::string& host, const probe::Target& target) {
-  std::promise<conclave::Health> result;
+// `addresses` are the last known ones of `host`.
+conclave::Health probe_once(const std::string& host, const probe::Target& target, std::vector<std::string>& addresses) {
+  std::promise<probe::Outcome> result;
   auto future = result.get_future();
   probe::Runner runner(std::nullopt);
-  runner.start(host, target, [&](const probe::Outcome& outcome) { result.set_value(outcome.health); });
-  return future.get();
+  runner.start(
+      host, target, [&](const probe::Outcome& outcome) { result.set_value(outcome); }, addresses);
+  const probe::Outcome outcome = future.get();
+  if (!outcome.addresses.empty() || outcome.kind == probe::Outcome::Kind::kNoAddress) addresses = outcome.addresses;
+  return outcome.health;
 }
 
 // Reports each change, because the record only says that the check fails, and is not seen in the program's log.
@@ -50,14 +54,15 @@ conclave::HealthCheck read_health_check(const Arguments& arguments) {
   const probe::Target target{.url = arguments.text("check"), .timeout = timeout};
   const auto host = probe::validate(target);
   if (!host) throw Failure(Exit::kBadArguments, "--check: " + host.error().message);
-  return {.check =
-              [host = *host, target, last = conclave::Health::passing()]() mutable {
-                const conclave::Health now = probe_once(host, target);
-                if (now != last) print_diagnostic("conclavectl: check: " + (now.reason.empty() ? "ok" : now.reason));
-                return last = now;
-              },
-          .every = interval,
-          .timeout = std::chrono::milliseconds::max()};  // the probe has its own
+  return {
+      .check =
+          [host = *host, target, addresses = std::vector<std::string>(), last = conclave::Health::passing()]() mutable {
+            const conclave::Health now = probe_once(host, target, addresses);
+            if (now != last) print_diagnostic("conclavectl: check: " + (now.reason.empty() ? "ok" : now.reason));
+            return last = now;
+          },
+      .every = interval,
+      .timeout = std::chrono::milliseconds::max()};  // the probe has its own
 }
 
 conclave::ServiceOptions read_service(const Arguments& arguments) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "conclave/service_record.h"
+#include "gateway/agent/request_bodies.h"
 
 namespace gateway {
 namespace {
@@ -16,8 +17,24 @@ constexpr auto kWrite = conclave::AuthAccess::kWrite;
          "the " + what + " belongs to an instance " + holder + "; use IDs that are unique across hosts and services");
 }
 
-bool has_same_record(const Definition& a, const Definition& b) {
-  return a.instance.service == b.instance.service && a.instance.id == b.instance.id;
+void refuse_unless_granted(const IdRequest& request, const Decision& decision) {
+  if (decision.verdict == Verdict::kAmbiguous)
+    refuse(Code::kAlreadyExists,
+           "several instances have this ID or CheckID; if their services differ, add ?service=NAME");
+  if (decision.holder == nullptr) return;
+  const Definition& holder = decision.holder->definition;
+  const conclave::Instance& held = holder.instance;
+  if (decision.verdict == Verdict::kRival) refuse_taken("ID " + excerpt(held.id), "on another host");
+  if (decision.verdict == Verdict::kOtherReplica)
+    refuse(Code::kAlreadyExists, "the instance " + excerpt(held.id) +
+                                     " registered from another host or as another user, and replicas may share its "
+                                     "IDs; to change it, add ?service=" +
+                                     held.service);
+  if (decision.verdict != Verdict::kTaken) return;
+  refuse_taken(
+      held.id == request.id ? "ID " + excerpt(held.id) : "CheckID " + excerpt(holder.checks.ttl.value().id),
+      (held.service == request.instance.instance.service ? "at " + excerpt(held.address) : "of another service") +
+          " until it expires or is deregistered");
 }
 
 Checks current_checks(const Definition& definition, const Record& record) {
@@ -32,40 +49,67 @@ void keep_results(Checks& checks, const Checks& before, const Record& record) {
     checks.ttl->health = before.active.empty() ? record.instance.health : before.ttl->health;
   for (ActiveCheck& check : checks.active) {
     for (const ActiveCheck& old : before.active) {
-      if (old.target.url == check.target.url && old.id == check.id) check.health = old.health;
+      if (old.target.url != check.target.url || old.id != check.id) continue;
+      check.health = old.health;
+      check.responds = old.responds;
+      check.addresses = old.addresses;
+      check.withheld = old.withheld;
     }
   }
+}
+
+// An instance has at most one TTL check, so that of the registration replaces any other.
+void keep_checks(Checks& checks, Checks before) {
+  const bool keeps_all = checks.empty();
+  const auto is_dropped = [&](const NamedCheck& old) { return !(keeps_all || old.separate) || checks.has(old.id); };
+  std::erase_if(before.active, is_dropped);
+  if (before.ttl && (checks.ttl || is_dropped(*before.ttl))) before.ttl.reset();
+  for (ActiveCheck& check : before.active) check.outage = {};
+  add_checks(checks, before);
+}
+
+// For an instance that registers again at its address.
+void keep_state(Definition& definition, const Definition& before, const Record& record, bool replace_checks) {
+  definition.instance.draining = before.instance.draining;
+  definition.maintenance_reason = before.maintenance_reason;
+  if (!replace_checks) keep_checks(definition.checks, current_checks(before, record));
+  if (definition.instance.port != before.instance.port) return;
+  definition.port_shared_with = before.port_shared_with;
+  if (record.exists() && before.superseded_ms == 0) definition.instance.started_ms = record.instance.started_ms;
 }
 
 }  // namespace
 
 void Agent::register_service(Definition definition, bool replace_checks) {
-  conclave::Instance& instance = definition.instance;
-  may_qualify_ = stored_id(instance.id) == instance.id && definition.checks.only_active();
-  instance.id = stored_id_;
-  instance.start = kGatewayStart;
-  instance.started_ms = absl::ToUnixMillis(absl::Now());
-  conclave::encode_service_record(instance).or_throw();  // validates
+  definition.instance.start = kGatewayStart;
+  definition.instance.started_ms = absl::ToUnixMillis(absl::Now());
   definition.registered_from = requester_.host;
-  definition.registered_by = requester_.caller.credentials.user;
+  definition.registered_by = requester_.user;
+  if (register_as(Intent::kRegister, definition, replace_checks)) return;
+  definition.instance.id += "@" + requester_.host;
+  register_as(Intent::kClaim, std::move(definition), replace_checks);
+}
+
+bool Agent::register_as(Intent intent, Definition definition, bool replace_checks) {
+  conclave::encode_service_record(definition.instance).or_throw();  // validates
   require_access(definition);
   const auto before = definitions_.reload(definition);
   const Record record = read_own_record(definition);
-  if (before && before->instance.address == instance.address) {
-    instance.draining = before->instance.draining;
-    definition.maintenance_reason = before->maintenance_reason;
-    if (definition.checks.empty() && !replace_checks) definition.checks = current_checks(*before, record);
-    if (record.exists()) instance.started_ms = record.instance.started_ms;
-  }
-  redefine(std::move(definition), before, record);
+  if (before && before->instance.address == definition.instance.address)
+    keep_state(definition, *before, record, replace_checks);
+  const std::vector<Holder> holders = find_holders(intent, definition, record);
+  Decision decision = resolve({intent, requester_, definition.instance.id, definition}, holders);
+  if (decision.verdict == Verdict::kQualified) return false;
+  store(std::move(decision), before, record);
+  return true;
 }
 
 void Agent::deregister_service(const std::string& id) {
   const StoredDefinition stored = require_definition(id);
   // A later holder does not list this user if this instance was hidden from it, or stored without a user.
-  if (Definition leaving = stored; !names_service_) {
-    leaving.registered_by = requester_.caller.credentials.user;
-    share(leaving, find_holders(leaving));
+  if (Definition leaving = stored; requester_.service.empty()) {
+    leaving.registered_by = requester_.user;
+    resolve({Intent::kRelease, requester_, id, leaving}, find_holders(Intent::kRelease, leaving, {}));
   }
   remove(stored, records_.read(stored));
 }
@@ -88,26 +132,25 @@ void Agent::register_check(const std::string& id, const std::function<void(Defin
   Definition definition = before;
   definition.checks = current_checks(before, record);
   edit(definition);
-  redefine(std::move(definition), before, record);
+  redefine(definition, before, record);
 }
 
 void Agent::deregister_check(const std::string& check_id, std::vector<StoredDefinition> probed) {
   std::ranges::move(find_by_check(check_id), std::back_inserter(probed));
-  auto before = select(std::move(probed));
+  auto before = select(Intent::kRemoveCheck, check_id, std::move(probed));
   if (before) before = definitions_.reload(*before);
   if (!before || !before->checks.has(check_id)) refuse(Code::kNotFound, "Unknown check ID " + excerpt(check_id));
-  if (!before->checks.ttl || before->checks.ttl->id != check_id) refuse_other_replica(*before);
   Definition definition = *before;
   definition.checks.remove(check_id);
   const Record record = read_own_record(*before);
   // Without a check, an expired instance would come back as permanently healthy.
   if (!record.exists() && definition.checks.empty()) return remove(*before, record);
   if (!record.exists()) return (void)definitions_.save(definition, before);
-  redefine(std::move(definition), before, record);
+  redefine(definition, *before, record);
 }
 
 void Agent::heartbeat(const std::string& check_id, const conclave::Health& health) {
-  const auto stored = select(find_by_check(check_id));
+  const auto stored = select(Intent::kHeartbeat, check_id, find_by_check(check_id));
   // Clients recognize Consul's text and status 500, and register again.
   if (!stored)
     refuse(Code::kUnknown,
@@ -125,59 +168,16 @@ void Agent::heartbeat(const std::string& check_id, const conclave::Health& healt
 }
 
 std::optional<StoredDefinition> Agent::find(const std::string& id) {
-  return requester_.choose(definitions_.find(stored_id(id)), conclave::AuthAccess::kRead);
+  return select(Intent::kRead, id, find_with_replicas(id));
 }
 
-const std::string& Agent::stored_id(const std::string& id) {
-  if (!stored_id_.empty()) return stored_id_;
-  const std::string qualified = qualified_id(id);
-  const bool exists = std::ranges::any_of(definitions_.find(qualified), [&](const Definition& found) {
-    return found.registered_from == requester_.host && requester_.may(kWrite, found.instance);
-  });
-  return stored_id_ = exists ? qualified : id;
-}
-
-std::vector<StoredDefinition> Agent::find_by_check(const std::string& check_id, const std::string& service) const {
-  return definitions_.find_by_check(check_id, [&](const conclave::Instance& owner) {
-    return owner.service == service || requester_.may(kWrite, owner);
-  });
-}
-
-std::optional<StoredDefinition> Agent::select(std::vector<StoredDefinition> candidates) {
-  auto chosen = requester_.choose(std::move(candidates), kWrite);
-  if (!chosen) return chosen;
-  require_access(*chosen);
-  // A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one. Other hosts
-  // stay allowed, because proxies and operators act for instances.
-  if (std::ranges::count(chosen->rivals, requester_.host) != 0)
-    refuse_taken("ID " + excerpt(chosen->instance.id), "on another host");
-  requester_.service = chosen->instance.service;  // a repeated removal must not select the next candidate
-  return chosen;
-}
-
-StoredDefinition Agent::require_definition(const std::string& id) {
-  auto stored = select(definitions_.find(stored_id(id)));
-  if (!stored) refuse_unknown_id(id);
-  if (stored->checks.only_active() && !id.ends_with("@" + stored->registered_from) && !is_unresponsive(*stored))
-    refuse_other_replica(*stored);
-  return std::move(*stored);
-}
-
-// The request may come from a replica with the same ID or CheckID whose own registration is gone.
-void Agent::refuse_other_replica(const Definition& definition) const {
-  const bool same_host =
-      requester_.host == definition.registered_from || requester_.host == definition.instance.address;
-  const std::string& user = requester_.caller.credentials.user;
-  const bool same_user = user.empty() || definition.registered_by.empty() || user == definition.registered_by;
-  if (names_service_ || (same_host && same_user)) return;
-  refuse(Code::kAlreadyExists, "the instance " + excerpt(definition.instance.id) +
-                                   " registered from another host or as another user; to change it, add ?service=" +
-                                   definition.instance.service);
+bool Agent::may(conclave::AuthAccess access, const conclave::Instance& instance) const {
+  return caller_.may(access, conclave::service_record_key(instance), false);
 }
 
 void Agent::require_access(const Definition& definition) const {
   for (const auto access : {kWrite, conclave::AuthAccess::kRead})
-    requester_.caller.require(access, conclave::service_record_key(definition.instance), false);
+    caller_.require(access, conclave::service_record_key(definition.instance), false);
 }
 
 Record Agent::read_own_record(const Definition& definition) const {
@@ -187,70 +187,76 @@ Record Agent::read_own_record(const Definition& definition) const {
   return record;
 }
 
-std::vector<StoredDefinition> Agent::find_holders(const Definition& claimant) const {
-  std::vector<StoredDefinition> holders = definitions_.find(claimant.instance.id);
+Agent::Definitions Agent::find_with_replicas(const std::string& id) const {
+  Definitions found = definitions_.find(id);
+  std::ranges::move(definitions_.find_replicas(id, requester_.host), std::back_inserter(found));
+  return found;
+}
+
+Agent::Definitions Agent::find_by_check(const std::string& check_id, const std::string& service) const {
+  return definitions_.find_by_check(
+      check_id, [&](const conclave::Instance& owner) { return owner.service == service || may(kWrite, owner); });
+}
+
+std::vector<Holder> Agent::find_holders(Intent intent, const Definition& claimant, const Record& record) const {
+  const std::string& id = claimant.instance.id;
+  Definitions found = intent == Intent::kRegister ? find_with_replicas(id) : definitions_.find(id);
   if (const auto& check = claimant.checks.ttl) {
-    std::ranges::copy_if(find_by_check(check->id, claimant.instance.service), std::back_inserter(holders),
-                         [&](const Definition& holder) { return holder.instance.id != claimant.instance.id; });
+    std::ranges::copy_if(find_by_check(check->id, claimant.instance.service), std::back_inserter(found),
+                         [&](const Definition& holder) { return holder.instance.id != id; });
+  }
+  std::vector<Holder> holders;
+  for (const StoredDefinition& held : found) {
+    Holder& holder = holders.emplace_back(Holder{held, may(kWrite, held.instance)});
+    if (intent != Intent::kRelease && (held.instance.id == id || held.checks.ttl))
+      holder.record = held.is(claimant.instance) ? record : records_.read(held);
   }
   return holders;
 }
 
-// Takes the ID and the TTL check's ID from their holders, or shares them. Nothing is removed unless all holders yield.
-void Agent::claim(Definition& claimant, const Record& record) {
-  const std::vector<StoredDefinition> holders = find_holders(claimant);
-  std::vector<std::pair<StoredDefinition, Record>> replaced;
-  for (const StoredDefinition& holder : holders) {
-    const bool same = has_same_record(holder, claimant);
-    const bool shared = requester_.may_share(claimant, holder);
-    if (holder.scoped ? same : shared) claimant.scoped = true;
-    if (shared) continue;
-    const Record held = same ? record : records_.read(holder);
-    // A holder that is only starting or pausing would never notice that it was replaced.
-    const std::chrono::minutes grace(may_qualify_beside(holder) ? 5 : 0);
-    if (!yields_to(claimant, holder, held, grace) || (held.exists() && !requester_.may(kWrite, holder.instance)))
-      refuse_claim(claimant, holder);
-    inherit_rivals(claimant, holder);
-    if (!same || holder.instance.address != claimant.instance.address) replaced.emplace_back(holder, held);
+Decision Agent::resolve(IdRequest request, const std::vector<Holder>& holders) {
+  request.now_ms = absl::ToUnixMillis(absl::Now());
+  Decision decision = decide(request, holders);
+  const bool selects = request.intent != Intent::kRead && request.intent < Intent::kRegister;
+  if (selects && decision.holder != nullptr) require_access(decision.holder->definition);
+  for (const auto& [holder, marked] : decision.marked) definitions_.save(marked, holder->definition);
+  refuse_unless_granted(request, decision);
+  return decision;
+}
+
+std::optional<StoredDefinition> Agent::select(Intent intent, const std::string& id, Definitions candidates) {
+  const auto access = intent == Intent::kRead ? conclave::AuthAccess::kRead : kWrite;
+  std::vector<Holder> holders;
+  for (StoredDefinition& candidate : candidates) {
+    const bool permitted = may(access, candidate.instance);
+    if (!selected_ || candidate.is(*selected_)) holders.push_back({std::move(candidate), permitted});
   }
-  share(claimant, holders);
+  const Holder* chosen = resolve({intent, requester_, id}, holders).holder;
+  if (chosen == nullptr) return std::nullopt;
+  selected_ = chosen->definition.instance;
+  return chosen->definition;
+}
+
+StoredDefinition Agent::require_definition(const std::string& id) {
+  auto stored = select(Intent::kChange, id, find_with_replicas(id));
+  if (!stored) refuse_unknown_id(id);
+  return std::move(*stored);
+}
+
+void Agent::redefine(const Definition& definition, const StoredDefinition& before, const Record& record) {
+  const std::vector<Holder> holders = find_holders(Intent::kClaim, definition, record);
+  store(resolve({Intent::kClaim, requester_, definition.instance.id, definition}, holders), before, record);
+}
+
+void Agent::store(Decision granted, const std::optional<StoredDefinition>& before, const Record& record) {
+  Definition& definition = granted.instance;
   const auto name = [](const conclave::Instance& of) {
     return excerpt(of.service + "/" + of.id) + " at " + excerpt(of.host_port());
   };
-  for (const auto& [holder, held] : replaced) {
-    if (!has_same_record(holder, claimant)) remove(holder, held);
-    log_("the instance " + name(claimant.instance) + " replaces " + name(holder.instance));
+  for (const Holder* holder : granted.replaced) {
+    if (!holder->definition.is(definition.instance)) remove(holder->definition, holder->record);
+    log_("the instance " + name(definition.instance) + " replaces " + name(holder->definition.instance));
   }
-}
-
-void Agent::share(Definition& claimant, const std::vector<StoredDefinition>& holders) {
-  for (const StoredDefinition& holder : holders) {
-    if (!requester_.may_share(claimant, holder)) continue;
-    add_sharing_user(claimant, holder.registered_by);
-    Definition marked = holder;
-    add_sharing_user(marked, claimant.registered_by);
-    if (marked.shared_with != holder.shared_with) definitions_.save(marked, holder);
-  }
-}
-
-void Agent::refuse_claim(const Definition& claimant, const StoredDefinition& holder) {
-  // Spring's default ID is the same on every host. Without heartbeats, the next attempt can use another one.
-  if (may_qualify_beside(holder)) {
-    stored_id_ = qualified_id(stored_id_);
-    refuse_concurrent_change(claimant.instance.id);
-  }
-  Definition marked = holder;
-  add_rival(marked, claimant);
-  if (requester_.may(kWrite, holder.instance)) definitions_.save(marked, holder);
-  const conclave::Instance& held = holder.instance;
-  refuse_taken(
-      held.id == claimant.instance.id ? "ID " + excerpt(held.id) : "CheckID " + excerpt(holder.checks.ttl.value().id),
-      (held.service == claimant.instance.service ? "at " + excerpt(held.address) : "of another service") +
-          " until it expires or is deregistered");
-}
-
-void Agent::redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record) {
-  claim(definition, record);
   if (before && before->instance.address == definition.instance.address)
     keep_results(definition.checks, before->checks, record);
   const StoredDefinition saved = definitions_.save(definition, before, record.revision);
@@ -276,7 +282,7 @@ void Agent::write_record(const StoredDefinition& definition, const Record& befor
 
 // The record goes first, so that a request that fails halfway can be repeated.
 void Agent::remove(const StoredDefinition& stored, const Record& record) {
-  if (!requester_.may(kWrite, stored.instance)) return definitions_.remove(stored);  // it has expired
+  if (!may(kWrite, stored.instance)) return definitions_.remove(stored);  // it has expired
   records_.withdraw(stored, record);
   definitions_.remove(stored);
   if (const Record restored = records_.read(stored); restored.exists() && !definitions_.reload(stored))

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "gateway/access/caller.h"
 #include "gateway/agent/definition_store.h"
 #include "gateway/agent/ownership.h"
 #include "gateway/support/text.h"
@@ -16,14 +17,16 @@ namespace gateway {
 // All calls block, and throw conclave::Exception. After kAborted, a call can be repeated.
 class Agent {
  public:
-  Agent(const conclave::Client& own, conclave::Client callers_client, Requester requester, Log log)
+  Agent(const conclave::Client& own, conclave::Client callers_client, const Caller& caller, Requester requester,
+        Log log)
       : definitions_(own),
         records_(own, std::move(callers_client)),
+        caller_(caller),
         requester_(std::move(requester)),
         log_(std::move(log)) {}
 
-  // An instance that registers again keeps its health and maintenance mode. Unless `replace_checks` is set or the
-  // definition has a check, it also keeps its checks.
+  // An instance that registers again keeps its health and maintenance mode. Unless `replace_checks` is set, it also
+  // keeps its separate checks, and all checks if the definition has none.
   void register_service(Definition definition, bool replace_checks);
   void deregister_service(const std::string& id);
   void set_maintenance(const std::string& id, bool enabled, const std::string& reason);
@@ -39,33 +42,32 @@ class Agent {
   conclave::Revision definition_written() const { return definitions_.written(); }
 
  private:
-  std::string qualified_id(const std::string& id) const { return id + "@" + requester_.host; }
-  const std::string& stored_id(const std::string& id);  // qualified, if the caller's host has such an instance
-  std::vector<StoredDefinition> find_by_check(const std::string& check_id, const std::string& service = "") const;
-  std::optional<StoredDefinition> select(std::vector<StoredDefinition> candidates);  // checks the caller's rights
-  StoredDefinition require_definition(const std::string& id);
-  void refuse_other_replica(const Definition& definition) const;
+  using Definitions = std::vector<StoredDefinition>;
+
+  bool may(conclave::AuthAccess access, const conclave::Instance& instance) const;
   void require_access(const Definition& definition) const;
   Record read_own_record(const Definition& definition) const;  // refuses that of another program
+  Definitions find_with_replicas(const std::string& id) const;
+  Definitions find_by_check(const std::string& check_id, const std::string& service = "") const;
+  // Of the ID or the TTL check's ID of `claimant`, whose record is `record`.
+  std::vector<Holder> find_holders(Intent intent, const Definition& claimant, const Record& record) const;
+  Decision resolve(IdRequest request, const std::vector<Holder>& holders);  // stores the marks; throws a refusal
+  std::optional<StoredDefinition> select(Intent intent, const std::string& id, Definitions candidates);
+  StoredDefinition require_definition(const std::string& id);
 
-  bool may_qualify_beside(const Definition& holder) const {
-    return may_qualify_ && holder.registered_from != requester_.host;
-  }
-  std::vector<StoredDefinition> find_holders(const Definition& claimant) const;  // of its ID or its TTL check's ID
-  void claim(Definition& claimant, const Record& record);
-  void share(Definition& claimant, const std::vector<StoredDefinition>& holders);  // each side notes the other's user
-  [[noreturn]] void refuse_claim(const Definition& claimant, const StoredDefinition& holder);
-  void redefine(Definition definition, const std::optional<StoredDefinition>& before, const Record& record);
+  // Returns false, and stores no registration, if the instance must register as `ID@HOST`.
+  bool register_as(Intent intent, Definition definition, bool replace_checks);
+  void redefine(const Definition& definition, const StoredDefinition& before, const Record& record);
+  void store(Decision granted, const std::optional<StoredDefinition>& before, const Record& record);
   void write_record(const StoredDefinition& definition, const Record& before, conclave::LeaseId lease);
   void remove(const StoredDefinition& stored, const Record& record);
 
   DefinitionStore definitions_;
   RecordStore records_;
-  Requester requester_;
-  const bool names_service_ = !requester_.service.empty();
+  const Caller& caller_;
+  const Requester requester_;
   const Log log_;
-  std::string stored_id_;  // kept between attempts
-  bool may_qualify_ = false;
+  std::optional<conclave::Instance> selected_;  // a repeated removal must not select the next candidate
 };
 
 }  // namespace gateway

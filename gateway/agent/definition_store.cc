@@ -54,6 +54,20 @@ std::vector<StoredDefinition> DefinitionStore::find(const std::string& id) const
   return found;
 }
 
+std::vector<StoredDefinition> DefinitionStore::find_replicas(const std::string& id, const std::string& host) const {
+  constexpr std::int64_t kOthersMax = 8;
+  const auto listed =
+      as_gateway(client_.range({.key = definition_key(id + "@", false, ""), .prefix = true, .limit = kOthersMax}));
+  std::vector<StoredDefinition> found;
+  for (const auto& kv : listed.kvs) found.push_back(decode_definition(kv));
+  if (listed.more) {
+    std::erase_if(found, [&](const Definition& one) { return one.registered_from == host; });
+    std::ranges::move(find(id + "@" + host), std::back_inserter(found));
+  }
+  std::erase_if(found, [&](const Definition& one) { return one.instance.id == id || one.plain_id() != id; });
+  return found;
+}
+
 std::vector<StoredDefinition> DefinitionStore::find_by_check(const std::string& check_id, const Filter& wanted) const {
   const std::string prefix = check_key(check_id, true, "");
   std::vector<StoredDefinition> found;

@@ -20,6 +20,8 @@ class DefinitionStore {
   explicit DefinitionStore(conclave::Client client) : client_(std::move(client)) {}
 
   std::vector<StoredDefinition> find(const std::string& id) const;  // one for each service that uses the ID
+  // Those of the form `ID@HOST`: all for `host`, and a few others.
+  std::vector<StoredDefinition> find_replicas(const std::string& id, const std::string& host) const;
   // Finds TTL checks. Of the scoped definitions, it reads only those that are `wanted`.
   std::vector<StoredDefinition> find_by_check(const std::string& check_id, const Filter& wanted) const;
   std::optional<StoredDefinition> reload(const Definition& definition) const;

@@ -1,69 +1,22 @@
 #include "gateway/agent/ownership.h"
 
-#include <absl/time/clock.h>
-
+#include <algorithm>
 #include <tuple>
-
-#include "conclave/service_record.h"
-#include "gateway/support/text.h"
-#include "probe/runner.h"
 
 namespace gateway {
 namespace {
 
+constexpr std::size_t kRememberedMax = 32;  // hosts, and users
+// A holder that is only starting or pausing would never notice that a replica has replaced it.
+constexpr std::int64_t kReplicaGraceMs = 300'000;
+
+using Holders = std::vector<const Holder*>;
+
 void add_rival_host(Definition& holder, const std::string& host) {
-  constexpr std::size_t kRivalsMax = 32;
   if (host == holder.instance.address || host == holder.registered_from || std::ranges::count(holder.rivals, host) != 0)
     return;
-  if (holder.rivals.size() >= kRivalsMax) holder.rivals.erase(holder.rivals.begin());
+  if (holder.rivals.size() >= kRememberedMax) holder.rivals.erase(holder.rivals.begin());
   holder.rivals.push_back(host);
-}
-
-}  // namespace
-
-bool Requester::may(conclave::AuthAccess access, const conclave::Instance& instance) const {
-  return caller.may(access, conclave::service_record_key(instance), false);
-}
-
-std::optional<StoredDefinition> Requester::choose(std::vector<StoredDefinition> candidates,
-                                                  conclave::AuthAccess access) const {
-  std::erase_if(candidates, [&](const Definition& one) {
-    return service.empty() ? std::ranges::count(one.shared_with, caller.credentials.user) != 0
-                           : one.instance.service != service;
-  });
-  if (candidates.empty()) return std::nullopt;
-  const auto rank = [&](const Definition& one) {
-    // A definition without a user, from before users were stored or enabled, may well be the caller's.
-    return std::tuple(may(access, one.instance), one.registered_by == caller.credentials.user,
-                      one.registered_by.empty(), one.registered_from == host);
-  };
-  const StoredDefinition& best = *std::ranges::max_element(candidates, {}, rank);
-  if (may(access, best.instance) && std::ranges::count(candidates, rank(best), rank) > 1)
-    refuse(Code::kAlreadyExists,
-           "several instances have this ID or CheckID; if their services differ, add ?service=NAME");
-  return best;
-}
-
-bool Requester::may_share(const Definition& claimant, const Definition& holder) const {
-  return holder.instance.service != claimant.instance.service &&
-         (!may(conclave::AuthAccess::kWrite, holder.instance) ||
-          (!holder.registered_by.empty() && holder.registered_by != claimant.registered_by));
-}
-
-bool yields_to(const Definition& claimant, const Definition& holder, const Record& record, std::chrono::seconds grace) {
-  const conclave::Instance& now = claimant.instance;
-  const conclave::Instance& old = holder.instance;
-  if (now.service == old.service && now.address == old.address && (now.id == old.id || now.port == old.port))
-    return true;  // it has restarted
-  if (holder.checks.empty() || record.is_foreign()) return true;
-  return holder.checks.ttl ? !record.exists() : is_unresponsive(holder, grace);
-}
-
-bool is_unresponsive(const Definition& definition, std::chrono::seconds time) {
-  const auto since = time.count() == 0 ? INT64_MAX : absl::ToUnixMillis(absl::Now() - absl::FromChrono(time));
-  return std::ranges::all_of(definition.checks.active, [&](const ActiveCheck& check) {
-    return check.failing_since_ms != 0 && check.failing_since_ms <= since && !probe::is_response(check.health);
-  });
 }
 
 // The address of an instance may be a host name, or differ from the source of its requests, so both count.
@@ -74,17 +27,151 @@ void add_rival(Definition& holder, const Definition& rival) {
 
 // A full list stays as it is, so that identical registrations still write nothing.
 void add_sharing_user(Definition& definition, const std::string& user) {
-  constexpr std::size_t kUsersMax = 32;
   auto& users = definition.shared_with;
-  if (!user.empty() && user != definition.registered_by && users.size() < kUsersMax &&
+  if (!user.empty() && user != definition.registered_by && users.size() < kRememberedMax &&
       std::ranges::count(users, user) == 0)
     users.insert(std::ranges::upper_bound(users, user), user);
 }
 
-void inherit_rivals(Definition& successor, const Definition& holder) {
+void inherit(Definition& successor, const Definition& holder) {
   for (const std::string& user : holder.shared_with) add_sharing_user(successor, user);
   for (const std::string& host : holder.rivals) add_rival_host(successor, host);
   if (holder.instance.address != successor.instance.address) add_rival(successor, holder);
+  successor.replicated |= holder.replicated;
+}
+
+// Whether their users tell the two instances apart.
+bool may_share(const Definition& instance, const Holder& holder) {
+  const Definition& other = holder.definition;
+  return other.instance.service != instance.instance.service &&
+         (!holder.permitted || (!other.registered_by.empty() && other.registered_by != instance.registered_by));
+}
+
+// Each side notes the other's user.
+void share(Decision& decision, const Holder& holder) {
+  add_sharing_user(decision.instance, holder.definition.registered_by);
+  Definition marked = holder.definition;
+  add_sharing_user(marked, decision.instance.registered_by);
+  if (marked.shared_with != holder.definition.shared_with) decision.marked.emplace_back(&holder, std::move(marked));
+}
+
+// `replica` has or gets `ID@HOST`, so requests for the plain ID can come from its host after it is gone.
+void mark_replicated(Decision& decision, const Definition& replica, const Holders& plain) {
+  for (const Holder* holder : plain) {
+    const Definition& held = holder->definition;
+    if (held.replicated || !held.checks.only_active() || !holder->permitted || may_share(replica, *holder)) continue;
+    decision.marked.emplace_back(holder, held).second.replicated = true;
+  }
+}
+
+bool has_replica(const Definition& instance, const Holders& replicas) {
+  return std::ranges::any_of(replicas, [&](const Holder* replica) { return !may_share(instance, *replica); });
+}
+
+// With only active checks, the holder must have been silent since `silent_by_ms`.
+bool yields_to(const Definition& claimant, const Holder& holder, std::int64_t silent_by_ms) {
+  const Definition& held = holder.definition;
+  const conclave::Instance& now = claimant.instance;
+  const conclave::Instance& old = held.instance;
+  if (holder.record.exists() && !holder.permitted) return false;
+  if (now.service == old.service && now.address == old.address && (now.id == old.id || now.port == old.port))
+    return true;  // it has restarted
+  if (held.checks.empty() || holder.record.is_foreign()) return true;
+  return held.checks.ttl ? !holder.record.exists() : held.checks.unresponsive(silent_by_ms);
+}
+
+// Nothing is replaced unless all holders yield.
+Decision claim(const IdRequest& request, const Holders& plain, const Holders& replicas) {
+  Decision decision{.instance = request.instance};
+  Definition& claimant = decision.instance;
+  claimant.replicated |= has_replica(claimant, replicas);
+  for (const Holder* holder : plain) {
+    const Definition& held = holder->definition;
+    const bool same = held.is(claimant.instance);
+    const bool shared = may_share(claimant, *holder);
+    if (held.scoped ? same : shared) claimant.scoped = true;
+    if (shared) {
+      share(decision, *holder);
+      continue;
+    }
+    // Spring's default ID is the same on every host. Without heartbeats, the instance never needs the stored one.
+    const bool may_qualify = request.intent == Intent::kRegister && claimant.checks.only_active() &&
+                             held.registered_from != request.from.host;
+    if (!yields_to(claimant, *holder, may_qualify ? request.now_ms - kReplicaGraceMs : INT64_MAX)) {
+      Decision refusal{may_qualify ? Verdict::kQualified : Verdict::kTaken, holder};
+      if (may_qualify) mark_replicated(refusal, claimant, plain);
+      if (!may_qualify && holder->permitted) add_rival(refusal.marked.emplace_back(holder, held).second, claimant);
+      return refusal;
+    }
+    inherit(claimant, held);
+    if (!same || held.instance.address != claimant.instance.address) decision.replaced.push_back(holder);
+  }
+  return decision;
+}
+
+// Prefers an instance that the caller has access to, then one that its user registered, then one from its host.
+Decision choose(const Requester& from, Holders candidates) {
+  std::erase_if(candidates, [&](const Holder* one) {
+    return from.service.empty() ? std::ranges::count(one->definition.shared_with, from.user) != 0
+                                : one->definition.instance.service != from.service;
+  });
+  if (candidates.empty()) return {Verdict::kUnknown};
+  const auto rank = [&](const Holder* one) {
+    // A definition without a user, from before users were stored or enabled, may well be the caller's.
+    const Definition& held = one->definition;
+    return std::tuple(one->permitted, held.registered_by == from.user, held.registered_by.empty(),
+                      held.registered_from == from.host);
+  };
+  const Holder* best = *std::ranges::max_element(candidates, {}, rank);
+  if (best->permitted && std::ranges::count(candidates, rank(best), rank) > 1) return {Verdict::kAmbiguous};
+  return {Verdict::kGranted, best};
+}
+
+// Other hosts may act on an instance, because proxies, scripts and operators do.
+Verdict admit(const IdRequest& request, const Definition& held, const Holders& replicas) {
+  const Requester& from = request.from;
+  if (request.intent == Intent::kRead) return Verdict::kGranted;
+  // A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one.
+  if (std::ranges::count(held.rivals, from.host) != 0) return Verdict::kRival;
+  const bool is_owner = (from.host == held.registered_from || from.host == held.instance.address) &&
+                        (from.user.empty() || held.registered_by.empty() || from.user == held.registered_by);
+  if (is_owner || !from.service.empty()) return Verdict::kGranted;
+  // Nothing records who else has had the ID of an active check.
+  const bool may_mean_another = request.intent == Intent::kChange
+                                    ? held.checks.only_active() && !held.checks.unresponsive() &&
+                                          held.plain_id() == request.id &&
+                                          (held.replicated || has_replica(held, replicas))
+                                    : !held.checks.ttl || held.checks.ttl->id != request.id;
+  return may_mean_another ? Verdict::kOtherReplica : Verdict::kGranted;
+}
+
+}  // namespace
+
+Decision decide(const IdRequest& request, std::span<const Holder> holders) {
+  const Intent intent = request.intent;
+  const bool by_id = intent == Intent::kRead || intent == Intent::kChange || intent == Intent::kRegister;
+  Holders plain;
+  Holders replicas;
+  Holders own;  // for the caller's host, the ID means these
+  for (const Holder& holder : holders) {
+    const Definition& held = holder.definition;
+    const bool is_replica = by_id && held.instance.id != request.id && held.plain_id() == request.id;
+    (is_replica ? replicas : plain).push_back(&holder);
+    if (is_replica && holder.permitted && held.registered_from == request.from.host) own.push_back(&holder);
+  }
+  if (intent == Intent::kRelease) {
+    Decision decision{.instance = request.instance};
+    for (const Holder* holder : plain) {
+      if (may_share(request.instance, *holder)) share(decision, *holder);
+    }
+    return decision;
+  }
+  if (intent == Intent::kClaim || (intent == Intent::kRegister && own.empty())) return claim(request, plain, replicas);
+  Decision decision =
+      intent == Intent::kRegister ? Decision{Verdict::kQualified} : choose(request.from, own.empty() ? plain : own);
+  if (decision.holder != nullptr) decision.verdict = admit(request, decision.holder->definition, replicas);
+  if (!own.empty() && intent != Intent::kRead) mark_replicated(decision, own.front()->definition, plain);
+  return decision;
 }
 
 }  // namespace gateway

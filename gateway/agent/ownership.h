@@ -1,35 +1,66 @@
-// The rules for which instance has an ID or a CheckID, and for which instance a request means. They send no requests.
+// Decides which instance has an ID or a CheckID, and which instance a request means.
 #pragma once
 
-#include <optional>
+#include <cstdint>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "gateway/access/caller.h"
 #include "gateway/agent/record_store.h"
 
 namespace gateway {
 
-struct Requester {
-  const Caller& caller;
-  std::string host;          // see CallerHosts::name_of()
-  std::string service = {};  // if set, the request means an instance of this service
-
-  bool may(conclave::AuthAccess access, const conclave::Instance& instance) const;
-  // Prefers a candidate that the caller has `access` to, then one that its user registered, then one from its host.
-  // Throws if that leaves several. Without `service`, it ignores those whose `shared_with` lists the user.
-  std::optional<StoredDefinition> choose(std::vector<StoredDefinition> candidates, conclave::AuthAccess access) const;
-  // Whether two instances can have the same ID or CheckID, because their users tell them apart.
-  bool may_share(const Definition& claimant, const Definition& holder) const;
+enum class Intent : std::uint8_t {
+  kRead,
+  kHeartbeat,
+  kChange,  // deregisters, sets maintenance mode or adds a check
+  kRemoveCheck,
+  kRegister,  // may get the ID `ID@HOST` instead
+  kClaim,     // needs exactly the ID and the TTL check's ID of the instance
+  kRelease,   // the instance is about to be removed
 };
 
-// Whether `holder`, whose record is `record`, loses its ID or CheckID to `claimant`. With only active checks, it
-// must have failed for `grace`.
-bool yields_to(const Definition& claimant, const Definition& holder, const Record& record, std::chrono::seconds grace);
-// Whether all active checks have failed for `time`, and now get no response.
-bool is_unresponsive(const Definition& definition, std::chrono::seconds time = {});
-void add_rival(Definition& holder, const Definition& rival);
-void add_sharing_user(Definition& definition, const std::string& user);
-void inherit_rivals(Definition& successor, const Definition& holder);
+struct Requester {
+  std::string host = {};  // see CallerHosts::name_of()
+  std::string user = {};
+  std::string service = {};  // the parameter ?service=
+};
+
+struct IdRequest {
+  Intent intent = Intent::kRead;
+  Requester from = {};
+  std::string id = {};       // a CheckID for kHeartbeat and kRemoveCheck
+  Definition instance = {};  // from kRegister on
+  std::int64_t now_ms = 0;
+};
+
+// An instance that has the ID, the CheckID or an ID of the form `ID@HOST`.
+struct Holder {
+  StoredDefinition definition = {};
+  bool permitted = true;  // the caller may write its record; for kRead, read it
+  Record record = {};     // needed for kRegister and kClaim
+};
+
+enum class Verdict : std::uint8_t {
+  kGranted,
+  kQualified,  // the instance must claim `ID@HOST`
+  kUnknown,
+  kAmbiguous,
+  kTaken,         // a live instance has the ID or the CheckID
+  kRival,         // the caller's host was refused the ID, or has lost it
+  kOtherReplica,  // the caller may mean a replica that is gone
+};
+
+struct Decision {
+  Verdict verdict = Verdict::kGranted;
+  const Holder* holder = nullptr;  // the instance that the request means, or that has taken the ID
+  Definition instance = {};        // that of the request, with what it must remember of the holders
+  std::vector<const Holder*> replaced = {};
+  std::vector<std::pair<const Holder*, Definition>> marked = {};  // to be stored, whatever the verdict
+};
+
+// A pure function. The result points into `holders`.
+Decision decide(const IdRequest& request, std::span<const Holder> holders);
 
 }  // namespace gateway

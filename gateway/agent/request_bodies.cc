@@ -46,12 +46,15 @@ ActiveCheck read_active_check(BodyFields& fields, NamedCheck named, std::string 
       .method = absl::AsciiStrToUpper(fields.text("Method", "GET")),
       .headers = fields.take_as<decltype(probe::Target::headers)>("Header", "an object of arrays of strings"),
       .tls_server_name = fields.text("TLSServerName"),
-      .tls_skip_verify = fields.take_as<bool>("TLSSkipVerify", "true or false")};
+      .tls_skip_verify = fields.take_as<bool>("TLSSkipVerify", "true or false"),
+      .follow_redirects = !fields.take_as<bool>("DisableRedirects", "true or false")};
   check.interval = fields.duration("Interval", kCheckPeriodMax);
   if (check.interval.count() == 0) refuse(Code::kInvalidArgument, "an HTTP, TCP or GRPC check needs an Interval");
   check.successes = fields.number("SuccessBeforePassing", 0, UINT16_MAX, 0U);
   check.failures = fields.number("FailuresBeforeCritical", 0, UINT16_MAX, 0U);
-  fields.take("DisableRedirects");  // no probe follows one
+  check.warning_failures = fields.number("FailuresBeforeWarning", 0, UINT16_MAX, 0U);
+  if (check.warning_failures > check.failures)
+    refuse(Code::kInvalidArgument, "FailuresBeforeWarning can't be higher than FailuresBeforeCritical");
   return check;
 }
 
@@ -69,7 +72,9 @@ Checks read_check(BodyFields fields, const std::string& default_id, const std::s
   Checks read;
   if (const auto ttl = fields.duration("TTL", kCheckPeriodMax); ttl.count() != 0) {
     if (!read_check_url(fields).empty()) refuse(Code::kInvalidArgument, std::string(kCheckKinds) + ", not several");
-    fields.take("Timeout");  // it has no effect on a TTL check in Consul either
+    // Some clients set these for every kind of check. They have no effect on a TTL check in Consul either.
+    for (const char* name : {"Timeout", "Method", "Header", "TLSServerName", "TLSSkipVerify", "DisableRedirects"})
+      fields.take(name);
     if (named.retention.count() == 0) named.retention = kDefaultRetention;
     read.ttl = {std::move(named), ttl};
   } else if (std::string url = read_check_url(fields); !url.empty()) {
@@ -147,7 +152,9 @@ std::pair<std::string, Checks> parse_check_registration(const std::string& body)
   const std::string name = fields.text("Name");
   const std::string id = fields.text("ID", name);
   if (instance.empty()) refuse(Code::kInvalidArgument, "a check without a ServiceID is not supported");
-  return {instance, read_check(std::move(fields), id, name)};
+  Checks added = read_check(std::move(fields), id, name);
+  (added.ttl ? static_cast<NamedCheck&>(*added.ttl) : added.active.front()).separate = true;
+  return {instance, std::move(added)};
 }
 
 conclave::Health parse_check_update(const std::string& body) {

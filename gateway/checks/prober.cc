@@ -1,8 +1,10 @@
 #include "gateway/checks/prober.h"
 
+#include <absl/container/flat_hash_set.h>
+#include <absl/time/clock.h>
+
 #include <utility>
 
-#include "gateway/checks/results.h"
 #include "gateway/definition/format.h"
 #include "gateway/support/pause.h"
 
@@ -10,19 +12,36 @@ namespace gateway {
 namespace {
 
 constexpr std::chrono::milliseconds kScheduleTick{100};
+constexpr std::chrono::milliseconds kReviewInterval{500};
 constexpr std::chrono::seconds kRetryDelay{2};
 constexpr std::chrono::seconds kResultAgeMax{10};
 constexpr std::chrono::seconds kOverdueAfter{30};
 
+// A check that was replaced or removed meanwhile stays as it is.
+Edit edit_check(const ActiveCheck& check, std::function<Effect(ActiveCheck&)> change) {
+  return [id = check.id, target = check.target, change = std::move(change)](StoredDefinition& stored) {
+    const auto own = std::ranges::find(stored.checks.active, id, &ActiveCheck::id);
+    return own != stored.checks.active.end() && own->target == target && stored.superseded_ms == 0 ? change(*own)
+                                                                                                   : Effect{};
+  };
+}
+
+bool has_effect(const Edit& edit, StoredDefinition copy) { return edit(copy).kind != Effect::Kind::kNone; }
+
 }  // namespace
 
-Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite site, Log log)
+bool Prober::Job::overdue(TimePoint now) const {
+  return now > concluded + check->interval + check->target.timeout + kOverdueAfter;
+}
+
+Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite site, const std::string& ca_file,
+               Log log)
     : client_(std::move(client)),
       services_(services),
       site_(std::move(site)),
       log_(std::move(log)),
       writes_(site_.networks.empty() ? 0 : 8),
-      runner_(site_.networks),
+      runner_(site_.networks, nullptr, ca_file),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
 void Prober::accept(const std::string& address, Checks& checks) const {
@@ -55,6 +74,7 @@ void Prober::run(const std::stop_token& stop) {
   std::unique_ptr<Roster> roster;
   std::shared_ptr<const DefinitionTable> assigned;
   TimePoint next_join;
+  TimePoint next_review;
   while (pause_for(kScheduleTick, stop)) {
     const auto catalog = services_.catalog();
     if (!catalog || (!roster && site_.networks.empty() && catalog->definitions()->services.empty())) continue;
@@ -65,6 +85,10 @@ void Prober::run(const std::stop_token& stop) {
       if (std::exchange(assigned, catalog->definitions()) != catalog->definitions() || roster_changed)
         assign(*assigned, *roster, roster_changed);
       start_due(roster->own_key());
+      if (const TimePoint now = std::chrono::steady_clock::now(); now >= next_review && !roster->own_key().empty()) {
+        next_review = now + kReviewInterval;
+        review(catalog, roster->own_key());
+      }
       if (std::chrono::steady_clock::now() < next_join) continue;
       next_join = std::chrono::steady_clock::now() + kRetryDelay;
       roster->join(stop);
@@ -116,9 +140,7 @@ void Prober::start_due(const std::string& own_key) {
   for (const auto& [key, job] : jobs_) {
     const bool own = !own_key.empty() && job->prober == own_key;
     if (own) probed.push_back(job->definition.get());
-    if (job->prober.empty() ||
-        (own && now > job->concluded + job->check->interval + job->check->target.timeout + kOverdueAfter))
-      unprobed.push_back(job->definition.get());
+    if (job->prober.empty() || (own && job->overdue(now))) unprobed.push_back(job->definition.get());
     if (own && !job->busy && job->due <= now) due.push_back(job);
   }
   probed_ = static_cast<std::size_t>(std::unique(probed.begin(), probed.end()) - probed.begin());
@@ -130,18 +152,22 @@ void Prober::start_due(const std::string& own_key) {
     ++in_flight_;
     job->busy = true;
     job->due = std::max(job->due, now - kScheduleTick) + job->check->interval;
-    runner_.start(job->definition->instance.address, job->check->target,
-                  [this, job](const probe::Outcome& outcome) { conclude(job, outcome); });
+    runner_.start(
+        job->definition->instance.address, job->check->target,
+        [this, job, now](const probe::Outcome& outcome) { conclude(job, outcome, now); }, job->check->addresses);
   }
 }
 
-void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome) {
+void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started) {
   using Kind = probe::Outcome::Kind;
   const absl::MutexLock lock(&mutex_);
   const TimePoint now = std::chrono::steady_clock::now();
   const ActiveCheck& check = *job->check;
   --in_flight_;
   job->busy = false;
+  if (outcome.contact != probe::Outcome::Contact::kNone)
+    connectivity_.reached = std::max(connectivity_.reached, started);
+  if (!outcome.addresses.empty()) connectivity_.resolved = std::max(connectivity_.resolved, started);
   const auto current = jobs_.find({definition_key(*job->definition), check.id});
   if (current == jobs_.end() || current->second != job) return;
   job->reached = job->reached || outcome.kind == Kind::kProbed;
@@ -150,19 +176,19 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome) {
     job->due = std::min(job->due, now + kRetryDelay);
     return report(excerpt(job->definition->instance.id) + ": " + outcome.health.reason);
   }
-  const bool failed = outcome.health.level == conclave::HealthLevel::kCritical;
-  job->streak = failed ? std::max(std::min(job->streak, 0) - 1, -check.failures)
-                       : std::min(std::max(job->streak, 0) + 1, check.successes);
-  const bool decided = job->streak == (failed ? -check.failures : check.successes);
+  const ProbeResult result = job->series.add(check, outcome, connectivity_, now);
+  const Edit edit = edit_check(check, [result, now_ms = absl::ToUnixMillis(absl::Now())](ActiveCheck& stored) {
+    return apply_result(stored, result, now_ms);
+  });
   const bool lacks_record =
       !job->definition->checks.ttl && services_.catalog()->find_instance(job->definition->instance) == nullptr;
-  if (!decided || !(lacks_record || has_effect(check, outcome.health))) {
+  if (!lacks_record && !has_effect(edit, *job->definition)) {
     job->concluded = now;
     return;
   }
   job->busy = true;
-  writes_.post([this, job, copy = *job, health = outcome.health, now] {
-    const bool stored = store(copy, health, now + kResultAgeMax);
+  writes_.post([this, job, own_key = job->prober, definition = job->definition, edit, now] {
+    const bool stored = store(own_key, *definition, edit, now + kResultAgeMax);
     const absl::MutexLock relock(&mutex_);
     job->busy = false;
     if (stored) job->concluded = now;
@@ -170,12 +196,58 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome) {
   });
 }
 
+// Draws the conclusions that no single probe yields. Heartbeats show whether instances with a TTL check run.
+void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key) {
+  if (probed_ == 0 && unprobed_ == 0) return;
+  const std::int64_t now_ms = absl::ToUnixMillis(absl::Now());
+  const AddressReuse reuse(*catalog, now_ms);
+  const absl::MutexLock lock(&mutex_);
+  const TimePoint now = std::chrono::steady_clock::now();
+  absl::flat_hash_set<std::string_view> passing;       // the services that have a probed, usable instance
+  absl::flat_hash_set<std::string_view> passing_here;  // probed by this gateway, which therefore works
+  for (const auto& [key, job] : jobs_) {
+    const conclave::Instance* listed = catalog->find_instance(job->definition->instance);
+    const bool own = job->prober == own_key;
+    if (job->prober.empty() || (own && job->overdue(now)) || listed == nullptr || !listed->usable()) continue;
+    passing.insert(listed->service);
+    if (own && job->check->responds) passing_here.insert(listed->service);
+  }
+  for (const auto& [key, job] : jobs_) {
+    const StoredDefinition& definition = *job->definition;
+    if (job->reviewing || !definition.checks.only_active()) continue;
+    const bool own = job->prober == own_key;
+    const PortUse use = own && job->check == definition.checks.active.data()
+                            ? reuse.judge(definition)
+                            : PortUse{.shared_with = definition.port_shared_with};
+    const std::string& service = definition.instance.service;
+    const bool unprobed = (own || job->prober.empty()) && job->overdue(now);
+    Edit edit;
+    if (use.successor != nullptr || use.shared_with != definition.port_shared_with ||
+        (own && definition.superseded_ms != 0)) {
+      edit = [use, now_ms, catalog](StoredDefinition& stored) { return apply_port_use(stored, use, now_ms); };
+    } else if (job->check->withheld ? !passing.contains(service) : unprobed && passing_here.contains(service)) {
+      edit = edit_check(*job->check,
+                        [withheld = !job->check->withheld](ActiveCheck& stored) { return withhold(stored, withheld); });
+    }
+    if (!edit || !has_effect(edit, definition)) continue;
+    job->reviewing = true;
+    writes_.post([this, job = job, own_key, reviewed = job->definition, edit, now] {
+      const auto unless_changed = [&](StoredDefinition& stored) {
+        return stored.revision == reviewed->revision ? edit(stored) : Effect{};
+      };
+      store(own_key, *reviewed, unless_changed, now + kResultAgeMax);
+      const absl::MutexLock relock(&mutex_);
+      job->reviewing = false;
+    });
+  }
+}
+
 // The checks of one instance often change together, so their writes conflict.
-bool Prober::store(const Job& job, const conclave::Health& health, TimePoint deadline) {
+bool Prober::store(const std::string& own_key, const Definition& definition, const Edit& edit, TimePoint deadline) {
   for (std::size_t attempt = 0;
-       attempt <= job.definition->checks.active.size() && std::chrono::steady_clock::now() < deadline; ++attempt) {
+       attempt <= definition.checks.active.size() && std::chrono::steady_clock::now() < deadline; ++attempt) {
     try {
-      store_result(client_, job.prober, *job.definition, *job.check, health, log_);
+      store_edit(client_, own_key, definition, edit, log_);
       return true;
     } catch (const conclave::Exception& failure) {
       if (failure.error().code == Code::kAborted) continue;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <thread>
 
+#include "gateway/checks/results.h"
 #include "gateway/checks/roster.h"
 #include "gateway/support/work_queue.h"
 #include "gateway/view/views.h"
@@ -21,7 +22,7 @@ inline constexpr std::size_t kProbesInFlightMax = 1000;
 // Without networks, it refuses active checks, and only counts those that no gateway runs.
 class Prober {
  public:
-  Prober(conclave::Client client, const ServiceView& services, ProberSite site, Log log);
+  Prober(conclave::Client client, const ServiceView& services, ProberSite site, const std::string& ca_file, Log log);
 
   // Throws unless this gateway may run the checks of an instance at `address`, and fills in the gateway's site. Blocks.
   void accept(const std::string& address, Checks& checks) const;
@@ -38,9 +39,12 @@ class Prober {
     std::string prober = {};
     TimePoint due = {};
     TimePoint concluded = {};  // when the stored result was last confirmed
-    int streak = 0;            // consecutive successes, or, if negative, failures
-    bool reached = false;      // a probe found an allowed address
-    bool busy = false;         // a probe or the write of its result is in flight
+    ProbeSeries series = {};
+    bool reached = false;    // a probe found an allowed address
+    bool busy = false;       // a probe or the write of its result is in flight
+    bool reviewing = false;  // the write of a review is in flight
+
+    bool overdue(TimePoint now) const;
   };
   using SharedJob = std::shared_ptr<Job>;
 
@@ -48,8 +52,9 @@ class Prober {
   void run(const std::stop_token& stop);
   void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
   void start_due(const std::string& own_key);
-  void conclude(const SharedJob& job, const probe::Outcome& outcome);
-  bool store(const Job& job, const conclave::Health& health, TimePoint deadline);
+  void conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started);
+  void review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key);
+  bool store(const std::string& own_key, const Definition& definition, const Edit& edit, TimePoint deadline);
   void report(const std::string& problem);
 
   const conclave::Client client_;
@@ -63,8 +68,9 @@ class Prober {
   absl::Mutex mutex_;
   std::map<std::pair<std::string, std::string>, SharedJob> jobs_ ABSL_GUARDED_BY(mutex_);  // by key and CheckID
   std::size_t in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
+  Connectivity connectivity_ ABSL_GUARDED_BY(mutex_);
   absl::InsecureBitGen random_ ABSL_GUARDED_BY(mutex_);
-  WorkQueue writes_;  // holds at most one result for each check
+  WorkQueue writes_;  // holds at most one result and one review for each check
   probe::Runner runner_;
   std::jthread thread_;
 };

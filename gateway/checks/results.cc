@@ -1,20 +1,26 @@
 #include "gateway/checks/results.h"
 
-#include <absl/time/clock.h>
+#include <algorithm>
+#include <utility>
 
 #include "conclave/service_record.h"
 #include "gateway/agent/definition_store.h"
 #include "gateway/agent/record_store.h"
 #include "gateway/definition/format.h"
-#include "probe/runner.h"
 
 namespace gateway {
 namespace {
 
-bool ends_registration(const ActiveCheck& check, const conclave::Health& health) {
-  return health.level == conclave::HealthLevel::kCritical && check.failing_since_ms != 0 &&
-         check.retention.count() != 0 &&
-         absl::Now() - absl::FromUnixMillis(check.failing_since_ms) >= absl::FromChrono(check.retention);
+constexpr auto kCritical = conclave::HealthLevel::kCritical;
+
+// A name whose lookups return changing subsets causes no writes.
+bool remember_addresses(ActiveCheck& check, const probe::Outcome& outcome) {
+  const auto& found = outcome.addresses;
+  const bool stale = outcome.kind == probe::Outcome::Kind::kNoAddress
+                         ? !check.addresses.empty()
+                         : !found.empty() && std::ranges::find_first_of(found, check.addresses) == found.end();
+  if (stale) check.addresses = found;
+  return stale;
 }
 
 }  // namespace
@@ -27,34 +33,77 @@ void require_result_permission(const conclave::Client& client, const conclave::C
   if (!result) throw conclave::Exception(result.error());
 }
 
-// A check keeps its first reason, because the symptoms of one failure often alternate. Whether the instance responds
-// decides whether another may take its ID.
-bool has_effect(const ActiveCheck& check, const conclave::Health& health) {
-  return health.level != check.health.level || ends_registration(check, health) ||
-         (health.level == conclave::HealthLevel::kCritical &&
-          (check.failing_since_ms == 0 || probe::is_response(health) != probe::is_response(check.health)));
+// A check keeps its first reason, because the symptoms of one failure often alternate.
+Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t now_ms) {
+  const bool responds = result.outcome.contact == probe::Outcome::Contact::kResponse;
+  const bool turned = std::exchange(check.responds, responds) != responds;
+  const bool never_started =
+      check.outage.from_ms == 0 && check.failing_since_ms != 0 && now_ms - check.failing_since_ms > kStartupMs;
+  const bool outage_begins = !responds && (turned || never_started);
+  if (outage_begins) check.outage = {.from_ms = now_ms};
+  if (turned && responds && check.outage.from_ms != 0) check.outage.until_ms = now_ms;
+  bool changed = remember_addresses(check, result.outcome) || turned || outage_begins;
+  if (const auto& health = result.health) {
+    const bool critical = health->level == kCritical;
+    if (critical && result.may_deregister && check.failing_since_ms != 0 && check.retention.count() != 0 &&
+        std::chrono::milliseconds(now_ms - check.failing_since_ms) >= check.retention)
+      return {Effect::Kind::kDeregisters, "after DeregisterCriticalServiceAfter: " + health->reason};
+    if (health->level != check.health.level || (critical && (check.failing_since_ms == 0 || turned))) {
+      changed = true;
+      check.health = *health;
+      check.withheld.reset();
+      if (!critical || check.failing_since_ms == 0) check.failing_since_ms = critical ? now_ms : 0;
+    }
+  }
+  return {changed ? Effect::Kind::kChanged : Effect::Kind::kNone};
 }
 
-void store_result(const conclave::Client& client, const std::string& prober, const Definition& probed,
-                  const ActiveCheck& check, const conclave::Health& health, const Log& log) {
+Effect apply_port_use(Definition& definition, const PortUse& use, std::int64_t now_ms) {
+  // After a swap, the other instance's prober needs this definition as evidence, even if it must first take over.
+  constexpr std::int64_t kEvidenceMs = 15'000;
+  if (definition.superseded_ms != 0) {
+    if (now_ms - definition.superseded_ms < kEvidenceMs) return {};
+    return {Effect::Kind::kDeregisters, "because another instance has its address and port"};
+  }
+  if (use.successor == nullptr) {
+    const bool same = std::exchange(definition.port_shared_with, use.shared_with) == use.shared_with;
+    return {same ? Effect::Kind::kNone : Effect::Kind::kChanged};
+  }
+  definition.superseded_ms = now_ms;
+  for (ActiveCheck& check : definition.checks.active) {
+    check.health = conclave::Health::critical("another instance has taken the address and port");
+    check.responds = false;
+    check.withheld.reset();
+    if (check.failing_since_ms == 0) check.failing_since_ms = now_ms;
+  }
+  return {Effect::Kind::kChanged, "has lost its address and port to " +
+                                      excerpt(use.successor->service + "/" + use.successor->id) +
+                                      "; if it still runs there, register it again"};
+}
+
+Effect withhold(ActiveCheck& check, bool withheld) {
+  if (withheld ? check.health.level == kCritical : !check.withheld) return {};
+  if (withheld) {
+    check.withheld = std::exchange(check.health, conclave::Health::critical("no gateway runs the check")).level;
+  } else {
+    check.health = {std::exchange(check.withheld, std::nullopt).value()};
+  }
+  return {Effect::Kind::kChanged};
+}
+
+void store_edit(const conclave::Client& client, const std::string& prober, const Definition& probed, const Edit& edit,
+                const Log& log) {
   DefinitionStore definitions(client);
   RecordStore records(client, client);
   const Record record = records.read(probed);
   auto stored = definitions.reload(probed);
   if (!stored || stored->instance.address != probed.instance.address) return;
-  const auto own = std::ranges::find(stored->checks.active, check.id, &ActiveCheck::id);
-  if (own == stored->checks.active.end() || own->target != check.target) return;
-  const bool changed = has_effect(*own, health);
-  const bool ends = ends_registration(*own, health);
-  if (changed && !ends) {
-    own->health = health;
-    if (own->failing_since_ms == 0) own->failing_since_ms = absl::ToUnixMillis(absl::Now());
-    if (health.level != conclave::HealthLevel::kCritical) own->failing_since_ms = 0;
-  }
+  const Effect effect = edit(*stored);
+  const bool ends = effect.kind == Effect::Kind::kDeregisters;
   // Only a heartbeat restores an instance whose TTL has expired.
   const bool listed = !record.is_foreign() && (record.exists() || !stored->checks.ttl);
   const std::string value = listed ? records.encode(*stored) : record.value;
-  if (!changed && value == record.value) return;
+  if (effect.kind == Effect::Kind::kNone && value == record.value) return;
 
   // The definition is always written, so that a concurrent registration or deregistration starts again.
   const std::string key = definition_key(*stored);
@@ -66,11 +115,12 @@ void store_result(const conclave::Client& client, const std::string& prober, con
   if (value != record.value && !ends) change.then(conclave::op::put(record_key, value, {.lease = record.lease}));
   const auto result = client.commit(change).or_throw();
   if (!result.succeeded) refuse_concurrent_change(key);
+  if (!ends && !effect.cause.empty()) log(excerpt(record_key) + " " + effect.cause);
   if (!ends) return;
   stored->revision = result.revision;
   records.withdraw(*stored, record);
   definitions.remove(*stored);
-  log("deregistered " + excerpt(record_key) + " after DeregisterCriticalServiceAfter: " + health.reason);
+  log("deregistered " + excerpt(record_key) + " " + effect.cause);
 }
 
 }  // namespace gateway

@@ -1,22 +1,36 @@
-// Stores the results of active checks, as the gateway's user. Calls with a client block, and throw conclave::Exception.
+// Stores what a gateway learns about instances with active checks, as the gateway's user. Calls with a client block,
+// and throw conclave::Exception.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <string>
 
 #include "conclave/client.h"
-#include "gateway/definition/definition.h"
+#include "gateway/checks/address_reuse.h"
+#include "gateway/checks/probe_series.h"
 #include "gateway/support/text.h"
 
 namespace gateway {
 
 void require_result_permission(const conclave::Client& client, const conclave::CallOptions& call = {});
 
-// Whether `health` differs from the stored result, or ends the registration.
-bool has_effect(const ActiveCheck& check, const conclave::Health& health);
+struct Effect {
+  enum class Kind : std::uint8_t { kNone, kChanged, kDeregisters };
+  Kind kind = Kind::kNone;
+  std::string cause = {};  // for the log
+};
 
-// Does nothing if the instance has moved or no longer has the check. kAborted: the instance changed meanwhile, or the
-// gateway's key in the roster, `prober`, is gone.
-void store_result(const conclave::Client& client, const std::string& prober, const Definition& probed,
-                  const ActiveCheck& check, const conclave::Health& health, const Log& log);
+Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t now_ms);
+// Makes an instance that has a successor critical, and deregisters it soon after.
+Effect apply_port_use(Definition& definition, const PortUse& use, std::int64_t now_ms);
+// Makes a check that no gateway runs critical, or gives it its last result back.
+Effect withhold(ActiveCheck& check, bool withheld);
+
+// Applies `edit` to the current definition of `probed`, unless that is gone or has moved, and restores a missing
+// record. kAborted: the instance changed meanwhile, or the gateway's key in the roster, `prober`, is gone.
+using Edit = std::function<Effect(StoredDefinition&)>;
+void store_edit(const conclave::Client& client, const std::string& prober, const Definition& probed, const Edit& edit,
+                const Log& log);
 
 }  // namespace gateway

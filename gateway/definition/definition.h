@@ -18,6 +18,7 @@ struct NamedCheck {
   std::string notes = {};
   std::chrono::seconds retention{};  // how long the instance stays after this check has failed; zero: without limit
   conclave::Health health = conclave::Health::critical("");
+  bool separate = false;  // it was added after the registration, so the next one keeps it
 };
 
 // Its health is stored in the definition only beside active checks. Otherwise it is the record's.
@@ -25,15 +26,26 @@ struct TtlCheck : NamedCheck {
   std::chrono::seconds ttl{};
 };
 
+// From the first probe without a response to the next one with a response, in Unix time.
+struct Outage {
+  std::int64_t from_ms = 0;   // zero: there was none since the last registration
+  std::int64_t until_ms = 0;  // zero while it lasts
+};
+
 struct ActiveCheck : NamedCheck {
   probe::Target target = {};
   std::chrono::seconds interval{};
   int successes = 0;                  // consecutive results that make it pass
   int failures = 0;                   // and fail
+  int warning_failures = 0;           // and turn to a warning; zero: never
   std::int64_t failing_since_ms = 0;  // zero unless a probe has failed since the last registration
   // The host and the --check-networks of the gateway that accepted it.
   std::string gateway_host = {};
   std::string networks = {};
+  bool responds = false;  // to the last probe, with any status
+  Outage outage = {};
+  std::vector<std::string> addresses = {};                       // the last known ones of a host name
+  std::optional<conclave::HealthLevel> withheld = std::nullopt;  // the last result, while it is too old to count
 };
 
 struct Checks {
@@ -42,6 +54,12 @@ struct Checks {
 
   bool empty() const { return !ttl && active.empty(); }
   bool only_active() const { return !ttl && !active.empty(); }
+  // Whether all active checks were already failing at `by_ms`, and now get no response.
+  bool unresponsive(std::int64_t by_ms = INT64_MAX) const {
+    return std::ranges::all_of(active, [&](const ActiveCheck& check) {
+      return check.failing_since_ms != 0 && check.failing_since_ms <= by_ms && !check.responds;
+    });
+  }
   bool has(const std::string& id) const {
     return (ttl && ttl->id == id) || std::ranges::count(active, id, &ActiveCheck::id) != 0;
   }
@@ -62,8 +80,19 @@ struct Definition {
   std::vector<std::string> rivals = {};
   // The other users that have had the same ID or CheckID. Their requests mean their own instance, even once it is gone.
   std::vector<std::string> shared_with = {};
-  bool scoped = false;  // another user has the same ID or CheckID, so its keys include the service
+  bool scoped = false;      // another user has the same ID or CheckID, so its keys include the service
+  bool replicated = false;  // other hosts have had the same ID, as `ID@HOST`
+  std::vector<std::string> port_shared_with = {};  // the services that have run at its address and port beside it
+  std::int64_t superseded_ms = 0;  // when it was found that another service has taken its address and port, or zero
 
+  bool is(const conclave::Instance& named) const {
+    return instance.service == named.service && instance.id == named.id;
+  }
+  // The ID that it asked for, which may be stored as `ID@HOST`.
+  std::string plain_id() const {
+    const std::string suffix = "@" + registered_from;
+    return instance.id.substr(0, instance.id.size() - (instance.id.ends_with(suffix) ? suffix.size() : 0));
+  }
   // The instance as it is listed while it has no record.
   conclave::Instance expired() const {
     conclave::Instance listed = instance;

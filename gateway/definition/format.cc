@@ -11,10 +11,16 @@
 namespace gateway {
 namespace {
 
+// Without the field `responds`, the text of a failure decides.
+bool output_implies_response(const std::string& output) {
+  return output.starts_with("HTTP status") || absl::StrContains(output, "gRPC");
+}
+
 nlohmann::json encode_check(const NamedCheck& check, bool with_health, nlohmann::json value) {
   value.update(
       {{"id", check.id}, {"name", check.name}, {"notes", check.notes}, {"retention_s", check.retention.count()}});
   if (with_health) value.update({{"status", status_name(check.health.level)}, {"output", check.health.reason}});
+  if (check.separate) value["separate"] = true;
   return value;
 }
 
@@ -23,23 +29,31 @@ NamedCheck decode_check(const nlohmann::json& value) {
           .name = value.at("name"),
           .notes = value.at("notes"),
           .retention = std::chrono::seconds(value.at("retention_s").get<int>()),
-          .health = {parse_status(value.value("status", "critical")), value.value("output", "")}};
+          .health = {parse_status(value.value("status", "critical")), value.value("output", "")},
+          .separate = value.value("separate", false)};
 }
 
 nlohmann::json encode_active_check(const ActiveCheck& check) {
-  return encode_check(check, true,
-                      {{"url", check.target.url},
-                       {"timeout_ms", check.target.timeout.count()},
-                       {"method", check.target.method},
-                       {"headers", check.target.headers},
-                       {"tls_server_name", check.target.tls_server_name},
-                       {"tls_skip_verify", check.target.tls_skip_verify},
-                       {"interval_s", check.interval.count()},
-                       {"successes", check.successes},
-                       {"failures", check.failures},
-                       {"failing_since_ms", check.failing_since_ms},
-                       {"gateway_host", check.gateway_host},
-                       {"networks", check.networks}});
+  nlohmann::json value = encode_check(check, true,
+                                      {{"url", check.target.url},
+                                       {"timeout_ms", check.target.timeout.count()},
+                                       {"method", check.target.method},
+                                       {"headers", check.target.headers},
+                                       {"tls_server_name", check.target.tls_server_name},
+                                       {"tls_skip_verify", check.target.tls_skip_verify},
+                                       {"interval_s", check.interval.count()},
+                                       {"successes", check.successes},
+                                       {"failures", check.failures},
+                                       {"failing_since_ms", check.failing_since_ms},
+                                       {"gateway_host", check.gateway_host},
+                                       {"networks", check.networks}});
+  if (!check.target.follow_redirects) value["disable_redirects"] = true;
+  if (check.warning_failures != 0) value["warning_failures"] = check.warning_failures;
+  if (check.responds != output_implies_response(check.health.reason)) value["responds"] = check.responds;
+  if (check.outage.from_ms != 0) value["outage_ms"] = {check.outage.from_ms, check.outage.until_ms};
+  if (!check.addresses.empty()) value["addresses"] = check.addresses;
+  if (check.withheld) value["withheld"] = status_name(*check.withheld);
+  return value;
 }
 
 ActiveCheck decode_active_check(const nlohmann::json& value) {
@@ -49,13 +63,19 @@ ActiveCheck decode_active_check(const nlohmann::json& value) {
                   .method = value.at("method"),
                   .headers = value.at("headers"),
                   .tls_server_name = value.at("tls_server_name"),
-                  .tls_skip_verify = value.at("tls_skip_verify")};
+                  .tls_skip_verify = value.at("tls_skip_verify"),
+                  .follow_redirects = !value.value("disable_redirects", false)};
   check.interval = std::chrono::seconds(value.at("interval_s").get<int>());
   check.successes = value.at("successes");
   check.failures = value.at("failures");
   check.failing_since_ms = value.at("failing_since_ms");
   check.gateway_host = value.at("gateway_host");
   check.networks = value.at("networks");
+  check.warning_failures = value.value("warning_failures", 0);
+  check.responds = value.value("responds", output_implies_response(check.health.reason));
+  if (const auto outage = value.find("outage_ms"); outage != value.end()) check.outage = {outage->at(0), outage->at(1)};
+  check.addresses = value.value("addresses", std::vector<std::string>());
+  if (value.contains("withheld")) check.withheld = parse_status(value.at("withheld"));
   probe::validate(check.target).or_throw();
   if (check.interval.count() < 1) throw std::runtime_error("interval_s is not positive");
   return check;
@@ -101,6 +121,9 @@ std::string encode_definition(const Definition& definition) {
       {"rivals", definition.rivals}};
   if (!definition.registered_by.empty()) value["registered_by"] = definition.registered_by;
   if (!definition.shared_with.empty()) value["shared_with"] = definition.shared_with;
+  if (definition.replicated) value["replicated"] = true;
+  if (!definition.port_shared_with.empty()) value["port_shared_with"] = definition.port_shared_with;
+  if (definition.superseded_ms != 0) value["superseded_ms"] = definition.superseded_ms;
   if (ttl) value["check"] = encode_check(*ttl, !active.empty(), {{"ttl_s", ttl->ttl.count()}});
   for (const ActiveCheck& check : active) value["active_checks"].push_back(encode_active_check(check));
   return value.dump();
@@ -120,7 +143,10 @@ StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
                         .registered_by = value.value("registered_by", ""),
                         .rivals = value.at("rivals"),
                         .shared_with = value.value("shared_with", std::vector<std::string>()),
-                        .scoped = id != name};
+                        .scoped = id != name,
+                        .replicated = value.value("replicated", false),
+                        .port_shared_with = value.value("port_shared_with", std::vector<std::string>()),
+                        .superseded_ms = value.value("superseded_ms", std::int64_t{0})};
   if (definition_key(definition) != kv.key) throw std::runtime_error("its key names another service");
   if (const auto check = value.find("check"); check != value.end())
     definition.checks.ttl = TtlCheck{decode_check(*check), std::chrono::seconds(check->at("ttl_s").get<int>())};

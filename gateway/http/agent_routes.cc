@@ -46,7 +46,8 @@ Agent agent_of(const Call& call) {
   const Backend& backend = call.backend;
   return {backend.client,
           backend.callers.client_of(call.caller),
-          {call.caller, backend.hosts.name_of(call.request.peer), call.query.text("service")},
+          call.caller,
+          {backend.hosts.name_of(call.request.peer), call.caller.credentials.user, call.query.text("service")},
           backend.log};
 }
 

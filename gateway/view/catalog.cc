@@ -32,6 +32,13 @@ bool is_same_registration(const conclave::Instance& a, const conclave::Instance&
 
 }  // namespace
 
+const Definition* DefinitionTable::find(const conclave::Instance& named) const {
+  const auto service = services.find(named.service);
+  if (service == services.end()) return nullptr;
+  const auto found = std::ranges::lower_bound(service->second, named.id, {}, id_of);
+  return found != service->second.end() && id_of(*found) == named.id ? found->get() : nullptr;
+}
+
 int weight_unit_of(std::span<const conclave::Instance> instances) {
   const auto divisible = [](const conclave::Instance& instance) { return instance.weight % kConsulWeightUnit == 0; };
   return std::ranges::all_of(instances, divisible) ? kConsulWeightUnit : 1;

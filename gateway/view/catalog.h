@@ -29,9 +29,12 @@ int weight_unit_of(std::span<const conclave::Instance> instances);
 // The definitions that have a check.
 struct DefinitionTable {
   using Definitions = std::vector<std::shared_ptr<const StoredDefinition>>;
-  std::map<std::string, Definitions> services = {};
-  conclave::Revision revision{};  // zero: the gateway does not follow definitions
-  conclave::Revision settled{};   // the record of a definition that was created later may not have arrived yet
+  std::map<std::string, Definitions> services = {};  // each sorted by ID
+  conclave::Revision revision{};                     // zero: the gateway does not follow definitions
+  conclave::Revision settled{};  // the record of a definition that was created later may not have arrived yet
+
+  static const std::string& id_of(const Definitions::value_type& definition) { return definition->instance.id; }
+  const Definition* find(const conclave::Instance& named) const;  // or null
 };
 
 struct Service {

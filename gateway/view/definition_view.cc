@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "gateway/definition/format.h"
@@ -79,6 +80,10 @@ void DefinitionView::refresh() {
     if (!found.value.checks.empty())
       next.services[found.value.instance.service].emplace_back(snapshot.find(found.key), &found.value);
   });
+  for (auto& [service, definitions] : next.services) {  // a scoped key can sort differently from its ID
+    if (!std::ranges::is_sorted(definitions, {}, DefinitionTable::id_of))
+      std::ranges::sort(definitions, {}, DefinitionTable::id_of);
+  }
   table_ = std::make_shared<const DefinitionTable>(std::move(next));
   publish_(table_);
 }

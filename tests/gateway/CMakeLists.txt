@@ -3,7 +3,12 @@ if(NOT CONCLAVE_TESTS)
   return()
 endif()
 
+add_library(fake_resolver MODULE fake_resolver.cc)
+target_link_libraries(fake_resolver PRIVATE conclave_options ${CMAKE_DL_LIBS})
+add_dependencies(memory_tests fake_resolver)
+
 set(environment PYTHONDONTWRITEBYTECODE=1 TEST_SERVER=$<TARGET_FILE:conclave> TEST_CTL=$<TARGET_FILE:conclavectl>
+  TEST_RESOLVER=$<TARGET_FILE:fake_resolver>
   PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/ctl:${CMAKE_CURRENT_SOURCE_DIR})
 file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
 foreach(script ${scripts})

@@ -31,7 +31,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status = self.server.statuses.get(self.path, 200)
         with contextlib.suppress(OSError, queue.Empty):
             self.send_response(status if isinstance(status, int) else status.get(timeout=TIMEOUT), "confidential")
-            self.send_header("Location", "/redirected")
+            self.send_header("Location", self.server.locations.get(self.path, "/redirected"))
             self.end_headers()
             self.wfile.write(b"confidential")
 
@@ -48,9 +48,9 @@ class Backend(http.server.ThreadingHTTPServer):
     request_queue_size = 128
     started = False
 
-    def __init__(self, host="127.0.0.1", tls=None):
-        super().__init__((host, reserve_port()), Handler)
-        self.statuses, self.requests = {}, collections.defaultdict(list)
+    def __init__(self, host="127.0.0.1", tls=None, port=0):
+        super().__init__((host, port or reserve_port()), Handler)
+        self.statuses, self.locations, self.requests = {}, {}, collections.defaultdict(list)
         self.address = f"{host}:{self.server_port}"
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
@@ -140,7 +140,7 @@ class Guard(ChecksTest):
         self.register("a", Interval="1ms")
         self.assertIn('"interval_s":1,', self.ctl("get", "/gateway/v1/instances/a"))
 
-    def test_no_proxy_redirect_or_stored_response(self):
+    def test_no_proxy_or_stored_response(self):
         self.ctl.env |= {"http_proxy": f"http://{self.backend.address}", "no_proxy": ""}
         self.start(LOOPBACK)
         self.backend.statuses = {"/moved": 302, "/broken": 500}
@@ -148,7 +148,7 @@ class Guard(ChecksTest):
         self.register("broken", Interval="24h")
         self.expect("moved", "passing")
         self.expect("broken", "critical", "HTTP status 500")
-        self.assertEqual(set(self.backend.requests), {"/moved", "/broken"})
+        self.assertEqual(set(self.backend.requests), {"/moved", "/redirected", "/broken"})
         self.assertNotIn("confidential", self.ctl("get", "--prefix", "/") + self.gateway.log())
 
     def test_the_caller_and_the_gateway_need_write_permission(self):
@@ -203,6 +203,40 @@ class Results(ChecksTest):
             until(lambda number=number: len(self.backend.requests["/a"]) > number)
             record = json.loads(self.ctl("get", "/services/web/a", "--print-value-only"))
             self.assertEqual(record["health"]["level"], health, number)
+
+    def test_failures_before_warning(self):
+        self.put(REGISTER, self.body("a", FailuresBeforeWarning=3, FailuresBeforeCritical=2), 400, "higher than")
+        responses = self.backend.statuses["/a"] = queue.Queue()
+        self.register("a", Status="passing", FailuresBeforeWarning=2, FailuresBeforeCritical=3, SuccessBeforePassing=2)
+        steps = [(500, "passing"), (500, "warning"), (500, "critical"), (200, "critical"), (500, "critical"), (500, "critical")]
+        for number, (status, health) in enumerate(steps, 1):
+            responses.put(status)
+            until(lambda number=number: len(self.backend.requests["/a"]) > number)
+            self.assertEqual(self.checks()["service:a"]["Status"], health, number)
+
+    def test_the_target_of_a_redirect_decides(self):
+        other, neighbor = self.enterContext(Backend()), self.enterContext(Backend("127.0.0.2", port=self.backend.server_port))
+        self.backend.locations = {"/slash": "/slash/", "/port": f"http://{other.address}/", "/away": f"http://{neighbor.address}/"}
+        self.backend.statuses = dict.fromkeys([*self.backend.locations, "/disabled"], 301) | {"/slash/": 503}
+        for name in ("slash", "port", "away"):
+            self.register(name, Status="warning")
+        self.register("disabled", DisableRedirects=True)
+        self.expect("slash", "critical", "HTTP status 503")
+        self.expect("port", "passing")
+        self.expect("away", "critical", "away from the instance")
+        self.expect("disabled", "critical", "HTTP status 301")
+        self.assertEqual((set(other.requests), set(neighbor.requests), "/redirected" in self.backend.requests), ({"/"}, set(), False))
+
+    def test_a_streamed_response_is_read_to_its_end(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", reserve_port())))
+        listener.settimeout(TIMEOUT)
+        self.register("a", HTTP=f"http://127.0.0.1:{listener.getsockname()[1]}/", Interval="1h", Timeout="1m")
+        with listener.accept()[0] as connection:
+            connection.recv(65536)
+            for part in (b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", *[b"2\r\nok\r\n"] * 5, b"0\r\n\r\n"):
+                connection.sendall(part)
+                time.sleep(0.1)  # a closed connection makes the next part fail
+        self.expect("a", "passing")
 
     def test_tls_method_and_headers(self):
         tls, names = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), set()
@@ -264,6 +298,38 @@ class Results(ChecksTest):
         self.expect("a", "passing")
         self.expect_passing()
         self.put("/v1/agent/check/deregister/service:extra")
+        self.expect_passing("a")
+
+    def test_a_registration_keeps_separate_checks(self):
+        self.register("a", CheckID="first")
+        self.put("/v1/agent/check/register", {"Name": "service:extra", "ServiceID": "a", "TCP": f"127.0.0.1:{reserve_port()}", "Interval": "1h"})
+        self.put("/v1/agent/check/register", {"Name": "beat", "ServiceID": "a", "TTL": "1h", "Status": "passing"})
+        self.expect("extra", "critical", "connect")
+        self.register("a")
+        self.expect("a", "passing")
+        self.assertEqual({name: check["Status"] for name, check in self.checks().items()},
+                         {"service:a": "passing", "service:extra": "critical", "beat": "passing"})
+        self.expect_passing()
+        self.put(REGISTER, self.body("a") | {"Check": {"TTL": "1h", "TLSSkipVerify": True}})
+        self.assertEqual(set(self.checks()), {"service:a", "service:extra"})
+        self.put(REGISTER + "?replace-existing-checks=true", self.body("a"))
+        self.expect_passing("a")
+        self.assertEqual(set(self.checks()), {"service:a"})
+
+    def test_a_script_on_another_host_changes_a_unique_id(self):
+        self.register("a")
+        self.expect_passing("a")
+        for path, listed in [("maintenance/a?enable=true", ()), ("maintenance/a?enable=false", ("a",)), ("deregister/a", ())]:
+            self.put(f"/v1/agent/service/{path}", source="127.0.0.9")
+            self.expect_passing(*listed)
+
+    def test_a_replica_that_is_gone_does_not_remove_a_later_one(self):
+        hosts = first, second, third = "127.0.0.2", "127.0.0.3", "127.0.0.4"
+        bodies = {host: self.body("a", host, HTTP=f"http://{self.enterContext(Backend(host)).address}/") for host in hosts}
+        for host, path in [(first, "register"), (second, "register"), (first, "deregister/a"), (third, "register")]:
+            self.put(f"/v1/agent/service/{path}", bodies[host], source=host)
+        self.put(f"/v1/agent/service/deregister/a@{second}@{socket.gethostname()}")
+        self.put("/v1/agent/service/deregister/a", None, 409, "?service=web", source=second)
         self.expect_passing("a")
 
     def test_a_lasting_failure_deregisters(self):
@@ -341,6 +407,27 @@ class Results(ChecksTest):
         until(lambda: self.gateway.metric("probed_instances") == 131)
         self.backend.wait_for_probes("a", count=2)
         self.assertAlmostEqual(len(os.listdir(f"/proc/{self.gateway.process.pid}/fd")) - before, 750, delta=50)
+
+
+class PrivateAuthority(ChecksTest):
+    def test_the_option_or_the_variable_names_it(self):
+        authority, stranger = (Authority(self.enterContext(tempfile.TemporaryDirectory())) for _ in range(2))
+        backends = {}
+        for name, issuer in (("trusted", authority), ("untrusted", stranger)):
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(*issuer.anonymous)
+            backends[name] = self.enterContext(Backend(tls=tls))
+        for variable, options in [(authority.cert, ()), (stranger.cert, ("--check-cacert", authority.cert))]:
+            self.ctl.env["SSL_CERT_FILE"] = variable
+            with Gateway(self.ctl, LOOPBACK, *options) as self.gateway:
+                for name, backend in backends.items():
+                    self.register(name, HTTP=f"https://{backend.address}/", Status="warning")
+                self.expect("trusted", "passing")
+                self.expect("untrusted", "critical", "certificate")
+                for name in backends:
+                    self.put(f"/v1/agent/service/deregister/{name}")
+        for file in (authority.key, authority.cert + ".missing"):
+            self.assertIn(file, self.ctl.fails(128, "gateway", "--listen=127.0.0.1:0", "--dns-listen=127.0.0.1:0", "--check-cacert", file))
 
 
 class Probers(ChecksTest):

@@ -122,6 +122,14 @@ class Succession(GatewayTest):
         self.member.put("/gateway/v1/probers/7", json.dumps(golden["/gateway/v1/probers/7"]))
         until(lambda: self.gateway.metric("unprobed_instances") == 0)
 
+    def test_the_golden_definition_with_optional_fields(self):
+        (key, golden), = json.loads((GOLDEN.parents[1] / "gateway-2-optional/keys.json").read_text()).items()
+        self.member.put(key, json.dumps(golden))
+        for enable in ("true", "false"):
+            self.assertEqual(self.send(OLD, f"service/maintenance/optional?service=optional&enable={enable}"), 200)
+        self.assertEqual((self.ctl.json("get", key)["kvs"][0]["version"], json.loads(self.ctl("get", key, "--print-value-only"))), (3, golden))
+        self.assertEqual(self.send(OLD, "service/deregister/optional?service=optional"), 200)
+
 
 class Teams(GatewayTest):
     flags = FAST_HASHES

@@ -1,0 +1,24 @@
+// The certificate authorities that probes trust.
+#pragma once
+
+#include <string>
+
+namespace probe {
+
+// Those of the system, and those of a PEM file. libcurl takes one file, so both are copied into one in memory.
+class Authorities {
+ public:
+  // An empty `file` stands for that in SSL_CERT_FILE, if it is usable. Throws std::invalid_argument if `file` is not.
+  explicit Authorities(const std::string& file);
+  ~Authorities();
+  Authorities(const Authorities&) = delete;
+  Authorities& operator=(const Authorities&) = delete;
+
+  const char* bundle() const;  // for CURLOPT_CAINFO
+
+ private:
+  int descriptor_ = -1;
+  std::string path_;
+};
+
+}  // namespace probe
