@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "probe/networks.h"
+
 namespace gateway {
 namespace {
 
@@ -68,14 +70,23 @@ bool has_replica(const Definition& instance, const Holders& replicas) {
   return std::ranges::any_of(replicas, [&](const Holder* replica) { return !may_share(instance, *replica); });
 }
 
+// A container that restarts may keep its IP address, and get another host name.
+bool is_renamed(const Definition& claimant, const Definition& held) {
+  const std::string& address = claimant.instance.address;
+  if (held.checks.active.empty() || claimant.instance.port != held.instance.port) return false;
+  return std::ranges::any_of(held.checks.active.front().addresses, [&](const std::string& resolved) {
+    return claimant.came_from(resolved) && (address == resolved || !probe::is_ip_address(address));
+  });
+}
+
 // With only active checks, the holder must have been silent since `silent_by_ms`.
 bool yields_to(const Definition& claimant, const Holder& holder, std::int64_t silent_by_ms) {
   const Definition& held = holder.definition;
   const conclave::Instance& now = claimant.instance;
   const conclave::Instance& old = held.instance;
   if (holder.record.exists() && !holder.permitted) return false;
-  if (now.service == old.service && now.address == old.address && (now.id == old.id || now.port == old.port))
-    return true;  // it has restarted
+  const bool stayed = now.address == old.address && (now.id == old.id || now.port == old.port);
+  if (now.service == old.service && (stayed || is_renamed(claimant, held))) return true;  // it has restarted
   if (held.checks.empty() || holder.record.is_foreign()) return true;
   return held.checks.ttl ? !holder.record.exists() : held.checks.unresponsive(silent_by_ms);
 }

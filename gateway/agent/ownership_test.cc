@@ -18,23 +18,28 @@ struct Spec {
   std::vector<std::string> rivals = {};
   std::vector<std::string> shared_with = {};
   bool replicated = false;
+  std::string name = {};  // its address instead of `host`, to which it resolves
 };
 
 Holder holder_of(const Spec& spec) {
   Holder holder{.permitted = spec.permitted};
   Definition& held = holder.definition;
-  held = {
-      .instance = {.id = spec.id, .service = spec.service, .address = spec.host, .port = 80, .start = kGatewayStart},
-      .registered_from = spec.host,
-      .registered_by = spec.user,
-      .rivals = spec.rivals,
-      .shared_with = spec.shared_with,
-      .replicated = spec.replicated};
+  held = {.instance = {.id = spec.id,
+                       .service = spec.service,
+                       .address = spec.name.empty() ? spec.host : spec.name,
+                       .port = 80,
+                       .start = kGatewayStart},
+          .registered_from = spec.host,
+          .registered_by = spec.user,
+          .rivals = spec.rivals,
+          .shared_with = spec.shared_with,
+          .replicated = spec.replicated};
   if (spec.state != "expired") holder.record = {held.instance, conclave::Revision{1}};
   if (spec.state == "beating" || spec.state == "expired") {
     held.checks.ttl = TtlCheck{{.id = "beat"}};
   } else if (spec.state != "unchecked") {
     ActiveCheck& check = held.checks.active.emplace_back();
+    if (!spec.name.empty()) check.addresses = {spec.host};
     check.responds = !spec.state.ends_with("silent");
     if (spec.state != "passing") check.failing_since_ms = kNowMs - (spec.state == "silent" ? 299'999 : 300'000);
   }
@@ -76,6 +81,8 @@ TEST(Ownership, DecidesEachRow) {
       {kRegister, {}, {}, "granted"},
       {kRegister, {}, {{.rivals = {"c"}}}, "granted rival:c"},
       {kRegister, {"a", "beating", "new"}, {{"a", "beating"}}, "granted; replaces a"},
+      {kRegister, {.name = "new"}, {{.name = "old"}}, "granted rival:old; replaces a"},
+      {kRegister, {.name = "127.0.0.2"}, {{.name = "old"}}, "taken a; marks a rival:127.0.0.2"},
       // Another host has the ID.
       {kRegister, {"b", "beating"}, {{"a", "beating"}}, "taken a; marks a rival:b"},
       {kRegister, {"b", "beating"}, {{"a", "expired"}}, "granted rival:a; replaces a"},

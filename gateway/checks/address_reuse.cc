@@ -37,8 +37,8 @@ bool has_own_check(const Definition& old, const Definition* newcomer) {
 // Another user could otherwise remove an instance by naming its address.
 bool is_credible(const Definition* newcomer, const Definition& old) {
   if (old.registered_by.empty()) return true;
-  return newcomer != nullptr && (newcomer->registered_by == old.registered_by ||
-                                 (newcomer->registered_from + "@").starts_with(old.instance.address + "@"));
+  return newcomer != nullptr &&
+         (newcomer->registered_by == old.registered_by || newcomer->came_from(old.instance.address));
 }
 
 }  // namespace

@@ -226,8 +226,9 @@ void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::st
         (own && definition.superseded_ms != 0)) {
       edit = [use, now_ms, catalog](StoredDefinition& stored) { return apply_port_use(stored, use, now_ms); };
     } else if (job->check->withheld ? !passing.contains(service) : unprobed && passing_here.contains(service)) {
-      edit = edit_check(*job->check,
-                        [withheld = !job->check->withheld](ActiveCheck& stored) { return withhold(stored, withheld); });
+      edit = edit_check(*job->check, [withheld = !job->check->withheld, now_ms](ActiveCheck& stored) {
+        return withhold(stored, withheld, now_ms);
+      });
     }
     if (!edit || !has_effect(edit, definition)) continue;
     job->reviewing = true;

@@ -81,10 +81,11 @@ Effect apply_port_use(Definition& definition, const PortUse& use, std::int64_t n
                                       "; if it still runs there, register it again"};
 }
 
-Effect withhold(ActiveCheck& check, bool withheld) {
+Effect withhold(ActiveCheck& check, bool withheld, std::int64_t now_ms) {
   if (withheld ? check.health.level == kCritical : !check.withheld) return {};
   if (withheld) {
     check.withheld = std::exchange(check.health, conclave::Health::critical("no gateway runs the check")).level;
+    if (std::exchange(check.responds, false)) check.outage = {.from_ms = now_ms};  // its address may be reused
   } else {
     check.health = {std::exchange(check.withheld, std::nullopt).value()};
   }

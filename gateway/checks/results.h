@@ -25,7 +25,7 @@ Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t 
 // Makes an instance that has a successor critical, and deregisters it soon after.
 Effect apply_port_use(Definition& definition, const PortUse& use, std::int64_t now_ms);
 // Makes a check that no gateway runs critical, or gives it its last result back.
-Effect withhold(ActiveCheck& check, bool withheld);
+Effect withhold(ActiveCheck& check, bool withheld, std::int64_t now_ms);
 
 // Applies `edit` to the current definition of `probed`, unless that is gone or has moved, and restores a missing
 // record. kAborted: the instance changed meanwhile, or the gateway's key in the roster, `prober`, is gone.

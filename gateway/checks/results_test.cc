@@ -24,6 +24,17 @@ TEST(Results, AnOutageBeginsWithASilentProbeOrAMinuteAfterAFailedStart) {
   EXPECT_EQ(outage_after(Contact::kNone, 65'000), (std::vector<std::int64_t>{65'000, 0}));
 }
 
+TEST(Results, AnUnprobedCheckBeginsAnOutageAndGetsItsResultBack) {
+  ActiveCheck check;
+  apply_result(check, {{.contact = Contact::kResponse}, conclave::Health::warning("x")}, 1000);
+  withhold(check, true, 2000);
+  EXPECT_EQ(check.health, conclave::Health::critical("no gateway runs the check"));
+  EXPECT_EQ(check.outage.from_ms, 2000);
+  EXPECT_FALSE(Checks{.active = {check}}.unresponsive());  // it keeps its ID
+  withhold(check, false, 3000);
+  EXPECT_EQ(check.health.level, conclave::HealthLevel::kWarning);
+}
+
 TEST(Results, SilenceDeregistersOnlyAfterTwoSignsOfConnectivity) {
   ProbeSeries series;
   std::chrono::steady_clock::time_point now(1h);

@@ -88,6 +88,7 @@ struct Definition {
   bool is(const conclave::Instance& named) const {
     return instance.service == named.service && instance.id == named.id;
   }
+  bool came_from(const std::string& address) const { return (registered_from + "@").starts_with(address + "@"); }
   // The ID that it asked for, which may be stored as `ID@HOST`.
   std::string plain_id() const {
     const std::string suffix = "@" + registered_from;

@@ -120,7 +120,11 @@ class Model(Fleet):
         for _ in range(STEPS):
             action, = self.dice.choices(list(actions), list(actions.values()))
             self.gateway = self.dice.choice(self.gateways)
-            self.history.append((action.__name__, action()))
+            try:
+                self.history.append((action.__name__, action()))
+            except AssertionError as error:
+                error.add_note(f"{action.__name__} after {self.history}, with {self.definitions()}")
+                raise
             time.sleep(self.dice.choice([0, 0, 0.1, 0.5]))
         self.repair_resolvers()
 
