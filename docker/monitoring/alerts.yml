@@ -256,4 +256,4 @@ groups:
           summary: 'The gateway {{ $labels.instance }} reports {{ $value }} instance(s) whose active checks do not run.'
           action: >-
             Run a gateway whose --check-networks contains their addresses, or add one if the gateways are overloaded.
-            Until then, the instances keep their last health.
+            Until then, the instances are critical if probed ones of their service pass, and otherwise keep their last health.
