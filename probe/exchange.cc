@@ -186,9 +186,19 @@ Outcome Exchange::outcome(CURLcode code, bool delayed) const {
                      (delayed && delay_explains(code));
   long connections = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_NUM_CONNECTS, &connections);
-  auto contact = connections != 0 || error == ECONNREFUSED ? Outcome::Contact::kHost : Outcome::Contact::kNone;
-  if (code == CURLE_OK || code == CURLE_WRITE_ERROR) contact = Outcome::Contact::kResponse;
-  return {local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed, health(code), contact};
+  using Contact = Outcome::Contact;
+  auto contact = connections != 0 ? Contact::kAccepted : error == ECONNREFUSED ? Contact::kRefused : Contact::kNone;
+  if (code == CURLE_OK || code == CURLE_WRITE_ERROR) contact = Contact::kResponse;
+  return {.kind = local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed,
+          .health = health(code),
+          .contact = contact,
+          .remote = connections != 0 && text_of(CURLINFO_LOCAL_IP) != text_of(CURLINFO_PRIMARY_IP)};
+}
+
+std::string Exchange::text_of(CURLINFO item) const {
+  const char* text = nullptr;
+  curl_easy_getinfo(curl_.get(), item, &text);
+  return text != nullptr ? text : "";
 }
 
 Health Exchange::health(CURLcode code) const {

@@ -38,6 +38,7 @@ class Exchange {
   void prepare_tls(const Target& target, Url& url, const char* ca_bundle);
   void prepare_grpc(Url& url);
   long http_status() const;
+  std::string text_of(CURLINFO item) const;
   bool delay_explains(CURLcode code) const;
   conclave::Health health(CURLcode code) const;
   conclave::Health grpc_health() const;

@@ -164,7 +164,8 @@ class Runner::Impl {
     if (location.empty()) return finish(probe, std::move(outcome));
     auto next = redirect(probe.target, location, probe.host, probe.addresses);
     if (!next || probe.redirects++ == kRedirectsMax) {
-      outcome.health.reason += next ? " after too many redirects" : " redirects away from the instance";
+      outcome.health.reason +=
+          next ? " after too many redirects" : " with a Location that is not a URL of the instance";
       return finish(probe, std::move(outcome));
     }
     loop_.remove(probe.exchange->handle());

@@ -23,8 +23,9 @@ struct Outcome {
     kInconclusive,  // this process or its resolver failed, so the result says nothing about the target
   };
   enum class Contact : std::uint8_t {
-    kNone,      // the host may be down, or this process may be cut off from it
-    kHost,      // it accepted or refused the connection
+    kNone,  // the host may be down, or this process may be cut off from it
+    kRefused,
+    kAccepted,  // the connection, but there was no complete response
     kResponse,  // with any status, so the target is running
   };
   Kind kind = Kind::kProbed;
@@ -32,6 +33,7 @@ struct Outcome {
   Contact contact = Contact::kNone;
   std::vector<std::string> addresses = {};  // the allowed ones that the lookup of a host name found
   bool lookup_failed = false;
+  bool remote = false;  // a connection to another host was opened
 };
 
 class Runner {

@@ -149,8 +149,8 @@ TEST_F(RunnerTest, ReportsHowFarItGot) {
   auto responding = start(runner_, target("http"));
   respond("HTTP/1.1 503 Unavailable\r\nContent-Length: 0\r\n\r\n");
   EXPECT_EQ(responding.get().contact, Contact::kResponse);
-  EXPECT_EQ(start(runner_, target("http"), "127.0.0.2").get().contact, Contact::kHost);  // refused
-  EXPECT_EQ(start(runner_, target("http", 2s)).get().contact, Contact::kHost);           // accepted, but silent
+  EXPECT_EQ(start(runner_, target("http"), "127.0.0.2").get().contact, Contact::kRefused);
+  EXPECT_EQ(start(runner_, target("http", 2s)).get().contact, Contact::kAccepted);
 }
 
 TEST_F(RunnerTest, UsesTheLastKnownAddressWhileTheResolverFails) {

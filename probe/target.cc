@@ -2,6 +2,7 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
+#include <absl/strings/str_replace.h>
 
 #include <algorithm>
 #include <string_view>
@@ -62,7 +63,7 @@ std::optional<Target> redirect(Target target, const std::string& location, const
   auto url = Url::parse(target.url);
   if (!url) return std::nullopt;
   addresses.insert(addresses.end(), {host, url->get(CURLUPART_HOST), host_header(target), target.tls_server_name});
-  if (!url->set(CURLUPART_URL, location.c_str())) return std::nullopt;
+  if (!url->set(CURLUPART_URL, absl::StrReplaceAll(location, {{" ", "%20"}}).c_str())) return std::nullopt;
   target.url = url->get(CURLUPART_URL);
   const auto next = validate(target);
   const bool is_own = next && target.url.starts_with("http") &&
@@ -75,7 +76,11 @@ std::optional<bool> requests_differ(const Target& a, const Target& b) {
   const auto second = Url::parse(b.url);
   if (!first || !second || first->protocol() == Protocol::kTcp || second->protocol() == Protocol::kTcp)
     return std::nullopt;
-  return first->get(CURLUPART_PATH) != second->get(CURLUPART_PATH) || host_header(a) != host_header(b);
+  const std::string one = first->get(CURLUPART_HOST);
+  const std::string other = second->get(CURLUPART_HOST);
+  const auto is_name = [](const std::string& host) { return !is_ip_address(host) && !is_local_host(host); };
+  return first->get(CURLUPART_PATH) != second->get(CURLUPART_PATH) || host_header(a) != host_header(b) ||
+         (is_name(one) && is_name(other) && !is_same_host(one, other));
 }
 
 }  // namespace probe

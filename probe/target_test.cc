@@ -18,7 +18,7 @@ TEST(Target, RedirectsOnlyToNamesOfTheInstance) {
     const Target target{"http://localhost:81/a/b?c", kSecond, "GET", {{"host", {"shop:80"}}}, "shop.tls"};
     return redirect(target, location, "web.test", {"127.0.0.2", "::1"}).value_or(Target{}).url;
   };
-  EXPECT_EQ(next("c/"), "http://localhost:81/a/c/");
+  EXPECT_EQ(next("c d/"), "http://localhost:81/a/c%20d/");
   for (const char* own :
        {"https://WEB.test:8443/", "http://127.0.0.2/", "http://[::1]:82/", "http://shop/", "https://shop.tls/"})
     EXPECT_EQ(next(own), own);
@@ -26,6 +26,15 @@ TEST(Target, RedirectsOnlyToNamesOfTheInstance) {
                             "file:///a", "tcp://web.test:80", "http://"})
     EXPECT_EQ(next(other), "") << other;
   EXPECT_EQ(next("/" + std::string(9000, 'a')), "");
+}
+
+TEST(Target, ComparesPathsAndVirtualHosts) {
+  EXPECT_EQ(requests_differ({"http://127.0.0.2/a"}, {"https://web.test/a?b"}), false);
+  EXPECT_EQ(requests_differ({"http://127.0.0.2/a"}, {"http://127.0.0.2/b"}), true);
+  EXPECT_EQ(requests_differ({"http://shop.test/a"}, {"http://web.test/a"}), true);
+  EXPECT_EQ(requests_differ({"http://127.0.0.2/a"}, {"http://127.0.0.2/a", kSecond, "GET", {{"Host", {"shop"}}}}),
+            true);
+  EXPECT_EQ(requests_differ({"http://127.0.0.2/a"}, {"tcp://127.0.0.2:80"}), std::nullopt);
 }
 
 TEST(Target, RefusesMalformedAndOversizedFields) {

@@ -75,7 +75,9 @@ void keep_state(Definition& definition, const Definition& before, const Record& 
   if (!replace_checks) keep_checks(definition.checks, current_checks(before, record));
   if (definition.instance.port != before.instance.port) return;
   definition.port_shared_with = before.port_shared_with;
-  if (record.exists() && before.superseded_ms == 0) definition.instance.started_ms = record.instance.started_ms;
+  const auto was_down = [](const ActiveCheck& check) { return check.outage.from_ms != 0; };
+  if (record.exists() && before.superseded_ms == 0 && std::ranges::none_of(before.checks.active, was_down))
+    definition.instance.started_ms = record.instance.started_ms;
 }
 
 }  // namespace
@@ -202,8 +204,10 @@ std::vector<Holder> Agent::find_holders(Intent intent, const Definition& claiman
   const std::string& id = claimant.instance.id;
   Definitions found = intent == Intent::kRegister ? find_with_replicas(id) : definitions_.find(id);
   if (const auto& check = claimant.checks.ttl) {
-    std::ranges::copy_if(find_by_check(check->id, claimant.instance.service), std::back_inserter(found),
-                         [&](const Definition& holder) { return holder.instance.id != id; });
+    std::ranges::copy_if(
+        find_by_check(check->id, claimant.instance.service), std::back_inserter(found), [&](const Definition& holder) {
+          return std::ranges::none_of(found, [&](const Definition& known) { return known.is(holder.instance); });
+        });
   }
   std::vector<Holder> holders;
   for (const StoredDefinition& held : found) {
@@ -217,8 +221,9 @@ std::vector<Holder> Agent::find_holders(Intent intent, const Definition& claiman
 Decision Agent::resolve(IdRequest request, const std::vector<Holder>& holders) {
   request.now_ms = absl::ToUnixMillis(absl::Now());
   Decision decision = decide(request, holders);
-  const bool selects = request.intent != Intent::kRead && request.intent < Intent::kRegister;
-  if (selects && decision.holder != nullptr) require_access(decision.holder->definition);
+  const bool refuses_claim = decision.verdict == Verdict::kTaken || decision.verdict == Verdict::kQualified;
+  if (decision.holder != nullptr && !refuses_claim && request.intent != Intent::kRead)
+    require_access(decision.holder->definition);
   for (const auto& [holder, marked] : decision.marked) definitions_.save(marked, holder->definition);
   refuse_unless_granted(request, decision);
   return decision;

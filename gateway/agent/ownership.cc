@@ -73,7 +73,9 @@ bool has_replica(const Definition& instance, const Holders& replicas) {
 // A container that restarts may keep its IP address, and get another host name.
 bool is_renamed(const Definition& claimant, const Definition& held) {
   const std::string& address = claimant.instance.address;
-  if (held.checks.active.empty() || claimant.instance.port != held.instance.port) return false;
+  if (held.checks.active.empty() || claimant.instance.port != held.instance.port ||
+      claimant.registered_from != held.registered_from)
+    return false;
   return std::ranges::any_of(held.checks.active.front().addresses, [&](const std::string& resolved) {
     return claimant.came_from(resolved) && (address == resolved || !probe::is_ip_address(address));
   });
@@ -144,16 +146,15 @@ Verdict admit(const IdRequest& request, const Definition& held, const Holders& r
   if (request.intent == Intent::kRead) return Verdict::kGranted;
   // A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one.
   if (std::ranges::count(held.rivals, from.host) != 0) return Verdict::kRival;
-  const bool is_owner = (from.host == held.registered_from || from.host == held.instance.address) &&
-                        (from.user.empty() || held.registered_by.empty() || from.user == held.registered_by);
-  if (is_owner || !from.service.empty()) return Verdict::kGranted;
+  const bool same_host = from.host == held.registered_from || from.host == held.instance.address;
+  const bool same_user = from.user.empty() || held.registered_by.empty() || from.user == held.registered_by;
+  if ((same_host && same_user) || !from.service.empty()) return Verdict::kGranted;
   // Nothing records who else has had the ID of an active check.
-  const bool may_mean_another = request.intent == Intent::kChange
-                                    ? held.checks.only_active() && !held.checks.unresponsive() &&
-                                          held.plain_id() == request.id &&
-                                          (held.replicated || has_replica(held, replicas))
-                                    : !held.checks.ttl || held.checks.ttl->id != request.id;
-  return may_mean_another ? Verdict::kOtherReplica : Verdict::kGranted;
+  if (request.intent != Intent::kChange)
+    return held.checks.ttl && held.checks.ttl->id == request.id ? Verdict::kGranted : Verdict::kOtherReplica;
+  const bool unique = !held.replicated && !has_replica(held, replicas) && !(from.has_held_id && !same_host);
+  const bool exact = unique || request.id != held.plain_id();
+  return exact || !held.checks.only_active() || held.checks.unresponsive() ? Verdict::kGranted : Verdict::kOtherReplica;
 }
 
 }  // namespace
@@ -167,7 +168,9 @@ Decision decide(const IdRequest& request, std::span<const Holder> holders) {
   for (const Holder& holder : holders) {
     const Definition& held = holder.definition;
     const bool is_replica = by_id && held.instance.id != request.id && held.plain_id() == request.id;
-    (is_replica ? replicas : plain).push_back(&holder);
+    const auto& beat = request.instance.checks.ttl;
+    if (is_replica) replicas.push_back(&holder);
+    if (!is_replica || (beat && held.checks.ttl && held.checks.ttl->id == beat->id)) plain.push_back(&holder);
     if (is_replica && holder.permitted && held.registered_from == request.from.host) own.push_back(&holder);
   }
   if (intent == Intent::kRelease) {

@@ -25,6 +25,7 @@ struct Requester {
   std::string host = {};  // see CallerHosts::name_of()
   std::string user = {};
   std::string service = {};  // the parameter ?service=
+  bool has_held_id = false;  // its host has run an instance with the ID, which a late request would mean
 };
 
 struct IdRequest {

@@ -70,6 +70,7 @@ struct OwnershipRow {
   std::vector<Spec> holders;
   std::string expected;
   std::string service_parameter = {};
+  bool has_held_id = false;
 };
 
 TEST(Ownership, DecidesEachRow) {
@@ -83,6 +84,7 @@ TEST(Ownership, DecidesEachRow) {
       {kRegister, {"a", "beating", "new"}, {{"a", "beating"}}, "granted; replaces a"},
       {kRegister, {.name = "new"}, {{.name = "old"}}, "granted rival:old; replaces a"},
       {kRegister, {.name = "127.0.0.2"}, {{.name = "old"}}, "taken a; marks a rival:127.0.0.2"},
+      {kRegister, {.name = "new"}, {{.host = "b", .name = "old"}}, "qualified b; marks b replicated"},
       // Another host has the ID.
       {kRegister, {"b", "beating"}, {{"a", "beating"}}, "taken a; marks a rival:b"},
       {kRegister, {"b", "beating"}, {{"a", "expired"}}, "granted rival:a; replaces a"},
@@ -100,6 +102,7 @@ TEST(Ownership, DecidesEachRow) {
       {kRegister, {"b"}, {replica}, "qualified"},
       {kRegister, {"c"}, {replica}, "granted replicated"},
       {kRegister, {.service = "shop"}, {{}}, "taken a; marks a"},
+      {kRegister, {"c", "beating"}, {{"b", "beating", "id@b"}}, "taken b; marks b rival:c"},
       {kClaim, {"b"}, {{}}, "taken a; marks a rival:b"},
       // Services of different users.
       {kRegister, blue, {{"a", "expired"}}, "granted shares:red scoped; marks a shares:blue"},
@@ -113,6 +116,8 @@ TEST(Ownership, DecidesEachRow) {
       // Requests from another host.
       {kChange, {"c"}, {}, "unknown"},
       {kChange, {.host = "c", .user = "deploy"}, {{}}, "granted a"},
+      {kChange, {"c"}, {{}}, "other replica a", "", true},
+      {kChange, {.user = "deploy"}, {{}}, "granted a", "", true},
       {kChange, {"c"}, {{.rivals = {"c"}}}, "rival a"},
       {kChange, {"c"}, {{.rivals = {"c"}}}, "rival a", "web"},
       {kHeartbeat, {"c"}, {{.state = "beating", .rivals = {"c"}}}, "rival a"},
@@ -135,7 +140,7 @@ TEST(Ownership, DecidesEachRow) {
     std::ranges::transform(row.holders, holders.begin(), holder_of);
     const bool by_check = row.intent == kHeartbeat || row.intent == kRemoveCheck;
     const IdRequest request{row.intent,
-                            {row.caller.host, row.caller.user, row.service_parameter},
+                            {row.caller.host, row.caller.user, row.service_parameter, row.has_held_id},
                             by_check ? "beat" : row.caller.id,
                             holder_of(row.caller).definition,
                             kNowMs};

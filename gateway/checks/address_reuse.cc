@@ -13,10 +13,17 @@ bool is_later(const conclave::Instance& a, const conclave::Instance& b) {
   return a.started_ms > b.started_ms + kTogetherMs;
 }
 
+bool responds(const Definition& definition) {
+  return std::ranges::all_of(definition.checks.active, &ActiveCheck::responds);
+}
+
+// The instance may have crashed right after its last response, a probe before the outage was noticed.
 bool arrived_in_outage(const conclave::Instance& newcomer, const Definition& old) {
   return std::ranges::any_of(old.checks.active, [&](const ActiveCheck& check) {
     const auto [from_ms, until_ms] = check.outage;
-    return from_ms != 0 && newcomer.started_ms >= from_ms &&
+    const std::int64_t unnoticed_ms =
+        is_later(newcomer, old.instance) ? (check.interval + check.target.timeout).count() : 0;
+    return from_ms != 0 && newcomer.started_ms >= from_ms - unnoticed_ms &&
            (until_ms == 0 || newcomer.started_ms <= until_ms + kStartupMs);
   });
 }
@@ -67,10 +74,17 @@ AddressReuse::AddressReuse(const Catalog& catalog, std::int64_t now_ms) : now_ms
   absl::erase_if(namesakes_, [](const auto& entry) { return entry.second.size() > kComparedMax; });
 }
 
-const std::vector<AddressReuse::Occupant>& AddressReuse::occupants_of(const conclave::Instance& instance) const {
-  static const std::vector<Occupant> none;
-  const auto found = occupants_.find({instance.address, instance.port});
-  return found != occupants_.end() ? found->second : none;
+std::vector<AddressReuse::Occupant> AddressReuse::neighbors_of(const Definition& definition) const {
+  std::vector<Occupant> neighbors;
+  const auto add = [&](const std::string& address) {
+    const auto found = occupants_.find({address, definition.instance.port});
+    if (found == occupants_.end()) return;
+    std::ranges::copy_if(found->second, std::back_inserter(neighbors),
+                         [&](const Occupant& one) { return one.definition != &definition; });
+  };
+  add(definition.instance.address);
+  std::ranges::for_each(definition.checks.active.front().addresses, add);
+  return neighbors;
 }
 
 const std::vector<const Definition*>& AddressReuse::namesakes_of(const Definition& definition) const {
@@ -79,40 +93,48 @@ const std::vector<const Definition*>& AddressReuse::namesakes_of(const Definitio
   return found != namesakes_.end() ? found->second : none;
 }
 
-// Whether the newcomer's ID has left an address at which it ran without the service of `old`.
-bool AddressReuse::has_moved_in(const Definition& newcomer, const conclave::Instance& old) const {
-  return std::ranges::any_of(namesakes_of(newcomer), [&](const Definition* former) {
-    bool vacated = former->checks.unresponsive();
-    for (const auto& [other, definition] : occupants_of(former->instance)) {
-      const bool followed = is_later(*other, former->instance);
-      if (other->service == old.service && !followed) return false;
-      vacated |= other->service != former->instance.service && followed && is_later(*other, old);
-    }
-    return vacated && is_later(newcomer.instance, former->instance);
-  });
+// Whether it has registered recently, and well after `earlier`.
+bool AddressReuse::follows(const Definition* definition, const Definition& earlier) const {
+  return definition != nullptr && is_later(definition->instance, earlier.instance) &&
+         definition->instance.started_ms > now_ms_ - kRecentMoveMs;
+}
+
+// Whether `former` ran without the service of `old`, and has since fallen silent or been followed by another moved ID.
+bool AddressReuse::was_vacated(const Definition& former, const Definition& old) const {
+  const std::int64_t silent_from_ms = former.checks.active.front().outage.from_ms;
+  bool vacated =
+      former.checks.unresponsive() && silent_from_ms > std::max(old.instance.started_ms, now_ms_ - kRecentMoveMs);
+  for (const Occupant& other : neighbors_of(former)) {
+    if (other.instance->service == old.instance.service && !is_later(*other.instance, former.instance)) return false;
+    const Definition* next = other.definition;
+    vacated |=
+        follows(next, former) && follows(next, old) && is_credible(next, former) &&
+        std::ranges::any_of(namesakes_of(*next), [&](const Definition* before) { return follows(next, *before); });
+  }
+  return vacated && former.instance.service != old.instance.service;
 }
 
 bool AddressReuse::supersedes(const Occupant& newcomer, const Definition& old) const {
-  if (!is_credible(newcomer.definition, old)) return false;
-  const bool known = std::ranges::count(old.port_shared_with, newcomer.instance->service) != 0;
-  if (!known && arrived_in_outage(*newcomer.instance, old) && !has_own_check(old, newcomer.definition)) return true;
+  const Definition* next = newcomer.definition;
+  if (!is_credible(next, old) || has_own_check(old, next)) return false;
+  // While nothing responds at the address, the gateway may be cut off from it, and no call goes astray.
+  const bool in_use = responds(old) || (next != nullptr && !next->checks.active.empty() && responds(*next));
+  if (in_use && std::ranges::count(old.port_shared_with, newcomer.instance->service) == 0 &&
+      arrived_in_outage(*newcomer.instance, old))
+    return true;
   // A restart between two probes shows no outage, but then both IDs appear at new addresses.
-  const auto is_move = [&](const Definition* later) {
-    return is_later(later->instance, old.instance) && later->instance.started_ms > now_ms_ - kRecentMoveMs;
-  };
-  return newcomer.definition != nullptr && is_move(newcomer.definition) &&
-         std::ranges::any_of(namesakes_of(old), is_move) && has_moved_in(*newcomer.definition, old.instance);
+  return follows(next, old) &&
+         std::ranges::any_of(namesakes_of(old), [&](const Definition* moved) { return follows(moved, old); }) &&
+         std::ranges::any_of(namesakes_of(*next), [&](const Definition* former) {
+           return follows(next, *former) && was_vacated(*former, old);
+         });
 }
 
 PortUse AddressReuse::judge(const Definition& definition) const {
   PortUse use{.shared_with = definition.port_shared_with};
-  const auto responds = [](const Definition& one) {
-    return std::ranges::all_of(one.checks.active, &ActiveCheck::responds);
-  };
-  for (const Occupant& other : occupants_of(definition.instance)) {
-    const std::string& service = other.instance->service;
-    if (other.definition == &definition) continue;
+  for (const Occupant& other : neighbors_of(definition)) {
     if (supersedes(other, definition)) return {other.instance};
+    const std::string& service = other.instance->service;
     const bool runs =
         other.definition == nullptr ||
         (responds(*other.definition) && !supersedes({&definition.instance, &definition}, *other.definition));

@@ -34,9 +34,10 @@ class AddressReuse {
     const Definition* definition;  // null without a check that the gateway knows
   };
 
-  const std::vector<Occupant>& occupants_of(const conclave::Instance& instance) const;
+  std::vector<Occupant> neighbors_of(const Definition& definition) const;  // at its address and port
   const std::vector<const Definition*>& namesakes_of(const Definition& definition) const;
-  bool has_moved_in(const Definition& newcomer, const conclave::Instance& old) const;
+  bool follows(const Definition* definition, const Definition& earlier) const;
+  bool was_vacated(const Definition& former, const Definition& old) const;
   bool supersedes(const Occupant& newcomer, const Definition& old) const;
 
   const std::int64_t now_ms_;

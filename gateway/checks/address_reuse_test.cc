@@ -33,6 +33,7 @@ Catalog catalog_of(const std::vector<Entry>& entries) {
                                  .port_shared_with = entry.shared_with}};
     ActiveCheck& check = definition.checks.active.emplace_back();
     check.target.url = "http://" + entry.host + entry.path;
+    check.interval = std::chrono::seconds(2);
     check.outage = {entry.silent_from * 1000, entry.silent_until * 1000};
     check.responds = entry.silent_from == 0 || entry.silent_until != 0;
     check.failing_since_ms = check.responds ? 0 : check.outage.from_ms;
@@ -63,7 +64,10 @@ TEST(AddressReuse, ANewcomerDuringOrSoonAfterAnOutageIsASuccessor) {
   EXPECT_EQ(superseded({{"orders", "a", 1, 10, 20}, {"billing", "a", 80}}), "orders@a");
   EXPECT_EQ(superseded({{"orders", "a", 1, 10, 20}, {"billing", "a", 15, 0, 0, ""}}), "orders@a");
   EXPECT_EQ(superseded({{"orders", "a", 1, 10, 20}, {"billing", "a", 81}}), "");
-  EXPECT_EQ(superseded({{"orders", "a", 1, 10, 20}, {"billing", "a", 9}}), "");
+  EXPECT_EQ(superseded({{"orders", "a", 1, 10, 20}, {"billing", "a", 7}}), "");
+  EXPECT_EQ(superseded({{"orders", "a", 1, 10, 20}, {"billing", "a", 8}}), "orders@a");  // before the next probe
+  EXPECT_EQ(superseded({{"orders", "a", 8, 10, 20}, {"billing", "a", 9}}), "");
+  EXPECT_EQ(superseded({{"orders", "a", 1, 10}, {"billing", "a", 15, 16}}), "");  // nothing responds
   EXPECT_EQ(superseded({{"orders", "a", 1, 10}, {"billing", "b", 15}}), "");
 }
 
@@ -88,12 +92,19 @@ TEST(AddressReuse, WithoutAnOutageBothIdsMustHaveMoved) {
   EXPECT_EQ(superseded(swapped, 400), "");
   EXPECT_EQ(superseded({{"orders", "a", 1}, {"billing", "b", 1, 10}, {"orders", "c", 9}, {"billing", "a", 9}}),
             "orders@a");
+  EXPECT_EQ(superseded({{"x", "a", 1}, {"y", "b", 1}, {"z", "c", 1}, {"x", "b", 9}, {"y", "c", 9}, {"z", "a", 9}}),
+            "x@a y@b z@c");
+  EXPECT_EQ(superseded({{"x", "a", 1, 0, 0, "/x"}, {"y", "b", 1}, {"x", "b", 9, 0, 0, "/x"}, {"y", "a", 9}}), "");
   // Replicas that register their two services slowly, in either order.
   EXPECT_EQ(
       superseded({{"orders", "a", 1}, {"admin", "a", 9}, {"orders", "b", 3}, {"admin", "b", 12}, {"orders", "c", 20}}),
       "");
   EXPECT_EQ(
       superseded({{"admin", "a", 1}, {"orders", "a", 5}, {"orders", "b", 9}, {"admin", "b", 12}, {"orders", "c", 20}}),
+      "");
+  EXPECT_EQ(superseded({{"admin", "x", 1, 2}, {"orders", "a", 5}, {"admin", "a", 9}, {"orders", "b", 12}}), "");
+  EXPECT_EQ(
+      superseded({{"orders", "a", 1}, {"admin", "b", 3}, {"admin", "a", 5}, {"billing", "b", 7}, {"orders", "c", 9}}),
       "");
   // A role that passes from a crashed replica to another one.
   EXPECT_EQ(

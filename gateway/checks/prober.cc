@@ -165,8 +165,7 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
   const ActiveCheck& check = *job->check;
   --in_flight_;
   job->busy = false;
-  if (outcome.contact != probe::Outcome::Contact::kNone)
-    connectivity_.reached = std::max(connectivity_.reached, started);
+  if (outcome.remote) connectivity_.reached = std::max(connectivity_.reached, started);
   if (!outcome.addresses.empty()) connectivity_.resolved = std::max(connectivity_.resolved, started);
   const auto current = jobs_.find({definition_key(*job->definition), check.id});
   if (current == jobs_.end() || current->second != job) return;
@@ -196,51 +195,64 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
   });
 }
 
-// Draws the conclusions that no single probe yields. Heartbeats show whether instances with a TTL check run.
 void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key) {
   if (probed_ == 0 && unprobed_ == 0) return;
   const std::int64_t now_ms = absl::ToUnixMillis(absl::Now());
   const AddressReuse reuse(*catalog, now_ms);
   const absl::MutexLock lock(&mutex_);
+  for (const auto& [key, job] : jobs_) {
+    const Definition& definition = *job->definition;
+    if (job->prober != own_key || !definition.checks.only_active() || job->check != definition.checks.active.data())
+      continue;
+    const PortUse use = reuse.judge(definition);
+    if (use.successor != nullptr || use.shared_with != definition.port_shared_with || definition.superseded_ms != 0)
+      revise(job, own_key,
+             [use, now_ms, catalog](StoredDefinition& stored) { return apply_port_use(stored, use, now_ms); });
+  }
+  review_unprobed(*catalog, own_key, now_ms);
+}
+
+void Prober::review_unprobed(const Catalog& catalog, const std::string& own_key, std::int64_t now_ms) {
   const TimePoint now = std::chrono::steady_clock::now();
+  const auto is_late = [&](const Job& job) {
+    return (job.prober.empty() || job.prober == own_key) && job.overdue(now);
+  };
+  absl::flat_hash_set<const Definition*> unprobed;
+  for (const auto& [key, job] : jobs_) {
+    if (job->prober.empty() || is_late(*job) || job->check->withheld) unprobed.insert(job->definition.get());
+  }
+  if (unprobed.empty()) return;
   absl::flat_hash_set<std::string_view> passing;       // the services that have a probed, usable instance
   absl::flat_hash_set<std::string_view> passing_here;  // probed by this gateway, which therefore works
   for (const auto& [key, job] : jobs_) {
-    const conclave::Instance* listed = catalog->find_instance(job->definition->instance);
-    const bool own = job->prober == own_key;
-    if (job->prober.empty() || (own && job->overdue(now)) || listed == nullptr || !listed->usable()) continue;
+    const conclave::Instance* listed = catalog.find_instance(job->definition->instance);
+    if (unprobed.contains(job->definition.get()) || listed == nullptr || !listed->usable()) continue;
     passing.insert(listed->service);
-    if (own && job->check->responds) passing_here.insert(listed->service);
+    if (job->prober == own_key && job->check->responds) passing_here.insert(listed->service);
   }
   for (const auto& [key, job] : jobs_) {
-    const StoredDefinition& definition = *job->definition;
-    if (job->reviewing || !definition.checks.only_active()) continue;
-    const bool own = job->prober == own_key;
-    const PortUse use = own && job->check == definition.checks.active.data()
-                            ? reuse.judge(definition)
-                            : PortUse{.shared_with = definition.port_shared_with};
-    const std::string& service = definition.instance.service;
-    const bool unprobed = (own || job->prober.empty()) && job->overdue(now);
-    Edit edit;
-    if (use.successor != nullptr || use.shared_with != definition.port_shared_with ||
-        (own && definition.superseded_ms != 0)) {
-      edit = [use, now_ms, catalog](StoredDefinition& stored) { return apply_port_use(stored, use, now_ms); };
-    } else if (job->check->withheld ? !passing.contains(service) : unprobed && passing_here.contains(service)) {
-      edit = edit_check(*job->check, [withheld = !job->check->withheld, now_ms](ActiveCheck& stored) {
-        return withhold(stored, withheld, now_ms);
-      });
-    }
-    if (!edit || !has_effect(edit, definition)) continue;
-    job->reviewing = true;
-    writes_.post([this, job = job, own_key, reviewed = job->definition, edit, now] {
-      const auto unless_changed = [&](StoredDefinition& stored) {
-        return stored.revision == reviewed->revision ? edit(stored) : Effect{};
-      };
-      store(own_key, *reviewed, unless_changed, now + kResultAgeMax);
-      const absl::MutexLock relock(&mutex_);
-      job->reviewing = false;
-    });
+    const std::string& service = job->definition->instance.service;
+    const bool withheld = job->check->withheld.has_value();
+    if (withheld ? !passing.contains(service)
+                 : is_late(*job) && passing_here.contains(service) && job->definition->checks.only_active())
+      revise(job, own_key, edit_check(*job->check, [withheld, now_ms](ActiveCheck& stored) {
+               return withhold(stored, !withheld, now_ms);
+             }));
   }
+}
+
+// If the definition changes first, the next review decides again.
+void Prober::revise(const SharedJob& job, const std::string& own_key, const Edit& edit) {
+  if (job->reviewing || !has_effect(edit, *job->definition)) return;
+  job->reviewing = true;
+  writes_.post([this, job, own_key, reviewed = job->definition, edit, now = std::chrono::steady_clock::now()] {
+    const auto unless_changed = [&](StoredDefinition& stored) {
+      return stored.revision == reviewed->revision ? edit(stored) : Effect{};
+    };
+    store(own_key, *reviewed, unless_changed, now + kResultAgeMax);
+    const absl::MutexLock relock(&mutex_);
+    job->reviewing = false;
+  });
 }
 
 // The checks of one instance often change together, so their writes conflict.

@@ -53,7 +53,11 @@ class Prober {
   void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
   void start_due(const std::string& own_key);
   void conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started);
+  // Draws the conclusions that no single probe yields. Heartbeats show whether instances with a TTL check run.
   void review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key);
+  void review_unprobed(const Catalog& catalog, const std::string& own_key, std::int64_t now_ms)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void revise(const SharedJob& job, const std::string& own_key, const Edit& edit) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool store(const std::string& own_key, const Definition& definition, const Edit& edit, TimePoint deadline);
   void report(const std::string& problem);
 

@@ -35,7 +35,9 @@ void require_result_permission(const conclave::Client& client, const conclave::C
 
 // A check keeps its first reason, because the symptoms of one failure often alternate.
 Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t now_ms) {
-  const bool responds = result.outcome.contact == probe::Outcome::Contact::kResponse;
+  using Contact = probe::Outcome::Contact;
+  const bool pauses = result.outcome.contact == Contact::kAccepted && !result.health;  // too briefly to count
+  const bool responds = pauses ? check.responds : result.outcome.contact == Contact::kResponse;
   const bool turned = std::exchange(check.responds, responds) != responds;
   const bool never_started =
       check.outage.from_ms == 0 && check.failing_since_ms != 0 && now_ms - check.failing_since_ms > kStartupMs;

@@ -16,12 +16,20 @@ TEST(Results, AnOutageBeginsWithASilentProbeOrAMinuteAfterAFailedStart) {
     apply_result(check, {failure_with(contact), conclave::Health::critical("x")}, now_ms);
     return std::vector{check.outage.from_ms, check.outage.until_ms};
   };
-  EXPECT_EQ(outage_after(Contact::kHost, 1000), (std::vector<std::int64_t>{0, 0}));
-  EXPECT_EQ(outage_after(Contact::kHost, 61'000), (std::vector<std::int64_t>{0, 0}));
-  EXPECT_EQ(outage_after(Contact::kHost, 62'000), (std::vector<std::int64_t>{62'000, 0}));
+  EXPECT_EQ(outage_after(Contact::kRefused, 1000), (std::vector<std::int64_t>{0, 0}));
+  EXPECT_EQ(outage_after(Contact::kRefused, 61'000), (std::vector<std::int64_t>{0, 0}));
+  EXPECT_EQ(outage_after(Contact::kRefused, 62'000), (std::vector<std::int64_t>{62'000, 0}));
   EXPECT_EQ(outage_after(Contact::kNone, 63'000), (std::vector<std::int64_t>{62'000, 0}));
   EXPECT_EQ(outage_after(Contact::kResponse, 64'000), (std::vector<std::int64_t>{62'000, 64'000}));
   EXPECT_EQ(outage_after(Contact::kNone, 65'000), (std::vector<std::int64_t>{65'000, 0}));
+}
+
+TEST(Results, APauseBelowTheThresholdIsNoOutage) {
+  ActiveCheck check;
+  check.responds = true;
+  EXPECT_EQ(apply_result(check, {failure_with(Contact::kAccepted)}, 1000).kind, Effect::Kind::kNone);
+  apply_result(check, {failure_with(Contact::kRefused)}, 2000);
+  EXPECT_EQ(check.outage.from_ms, 2000);
 }
 
 TEST(Results, AnUnprobedCheckBeginsAnOutageAndGetsItsResultBack) {
@@ -49,7 +57,7 @@ TEST(Results, SilenceDeregistersOnlyAfterTwoSignsOfConnectivity) {
   EXPECT_FALSE(may_deregister(silence, true));  // this probe may have begun before the repair
   EXPECT_TRUE(may_deregister(silence, true));
   may_deregister({.contact = Contact::kResponse}, true);
-  probe::Outcome refused = failure_with(Contact::kHost);
+  probe::Outcome refused = failure_with(Contact::kRefused);
   EXPECT_TRUE(may_deregister(refused, false));
   refused.lookup_failed = true;  // the instance may have moved
   for (int i = 0; i < 5; ++i) EXPECT_FALSE(may_deregister(refused, true));

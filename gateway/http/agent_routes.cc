@@ -44,11 +44,10 @@ void require_own_registry(const Call& call) {
 
 Agent agent_of(const Call& call) {
   const Backend& backend = call.backend;
-  return {backend.client,
-          backend.callers.client_of(call.caller),
-          call.caller,
-          {backend.hosts.name_of(call.request.peer), call.caller.credentials.user, call.query.text("service")},
-          backend.log};
+  const std::string host = backend.hosts.name_of(call.request.peer);
+  const Requester requester{host, call.caller.credentials.user, call.query.text("service"),
+                            backend.services.has_held(call.argument, host)};
+  return {backend.client, backend.callers.client_of(call.caller), call.caller, requester, backend.log};
 }
 
 conclave::Instance current_state(const Catalog& catalog, const Definition& definition) {

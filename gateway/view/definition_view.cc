@@ -19,8 +19,13 @@ DefinitionView::DefinitionView(conclave::Client client, Publish publish)
           wake();
           return conclave::Requeue::done();
         };
+        const auto decode = [this](const conclave::KeyValue& kv) {  // sees even a version that is soon replaced
+          StoredDefinition definition = decode_definition(kv);
+          past_holders_.add(definition);
+          return definition;
+        };
         return conclave::Informer<StoredDefinition>::open(
-                   client_, {.prefix = kDefinitionPrefix, .decode = decode_definition, .reconcile = reconcile})
+                   client_, {.prefix = kDefinitionPrefix, .decode = decode, .reconcile = reconcile})
             .or_throw();
       }()),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}

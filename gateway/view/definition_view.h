@@ -9,6 +9,7 @@
 
 #include "conclave/informer.h"
 #include "gateway/view/catalog.h"
+#include "gateway/view/past_holders.h"
 
 namespace gateway {
 
@@ -19,6 +20,7 @@ class DefinitionView {
   DefinitionView(conclave::Client client, Publish publish);
 
   conclave::Status sync(const std::stop_token& stop);  // publishes every change that was committed before the call
+  const PastHolders& past_holders() const { return past_holders_; }
 
  private:
   void run(const std::stop_token& stop);
@@ -28,6 +30,7 @@ class DefinitionView {
 
   const conclave::Client client_;
   const Publish publish_;
+  PastHolders past_holders_;
   absl::Mutex wake_mutex_;
   bool woken_ ABSL_GUARDED_BY(wake_mutex_) = false;
   absl::Mutex mutex_;

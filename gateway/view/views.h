@@ -27,6 +27,9 @@ class ServiceView {
   std::shared_ptr<const Catalog> catalog() const { return catalog_.get(); }  // null before the first load
   std::shared_ptr<const Catalog> require_catalog() const;                    // throws instead
   const SharedSync& sync() const { return sync_; }
+  bool has_held(const std::string& id, const std::string& host) const {
+    return definitions_ && definitions_->past_holders().contains(id, host);
+  }
 
  private:
   void refresh(std::shared_ptr<const DefinitionTable> table = nullptr);  // by default, with the last table

@@ -223,7 +223,7 @@ class Results(ChecksTest):
         self.register("disabled", DisableRedirects=True)
         self.expect("slash", "critical", "HTTP status 503")
         self.expect("port", "passing")
-        self.expect("away", "critical", "away from the instance")
+        self.expect("away", "critical", "not a URL of the instance")
         self.expect("disabled", "critical", "HTTP status 301")
         self.assertEqual((set(other.requests), set(neighbor.requests), "/redirected" in self.backend.requests), ({"/"}, set(), False))
 
@@ -322,6 +322,16 @@ class Results(ChecksTest):
         for path, listed in [("maintenance/a?enable=true", ()), ("maintenance/a?enable=false", ("a",)), ("deregister/a", ())]:
             self.put(f"/v1/agent/service/{path}", source="127.0.0.9")
             self.expect_passing(*listed)
+
+    def test_a_late_request_of_a_former_holder_does_not_remove_the_next(self):
+        first, second, runner = "127.0.0.2", "127.0.0.3", "127.0.0.9"
+        bodies = {host: self.body("a", host, HTTP=f"http://{self.enterContext(Backend(host)).address}/") for host in (first, second)}
+        for source, host in ((runner, first), (first, first)):
+            self.put(REGISTER, bodies[host], source=source)
+            self.put("/v1/agent/service/deregister/a", source=source)
+        self.put(REGISTER, bodies[second], source=second)
+        self.put("/v1/agent/service/deregister/a", None, 409, "?service=web", source=first)
+        self.put("/v1/agent/service/deregister/a", source=runner)
 
     def test_a_replica_that_is_gone_does_not_remove_a_later_one(self):
         hosts = first, second, third = "127.0.0.2", "127.0.0.3", "127.0.0.4"

@@ -88,6 +88,20 @@ class AddressReuse(Fleet):
     def test_swapped_addresses_between_two_probes(self):
         self.swap("1h", lambda: None)
 
+    def test_a_newcomer_that_registers_before_it_listens_at_the_address_of_a_host_name(self):
+        self.start()
+        (self.names / "old.test").write_text(A)
+        process = self.listen(A)
+        self.announce("orders", A, address="old.test")
+        until(lambda: self.addresses("orders"))
+        time.sleep(1.1)  # registrations within a second may come from one process
+        process.server_close()
+        self.announce("billing", A)
+        until(lambda: not self.addresses("orders"))
+        self.listen(A)
+        self.expect("orders-8080", "critical", "another instance")
+        self.expect_dns(orders=[], billing=[A])
+
     def test_a_port_stays_shared_through_restarts(self):
         self.start()
         processes = {}
@@ -151,12 +165,14 @@ class Probers(Fleet):
     def test_a_prober_that_reaches_nothing_deregisters_nothing(self):
         self.start()
         self.enterContext(socket.create_server((A, self.port), backlog=0))
+        self.put(REGISTER, self.body("local") | {"Name": "local"})  # on the gateway's host, so it proves nothing
         self.enterContext(socket.create_connection((A, self.port)))  # with a full backlog, the kernel drops packets
         self.check_witness_is_needed(A, B)
 
     def test_a_prober_that_resolves_nothing_deregisters_nothing(self):
         self.start()
-        self.put(REGISTER, self.body("numeric") | {"Name": "numeric"})
+        self.listen(C)
+        self.announce("numeric", C)
         (self.names / "other.test").write_text(B)
         self.check_witness_is_needed("web.test", "other.test")
 
@@ -169,10 +185,19 @@ class Probers(Fleet):
         probed = self.listen(B)
         self.announce("web", B)
         self.expect_dns(web=[A, B], alone=[A])
+        # An instance of which only one check runs is no reason to withhold the other.
+        (self.names / "half.test").write_text(B)
+        self.announce("half", B, address="half.test")
+        until(lambda: self.addresses("half"))
+        self.gateway.fault.touch()
+        self.put("/v1/agent/check/register", {"Name": "unresolved", "ServiceID": "half-8080", "Status": "passing", "Interval": "1s",
+                                              "Timeout": "1s", "TCP": f"half.test:{self.port}"})
+        half = self.stored("/services/half/")
         lost.kill()
         process.server_close()
         self.expect_dns(web=[B], alone=[A])
         self.assertIn("no gateway runs the check", self.ctl("get", "/services/web/web-8080"))
+        self.assertEqual(self.stored("/services/half/"), half)
         probed.statuses["/health"] = 503
         self.expect_dns(web=[A])
         probed.statuses.clear()

@@ -4,7 +4,7 @@ Once a history has settled, each service must list exactly its live instances. C
 choose the seeds.
 
 The model keeps to what a gateway can observe: an address is reused only after a probe has found it silent, except that two
-instances may swap theirs at once.
+instances may swap theirs at once, and then run until a gateway has noticed that.
 """
 import os
 import random
@@ -62,6 +62,9 @@ class Model(Fleet):
                           and set(process.services) <= {service, *one.get("port_shared_with", ())}
                           for one in self.stored_at(process.address) for service in process.services) == len(process.services))
 
+    def until_alone(self, host):
+        until(lambda: sum("superseded_ms" not in one for one in self.stored_at(host)) == 1)
+
     def repair_resolvers(self):
         for gateway in self.gateways:
             gateway.fault.unlink(missing_ok=True)
@@ -97,12 +100,14 @@ class Model(Fleet):
             (first, a), (second, b) = self.dice.sample(sorted(movable.items()), 2)
             for host in (a, b):
                 self.until_probed(host)
-                until(lambda host=host: sum("superseded_ms" not in one for one in self.stored_at(host)) == 1)
+                self.until_alone(host)
                 time.sleep(max(0.0, self.live[host].started + 1.1 - time.monotonic()))
             self.end(a)
             self.end(b)
             self.launch(b, first)
             self.launch(a, second)
+            self.until_alone(a)
+            self.until_alone(b)
             return a, b
 
     def do_toggle_resolver(self):
@@ -115,16 +120,19 @@ class Model(Fleet):
         self.gateways.append(self.start())
 
     def check(self, seed):
+        try:
+            self.play(seed)
+        except AssertionError as error:
+            error.add_note(f"This was after {self.history}, with {self.definitions()}")
+            raise
+
+    def play(self, seed):
         self.dice = random.Random(seed)
         actions = {self.do_start: 8, self.do_crash: 4, self.do_stop: 1, self.do_swap: 3, self.do_toggle_resolver: 2, self.do_kill_gateway: 1}
         for _ in range(STEPS):
             action, = self.dice.choices(list(actions), list(actions.values()))
             self.gateway = self.dice.choice(self.gateways)
-            try:
-                self.history.append((action.__name__, action()))
-            except AssertionError as error:
-                error.add_note(f"{action.__name__} after {self.history}, with {self.definitions()}")
-                raise
+            self.history.append((action.__name__, action()))
             time.sleep(self.dice.choice([0, 0, 0.1, 0.5]))
         self.repair_resolvers()
 
@@ -132,7 +140,7 @@ class Model(Fleet):
             for gateway in self.gateways:
                 for service in sum(PROGRAMS, ()):
                     expected = sorted(one.address for one in self.live.values() if service in one.services)
-                    self.assertEqual(self.addresses(service, gateway=gateway), expected, (service, self.history))
+                    self.assertEqual(self.addresses(service, gateway=gateway), expected, service)
             return True
 
         # A dead instance at a reused address turns passing only at its next probe.
