@@ -9,6 +9,7 @@ if(NOT GRPC_FOUND OR NOT GRPC_CPP_PLUGIN OR CMAKE_CROSSCOMPILING)
   return()
 endif()
 
+find_package(Protobuf REQUIRED)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
 add_custom_command(
   OUTPUT quotes.pb.cc quotes.pb.h quotes.grpc.pb.cc quotes.grpc.pb.h

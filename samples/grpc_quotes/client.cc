@@ -42,8 +42,11 @@ conclave::Result<std::string> get_quote(ConnectionCache<grpc::Channel>& channels
   shop::Quote quote;
   const grpc::Status status = shop::Quotes::Stub(target->connection).GetQuote(&context, request, &quote);
   if (status.ok()) return target->pick.instance().host_port();
-  // Any instance would return an error such as INVALID_ARGUMENT, so it must not eject this one.
-  if (status.error_code() == grpc::UNAVAILABLE || status.error_code() == grpc::DEADLINE_EXCEEDED) target->pick.failed();
+  // Any instance would return an error such as INVALID_ARGUMENT, so that must not eject this one. UNIMPLEMENTED can
+  // come from another service that has taken the port of a crashed instance.
+  const grpc::StatusCode code = status.error_code();
+  if (code == grpc::UNAVAILABLE || code == grpc::DEADLINE_EXCEEDED || code == grpc::UNIMPLEMENTED)
+    target->pick.failed();
   return conclave::fail(conclave::Code::kUnavailable, status.error_message());
 }
 
