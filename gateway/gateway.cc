@@ -7,6 +7,7 @@
 #include "gateway/dns/dns_server.h"
 #include "gateway/http/dispatcher.h"
 #include "gateway/monitor.h"
+#include "probe/authorities.h"
 
 namespace gateway {
 namespace {
@@ -30,6 +31,8 @@ probe::Networks check_networks(const GatewayOptions& options) {
   if (!networks) throw std::invalid_argument("--check-networks: " + networks.error().message);
   if (!networks->empty() && options.registry_prefix != conclave::ServiceCatalogOptions().prefix)
     throw std::invalid_argument("--check-networks is not supported with --registry-prefix");
+  const std::string warning = probe::warning_about_ssl_cert_file();
+  if (!networks->empty() && options.check_ca_file.empty() && !warning.empty()) options.log(warning);
   return std::move(*networks);
 }
 

@@ -10,6 +10,7 @@
 #include <fstream>
 #include <memory>
 #include <stdexcept>
+#include <string_view>
 #include <system_error>
 
 #include "probe/system_authorities.h"
@@ -17,26 +18,38 @@
 namespace probe {
 namespace {
 
-// One malformed certificate would make libcurl refuse the whole bundle.
-bool has_only_valid_certificates(const char* file) {
+// Empty if there is none. One malformed certificate would make libcurl refuse the whole bundle.
+std::string problem_with(const std::string& file) {
+  if (::access(file.c_str(), R_OK) != 0)
+    return "cannot read \"" + file + "\": " + std::generic_category().message(errno);
   const std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)> store(X509_STORE_new(), X509_STORE_free);
-  const bool loaded = store && X509_STORE_load_locations(store.get(), file, nullptr) == 1;
+  const bool loaded = store && X509_STORE_load_locations(store.get(), file.c_str(), nullptr) == 1;
   ERR_clear_error();
-  return loaded;
+  return loaded ? "" : "\"" + file + "\" must contain PEM certificates, and no malformed one";
+}
+
+std::string variable() {
+  const char* const value = std::getenv("SSL_CERT_FILE");
+  return value == nullptr || std::string_view(value) == "/dev/null" ? "" : value;
 }
 
 }  // namespace
 
+std::string warning_about_ssl_cert_file() {
+  const std::string problem = variable().empty() ? "" : problem_with(variable());
+  return problem.empty() ? "" : "checks ignore SSL_CERT_FILE: " + problem;
+}
+
 Authorities::Authorities(const std::string& file) {
-  const char* const added = file.empty() ? std::getenv("SSL_CERT_FILE") : file.c_str();
-  if (added == nullptr || !has_only_valid_certificates(added)) {
+  const std::string added = file.empty() ? variable() : file;
+  if (const std::string problem = problem_with(added); !problem.empty()) {
     if (file.empty()) return;
-    throw std::invalid_argument("cannot read PEM certificates from \"" + file + "\"");
+    throw std::invalid_argument(problem);
   }
   descriptor_ = ::memfd_create("authorities", MFD_CLOEXEC);
   path_ = "/proc/self/fd/" + std::to_string(descriptor_);
   std::ofstream copy(path_);
-  for (const char* source : {added, system_bundle()}) {
+  for (const char* source : {added.c_str(), system_bundle()}) {
     if (std::ifstream input(source != nullptr ? source : ""); input.peek() != EOF) copy << input.rdbuf() << '\n';
   }
   if (copy.flush()) return;

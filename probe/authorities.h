@@ -5,6 +5,8 @@
 
 namespace probe {
 
+std::string warning_about_ssl_cert_file();  // empty unless that variable names a file that cannot be used
+
 // Those of the system, and those of a PEM file. libcurl takes one file, so both are copied into one in memory.
 class Authorities {
  public:

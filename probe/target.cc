@@ -20,13 +20,23 @@ bool is_word(const std::string& text, std::string_view punctuation) {
       text, [&](char c) { return absl::ascii_isalnum(c) || punctuation.find(c) != std::string_view::npos; });
 }
 
-// Without its port. Empty if the target sets none.
-std::string host_header(const Target& target) {
+// With the scheme of the target. Empty if that sets no Host header.
+std::optional<Url> virtual_host(const Target& target) {
   for (const auto& [name, values] : target.headers) {
-    if (!absl::EqualsIgnoreCase(name, "Host") || values.empty()) continue;
-    if (const auto url = Url::parse("http://" + values.front())) return url->get(CURLUPART_HOST);
+    if (absl::EqualsIgnoreCase(name, "Host") && !values.empty())
+      return Url::parse(target.url.substr(0, target.url.find(':')) + "://" + values.front());
   }
-  return "";
+  return std::nullopt;
+}
+
+std::string host_header(const Target& target) {  // without its port
+  const auto url = virtual_host(target);
+  return url ? url->get(CURLUPART_HOST) : "";
+}
+
+std::string origin_of(const Url& url) {
+  return absl::AsciiStrToLower(url.get(CURLUPART_SCHEME) + "://" + url.get(CURLUPART_HOST) + ":" +
+                               url.get(CURLUPART_PORT, CURLU_DEFAULT_PORT));
 }
 
 }  // namespace
@@ -62,8 +72,15 @@ std::optional<Target> redirect(Target target, const std::string& location, const
                                std::vector<std::string> addresses) {
   auto url = Url::parse(target.url);
   if (!url) return std::nullopt;
-  addresses.insert(addresses.end(), {host, url->get(CURLUPART_HOST), host_header(target), target.tls_server_name});
+  const std::string old_host = url->get(CURLUPART_HOST);
+  const std::string old_port = url->get(CURLUPART_PORT, CURLU_DEFAULT_PORT);
+  addresses.insert(addresses.end(), {host, old_host, host_header(target), target.tls_server_name});
   if (!url->set(CURLUPART_URL, absl::StrReplaceAll(location, {{" ", "%20"}}).c_str())) return std::nullopt;
+  // A server that builds the location from the Host header means itself, whatever port that header has.
+  if (const auto named = virtual_host(target); named && origin_of(*named) == origin_of(*url)) {
+    url->set(CURLUPART_HOST, old_host.c_str());
+    url->set(CURLUPART_PORT, old_port.c_str());
+  }
   target.url = url->get(CURLUPART_URL);
   const auto next = validate(target);
   const bool is_own = next && target.url.starts_with("http") &&

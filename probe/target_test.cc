@@ -19,8 +19,9 @@ TEST(Target, RedirectsOnlyToNamesOfTheInstance) {
     return redirect(target, location, "web.test", {"127.0.0.2", "::1"}).value_or(Target{}).url;
   };
   EXPECT_EQ(next("c d/"), "http://localhost:81/a/c%20d/");
+  EXPECT_EQ(next("http://SHOP/d"), "http://localhost:81/d");
   for (const char* own :
-       {"https://WEB.test:8443/", "http://127.0.0.2/", "http://[::1]:82/", "http://shop/", "https://shop.tls/"})
+       {"https://WEB.test:8443/", "http://127.0.0.2/", "http://[::1]:82/", "https://shop/", "https://shop.tls/"})
     EXPECT_EQ(next(own), own);
   for (const char* other : {"http://127.0.0.3/", "//other.test/", "http://web.test@other.test/", "ftp://web.test/",
                             "file:///a", "tcp://web.test:80", "http://"})

@@ -14,6 +14,7 @@
 #include "ctl/output/text.h"
 #include "ctl/process/child_process.h"
 #include "ctl/process/waiting.h"
+#include "probe/authorities.h"
 #include "probe/runner.h"
 
 namespace ctl {
@@ -54,6 +55,8 @@ conclave::HealthCheck read_health_check(const Arguments& arguments) {
   const probe::Target target{.url = arguments.text("check"), .timeout = timeout};
   const auto host = probe::validate(target);
   if (!host) throw Failure(Exit::kBadArguments, "--check: " + host.error().message);
+  if (const std::string warning = probe::warning_about_ssl_cert_file(); !warning.empty())
+    print_diagnostic("conclavectl: " + warning);
   return {
       .check =
           [host = *host, target, addresses = std::vector<std::string>(), last = conclave::Health::passing()]() mutable {

@@ -5,7 +5,7 @@
 namespace gateway {
 namespace {
 
-constexpr std::size_t kComparedMax = 32;    // instances at one port, or with one ID
+constexpr std::size_t kComparedMax = 32;    // instances at one port, or of one service
 constexpr std::int64_t kTogetherMs = 1000;  // registrations this close may come from one process
 constexpr std::int64_t kRecentMoveMs = 300'000;
 
@@ -54,7 +54,7 @@ AddressReuse::AddressReuse(const Catalog& catalog, std::int64_t now_ms) : now_ms
   for (const auto& [service, definitions] : catalog.definitions()->services) {
     for (const auto& definition : definitions) {
       if (!definition->checks.only_active()) continue;
-      namesakes_[{service, definition->plain_id()}].push_back(definition.get());
+      services_[service].push_back(definition.get());
       if (definition->superseded_ms != 0) continue;
       const Occupant occupant{&definition->instance, definition.get()};
       occupants_[{definition->instance.address, definition->instance.port}].push_back(occupant);
@@ -71,7 +71,7 @@ AddressReuse::AddressReuse(const Catalog& catalog, std::int64_t now_ms) : now_ms
     }
   }
   absl::erase_if(occupants_, [](const auto& entry) { return entry.second.size() > kComparedMax; });
-  absl::erase_if(namesakes_, [](const auto& entry) { return entry.second.size() > kComparedMax; });
+  absl::erase_if(services_, [](const auto& entry) { return entry.second.size() > kComparedMax; });
 }
 
 std::vector<AddressReuse::Occupant> AddressReuse::neighbors_of(const Definition& definition) const {
@@ -87,10 +87,13 @@ std::vector<AddressReuse::Occupant> AddressReuse::neighbors_of(const Definition&
   return neighbors;
 }
 
-const std::vector<const Definition*>& AddressReuse::namesakes_of(const Definition& definition) const {
-  static const std::vector<const Definition*> none;
-  const auto found = namesakes_.find({definition.instance.service, definition.plain_id()});
-  return found != namesakes_.end() ? found->second : none;
+// Whether `matches` holds for an instance with the same service and, unless `any_id`, the same ID.
+bool AddressReuse::has_peer(const Definition& definition, bool any_id,
+                            absl::FunctionRef<bool(const Definition&)> matches) const {
+  const auto found = services_.find(definition.instance.service);
+  return found != services_.end() && std::ranges::any_of(found->second, [&](const Definition* peer) {
+           return (any_id || peer->plain_id() == definition.plain_id()) && matches(*peer);
+         });
 }
 
 // Whether it has registered recently, and well after `earlier`.
@@ -99,35 +102,39 @@ bool AddressReuse::follows(const Definition* definition, const Definition& earli
          definition->instance.started_ms > now_ms_ - kRecentMoveMs;
 }
 
-// Whether `former` ran without the service of `old`, and has since fallen silent or been followed by another moved ID.
-bool AddressReuse::was_vacated(const Definition& former, const Definition& old) const {
+// Whether `former`, which ran without the service of `old`, has made way for `next`: it has the same ID and has fallen
+// silent, or its own address has gone to an instance that came from elsewhere.
+bool AddressReuse::has_made_way(const Definition& former, const Definition& next, const Definition& old,
+                                bool any_id) const {
   const std::int64_t silent_from_ms = former.checks.active.front().outage.from_ms;
-  bool vacated =
-      former.checks.unresponsive() && silent_from_ms > std::max(old.instance.started_ms, now_ms_ - kRecentMoveMs);
+  bool vacated = former.plain_id() == next.plain_id() && former.checks.unresponsive() &&
+                 silent_from_ms > std::max(old.instance.started_ms, now_ms_ - kRecentMoveMs);
   for (const Occupant& other : neighbors_of(former)) {
     if (other.instance->service == old.instance.service && !is_later(*other.instance, former.instance)) return false;
-    const Definition* next = other.definition;
-    vacated |=
-        follows(next, former) && follows(next, old) && is_credible(next, former) &&
-        std::ranges::any_of(namesakes_of(*next), [&](const Definition* before) { return follows(next, *before); });
+    const Definition* heir = other.definition;
+    vacated |= follows(heir, former) && follows(heir, old) && is_credible(heir, former) &&
+               heir->instance.service != former.instance.service &&
+               has_peer(*heir, any_id, [&](const Definition& before) { return follows(heir, before); });
   }
-  return vacated && former.instance.service != old.instance.service;
+  return vacated && follows(&next, former);
+}
+
+// A restart between two probes shows no outage, but then both services appear at new addresses. Long after its start,
+// an instance is unlikely to add a service, so the IDs then need not show the moves.
+bool AddressReuse::have_swapped(const Definition* next, const Definition& old) const {
+  if (!follows(next, old) || next->instance.service == old.instance.service) return false;
+  const bool any_id = next->instance.started_ms > old.instance.started_ms + kStartupMs;
+  return has_peer(old, any_id, [&](const Definition& moved) { return follows(&moved, old); }) &&
+         has_peer(*next, any_id, [&](const Definition& former) { return has_made_way(former, *next, old, any_id); });
 }
 
 bool AddressReuse::supersedes(const Occupant& newcomer, const Definition& old) const {
   const Definition* next = newcomer.definition;
-  if (!is_credible(next, old) || has_own_check(old, next)) return false;
   // While nothing responds at the address, the gateway may be cut off from it, and no call goes astray.
   const bool in_use = responds(old) || (next != nullptr && !next->checks.active.empty() && responds(*next));
-  if (in_use && std::ranges::count(old.port_shared_with, newcomer.instance->service) == 0 &&
-      arrived_in_outage(*newcomer.instance, old))
-    return true;
-  // A restart between two probes shows no outage, but then both IDs appear at new addresses.
-  return follows(next, old) &&
-         std::ranges::any_of(namesakes_of(old), [&](const Definition* moved) { return follows(moved, old); }) &&
-         std::ranges::any_of(namesakes_of(*next), [&](const Definition* former) {
-           return follows(next, *former) && was_vacated(*former, old);
-         });
+  const bool is_new = std::ranges::count(old.port_shared_with, newcomer.instance->service) == 0;
+  return ((in_use && is_new && arrived_in_outage(*newcomer.instance, old)) || have_swapped(next, old)) &&
+         is_credible(next, old) && !has_own_check(old, next);
 }
 
 PortUse AddressReuse::judge(const Definition& definition) const {
@@ -135,11 +142,12 @@ PortUse AddressReuse::judge(const Definition& definition) const {
   for (const Occupant& other : neighbors_of(definition)) {
     if (supersedes(other, definition)) return {other.instance};
     const std::string& service = other.instance->service;
-    const bool runs =
-        other.definition == nullptr ||
-        (responds(*other.definition) && !supersedes({&definition.instance, &definition}, *other.definition));
-    if (runs && responds(definition) && use.shared_with.size() < kComparedMax &&
-        std::ranges::count(use.shared_with, service) == 0 && !has_own_check(definition, other.definition))
+    if (!responds(definition) || use.shared_with.size() >= kComparedMax ||
+        std::ranges::count(use.shared_with, service) != 0 ||
+        (service == definition.instance.service && has_own_check(definition, other.definition)))
+      continue;
+    if (other.definition == nullptr ||
+        (responds(*other.definition) && !supersedes({&definition.instance, &definition}, *other.definition)))
       use.shared_with.push_back(service);
   }
   return use;

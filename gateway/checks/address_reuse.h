@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/functional/function_ref.h>
 
 #include <cstdint>
 #include <string>
@@ -35,15 +36,15 @@ class AddressReuse {
   };
 
   std::vector<Occupant> neighbors_of(const Definition& definition) const;  // at its address and port
-  const std::vector<const Definition*>& namesakes_of(const Definition& definition) const;
+  bool has_peer(const Definition& definition, bool any_id, absl::FunctionRef<bool(const Definition&)> matches) const;
   bool follows(const Definition* definition, const Definition& earlier) const;
-  bool was_vacated(const Definition& former, const Definition& old) const;
+  bool has_made_way(const Definition& former, const Definition& next, const Definition& old, bool any_id) const;
+  bool have_swapped(const Definition* next, const Definition& old) const;
   bool supersedes(const Occupant& newcomer, const Definition& old) const;
 
   const std::int64_t now_ms_;
   absl::flat_hash_map<std::pair<std::string_view, int>, std::vector<Occupant>> occupants_;  // by address and port
-  // By service and plain ID.
-  absl::flat_hash_map<std::pair<std::string_view, std::string>, std::vector<const Definition*>> namesakes_;
+  absl::flat_hash_map<std::string_view, std::vector<const Definition*>> services_;
 };
 
 }  // namespace gateway

@@ -16,6 +16,7 @@ struct Entry {
   std::string user = {};
   std::string from = {};  // by default, its host
   std::vector<std::string> shared_with = {};
+  bool unique_id = false;
 };
 
 Catalog catalog_of(const std::vector<Entry>& entries) {
@@ -23,7 +24,7 @@ Catalog catalog_of(const std::vector<Entry>& entries) {
   const auto table = std::make_shared<DefinitionTable>();
   for (const Entry& entry : entries) {
     const std::string from = entry.from.empty() ? entry.host : entry.from;
-    StoredDefinition definition{{.instance = {.id = entry.service + "@" + from,
+    StoredDefinition definition{{.instance = {.id = entry.service + (entry.unique_id ? "-" : "@") + from,
                                               .service = entry.service,
                                               .address = entry.host,
                                               .port = 80,
@@ -112,6 +113,18 @@ TEST(AddressReuse, WithoutAnOutageBothIdsMustHaveMoved) {
       "");
   // A service that runs by itself on one host, and beside another on the next.
   EXPECT_EQ(superseded({{"admin", "a", 1}, {"orders", "b", 3}, {"admin", "b", 9}, {"orders", "c", 12}}), "");
+}
+
+TEST(AddressReuse, NewIdsShowASwapOnlyLongAfterTheStart) {
+  const auto with_unique_ids = [](std::vector<Entry> entries) {
+    for (Entry& entry : entries) entry.unique_id = true;
+    return superseded(entries);
+  };
+  EXPECT_EQ(with_unique_ids({{"x", "a", 1}, {"y", "b", 1}, {"x", "b", 62}, {"y", "a", 62}}), "x-a y-b");
+  EXPECT_EQ(with_unique_ids({{"x", "a", 1}, {"y", "b", 1}, {"x", "b", 61}, {"y", "a", 61}}), "");
+  // A deployment moves y into the processes of x.
+  EXPECT_EQ(with_unique_ids({{"x", "a", 1}, {"y", "b", 1, 90}, {"y", "a", 99}, {"x", "c", 99}, {"y", "c", 99}}), "");
+  EXPECT_EQ(with_unique_ids({{"x", "a", 1}, {"x", "b", 1}, {"y", "a", 99}, {"y", "b", 110}, {"x", "c", 120}}), "");
 }
 
 }  // namespace

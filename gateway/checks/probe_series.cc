@@ -1,6 +1,7 @@
 #include "gateway/checks/probe_series.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace gateway {
 
@@ -16,6 +17,7 @@ ProbeResult ProbeSeries::add(const ActiveCheck& check, const probe::Outcome& out
 
   const bool certain = outcome.contact != probe::Outcome::Contact::kNone && !outcome.lookup_failed;
   ProbeResult result{.outcome = outcome, .may_deregister = certain || witnessed_ == kWitnessesNeeded};
+  result.vanished = std::exchange(accepted_, outcome.accepted()) && !outcome.accepted();
   if (failed ? -streak_ >= check.failures : streak_ >= check.successes) {
     result.health = outcome.health;
   } else if (check.warning_failures != 0 && -streak_ >= check.warning_failures &&

@@ -41,9 +41,9 @@ Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t 
   const bool turned = std::exchange(check.responds, responds) != responds;
   const bool never_started =
       check.outage.from_ms == 0 && check.failing_since_ms != 0 && now_ms - check.failing_since_ms > kStartupMs;
-  const bool outage_begins = !responds && (turned || never_started);
+  const bool outage_begins = !result.outcome.accepted() && (turned || result.vanished || never_started);
   if (outage_begins) check.outage = {.from_ms = now_ms};
-  if (turned && responds && check.outage.from_ms != 0) check.outage.until_ms = now_ms;
+  if (turned && responds && check.outage.from_ms != 0 && check.outage.until_ms == 0) check.outage.until_ms = now_ms;
   bool changed = remember_addresses(check, result.outcome) || turned || outage_begins;
   if (const auto& health = result.health) {
     const bool critical = health->level == kCritical;

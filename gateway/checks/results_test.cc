@@ -10,7 +10,7 @@ using Contact = probe::Outcome::Contact;
 
 probe::Outcome failure_with(Contact contact) { return {.health = conclave::Health::critical("x"), .contact = contact}; }
 
-TEST(Results, AnOutageBeginsWithASilentProbeOrAMinuteAfterAFailedStart) {
+TEST(Results, AnOutageBeginsWithoutAConnectionOrAMinuteAfterAFailedStart) {
   ActiveCheck check;
   const auto outage_after = [&](Contact contact, std::int64_t now_ms) {
     apply_result(check, {failure_with(contact), conclave::Health::critical("x")}, now_ms);
@@ -24,12 +24,20 @@ TEST(Results, AnOutageBeginsWithASilentProbeOrAMinuteAfterAFailedStart) {
   EXPECT_EQ(outage_after(Contact::kNone, 65'000), (std::vector<std::int64_t>{65'000, 0}));
 }
 
-TEST(Results, APauseBelowTheThresholdIsNoOutage) {
+TEST(Results, AProcessThatOnlyHangsHasNoOutage) {
   ActiveCheck check;
-  check.responds = true;
-  EXPECT_EQ(apply_result(check, {failure_with(Contact::kAccepted)}, 1000).kind, Effect::Kind::kNone);
-  apply_result(check, {failure_with(Contact::kRefused)}, 2000);
-  EXPECT_EQ(check.outage.from_ms, 2000);
+  check.failures = 2;
+  ProbeSeries series;
+  const auto apply = [&](const probe::Outcome& outcome, std::int64_t now_ms) {
+    return apply_result(check, series.add(check, outcome, {}, {}), now_ms).kind;
+  };
+  apply({.contact = Contact::kResponse}, 1000);
+  EXPECT_EQ(apply(failure_with(Contact::kAccepted), 2000), Effect::Kind::kNone);
+  apply(failure_with(Contact::kAccepted), 3000);
+  EXPECT_FALSE(check.responds);
+  EXPECT_EQ(check.outage.from_ms, 0);
+  apply(failure_with(Contact::kRefused), 4000);
+  EXPECT_EQ(check.outage.from_ms, 4000);
 }
 
 TEST(Results, AnUnprobedCheckBeginsAnOutageAndGetsItsResultBack) {

@@ -26,7 +26,7 @@ struct TtlCheck : NamedCheck {
   std::chrono::seconds ttl{};
 };
 
-// From the first probe without a response to the next one with a response, in Unix time.
+// From the first probe without a connection to the next one with a response, in Unix time.
 struct Outage {
   std::int64_t from_ms = 0;   // zero: there was none since the last registration
   std::int64_t until_ms = 0;  // zero while it lasts

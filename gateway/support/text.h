@@ -33,7 +33,8 @@ std::string indent_json(const std::string& json);  // `json` is valid, and has n
 
 [[noreturn]] inline void refuse_unknown_id(const std::string& id) {
   refuse(Code::kNotFound, "Unknown service ID " + excerpt(id) +
-                              ": it is not registered through a gateway; if users share the ID, add ?service=NAME");
+                              ": it is not registered through a gateway; if users share the ID, add ?service=NAME; a "
+                              "replica may be listed as ID@HOST");
 }
 
 // Appends an item to an open JSON array or object.

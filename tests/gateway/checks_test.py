@@ -436,6 +436,9 @@ class PrivateAuthority(ChecksTest):
                 self.expect("untrusted", "critical", "certificate")
                 for name in backends:
                     self.put(f"/v1/agent/service/deregister/{name}")
+        self.ctl.env["SSL_CERT_FILE"] = authority.key
+        self.start(LOOPBACK)
+        until(lambda: "checks ignore SSL_CERT_FILE" in self.gateway.log())
         for file in (authority.key, authority.cert + ".missing"):
             self.assertIn(file, self.ctl.fails(128, "gateway", "--listen=127.0.0.1:0", "--dns-listen=127.0.0.1:0", "--check-cacert", file))
 
