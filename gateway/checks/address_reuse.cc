@@ -146,6 +146,10 @@ PortUse AddressReuse::judge(const Definition& definition) const {
         std::ranges::count(use.shared_with, service) != 0 ||
         (service == definition.instance.service && has_own_check(definition, other.definition)))
       continue;
+    // The host name of a crashed instance keeps its addresses until the next probe.
+    if (other.instance->address != definition.instance.address &&
+        std::max(other.instance->started_ms, definition.instance.started_ms) > now_ms_ - kStartupMs)
+      continue;
     if (other.definition == nullptr ||
         (responds(*other.definition) && !supersedes({&definition.instance, &definition}, *other.definition)))
       use.shared_with.push_back(service);

@@ -17,6 +17,7 @@ struct Entry {
   std::string from = {};  // by default, its host
   std::vector<std::string> shared_with = {};
   bool unique_id = false;
+  std::vector<std::string> resolved = {};
 };
 
 Catalog catalog_of(const std::vector<Entry>& entries) {
@@ -35,6 +36,7 @@ Catalog catalog_of(const std::vector<Entry>& entries) {
     ActiveCheck& check = definition.checks.active.emplace_back();
     check.target.url = "http://" + entry.host + entry.path;
     check.interval = std::chrono::seconds(2);
+    check.addresses = entry.resolved;
     check.outage = {entry.silent_from * 1000, entry.silent_until * 1000};
     check.responds = entry.silent_from == 0 || entry.silent_until != 0;
     check.failing_since_ms = check.responds ? 0 : check.outage.from_ms;
@@ -77,6 +79,14 @@ TEST(AddressReuse, AKnownNeighborOrAnotherVirtualServiceIsNoSuccessor) {
   EXPECT_EQ(superseded({orders, {"billing", "a", 15, 0, 0, "/billing/health"}}), "");
   orders.shared_with = {"billing"};
   EXPECT_EQ(superseded({orders, {"billing", "a", 15}}), "");
+}
+
+TEST(AddressReuse, AHostNameBecomesAKnownNeighborOnlyAfterAMinute) {
+  const Catalog catalog =
+      catalog_of({{"billing", "127.0.0.2", 10}, {.service = "orders", .host = "a", .resolved = {"127.0.0.2"}}});
+  const Definition& billing = *catalog.definitions()->services.at("billing").front();
+  EXPECT_EQ(AddressReuse(catalog, 69'000).judge(billing).shared_with, std::vector<std::string>{});
+  EXPECT_EQ(AddressReuse(catalog, 70'000).judge(billing).shared_with, std::vector<std::string>{"orders"});
 }
 
 TEST(AddressReuse, AnotherUserMustRegisterFromTheAddress) {
