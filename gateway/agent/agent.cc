@@ -64,7 +64,10 @@ void keep_checks(Checks& checks, Checks before) {
   const auto is_dropped = [&](const NamedCheck& old) { return !(keeps_all || old.separate) || checks.has(old.id); };
   std::erase_if(before.active, is_dropped);
   if (before.ttl && (checks.ttl || is_dropped(*before.ttl))) before.ttl.reset();
-  for (ActiveCheck& check : before.active) check.outage = {};
+  for (ActiveCheck& check : before.active) {
+    check.outage = {};
+    check.superseded_ms = 0;
+  }
   add_checks(checks, before);
 }
 
@@ -74,9 +77,10 @@ void keep_state(Definition& definition, const Definition& before, const Record& 
   definition.maintenance_reason = before.maintenance_reason;
   if (!replace_checks) keep_checks(definition.checks, current_checks(before, record));
   if (definition.instance.port != before.instance.port) return;
-  definition.port_shared_with = before.port_shared_with;
+  if (!definition.checks.active.empty() && !before.checks.active.empty())
+    definition.checks.active.front().port_shared_with = before.checks.active.front().port_shared_with;
   const auto was_down = [](const ActiveCheck& check) { return check.outage.from_ms != 0; };
-  if (record.exists() && before.superseded_ms == 0 && std::ranges::none_of(before.checks.active, was_down))
+  if (record.exists() && !before.checks.superseded() && std::ranges::none_of(before.checks.active, was_down))
     definition.instance.started_ms = record.instance.started_ms;
 }
 

@@ -55,7 +55,7 @@ AddressReuse::AddressReuse(const Catalog& catalog, std::int64_t now_ms) : now_ms
     for (const auto& definition : definitions) {
       if (!definition->checks.only_active()) continue;
       services_[service].push_back(definition.get());
-      if (definition->superseded_ms != 0) continue;
+      if (definition->checks.superseded()) continue;
       const Occupant occupant{&definition->instance, definition.get()};
       occupants_[{definition->instance.address, definition->instance.port}].push_back(occupant);
       for (const std::string& resolved : definition->checks.active.front().addresses)
@@ -132,13 +132,13 @@ bool AddressReuse::supersedes(const Occupant& newcomer, const Definition& old) c
   const Definition* next = newcomer.definition;
   // While nothing responds at the address, the gateway may be cut off from it, and no call goes astray.
   const bool in_use = responds(old) || (next != nullptr && !next->checks.active.empty() && responds(*next));
-  const bool is_new = std::ranges::count(old.port_shared_with, newcomer.instance->service) == 0;
+  const bool is_new = std::ranges::count(old.checks.active.front().port_shared_with, newcomer.instance->service) == 0;
   return ((in_use && is_new && arrived_in_outage(*newcomer.instance, old)) || have_swapped(next, old)) &&
          is_credible(next, old) && !has_own_check(old, next);
 }
 
 PortUse AddressReuse::judge(const Definition& definition) const {
-  PortUse use{.shared_with = definition.port_shared_with};
+  PortUse use{.shared_with = definition.checks.active.front().port_shared_with};
   for (const Occupant& other : neighbors_of(definition)) {
     if (supersedes(other, definition)) return {other.instance};
     const std::string& service = other.instance->service;

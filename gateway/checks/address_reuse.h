@@ -19,7 +19,7 @@ inline constexpr std::int64_t kStartupMs = 60'000;
 
 struct PortUse {
   const conclave::Instance* successor = nullptr;  // has taken the address and port
-  std::vector<std::string> shared_with = {};      // the new value of Definition::port_shared_with
+  std::vector<std::string> shared_with = {};      // the new value of ActiveCheck::port_shared_with
 };
 
 // An index of one catalog, which must outlive it. It sends no requests and reads no clock.

@@ -31,11 +31,11 @@ Catalog catalog_of(const std::vector<Entry>& entries) {
                                               .port = 80,
                                               .started_ms = entry.started * 1000},
                                  .registered_from = from,
-                                 .registered_by = entry.user,
-                                 .port_shared_with = entry.shared_with}};
+                                 .registered_by = entry.user}};
     ActiveCheck& check = definition.checks.active.emplace_back();
     check.target.url = "http://" + entry.host + entry.path;
     check.interval = std::chrono::seconds(2);
+    check.port_shared_with = entry.shared_with;
     check.addresses = entry.resolved;
     check.outage = {entry.silent_from * 1000, entry.silent_until * 1000};
     check.responds = entry.silent_from == 0 || entry.silent_until != 0;

@@ -21,8 +21,8 @@ constexpr std::chrono::seconds kOverdueAfter{30};
 Edit edit_check(const ActiveCheck& check, std::function<Effect(ActiveCheck&)> change) {
   return [id = check.id, target = check.target, change = std::move(change)](StoredDefinition& stored) {
     const auto own = std::ranges::find(stored.checks.active, id, &ActiveCheck::id);
-    return own != stored.checks.active.end() && own->target == target && stored.superseded_ms == 0 ? change(*own)
-                                                                                                   : Effect{};
+    return own != stored.checks.active.end() && own->target == target && !stored.checks.superseded() ? change(*own)
+                                                                                                     : Effect{};
   };
 }
 
@@ -205,7 +205,7 @@ void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::st
     if (job->prober != own_key || !definition.checks.only_active() || job->check != definition.checks.active.data())
       continue;
     const PortUse use = reuse.judge(definition);
-    if (use.successor != nullptr || use.shared_with != definition.port_shared_with || definition.superseded_ms != 0)
+    if (use.successor != nullptr || use.shared_with != job->check->port_shared_with || definition.checks.superseded())
       revise(job, own_key,
              [use, now_ms, catalog](StoredDefinition& stored) { return apply_port_use(stored, use, now_ms); });
   }

@@ -63,15 +63,16 @@ Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t 
 Effect apply_port_use(Definition& definition, const PortUse& use, std::int64_t now_ms) {
   // After a swap, the other instance's prober needs this definition as evidence, even if it must first take over.
   constexpr std::int64_t kEvidenceMs = 15'000;
-  if (definition.superseded_ms != 0) {
-    if (now_ms - definition.superseded_ms < kEvidenceMs) return {};
+  ActiveCheck& first = definition.checks.active.front();
+  if (first.superseded_ms != 0) {
+    if (now_ms - first.superseded_ms < kEvidenceMs) return {};
     return {Effect::Kind::kDeregisters, "because another instance has its address and port"};
   }
   if (use.successor == nullptr) {
-    const bool same = std::exchange(definition.port_shared_with, use.shared_with) == use.shared_with;
+    const bool same = std::exchange(first.port_shared_with, use.shared_with) == use.shared_with;
     return {same ? Effect::Kind::kNone : Effect::Kind::kChanged};
   }
-  definition.superseded_ms = now_ms;
+  first.superseded_ms = now_ms;
   for (ActiveCheck& check : definition.checks.active) {
     check.health = conclave::Health::critical("another instance has taken the address and port");
     check.responds = false;

@@ -46,6 +46,9 @@ struct ActiveCheck : NamedCheck {
   Outage outage = {};
   std::vector<std::string> addresses = {};                       // the last known ones of a host name
   std::optional<conclave::HealthLevel> withheld = std::nullopt;  // the last result, while it is too old to count
+  // An instance's first check has these, so that instances without active checks need no memory for them.
+  std::vector<std::string> port_shared_with = {};  // the services that have run at its address and port beside it
+  std::int64_t superseded_ms = 0;                  // when it was found that another instance has taken those, or zero
 };
 
 struct Checks {
@@ -54,6 +57,7 @@ struct Checks {
 
   bool empty() const { return !ttl && active.empty(); }
   bool only_active() const { return !ttl && !active.empty(); }
+  bool superseded() const { return !active.empty() && active.front().superseded_ms != 0; }
   // Whether all active checks were already failing at `by_ms`, and now get no response.
   bool unresponsive(std::int64_t by_ms = INT64_MAX) const {
     return std::ranges::all_of(active, [&](const ActiveCheck& check) {
@@ -71,7 +75,6 @@ struct Checks {
 
 struct Definition {
   conclave::Instance instance = {};  // `draining` stands for maintenance mode
-  int warning_weight = 0;
   std::string maintenance_reason = {};
   Checks checks = {};
   std::string registered_from = {};  // the caller's host
@@ -80,10 +83,9 @@ struct Definition {
   std::vector<std::string> rivals = {};
   // The other users that have had the same ID or CheckID. Their requests mean their own instance, even once it is gone.
   std::vector<std::string> shared_with = {};
+  int warning_weight = 0;
   bool scoped = false;      // another user has the same ID or CheckID, so its keys include the service
   bool replicated = false;  // other hosts have had the same ID, as `ID@HOST`
-  std::vector<std::string> port_shared_with = {};  // the services that have run at its address and port beside it
-  std::int64_t superseded_ms = 0;  // when it was found that another service has taken its address and port, or zero
 
   bool is(const conclave::Instance& named) const {
     return instance.service == named.service && instance.id == named.id;

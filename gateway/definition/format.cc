@@ -53,6 +53,8 @@ nlohmann::json encode_active_check(const ActiveCheck& check) {
   if (check.outage.from_ms != 0) value["outage_ms"] = {check.outage.from_ms, check.outage.until_ms};
   if (!check.addresses.empty()) value["addresses"] = check.addresses;
   if (check.withheld) value["withheld"] = status_name(*check.withheld);
+  if (!check.port_shared_with.empty()) value["port_shared_with"] = check.port_shared_with;
+  if (check.superseded_ms != 0) value["superseded_ms"] = check.superseded_ms;
   return value;
 }
 
@@ -76,6 +78,8 @@ ActiveCheck decode_active_check(const nlohmann::json& value) {
   if (const auto outage = value.find("outage_ms"); outage != value.end()) check.outage = {outage->at(0), outage->at(1)};
   check.addresses = value.value("addresses", std::vector<std::string>());
   if (value.contains("withheld")) check.withheld = parse_status(value.at("withheld"));
+  check.port_shared_with = value.value("port_shared_with", std::vector<std::string>());
+  check.superseded_ms = value.value("superseded_ms", std::int64_t{0});
   probe::validate(check.target).or_throw();
   if (check.interval.count() < 1) throw std::runtime_error("interval_s is not positive");
   return check;
@@ -122,8 +126,6 @@ std::string encode_definition(const Definition& definition) {
   if (!definition.registered_by.empty()) value["registered_by"] = definition.registered_by;
   if (!definition.shared_with.empty()) value["shared_with"] = definition.shared_with;
   if (definition.replicated) value["replicated"] = true;
-  if (!definition.port_shared_with.empty()) value["port_shared_with"] = definition.port_shared_with;
-  if (definition.superseded_ms != 0) value["superseded_ms"] = definition.superseded_ms;
   if (ttl) value["check"] = encode_check(*ttl, !active.empty(), {{"ttl_s", ttl->ttl.count()}});
   for (const ActiveCheck& check : active) value["active_checks"].push_back(encode_active_check(check));
   return value.dump();
@@ -137,16 +139,14 @@ StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
   const std::string id = name.substr(0, name.find('/'));
   const std::string key = conclave::service_record_key({.id = id, .service = record.at("service")});
   Definition definition{.instance = conclave::decode_service_record(key, record.dump()).or_throw(),
-                        .warning_weight = value.at("warning_weight"),
                         .maintenance_reason = value.at("maintenance_reason"),
                         .registered_from = value.at("registered_from"),
                         .registered_by = value.value("registered_by", ""),
                         .rivals = value.at("rivals"),
                         .shared_with = value.value("shared_with", std::vector<std::string>()),
+                        .warning_weight = value.at("warning_weight"),
                         .scoped = id != name,
-                        .replicated = value.value("replicated", false),
-                        .port_shared_with = value.value("port_shared_with", std::vector<std::string>()),
-                        .superseded_ms = value.value("superseded_ms", std::int64_t{0})};
+                        .replicated = value.value("replicated", false)};
   if (definition_key(definition) != kv.key) throw std::runtime_error("its key names another service");
   if (const auto check = value.find("check"); check != value.end())
     definition.checks.ttl = TtlCheck{decode_check(*check), std::chrono::seconds(check->at("ttl_s").get<int>())};

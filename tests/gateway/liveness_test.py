@@ -110,7 +110,7 @@ class AddressReuse(Fleet):
             for service in services:
                 self.announce(service, host)
                 time.sleep(1.1)
-        until(lambda: sum("port_shared_with" in one for one in self.definitions()) == 4)
+        until(lambda: sum("port_shared_with" in one["active_checks"][0] for one in self.definitions()) == 4)
         self.put("/v1/agent/service/deregister/orders-8080", source=A)  # a script has registered admin, once
         processes[A].server_close()
         self.expect_dns(orders=[B, C], admin=[B])

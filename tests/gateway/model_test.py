@@ -59,11 +59,11 @@ class Model(Fleet):
         if process.address != host and not all(one["active_checks"][0].get("addresses") for one in self.stored_at(process.address)):
             self.repair_resolvers()
         until(lambda: sum(one["active_checks"][0]["status"] == "passing" and one["record"]["id"].startswith(f"{service}-{process.suffix}")
-                          and set(process.services) <= {service, *one.get("port_shared_with", ())}
+                          and set(process.services) <= {service, *one["active_checks"][0].get("port_shared_with", ())}
                           for one in self.stored_at(process.address) for service in process.services) == len(process.services))
 
     def until_alone(self, host):
-        until(lambda: sum("superseded_ms" not in one for one in self.stored_at(host)) == 1)
+        until(lambda: sum("superseded_ms" not in one["active_checks"][0] for one in self.stored_at(host)) == 1)
 
     def repair_resolvers(self):
         for gateway in self.gateways:
