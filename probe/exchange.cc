@@ -188,6 +188,7 @@ Outcome Exchange::outcome(CURLcode code, bool delayed) const {
   curl_easy_getinfo(curl_.get(), CURLINFO_NUM_CONNECTS, &connections);
   using Contact = Outcome::Contact;
   auto contact = connections != 0 ? Contact::kAccepted : error == ECONNREFUSED ? Contact::kRefused : Contact::kNone;
+  if (code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR) contact = Contact::kRefused;
   if (code == CURLE_OK || code == CURLE_WRITE_ERROR) contact = Contact::kResponse;
   return {.kind = local ? Outcome::Kind::kInconclusive : Outcome::Kind::kProbed,
           .health = health(code),

@@ -23,8 +23,8 @@ struct Outcome {
     kInconclusive,  // this process or its resolver failed, so the result says nothing about the target
   };
   enum class Contact : std::uint8_t {
-    kNone,  // the host may be down, or this process may be cut off from it
-    kRefused,
+    kNone,      // the host may be down, or this process may be cut off from it
+    kRefused,   // or closed without a response, as by a process that ends or by a proxy in front of it
     kAccepted,  // the connection, but there was no complete response
     kResponse,  // with any status, so the target is running
   };

@@ -149,6 +149,10 @@ TEST_F(RunnerTest, ReportsHowFarItGot) {
   auto responding = start(runner_, target("http"));
   respond("HTTP/1.1 503 Unavailable\r\nContent-Length: 0\r\n\r\n");
   EXPECT_EQ(responding.get().contact, Contact::kResponse);
+  auto closed = start(runner_, target("http"));
+  ASSERT_TRUE(has_connection(60000));
+  ::close(::accept(listener_, nullptr, nullptr));
+  EXPECT_EQ(closed.get().contact, Contact::kRefused);
   EXPECT_EQ(start(runner_, target("http"), "127.0.0.2").get().contact, Contact::kRefused);
   EXPECT_EQ(start(runner_, target("http", 2s)).get().contact, Contact::kAccepted);
 }
