@@ -3,6 +3,7 @@ set(protos
   auth_kinds.proto
   auth_state.proto
   batch.proto
+  clients.proto
   election.proto
   entry.proto
   health.proto

@@ -50,6 +50,14 @@ void add_call_metrics(metrics::Registry& registry, const http::Router& router, c
     registry.counter_from("etcd_server_client_requests_total", "Unary requests and streams that clients have started.",
                           started, {{"type", unary ? "unary" : "stream"}});
   }
+  const clients::Ledger& ledger = server.ledger();
+  for (const auto& [resource, pool] : {std::pair{"connections", &ledger.connections()},
+                                       {"streams", &ledger.streams(clients::kOrdinaryStream)},
+                                       {"keepalive_streams", &ledger.streams(clients::kKeepaliveStream)}}) {
+    registry.counter_from("conclave_client_refusals_total",
+                          "Connections and streams that were refused near their limit.",
+                          [pool = pool] { return static_cast<double>(pool->refusals()); }, {{"resource", resource}});
+  }
   registry.counter_from("etcd_network_client_grpc_received_bytes_total",
                         "The total number of bytes received from grpc clients.",
                         [&server] { return static_cast<double>(server.counters().bytes_received); });

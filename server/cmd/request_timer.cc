@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 
-#include "api/rpc.pb.h"
+#include "api/once.pb.h"
 #include "base/code_name.h"
 #include "base/log.h"
 
@@ -12,29 +13,13 @@ namespace {
 
 using Nanos = std::chrono::nanoseconds;
 
-// The key that identifies a request in the log. Values are never logged.
-using KeyReader = std::string_view (*)(const http::Message&);
-
-template <class Request>
-std::string_view key_field(const http::Message& request) {
-  return static_cast<const Request&>(request).key();
-}
-
-std::string_view first_txn_key(const http::Message& request) {
-  const auto& txn = static_cast<const etcdserverpb::TxnRequest&>(request);
-  if (txn.compare_size() > 0) return txn.compare(0).key();
-  if (txn.success_size() == 0) return {};
-  const etcdserverpb::RequestOp& first = txn.success(0);
-  if (first.has_request_put()) return first.request_put().key();
-  return first.has_request_range() ? first.request_range().key() : first.request_delete_range().key();
-}
-
-KeyReader key_reader_of(std::string_view method) {
-  if (method == "Range") return key_field<etcdserverpb::RangeRequest>;
-  if (method == "Put") return key_field<etcdserverpb::PutRequest>;
-  if (method == "DeleteRange") return key_field<etcdserverpb::DeleteRangeRequest>;
-  return method == "Txn" ? first_txn_key : nullptr;
-}
+// The writes that /conclavepb.Once/Write can enclose.
+constexpr std::array<std::pair<conclavepb::WriteRequest::RequestCase, const char*>, 5> kEnclosedWrites = {
+    {{conclavepb::WriteRequest::kRequestPut, "Put"},
+     {conclavepb::WriteRequest::kRequestDeleteRange, "DeleteRange"},
+     {conclavepb::WriteRequest::kRequestTxn, "Txn"},
+     {conclavepb::WriteRequest::kRequestLeaseGrant, "LeaseGrant"},
+     {conclavepb::WriteRequest::kRequestLeaseRevoke, "LeaseRevoke"}}};
 
 struct ActivityTotals {
   ActivityTotals(const member::Activity& activity, Nanos now)
@@ -52,7 +37,7 @@ struct ActivityTotals {
 
 struct RequestTimer::Method {
   std::string name;
-  KeyReader key = nullptr;
+  std::string operation;                              // the last part of the name, or the enclosed write
   bool may_wait = false;                              // takes long by design
   std::array<metrics::Histogram*, 2> execution = {};  // on failure and success
   std::array<metrics::Histogram*, 2> total = {};
@@ -67,9 +52,7 @@ class RequestTimer::TimedReply final : public http::ReplyTarget {
         peer_(call.info.peer),
         reply_(std::move(call.reply)),
         began_(timer.clock_.monotonic()),
-        before_(timer.activity_, began_) {
-    if (method.key != nullptr) key_bytes_ = method.key(*call.request).copy(key_.data(), key_.size());
-  }
+        before_(timer.activity_, began_) {}
 
   void answer(uint64_t /*call*/, http::Answer answer) override {
     finish(answer ? nullptr : &answer.error());
@@ -84,6 +67,10 @@ class RequestTimer::TimedReply final : public http::ReplyTarget {
     reply_.send_part(std::move(part), last);
   }
   void mark_wait(bool waiting) override { wait_.set(waiting, timer_.clock_.monotonic()); }
+  void describe(const std::string& user, std::string_view key) override {
+    user_ = user;
+    key_bytes_ = key.copy(key_.data(), key_.size());
+  }
   bool wanted(uint64_t /*call*/) const override { return reply_.wanted(); }
   bool surely_wanted(uint64_t /*call*/) const override { return reply_.surely_wanted(); }
   http::Codec codec() const override { return reply_.codec(); }
@@ -122,7 +109,9 @@ class RequestTimer::TimedReply final : public http::ReplyTarget {
     const char* cause = std::ranges::max_element(causes, {}, &std::pair<Nanos, const char*>::first)->second;
     log(dropped ? LogLevel::kWarn : LogLevel::kDebug, dropped ? "slow request" : "request",
         {{"method", method_.name},
+         {"operation", method_.operation},
          {"key", std::string_view(key_.data(), key_bytes_)},
+         {"user", user_},
          {"client", peer_->address},
          {"result", code_name(error == nullptr ? Code::kOk : error->code)},
          {"took_ms", metrics::to_millis(took)},
@@ -143,15 +132,16 @@ class RequestTimer::TimedReply final : public http::ReplyTarget {
   const Nanos began_;
   const ActivityTotals before_;
   member::Stopwatch wait_;
+  std::string user_;
   std::array<char, 128> key_{};  // its beginning
   size_t key_bytes_ = 0;
 };
 
-http::UnaryHandler RequestTimer::wrap(const std::string& method, http::UnaryHandler handler) {
+const RequestTimer::Method* RequestTimer::add_method(const std::string& method, const char* enclosed_write) {
   const size_t slash = method.rfind('/');
   const std::string name = method.substr(slash + 1);
   Method timed{.name = method,
-               .key = key_reader_of(name),
+               .operation = enclosed_write != nullptr ? enclosed_write : name,
                .may_wait = name == "Lock" || name == "Campaign" || name == "Defragment"};
   for (size_t outcome = 0; outcome < 2; ++outcome) {
     const metrics::Label success{"success", outcome == 1 ? "true" : "false"};
@@ -163,7 +153,7 @@ http::UnaryHandler RequestTimer::wrap(const std::string& method, http::UnaryHand
     if (options_.extensive) {
       timed.total.at(outcome) = &registry_.histogram(
           "etcd_server_request_duration_seconds", "Latency of unary requests, by type and outcome.",
-          metrics::exponential_buckets(0.001, 2, 14), {success, {"type", name}});
+          metrics::exponential_buckets(0.001, 2, 14), {success, {"type", timed.operation}});
     }
   }
   if (name == "Hash" || name == "HashKV") {
@@ -177,8 +167,20 @@ http::UnaryHandler RequestTimer::wrap(const std::string& method, http::UnaryHand
         {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10},
         {{"grpc_method", name}, {"grpc_service", method.substr(1, slash - 1)}, {"grpc_type", "unary"}});
   }
-  const Method* kept = methods_.emplace_back(std::make_shared<const Method>(std::move(timed))).get();
-  return [this, kept, handler = std::move(handler)](http::UnaryCall&& call) {
+  return methods_.emplace_back(std::make_shared<const Method>(std::move(timed))).get();
+}
+
+http::UnaryHandler RequestTimer::wrap(const std::string& method, http::UnaryHandler handler) {
+  std::map<int, const Method*> enclosed;
+  if (method == "/conclavepb.Once/Write") {
+    for (const auto& [kind, operation] : kEnclosedWrites) enclosed[kind] = add_method(method, operation);
+  }
+  return [this, own = add_method(method, nullptr), enclosed, handler = std::move(handler)](http::UnaryCall&& call) {
+    const Method* kept = own;
+    if (!enclosed.empty()) {
+      const auto found = enclosed.find(static_cast<const conclavepb::WriteRequest&>(*call.request).request_case());
+      if (found != enclosed.end()) kept = found->second;
+    }
     const http::Reply::Deadline deadline = call.reply.deadline();
     call.reply = http::Reply(std::make_shared<TimedReply>(*this, *kept, call), 0, deadline);
     handler(std::move(call));

@@ -28,6 +28,7 @@ class RequestTimer final : public http::Interceptor {
  private:
   struct Method;
   class TimedReply;
+  const Method* add_method(const std::string& method, const char* enclosed_write);
 
   Clock& clock_;
   const member::Activity& activity_;

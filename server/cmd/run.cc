@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "base/thread.h"
 #include "base/world.h"
+#include "clients/monitor.h"
 #include "cmd/access_control.h"
 #include "cmd/backup_job_metrics.h"
 #include "cmd/call_metrics.h"
@@ -154,9 +155,15 @@ void exit_if_shutdown_hangs(int status) {
 
 bool has_leader(const member::Member& member) { return member.state().raft.leader != raft::kNobody; }
 
+double quota_share(const member::Member& member) {
+  return static_cast<double>(member.state().store.size_in_use_bytes) /
+         static_cast<double>(member.options().quota_bytes);
+}
+
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
-           http::Server& peers, MetricsPort& metrics_port, ScheduledBackups& backups, MemberEnd& end) {
+           http::Server& peers, MetricsPort& metrics_port, ScheduledBackups& backups, clients::Monitor& client_monitor,
+           MemberEnd& end) {
   const sigset_t signals = stop_signals();
   Clock& clock = real_world().clock;
   const auto begin = clock.monotonic();
@@ -184,6 +191,7 @@ void serve(member::Member& member, rpc::Context& context, AccessControl& access,
     if (clock.monotonic() < retry_at) return;
     retry_log_files();
     metrics_port.try_start();
+    client_monitor.step();
     retry_at = clock.monotonic() + kSideJobRetryInterval;
   };
   const auto is_over = [&] { return signal == SIGTERM || signal == SIGINT || end.error(); };
@@ -332,6 +340,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   WorkerPool watch_worker("watch-large", 1, SIZE_MAX);  // the limit on streams bounds its queue
   rpc::Context context{**member, header, readers,         counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns, &write_responses};
+  clients::Monitor client_monitor(clients.ledger(), real_world().clock, [&member] { return quota_share(**member); });
   rpc::LearnerAdmission admission(**member);
   const auto gate = access.open_gate(**member, metrics, is_unused(**member));
   if (!gate) return failed(gate.error());
@@ -350,6 +359,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   rpc::add_lease(client_routes, context);
   rpc::add_cluster(client_routes, context);
   rpc::add_maintenance(client_routes, context);
+  rpc::add_clients(client_routes, context, client_monitor);
   rpc::add_election(client_routes, context);
   rpc::add_lock(client_routes, context);
   rpc::add_grpc_health(client_routes);
@@ -368,7 +378,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   add_call_metrics(metrics, client_routes, clients);
   rpc::add_health(metrics_routes, context);
   metrics_routes.plain(*client_routes.find_path("/metrics")->plain);
-  serve(**member, context, access, clients, peers, metrics_listeners, backups, end);
+  serve(**member, context, access, clients, peers, metrics_listeners, backups, client_monitor, end);
   const int status = end.error() ? 1 : 0;
   if (!backups.stopped()) {
     flush_log_queues();

@@ -6,7 +6,7 @@ find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|test_[a-z_]+)\\.cc$")
-conclave_library(http SOURCES ${sources} DEPS api base tls LIBS Boost::headers OpenSSL::SSL
+conclave_library(http SOURCES ${sources} DEPS api base clients tls LIBS Boost::headers OpenSSL::SSL
                 PkgConfig::nghttp2 ZLIB::ZLIB)
 
 file(GLOB_RECURSE tests CONFIGURE_DEPENDS *_test.cc test_*.cc)

@@ -115,7 +115,9 @@ class Acceptor {
 
 class Server::Impl {
  public:
-  Impl(const Router& router, ServerOptions options) : shared_(router, std::move(options), make_http1_connection) {
+  Impl(const Router& router, ServerOptions options)
+      : ledger_(static_cast<int64_t>(options.limits.connections_max)),
+        shared_(router, std::move(options), make_http1_connection) {
     CHECK(shared_.options.io_threads > 0);
     for (size_t i = 0; i < shared_.options.io_threads; ++i) {
       threads_.push_back(std::make_unique<IoThread>(shared_, i));
@@ -169,15 +171,17 @@ class Server::Impl {
     asio::post(thread.context(), [this, &thread, owner, tls = std::move(tls)]() mutable {
       if (!shared_.accepting.load()) return;
       const int adopted = owner->release();
-      if (!admit(adopted)) return;
       const bool tcp = is_tcp(adopted);
-      const auto connection = shared_.make_connection(thread, adopted, peer_of(adopted, tcp), tcp);
+      auto peer = admit(adopted, tcp);
+      if (peer == nullptr) return;
+      const auto connection = shared_.make_connection(thread, adopted, std::move(peer), tcp);
       if (tls != nullptr) connection->adopt_tls(std::move(tls));
       thread.add(connection);
     });
   }
 
   std::shared_ptr<Tls> tls() const { return shared_.tls; }
+  const clients::Ledger& ledger() const { return ledger_; }
 
   void stop(std::chrono::milliseconds patience, const std::function<void()>& refuse) {
     if (stopped_) return;
@@ -214,7 +218,7 @@ class Server::Impl {
 
   Counters counters() const {
     return {.connections_accepted = shared_.connections_accepted.load(),
-            .connections_refused = shared_.connections_refused.load(),
+            .connections_refused = static_cast<uint64_t>(ledger_.connections().refusals()),
             .connections_open = shared_.connections_open.load(),
             .streams_open = shared_.streams_open.load(),
             .requests = shared_.requests.load(),
@@ -232,27 +236,31 @@ class Server::Impl {
         shared_.mutex, patience, [this] { return shared_.connections_open.load() == 0 && !shared_.accepting.load(); });
   }
 
-  // First io thread. False: the socket was closed because of the connection limit.
-  bool admit(int socket) {
+  // First io thread. Null: the socket was closed because of the connection limit.
+  std::shared_ptr<const Peer> admit(int socket, bool tcp) {
     shared_.connections_accepted.fetch_add(1);
-    if (shared_.connections_open.fetch_add(1) >= shared_.options.limits.connections_max) {
-      shared_.connections_open.fetch_sub(1);
-      shared_.connections_refused.fetch_add(1);
+    const std::shared_ptr<Peer> peer = peer_of(socket, tcp);
+    peer->meter = ledger_.connect(peer->address);
+    if (peer->meter == nullptr) {
       ::close(socket);
       if (refused_log_limit_.due()) {
-        log_warn("client connection rejected: connection limit reached; check the open file limit",
-                 {{"connections_max", shared_.options.limits.connections_max}});
+        log_warn(
+            "client connection rejected: connection limit reached; check `conclavectl clients` and the open file limit",
+            {{"client", peer->address},
+             {"connections", ledger_.connections().used()},
+             {"connections_max", ledger_.connections().limit()}});
       }
-      return false;
+      return nullptr;
     }
-    return true;
+    shared_.connections_open.fetch_add(1);
+    return peer;
   }
 
   // First io thread.
   void take(int socket, const Bound& by, Serves serves) {
-    if (!admit(socket)) return;
+    auto peer = admit(socket, by.tcp);
+    if (peer == nullptr) return;
     IoThread& thread = *threads_[next_++ % threads_.size()];
-    auto peer = peer_of(socket, by.tcp);
     if (IoThread::current() == &thread) {
       thread.adopt(socket, std::move(peer), by.tcp, by.speaks, serves);
     } else {
@@ -262,6 +270,7 @@ class Server::Impl {
     }
   }
 
+  clients::Ledger ledger_;
   Shared shared_;
   std::vector<std::unique_ptr<IoThread>> threads_;
   std::vector<std::unique_ptr<Acceptor>> acceptors_;
@@ -284,6 +293,7 @@ void Server::stop(std::chrono::milliseconds patience, const std::function<void()
   impl_->stop(patience, refuse);
 }
 uint64_t Server::calls(const Router::Endpoint& method, size_t event) const { return impl_->calls(method, event); }
+const clients::Ledger& Server::ledger() const { return impl_->ledger(); }
 Server::Counters Server::counters() const { return impl_->counters(); }
 
 }  // namespace http

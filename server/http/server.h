@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "clients/ledger.h"
 #include "http/io/server_options.h"
 #include "http/router/call_counts.h"
 #include "http/router/handler.h"
@@ -55,6 +56,7 @@ class Server {
     uint64_t bytes_sent = 0;
   };
   Counters counters() const;  // any thread
+  const clients::Ledger& ledger() const;
   // Of one method, which the router had at start(); `event`: call_counts.h. Any thread.
   uint64_t calls(const Router::Endpoint& method, size_t event) const;
 

@@ -104,6 +104,7 @@ void HubImpl::create(StreamImpl& stream, const etcdserverpb::WatchCreateRequest&
       watcher.group = index_.enter(range);
       watcher.progress_notify = request.progress_notify();
       watchers_.fetch_add(1, std::memory_order_relaxed);
+      stream.active_watchers.fetch_add(1, std::memory_order_relaxed);
       if (watcher.progress_notify && notes.progress_notify++ == 0) schedule_progress(stream);
       if (start == 0) {
         to_tip(watcher, now + 1);
@@ -295,6 +296,7 @@ void HubImpl::leave(Watcher& watcher) {
   if (watcher.group == nullptr) return;  // ended before
   index_.leave(std::exchange(watcher.group, nullptr));
   watchers_.fetch_sub(1, std::memory_order_relaxed);
+  watcher.stream->active_watchers.fetch_sub(1, std::memory_order_relaxed);
   if (watcher.progress_notify && --watcher.stream->notes.progress_notify == 0) unschedule_progress(*watcher.stream);
 }
 

@@ -91,8 +91,9 @@ class Stream {
   // As take(), but does little work: it leaves a large delivery to the caller, which sends all of it before it calls
   // again. Use only one of the two on a stream.
   virtual ResponsePtr take_small() = 0;
-  virtual bool crowded() const = 0;  // kAnswersPerStreamMax answers wait for take()
-  virtual void close() = 0;          // ends all watches; `wake` is not called any more after it returned
+  virtual bool crowded() const = 0;     // kAnswersPerStreamMax answers wait for take()
+  virtual size_t watchers() const = 0;  // never blocks
+  virtual void close() = 0;             // ends all watches; `wake` is not called any more after it returned
 };
 
 class Hub {

@@ -37,6 +37,7 @@ class StreamImpl final : public Stream, public std::enable_shared_from_this<Stre
   ResponsePtr take() override;
   ResponsePtr take_small() override;
   bool crowded() const override;
+  size_t watchers() const override { return active_watchers.load(std::memory_order_relaxed); }
   void close() override;
 
   // For the hub, under its mutex.
@@ -64,6 +65,7 @@ class StreamImpl final : public Stream, public std::enable_shared_from_this<Stre
     std::chrono::nanoseconds progress_due{0};
   };
   Notes notes;
+  std::atomic<size_t> active_watchers{0};  // changed under the hub's mutex
 
  private:
   struct Item {

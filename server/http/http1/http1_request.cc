@@ -228,7 +228,7 @@ void Http1Connection::fail_connection(int status) {
 CallInfo Http1Connection::call_info() {
   std::shared_ptr<const Peer> peer = peer_;
   if (is_from_unlisted_origin(io_.shared().options, head_))
-    peer = std::make_shared<const Peer>(Peer{.address = peer_->address});
+    peer = std::make_shared<const Peer>(Peer{.address = peer_->address, .meter = peer_->meter});
   return {std::move(head_.token), std::move(peer), io_.index(), call_deadline_};
 }
 

@@ -37,12 +37,7 @@ class Http1Connection::StreamSink final : public Sink {
 };
 
 void Http1Connection::open_stream() {
-  if (io_.shared().streams_open.fetch_add(1) >= io_.limits().streams_max) {
-    io_.shared().streams_open.fetch_sub(1);
-    phase_ = Phase::kStream;
-    stream_headed_ = false;
-    return end_stream(fail(Code::kResourceExhausted, "etcdserver: too many requests"));
-  }
+  io_.shared().streams_open.fetch_add(1);
   phase_ = Phase::kStream;
   deadline_ = IoThread::Clock::time_point::max();
   scanner_.reset();
@@ -148,7 +143,7 @@ void Http1Connection::pump(uint64_t) {
   StreamSink sink(*this);
   if (!output_full()) stream_->pull(*handler_, sink);
   pull_again_ = output_full();
-  if (stream_->finishing() && !pull_again_) end_stream(stream_->outcome());
+  if (stream_->may_end(pull_again_)) end_stream(stream_->outcome());
   unsettle();
 }
 

@@ -248,7 +248,7 @@ void GrpcCall::read_unary() {
 CallInfo GrpcCall::call_info() {
   std::shared_ptr<const Peer> peer = connection_->peer();
   if (is_from_unlisted_origin(io_->shared().options, headers_.route))
-    peer = std::make_shared<const Peer>(Peer{.address = peer->address});
+    peer = std::make_shared<const Peer>(Peer{.address = peer->address, .meter = peer->meter});
   return {std::move(headers_.token), std::move(peer), io_->index(), deadline_};
 }
 
@@ -266,11 +266,7 @@ void GrpcCall::run() {
 
 void GrpcCall::open_stream() {
   if (json_) json_->begin_stream();
-  auto& open = io_->shared().streams_open;
-  if (open.fetch_add(1) >= io_->limits().streams_max) {
-    open.fetch_sub(1);
-    return end(fail(Code::kResourceExhausted, kTooMany));
-  }
+  io_->shared().streams_open.fetch_add(1);
   stream_ = std::make_shared<Stream>(*io_, *connection_, static_cast<uint64_t>(id_), codec());
   connection_->begin_streams();
   auto opened = endpoint_->stream->open({stream_, call_info(), headers_.needs_leader});
@@ -322,7 +318,7 @@ void GrpcCall::pump() {
   CallSink sink(*this);
   if (!output_full()) stream_->pull(*handler_, sink);
   pull_again_ = output_full();
-  if (stream_->finishing() && !pull_again_) end(stream_->outcome());
+  if (stream_->may_end(pull_again_)) end(stream_->outcome());
 }
 
 std::unique_ptr<StreamHandler> GrpcCall::close_stream() {

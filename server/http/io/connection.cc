@@ -11,11 +11,14 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "clients/ledger.h"
 
 namespace http {
 namespace {
 
-constexpr std::chrono::seconds kDistrustGracePeriod{3};  // for requests in flight
+constexpr std::chrono::seconds kDrainGracePeriod{3};  // for requests in flight
+// Enough for a keepalive or a diagnosis from the address of a client that leaks connections.
+constexpr std::chrono::seconds kOverShareLifetime{2};
 
 void set_option(int socket, int level, int name, int value) {
   // A socket that refuses an option works without it.
@@ -47,6 +50,7 @@ void drop_front(std::string& text, size_t bytes) {
 Connection::Connection(IoThread& io, Socket socket, std::shared_ptr<const Peer> peer, bool tcp)
     : io_(io), inbox_(io.inbox()), peer_(std::move(peer)), tcp_(tcp), socket_(std::move(socket)) {
   if (tcp_) set_tcp_options(socket_->native_handle());
+  if (peer_->meter != nullptr && peer_->meter->over_share()) drain_at_ = IoThread::Clock::now() + kOverShareLifetime;
 }
 
 Connection::~Connection() { CHECK(closed()); }
@@ -95,8 +99,13 @@ void Connection::on_readable() {
     read_eof_ = true;
     return on_eof();
   }
-  io_.shared().bytes_received.fetch_add(static_cast<uint64_t>(size), std::memory_order_relaxed);
+  count_received(static_cast<size_t>(size));
   on_input({io_.read_buffer(), static_cast<size_t>(size)});
+}
+
+void Connection::count_received(size_t bytes) {
+  io_.shared().bytes_received.fetch_add(bytes, std::memory_order_relaxed);
+  if (peer_->meter != nullptr) peer_->meter->received(static_cast<int64_t>(bytes));
 }
 
 // False: there is nothing to be read, or nothing more to be done.
@@ -142,7 +151,7 @@ void Connection::read_tls() {
   if (size == 0) return;
   // Does not wait for the next sweep: no request is read with a revoked certificate.
   if (const auto& rejection = tls_->recheck(); rejection && rejection->revoked) return recheck_certificate(io_.now());
-  io_.shared().bytes_received.fetch_add(size, std::memory_order_relaxed);
+  count_received(size);
   on_input({io_.read_buffer(), size});
 }
 
@@ -155,8 +164,8 @@ void Connection::adopt_tls(std::unique_ptr<TlsSession> established) {
 void Connection::on_tls_established() {
   handshake_deadline_ = IoThread::Clock::time_point::max();
   if (const X509* const certificate = tls_->verified_certificate()) {
-    peer_ =
-        std::make_shared<const Peer>(Peer{.address = peer_->address, .certificate_name = common_name(*certificate)});
+    peer_ = std::make_shared<const Peer>(
+        Peer{.address = peer_->address, .certificate_name = common_name(*certificate), .meter = peer_->meter});
   }
 }
 
@@ -165,11 +174,17 @@ void Connection::on_tls_established() {
 void Connection::recheck_certificate(IoThread::Clock::time_point now) {
   const auto& rejection = tls_->recheck();
   if (!rejection) return;
-  const bool draining = distrust_deadline_ != IoThread::Clock::time_point::max();
+  const bool draining = drain_deadline_ != IoThread::Clock::time_point::max();
   if (!draining) log_warn("closing a client connection", {{"client", peer_->address}, {"reason", rejection->reason}});
-  if (rejection->revoked || now >= distrust_deadline_) return abort();
-  if (draining) return;
-  distrust_deadline_ = now + kDistrustGracePeriod;
+  if (rejection->revoked) return abort();
+  drain(now);
+}
+
+// Asks the client to leave, and closes the connection if it is called again after the grace period.
+void Connection::drain(IoThread::Clock::time_point now) {
+  if (now >= drain_deadline_) return abort();
+  if (drain_deadline_ != IoThread::Clock::time_point::max()) return;
+  drain_deadline_ = now + kDrainGracePeriod;
   begin_stop();
 }
 
@@ -224,6 +239,7 @@ void Connection::write() {
       tls_ != nullptr ? out_.write_to(*tls_, bytes_max, sent) : out_.write_to(native_socket(), bytes_max, sent);
   sent_ += sent;
   io_.shared().bytes_sent.fetch_add(sent, std::memory_order_relaxed);
+  if (sent > 0 && peer_->meter != nullptr) peer_->meter->sent(static_cast<int64_t>(sent));
   switch (written) {
     case Output::Written::kFailed:
       return abort();
@@ -261,6 +277,7 @@ void Connection::wait_write() {
 
 void Connection::look(IoThread::Clock::time_point now) {
   if (tls_ != nullptr) recheck_certificate(now);
+  if (!closed() && now >= drain_at_) drain(now);
   if (closed()) return;
   if (now < handshake_deadline_) return sweep(now);
   io_.shared().tls->refused(peer_->address, "the handshake timed out");
@@ -286,6 +303,7 @@ void Connection::abort() {
   tls_.reset();
   socket_.reset();  // closes it; waits end with an error
   account(0);
+  if (peer_->meter != nullptr) peer_->meter->close();
   io_.forget(*this);
 }
 

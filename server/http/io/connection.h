@@ -102,6 +102,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void read_tls();
   void on_tls_established();
   void recheck_certificate(IoThread::Clock::time_point now);
+  void drain(IoThread::Clock::time_point now);
+  void count_received(size_t bytes);
   void write();
   void note_blocked(size_t written);
   void wait_write();
@@ -110,8 +112,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Speaks speaks_ = Speaks::kPlain;
   std::unique_ptr<TlsSession> tls_;  // from its first byte on
   IoThread::Clock::time_point handshake_deadline_ = IoThread::Clock::time_point::max();
-  // Set when the client's CA is no longer trusted.
-  IoThread::Clock::time_point distrust_deadline_ = IoThread::Clock::time_point::max();
+  // Set if the client's address holds more than its share of the connections.
+  IoThread::Clock::time_point drain_at_ = IoThread::Clock::time_point::max();
+  IoThread::Clock::time_point drain_deadline_ = IoThread::Clock::time_point::max();  // set once draining has begun
   size_t slot_ = 0;
   bool unsettled_ = false;
   bool reading_ = false;    // waiting for the socket to be readable

@@ -41,7 +41,6 @@ struct Shared {
   const ConnectionFactory make_connection;
   std::shared_ptr<Tls> tls;  // null: no listener speaks it
   std::atomic<uint64_t> connections_accepted{0};
-  std::atomic<uint64_t> connections_refused{0};
   std::atomic<uint64_t> connections_open{0};
   std::atomic<uint64_t> streams_open{0};
   std::atomic<uint64_t> requests{0};

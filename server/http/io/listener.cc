@@ -79,7 +79,7 @@ Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls, bool 
   return all;
 }
 
-std::shared_ptr<const Peer> peer_of(int socket, bool tcp) {
+std::shared_ptr<Peer> peer_of(int socket, bool tcp) {
   auto peer = std::make_shared<Peer>();
   sockaddr_storage address{};
   socklen_t size = sizeof(address);

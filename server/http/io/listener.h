@@ -34,6 +34,6 @@ Result<std::vector<Bound>> bind_urls(const std::vector<std::string>& urls, bool 
 void unbind(const Bound& bound);
 
 // The far end of an accepted socket.
-std::shared_ptr<const Peer> peer_of(int socket, bool tcp);
+std::shared_ptr<Peer> peer_of(int socket, bool tcp);
 
 }  // namespace http

@@ -28,6 +28,7 @@ class Stream final : public ServerStream, public std::enable_shared_from_this<St
   void pump();                                          // after wake(): lets the connection deliver, pull and end
   void pull(StreamHandler& handler, Sink& sink) const;  // nothing reaches `sink` after abort()
   bool finishing() const { return finishing_.load(std::memory_order_acquire); }
+  bool may_end(bool output_full) const { return finishing() && (!output_full || aborted_.load()); }
   Status outcome() EXCLUDES(mutex_);
   void detach() { connection_ = nullptr; }  // the stream is over
 

@@ -23,6 +23,10 @@
 #include "base/result.h"
 #include "http/router/call_counts.h"
 
+namespace clients {
+class Meter;
+}
+
 namespace http {
 
 using google::protobuf::Message;
@@ -31,8 +35,9 @@ using Answer = Result<std::unique_ptr<const Message>>;
 
 // The far end of a connection; shared by its calls.
 struct Peer {
-  std::string address;                // "127.0.0.1:51234", "[::1]:51234", or "unix"
-  std::string certificate_name = {};  // common name of the verified client certificate; empty without one
+  std::string address;                         // "127.0.0.1:51234", "[::1]:51234", or "unix"
+  std::string certificate_name = {};           // common name of the verified client certificate; empty without one
+  std::shared_ptr<clients::Meter> meter = {};  // null: the connection is not accounted for
 };
 
 inline constexpr size_t kNoIoThread = SIZE_MAX;  // an Interceptor has deferred the call to another thread
@@ -65,6 +70,7 @@ class ReplyTarget {
   virtual void answer_now(uint64_t call, const Message& response) = 0;
   virtual void answer_part(uint64_t /*call*/, std::shared_ptr<const Encoded> /*part*/, bool /*last*/) {}
   virtual void mark_wait(bool /*waiting*/) {}
+  virtual void describe(const std::string& /*user*/, std::string_view /*key*/) {}
   virtual bool wanted(uint64_t /*call*/) const { return true; }
   virtual bool surely_wanted(uint64_t call) const { return wanted(call); }
   virtual Codec codec() const { return Codec::kJson; }  // of the parts
@@ -103,6 +109,10 @@ class Reply {
   // For timing: the call begins or stops waiting for consensus.
   void mark_wait(bool waiting) {
     if (target_ != nullptr) target_->mark_wait(waiting);
+  }
+  // For the log: the call's user and its first key.
+  void describe(const std::string& user, std::string_view key) {
+    if (target_ != nullptr) target_->describe(user, key);
   }
   // False: nobody waits for the answer any more.
   bool wanted() const { return target_ != nullptr && target_->wanted(call_); }
@@ -210,7 +220,8 @@ class ServerStream {
   // Success closes it normally; an error is the stream's last message. Only the first call counts.
   virtual void finish(Status status) = 0;
   // Ends the stream with `error`, even after finish(), and discards whatever the handler sends from now on. Use it when
-  // the client must get no more data: finish() also delivers what reaches the handler after the call.
+  // the client must get no more data: finish() also delivers what reaches the handler after the call, and waits for a
+  // client that does not read.
   virtual void abort(Error error) = 0;
   virtual Codec codec() const = 0;
 };

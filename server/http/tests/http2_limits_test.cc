@@ -215,16 +215,6 @@ TEST_F(Http2LimitsTest, MoreCallsThanOneConnectionMayHave) {
   ASSERT_TRUE(client.wait_until([&] { return begun() == kCallsMax + 1; }));
 }
 
-TEST_F(Http2LimitsTest, MoreStreamsThanTheProcessMayHave) {
-  start({.limits = {.streams_max = 3}});
-  GrpcClient client(url_);
-  for (int i = 0; i < 3; ++i) client.begin(kWatch, create("a"), false);
-  ASSERT_TRUE(service_.journal.wait_for("create a", 3));
-  const auto& over = client.finish(client.begin(kWatch, create("b"), false));
-  EXPECT_EQ(over.status(), "8");
-  EXPECT_EQ(over.message(), "etcdserver: too many requests");
-}
-
 // --- Clients that do not read
 
 // One that takes no events costs a bounded number of them, and others on the same connection get theirs.

@@ -271,18 +271,6 @@ TEST_F(StreamTest, PipelinedBehindAStream) {
   EXPECT_EQ(client.response()->body, "{\"result\":{\"ID\":\"2\"}}\n");
 }
 
-TEST_F(StreamTest, TooManyStreams) {
-  start({.limits = {.streams_max = 1}});
-  Client one(url_);
-  one.post("/v3/watch", kCreate);
-  EXPECT_TRUE(one.head());
-  Client two(url_);
-  two.post("/v3/watch", kCreate);
-  const auto refused = two.response();
-  EXPECT_EQ(refused->status, 429);
-  EXPECT_EQ(refused->body, "{\"error\":{\"code\":8,\"message\":\"etcdserver: too many requests\"}}\n");
-}
-
 TEST_F(StreamTest, ManyWatchersOnSeveralThreads) {
   start({.io_threads = 2});
   constexpr int kWatchers = 200;

@@ -13,8 +13,7 @@ struct Limits {
   // the layer above can refuse what is between with its own message.
   size_t request_bytes_max = 1536 * 1024;
   size_t request_overhead_bytes = 512 * 1024;
-  size_t connections_max = 65'536;                      // what is above is closed at once
-  size_t streams_max = 65'536;                          // of the whole process
+  size_t connections_max = 65'536;                      // shared among addresses by clients::Pool
   uint32_t http2_calls_max = 16'384;                    // --max-concurrent-streams: open at once on one connection
   std::chrono::milliseconds handshake_timeout{10'000};  // of TLS, from its first byte
   std::chrono::milliseconds head_timeout{30'000};       // from the first byte of a request to its last header line

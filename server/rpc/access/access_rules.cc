@@ -174,6 +174,7 @@ void add_operation_rules(Rules& rules) {
       rule_for<pb::MoveLeaderRequest>([](const auto& r) { return administers(member_target(r.targetid())); });
   for (const char* name : {"Defragment", "Downgrade"}) rules[maintenance + name] = kRootRule;
   for (const char* name : {"Hash", "HashKV", "Snapshot"}) rules[maintenance + name] = kRootReadRule;
+  rules["/conclavepb.Clients/List"] = {[](const http::Message&) { return reads({}); }};  // polled, so not audited
 
   rules["/grpc.health.v1.Health/Check"] = rules["/grpc.health.v1.Health/Watch"] = kPublicRule;
   rules["/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"] = kPublicRule;

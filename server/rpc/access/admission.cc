@@ -5,7 +5,7 @@ namespace rpc {
 constexpr const char* kErrorNotForLearners = "etcdserver: rpc not supported for learner";
 
 http::UnaryHandler LearnerAdmission::wrap(const std::string& method, http::UnaryHandler handler) {
-  if (method == "/etcdserverpb.Maintenance/Status") return handler;
+  if (method == "/etcdserverpb.Maintenance/Status" || method == "/conclavepb.Clients/List") return handler;
   if (method == "/etcdserverpb.Auth/Authenticate") return handler;  // the other calls need a token
   return [this, is_range = method == "/etcdserverpb.KV/Range", handler = std::move(handler)](http::UnaryCall&& call) {
     const bool serializable = is_range && static_cast<const etcdserverpb::RangeRequest&>(*call.request).serializable();

@@ -101,6 +101,13 @@ Error missing_rule(const std::string& method) {
 
 }  // namespace
 
+clients::Call metered_call(const AccessPlan& plan, const http::Message& request) {
+  const auto& keys = plan.demand.keys;
+  const auto written = std::ranges::find(keys, auth::Access::kWrite, &auth::Demand::Keys::access);
+  if (written != keys.end()) return {written->key, static_cast<int64_t>(request.ByteSizeLong())};
+  return keys.empty() ? clients::Call{} : clients::Call{keys.front().key};
+}
+
 struct Gate::Method {
   std::string name;
   AccessRule rule;
@@ -134,10 +141,16 @@ http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open
   const AccessRule* rule = find_access_rule(method);
   if (rule == nullptr)
     return [error = missing_rule(method)](const http::StreamStart&) -> Opened { return ::fail(error); };
-  if (rule->plan == nullptr) return open;
-  return [this, method, rule, open = std::move(open)](http::StreamStart start) -> Opened {
+  const auto kind =
+      method == "/etcdserverpb.Lease/LeaseKeepAlive" ? clients::kKeepaliveStream : clients::kOrdinaryStream;
+  return [this, method, rule, kind, open = std::move(open)](http::StreamStart start) -> Opened {
+    StreamOwner owner{.user = authenticator_.identify(start.info, *authority_.state()).value_or(auth::Identity{}).user};
+    if (const auto& meter = start.info.peer->meter) {
+      owner.slot = clients::StreamSlot::take(meter, owner.user, kind);
+      if (owner.slot == nullptr) return ::fail(Code::kResourceExhausted, "etcdserver: too many requests");
+    }
     TRY_ASSIGN(auto handler, open(start));
-    return guard_stream(*this, method, *rule, std::move(start), std::move(handler));
+    return guard_stream(*this, method, *rule, std::move(start), std::move(owner), std::move(handler));
   };
 }
 
@@ -153,6 +166,9 @@ void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
     if (defer(*waiting->request, resume)) return;
     call = std::move(*waiting);
   }
+  if (const auto& meter = call.info.peer->meter) meter->count(verdict.caller.user, metered_call(plan, *call.request));
+  call.reply.describe(verdict.caller.user,
+                      plan.demand.keys.empty() ? std::string_view() : plan.demand.keys.front().key);
   if (!verdict.status) {
     record({verdict.caller.user, call.info.peer->address, method.name, plan, verdict.status});
     const Error& error = verdict.status.error();

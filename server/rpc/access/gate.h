@@ -1,4 +1,4 @@
-// Authenticates, authorizes and audits every call of the client port. Thread-safe.
+// Authenticates, authorizes and audits every call of the client port, and charges it to its client. Thread-safe.
 //
 // A write is checked here so that a refused one never reaches the log, and again in the state machine, which decides.
 // A read is checked before it starts and again when it responds. A refusal may be due to a member that lags behind a
@@ -9,6 +9,7 @@
 #include <functional>
 #include <string>
 
+#include "clients/ledger.h"
 #include "http/router/handler.h"
 #include "member/member.h"
 #include "metrics/registry.h"
@@ -17,6 +18,9 @@
 #include "rpc/access/authenticator.h"
 
 namespace rpc {
+
+// What a request adds to the load of its client.
+clients::Call metered_call(const AccessPlan& plan, const http::Message& request);
 
 class Gate final : public http::Interceptor {
  public:

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <optional>
 
+#include "auth/errors.h"
 #include "base/thread.h"
 
 namespace rpc {
@@ -10,16 +11,20 @@ namespace {
 
 class GuardedStream final : public http::StreamHandler, private http::Sink {
  public:
-  GuardedStream(Gate& gate, const std::string& method, AccessRule rule, http::StreamStart start,
+  GuardedStream(Gate& gate, const std::string& method, AccessRule rule, http::StreamStart start, StreamOwner owner,
                 std::unique_ptr<http::StreamHandler> handler)
       : gate_(gate),
         method_(method),
         rule_(rule),
         start_(std::move(start)),
         handler_(std::move(handler)),
-        watches_(dynamic_cast<WatchSet*>(handler_.get())) {
-    if (watches_ == nullptr) return;
-    subscription_.emplace(gate_.authority(), [this](const auth::State& state) { cancel_refused_watches(state); });
+        watches_(dynamic_cast<WatchSet*>(handler_.get())),
+        slot_(std::move(owner.slot)),
+        user_(std::move(owner.user)) {
+    const bool has_credentials = !start_.info.token.empty() || !start_.info.peer->certificate_name.empty();
+    if (watches_ != nullptr || has_credentials) subscribe();
+    const MutexLock lock(mutex_);
+    user_seen_ = user_seen_ || (!user_.empty() && gate_.authority().state()->user(user_) != nullptr);
   }
 
   bool may_receive() override { return deferred_ == nullptr && handler_->may_receive(); }
@@ -39,6 +44,7 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
       if (half_closed_) on_half_close();
       start_.stream->wake();  // to receive the next request
     }
+    count_watches();
     if (!reading_) return handler_->pull(sink);
     sink_ = &sink;
     if (still_permitted()) handler_->pull(*this);
@@ -57,6 +63,7 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
 
   void admit(http::MessagePtr request, bool may_defer) EXCLUDES(mutex_) {
     if (reading_) return;  // its one request has been handled
+    if (rule_.plan == nullptr) return handler_->on_message(std::move(request));
     AccessPlan plan = rule_.plan(*request);
     {
       // Held until the watch exists, so that a concurrent auth change either decides here or finds the watch.
@@ -68,13 +75,29 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
       }
       caller_ = verdict.caller;
       generation_ = verdict.generation;
+      if (!caller_.user.empty()) user_ = caller_.user;
+      user_seen_ = user_seen_ || (verdict.status && caller_.revision != 0);
+      if (slot_ != nullptr) slot_->count(user_, metered_call(plan, *request));
       record(plan, verdict.status);
       if (!verdict.status) return refuse(verdict.status.error());
       handler_->on_message(std::move(request));
     }
+    count_watches(plan.demand.keys.empty() ? std::string_view() : plan.demand.keys.front().key);
     if (!plan.recheck || watches_ != nullptr) return;
     reading_ = std::move(plan);
-    subscription_.emplace(gate_.authority(), [stream = start_.stream](const auth::State&) { stream->wake(); });
+    if (!subscription_) subscribe();
+  }
+
+  void subscribe() {
+    subscription_.emplace(gate_.authority(), [this](const auth::State& state) { on_auth_change(state); });
+  }
+
+  void count_watches(std::string_view new_key = {}) {
+    if (slot_ != nullptr && watches_ != nullptr) slot_->set_watches(static_cast<int64_t>(watches_->watches()), new_key);
+  }
+
+  bool user_is_gone(const auth::State& state) const REQUIRES(mutex_) {
+    return state.enabled() && !user_.empty() && state.user(user_) == nullptr;
   }
 
   bool defer(const http::Message& request) {
@@ -90,9 +113,12 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
     gate_.record({caller_.user, start_.info.peer->address, method_, plan, status});
   }
 
-  void refuse(const Error& error) {
+  void refuse(const Error& error) REQUIRES(mutex_) {
     const bool temporary = stream_error(error).code == Code::kUnavailable;
-    if (watches_ != nullptr && !temporary) return watches_->refuse_watch(error);
+    if (watches_ != nullptr && !temporary) {
+      watches_->refuse_watch(error);
+      if (!user_is_gone(*gate_.authority().state())) return;
+    }
     refused_ = true;
     start_.stream->finish(::fail(stream_error(error)));  // after the responses to permitted requests
   }
@@ -114,9 +140,20 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
   }
 
   // On the apply thread, before any later event is published.
-  void cancel_refused_watches(const auth::State& state) EXCLUDES(mutex_) {
+  void on_auth_change(const auth::State& state) EXCLUDES(mutex_) {
     if (!state.enabled() && !gate_.requires_auth()) return;
     MutexLock lock(mutex_);
+    if (watches_ != nullptr) cancel_refused_watches(state);
+    // A user that this member has never seen may be new, and the member behind.
+    if (user_seen_ && user_is_gone(state)) {
+      const bool has_token = !start_.info.token.empty();
+      start_.stream->abort((has_token ? auth::kInvalidToken : auth::kPermissionDenied)().value());
+    }
+    user_seen_ = user_seen_ || state.user(user_) != nullptr;
+    if (watches_ == nullptr) start_.stream->wake();  // a stream that reads checks its permission again
+  }
+
+  void cancel_refused_watches(const auth::State& state) REQUIRES(mutex_) {
     const auth::Identity caller = caller_;
     Status awaited;
     watches_->cancel_refused([&](const Bytes& key, const Bytes& range_end) {
@@ -136,9 +173,12 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
   const http::StreamStart start_;
   const std::unique_ptr<http::StreamHandler> handler_;
   WatchSet* const watches_;  // the handler, if it is one
+  const std::unique_ptr<clients::StreamSlot> slot_;
 
   Mutex mutex_;
   auth::Identity caller_ GUARDED_BY(mutex_);
+  std::string user_ GUARDED_BY(mutex_);        // unlike caller_, known before the first request
+  bool user_seen_ GUARDED_BY(mutex_) = false;  // in some auth state
 
   // The I/O thread's.
   http::MessagePtr deferred_;  // a request that waits until the member has caught up
@@ -155,9 +195,9 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
 }  // namespace
 
 std::unique_ptr<http::StreamHandler> guard_stream(Gate& gate, const std::string& method, AccessRule rule,
-                                                  http::StreamStart start,
+                                                  http::StreamStart start, StreamOwner owner,
                                                   std::unique_ptr<http::StreamHandler> handler) {
-  return std::make_unique<GuardedStream>(gate, method, rule, std::move(start), std::move(handler));
+  return std::make_unique<GuardedStream>(gate, method, rule, std::move(start), std::move(owner), std::move(handler));
 }
 
 }  // namespace rpc

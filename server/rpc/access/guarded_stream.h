@@ -16,11 +16,18 @@ class WatchSet {
   virtual ~WatchSet() = default;
   virtual void refuse_watch(const Error& error) = 0;    // in place of on_message()
   virtual void cancel_refused(const Check& check) = 0;  // on any thread
+  virtual size_t watches() const = 0;
+};
+
+// The client that has opened a stream.
+struct StreamOwner {
+  std::string user;                                // empty if it is anonymous or not yet recognized
+  std::unique_ptr<clients::StreamSlot> slot = {};  // null: the connection is not accounted for
 };
 
 // `method` must outlive the stream.
 std::unique_ptr<http::StreamHandler> guard_stream(Gate& gate, const std::string& method, AccessRule rule,
-                                                  http::StreamStart start,
+                                                  http::StreamStart start, StreamOwner owner,
                                                   std::unique_ptr<http::StreamHandler> handler);
 
 }  // namespace rpc

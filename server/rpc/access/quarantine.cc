@@ -9,7 +9,7 @@ namespace {
 constexpr std::string_view kDiagnosticMethods[] = {
     "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Alarm",  "/etcdserverpb.Maintenance/Hash",
     "/etcdserverpb.Maintenance/HashKV", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus",
-    "/etcdserverpb.Auth/Authenticate"};
+    "/etcdserverpb.Auth/Authenticate",  "/conclavepb.Clients/List"};
 
 // Clients send a write to another member only after a text that they know to mean "not applied".
 constexpr const char* kNotAppliedForGoClients = "there is no connection available";

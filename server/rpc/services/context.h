@@ -13,6 +13,10 @@
 #include "rpc/reads/write_responses.h"
 #include "rpc/services/turns.h"
 
+namespace clients {
+class Monitor;
+}
+
 namespace rpc {
 
 struct Limits {
@@ -116,6 +120,7 @@ void add_range_stream(http::Router& router, Context& context);  // of KV
 void add_lease(http::Router& router, Context& context);
 void add_cluster(http::Router& router, Context& context);
 void add_maintenance(http::Router& router, Context& context);
+void add_clients(http::Router& router, Context& context, clients::Monitor& monitor);
 void add_election(http::Router& router, Context& context);
 void add_lock(http::Router& router, Context& context);
 void add_grpc_health(http::Router& router);

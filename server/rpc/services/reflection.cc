@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "api/auth.pb.h"
+#include "api/clients.pb.h"
 #include "api/election.pb.h"
 #include "api/health.pb.h"
 #include "api/lock.pb.h"
@@ -34,6 +35,7 @@ std::vector<const FileDescriptor*> service_files() {
   return {etcdserverpb::RangeStreamResponse::descriptor()->file(),
           etcdserverpb::AuthEnableRequest::descriptor()->file(),
           conclavepb::WriteRequest::descriptor()->file(),
+          conclavepb::ClientListRequest::descriptor()->file(),
           v3lockpb::LockRequest::descriptor()->file(),
           v3electionpb::LeaderRequest::descriptor()->file(),
           grpc::health::v1::HealthCheckRequest::descriptor()->file(),

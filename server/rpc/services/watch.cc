@@ -55,6 +55,8 @@ class WatchHandler final : public http::StreamHandler, public WatchSet {
     });
   }
 
+  size_t watches() const override { return watches_->watchers(); }
+
   // The stream goes on: over HTTP/1.1 the body of a watch ends with its first request.
   void on_half_close() override {}
   void on_cancel() override { watches_->close(); }

@@ -1,0 +1,205 @@
+#include <gmock/gmock.h>
+
+#include <random>
+#include <thread>
+
+#include "clients/monitor.h"
+
+namespace clients {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using Meters = std::vector<std::shared_ptr<Meter>>;
+using Slots = std::vector<std::unique_ptr<StreamSlot>>;
+
+struct ManualClock final : Clock {
+  std::chrono::nanoseconds now{0};
+  std::chrono::nanoseconds monotonic() override { return now; }
+  std::chrono::nanoseconds wall() override { return now; }
+};
+
+class ClientsTest : public testing::Test {
+ protected:
+  Meters leak_connections(const std::string& address) {
+    Meters meters;
+    while (auto meter = ledger.connect(address)) meters.push_back(std::move(meter));
+    return meters;
+  }
+  static Slots leak_streams(const std::shared_ptr<Meter>& meter, const std::string& user,
+                            StreamKind kind = kOrdinaryStream) {
+    Slots slots;
+    while (auto slot = StreamSlot::take(meter, user, kind)) slots.push_back(std::move(slot));
+    return slots;
+  }
+  conclavepb::ClientLoad listed(const std::string& user, const std::string& address) {
+    clock.now += 100ms;
+    const conclavepb::ClientListResponse list = monitor.list();
+    for (const auto& client : list.clients()) {
+      if (client.user() == user && client.address() == address) return client;
+    }
+    return {};
+  }
+  std::vector<std::string> warnings() {
+    clock.now += 100ms;
+    std::vector<std::string> lines;
+    const conclavepb::ClientListResponse list = monitor.list();
+    for (const auto& client : list.clients()) {
+      for (const auto& warning : client.warnings())
+        lines.push_back(client.user() + "@" + client.address() + ": " + warning.text() + ": " + warning.key());
+    }
+    return lines;
+  }
+  void pass(std::chrono::seconds time) {
+    for (; time > 0s; --time) {
+      clock.now += 1s;
+      monitor.step();
+    }
+  }
+
+  ManualClock clock;
+  double quota_share = 0;
+  Ledger ledger{730};
+  Monitor monitor{ledger, clock, [this] { return quota_share; }};
+};
+
+TEST_F(ClientsTest, OneAddressGetsNearlyAllConnectionsAndOthersTheRest) {
+  const Meters leaked = leak_connections("10.0.0.7:1234");
+  EXPECT_EQ(std::ranges::count(leaked, false, &Meter::over_share), 688);
+  EXPECT_EQ(leaked.size(), 708U);
+  const auto other = ledger.connect("[::1]:80");
+  ASSERT_NE(other, nullptr);
+  EXPECT_FALSE(other->over_share());
+  leaked.front()->count("app", {});
+  for (size_t i = 1; i < 500; ++i) leaked[i]->count("leak", {});
+  EXPECT_THAT(warnings(), ElementsAre("leak@10.0.0.7: holds 708 of the member's 730 connections: "));
+  EXPECT_EQ(listed("", "[::1]").connections(), 1);
+  for (const auto& meter : leaked) meter->close();
+  EXPECT_THAT(warnings(), IsEmpty());
+  EXPECT_EQ(ledger.connections().used(), 1);
+}
+
+TEST_F(ClientsTest, ManySmallHoldersCanUseTheWholeLimit) {
+  Meters meters;
+  for (int i = 0; i < 730; ++i) ASSERT_NE(meters.emplace_back(ledger.connect(std::to_string(i))), nullptr);
+  EXPECT_EQ(ledger.connect("another"), nullptr);
+}
+
+TEST_F(ClientsTest, ASeriesOfLeaksLeavesStreamsForANewClient) {
+  std::vector<Slots> leaks;
+  for (int i = 0; i < 10; ++i) leaks.push_back(leak_streams(ledger.connect("10.0.0." + std::to_string(i)), "app"));
+  EXPECT_NE(StreamSlot::take(ledger.connect("10.0.1.1"), "app", kOrdinaryStream), nullptr);
+}
+
+TEST_F(ClientsTest, LeakedStreamsSpareKeepalivesOtherUsersAndOtherConnections) {
+  const auto meter = ledger.connect("10.0.0.7:1");
+  const Slots leaked = leak_streams(meter, "app");
+  EXPECT_EQ(leaked.size(), 61'681U);
+  EXPECT_NE(StreamSlot::take(meter, "app", kKeepaliveStream), nullptr);
+  EXPECT_NE(StreamSlot::take(meter, "other", kOrdinaryStream), nullptr);
+  EXPECT_EQ(leak_streams(ledger.connect("10.0.0.7:2"), "app").size(), 16U);
+  leaked.front()->set_watches(1, "jobs/1");
+  EXPECT_THAT(warnings(), ElementsAre("app@10.0.0.7: holds 61681 of the member's 65536 streams: jobs/1"));
+}
+
+TEST_F(ClientsTest, LeakedKeepalivesSpareThoseOfOthers) {
+  const Slots leaked = leak_streams(ledger.connect("10.0.0.7:1"), "app", kKeepaliveStream);
+  EXPECT_NE(StreamSlot::take(ledger.connect("10.0.0.8:1"), "app", kKeepaliveStream), nullptr);
+  EXPECT_THAT(warnings(), ElementsAre("app@10.0.0.7: holds 61681 of the member's 65536 keepalive streams: "));
+}
+
+TEST_F(ClientsTest, AStreamMovesToTheUserWhoIsRecognizedLater) {
+  auto slot = StreamSlot::take(ledger.connect("10.0.0.7:1"), "", kOrdinaryStream);
+  slot->set_watches(kWarningWatches, "jobs/");
+  slot->count("app", {});
+  EXPECT_EQ(listed("app", "10.0.0.7").watches(), kWarningWatches);
+  EXPECT_EQ(listed("app", "10.0.0.7").streams(), 1);
+  EXPECT_EQ(listed("", "10.0.0.7").streams(), 0);
+  slot.reset();
+  EXPECT_EQ(listed("app", "10.0.0.7").watches(), 0);
+}
+
+TEST_F(ClientsTest, AFloodIsLoggedOnceAMinuteAndForgottenAfterItEnds) {
+  const auto meter = ledger.connect("10.0.0.7:1");
+  testing::internal::CaptureStderr();
+  for (int second = 0; second < 70; ++second) {
+    meter->count("app", {"rare"});
+    for (int i = 1; i < 12'000; ++i) meter->count("app", {"hot"});
+    meter->received(700);
+    meter->sent(300);
+    pass(1s);
+  }
+  const std::string log = testing::internal::GetCapturedStderr();
+  EXPECT_EQ(std::ranges::count(log, '\n'), 2) << log;
+  for (const char* part : {"heavy client", "app", "10.0.0.7", "makes 12000 calls per second", "hot"})
+    EXPECT_THAT(log, HasSubstr(part));
+  EXPECT_NEAR(listed("app", "10.0.0.7").bytes_per_second(), 1000, 20);
+  meter->close();
+  pass(10s);
+  EXPECT_EQ(monitor.list().clients_size(), 0);
+}
+
+TEST_F(ClientsTest, ANearlyFullQuotaNamesTheLargestWriterOfTheLastHour) {
+  const auto meter = ledger.connect("10.0.0.7:1");
+  meter->count("former", {"old/1", 9'000'000});
+  pass(3600s);
+  meter->count("app", {"small", 10});
+  meter->count("app", {"events/1", 1'000'000});
+  meter->count("app", {"small", 10});
+  pass(600s);
+  meter->count("other", {"small", 10});
+  EXPECT_THAT(warnings(), IsEmpty());
+  quota_share = 0.81;
+  EXPECT_THAT(warnings(), ElementsAre(testing::MatchesRegex("app@10.0.0.7: sent 1000020 bytes .*: events/1")));
+}
+
+TEST_F(ClientsTest, ShortConnectionsFromManyAddressesKeepTheTableAndTheListBounded) {
+  const auto call_once = [&](const std::string& address, int64_t bytes) {
+    const auto meter = ledger.connect(address + ":1");
+    meter->count("app", {});
+    meter->sent(bytes);
+    meter->close();
+  };
+  call_once("heavy", 1'000'000);
+  for (int i = 0; i < 30'000; ++i) call_once(std::to_string(i), 10);
+  EXPECT_LE(ledger.accounts().size(), 4 * kIdleAccountsMax);
+  EXPECT_EQ(listed("app", "heavy").bytes_per_second(), 1'000'000);
+  EXPECT_LE(monitor.list().clients_size(), 2 * kListedPerFigure);
+}
+
+TEST_F(ClientsTest, EveryChargeIsReleased) {
+  const auto use = [this](unsigned seed) {
+    std::mt19937 random(seed);
+    const auto user = [&] { return std::string(random() % 3, 'u'); };
+    for (int connection = 0; connection < 200; ++connection) {
+      const auto meter = ledger.connect(std::to_string(random() % 3));
+      Slots slots;
+      for (int i = 0; i < 10; ++i) {
+        slots.push_back(StreamSlot::take(meter, user(), random() % 2 == 0 ? kOrdinaryStream : kKeepaliveStream));
+        slots[random() % slots.size()]->set_watches(static_cast<int64_t>(random() % 5), "key");
+        slots[random() % slots.size()]->count(user(), {"key", 1});
+      }
+      slots.clear();
+      meter->close();
+      meter->count(user(), {});  // a call that was deferred
+      monitor.step();
+    }
+  };
+  {
+    const std::jthread other(use, 1);
+    use(2);
+  }
+  for (const auto& account : ledger.accounts()) {
+    for (const auto* held : {&account->address_connections, &account->connections, &account->streams.front(),
+                             &account->streams.back(), &account->watches})
+      EXPECT_EQ(held->load(), 0);
+  }
+  EXPECT_EQ(
+      ledger.connections().used() + ledger.streams(kOrdinaryStream).used() + ledger.streams(kKeepaliveStream).used(),
+      0);
+}
+
+}  // namespace
+}  // namespace clients

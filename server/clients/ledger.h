@@ -1,0 +1,113 @@
+// Charges connections, streams and calls to the clients that cause them, and enforces the limits on the first two.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/thread.h"
+#include "clients/account.h"
+#include "clients/pool.h"
+
+namespace clients {
+
+inline constexpr int64_t kStreamsMax = 65'536;  // of each StreamKind
+inline constexpr size_t kIdleAccountsMax = 4'096;
+
+class Meter;
+
+// The accounts and pools of one port. Thread-safe. It must outlive every use of its meters and slots.
+class Ledger {
+ public:
+  explicit Ledger(int64_t connections_max, int64_t streams_max = kStreamsMax)
+      : connections_(connections_max), streams_{Pool(streams_max), Pool(streams_max)} {}
+
+  // Admits a connection from `address`, which may end in a port. Returns null if it is refused.
+  std::shared_ptr<Meter> connect(std::string_view address);
+
+  const Pool& connections() const { return connections_; }
+  const Pool& streams(StreamKind kind) const { return streams_.at(kind); }
+  std::vector<std::shared_ptr<Account>> accounts() const EXCLUDES(mutex_);
+
+ private:
+  friend class Meter;
+  friend class StreamSlot;
+  std::shared_ptr<Account> account(const std::string& address, const std::string& user,
+                                   const std::shared_ptr<Account>& anonymous) EXCLUDES(mutex_);
+  void forget_idle_accounts() REQUIRES(mutex_);
+
+  Pool connections_;
+  std::array<Pool, 2> streams_;
+  mutable Mutex mutex_;
+  std::map<std::pair<std::string, std::string>, std::shared_ptr<Account>> accounts_ GUARDED_BY(mutex_);
+  size_t forget_at_ GUARDED_BY(mutex_) = 2 * kIdleAccountsMax;
+};
+
+// One call, or one request on a stream.
+struct Call {
+  std::string_view key = {};
+  int64_t written_bytes = 0;  // the size of a request that writes `key`
+};
+
+// The charges of one connection. Its traffic belongs to the user of its latest call.
+class Meter {
+ public:
+  Meter(Ledger& ledger, std::shared_ptr<Account> anonymous, bool over_share);
+
+  // True if the address already holds its share of the connections. This one is then to be closed soon.
+  bool over_share() const { return over_share_; }
+
+  // The connection's I/O thread.
+  void received(int64_t bytes) { uncharged_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
+  void sent(int64_t bytes) EXCLUDES(mutex_);
+  void close() EXCLUDES(mutex_);  // once
+
+  // Any thread, also after close().
+  void count(const std::string& user, const Call& call) EXCLUDES(mutex_);
+
+ private:
+  friend class StreamSlot;
+  const std::shared_ptr<Account>& switch_to(const std::string& user) REQUIRES(mutex_);
+  std::shared_ptr<Account> account_of(const std::string& user) EXCLUDES(mutex_);
+
+  Ledger& ledger_;
+  const std::shared_ptr<Account> anonymous_;
+  const bool over_share_;
+  std::atomic<int64_t> uncharged_bytes_{0};  // a request arrives before its user is known
+  int64_t streams_ = 0;                      // the I/O thread's
+  Mutex mutex_;
+  std::shared_ptr<Account> account_ GUARDED_BY(mutex_);
+  bool closed_ GUARDED_BY(mutex_) = false;
+};
+
+// The charges of one stream, which end with this object. Use it on the connection's I/O thread.
+class StreamSlot {
+ public:
+  // Returns null if the stream is refused.
+  static std::unique_ptr<StreamSlot> take(std::shared_ptr<Meter> meter, const std::string& user, StreamKind kind);
+  ~StreamSlot();
+  StreamSlot(const StreamSlot&) = delete;
+  StreamSlot& operator=(const StreamSlot&) = delete;
+
+  // Counts a request. The stream moves to `user`, whom a lagging member may not have recognized at first.
+  void count(const std::string& user, const Call& call);
+  // `new_key` is the key of a watch that has just been requested, if any.
+  void set_watches(int64_t watches, std::string_view new_key = {});
+
+ private:
+  StreamSlot(std::shared_ptr<Meter> meter, std::shared_ptr<Account> account, StreamKind kind);
+  void charge(int64_t sign);
+
+  const std::shared_ptr<Meter> meter_;
+  std::shared_ptr<Account> account_;
+  const StreamKind kind_;
+  int64_t watches_ = 0;
+};
+
+}  // namespace clients
