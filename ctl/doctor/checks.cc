@@ -11,7 +11,8 @@ constexpr std::pair<const char*, Findings (*)(const Survey&)> kDoctorChecks[] = 
     {"alarms", check_alarms},     {"lag", check_lag},
     {"disk", check_disk_latency}, {"space", check_space},
     {"versions", check_versions}, {"certificates", check_certificates},
-    {"access", check_access},     {"backups", check_backups}};
+    {"access", check_access},     {"backups", check_backups},
+    {"clients", check_clients}};
 constexpr std::array kSeverityNames = {"ok", "unknown", "warning", "critical"};
 
 }  // namespace

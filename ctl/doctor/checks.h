@@ -37,6 +37,9 @@ std::uint64_t lag_of(const conclave::MemberStatus& status, const Survey& survey)
 Findings check_alarms(const Survey& survey);
 Findings check_versions(const Survey& survey);
 
+// clients.cc: from the warnings of the members.
+Findings check_clients(const Survey& survey);
+
 // member_checks.cc: mostly from the members' metrics.
 Findings check_disk_latency(const Survey& survey);
 Findings check_space(const Survey& survey);

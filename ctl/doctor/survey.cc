@@ -79,6 +79,9 @@ EndpointProbe probe_endpoint(MemberConnections& connections, const std::string& 
     if (text.starts_with(kStalledPrefix)) probe.found.stall = text.substr(kStalledPrefix.size());
   }
   probe.members = conclave::ClusterAdmin(member->client()).members({.serializable = true});
+  probe.found.clients = member->heaviest_clients();
+  if (!probe.found.clients && probe.found.clients.error().code == conclave::Code::kPermissionDenied)
+    probe.found.clients.error().message += "; this needs the role root";
   if (!probe.found.stall.empty()) {
     probe.found.read_error = "it is stalled";
   } else if (status->leader_id == 0) {

@@ -28,6 +28,8 @@ struct MemberSurvey {
   bool login_failed = false;  // although the member returned its metrics
   bool awaits_auth = false;   // --require-auth makes it refuse data requests
   bool can_enable_exactly_once = false;
+  conclave::Result<std::vector<conclave::ClientLoad>> clients =
+      conclave::fail(conclave::Code::kUnavailable, "no response");
 
   std::string name() const;
   bool responded() const { return status || metrics; }

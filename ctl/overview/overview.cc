@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "ctl/doctor/checks.h"
+#include "ctl/doctor/clients.h"
 #include "ctl/output/text.h"
 
 namespace ctl {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kSurveyTimeout{2000};
 constexpr std::chrono::milliseconds kSurveyWait{200};
+constexpr std::size_t kOverviewClients = 10;
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(8);
 
 conclave::ClientOptions with_survey_timeout(conclave::ClientOptions options) {
@@ -55,7 +57,8 @@ Json overview_status(const MemberSurvey& found, const Survey& survey) {
 }
 
 Json overview_json(const Survey& survey) {
-  Json overview = {{"cluster_id", ""}, {"members", Json::array()}, {"findings", Json::array()}};
+  Json overview = {
+      {"cluster_id", ""}, {"members", Json::array()}, {"findings", Json::array()}, {"clients", Json::array()}};
   for (const MemberSurvey& found : survey.members) {
     if (found.status) overview["cluster_id"] = hex_id(found.status->header.cluster_id);
     overview["members"].push_back({{"id", hex_id(found.member.id)},
@@ -70,6 +73,9 @@ Json overview_json(const Survey& survey) {
                                     {"severity", severity_name(finding.severity)},
                                     {"message", finding.message},
                                     {"advice", finding.advice}});
+  }
+  for (const ClusterClient& client : heaviest_clients(survey)) {
+    if (overview["clients"].size() < kOverviewClients) overview["clients"].push_back(client_json(client));
   }
   return overview;
 }

@@ -1,4 +1,4 @@
-// The data of the console's Overview page for one user: the members, doctor's findings and the traffic.
+// The data of the console's Overview page for one user: the members, doctor's findings, the clients and the traffic.
 #pragma once
 
 #include <absl/synchronization/mutex.h>

@@ -31,7 +31,8 @@ def field(number: int, value: bytes) -> bytes:
 
 
 class Http2:
-    def __init__(self, port: int, timeout: float = 30, window: int = WINDOW_MAX) -> None:
+    def __init__(self, port: int, timeout: float = 30, window: int = WINDOW_MAX, token: str = "") -> None:
+        self.token = token
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.socket.makefile("rb")
@@ -50,6 +51,8 @@ class Http2:
         """The frame that opens the next stream."""
         self.stream += 2
         pairs = {":method": "POST", ":path": f"/etcdserverpb.{method}", "content-type": "application/grpc"}
+        if self.token:
+            pairs["token"] = self.token
         block = b"".join(b"\0" + short(name.encode()) + short(value.encode()) for name, value in pairs.items())
         return frame(HEADERS, END_HEADERS, self.stream, block)
 

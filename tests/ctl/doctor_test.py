@@ -14,7 +14,7 @@ from ctl_harness import SERVER, TIMEOUT, Ctl, etcd_program, url
 from mock_members import mock_members
 from server import Server, b64
 
-CHECKS = ["quorum", "alarms", "lag", "disk", "space", "versions", "certificates", "access", "backups"]
+CHECKS = ["quorum", "alarms", "lag", "disk", "space", "versions", "certificates", "access", "backups", "clients"]
 
 
 def doctor(members, *options, code=0):

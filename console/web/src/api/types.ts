@@ -41,6 +41,19 @@ export interface Member {
   } | null;
 }
 
+export interface ClientLoad {
+  user: string;
+  address: string;
+  members: string[];
+  calls_per_second: number;
+  bytes_per_second: number;
+  written_bytes: number;
+  connections: number;
+  streams: number;
+  watches: number;
+  key: Base64; // an example
+}
+
 export interface Finding {
   check: string;
   severity: "ok" | "unknown" | "warning" | "critical";
@@ -221,7 +234,10 @@ type Done = Record<string, never>;
 
 export interface GetRoutes {
   "/api/session": [Done, Session];
-  "/api/overview": [Done, { cluster_id: string; members: Member[]; findings: Finding[]; traffic: Traffic }];
+  "/api/overview": [
+    Done,
+    { cluster_id: string; members: Member[]; findings: Finding[]; clients: ClientLoad[]; traffic: Traffic },
+  ];
   // Needs no login. Null while a member can serve. A member whose name is unknown appears as its endpoint.
   "/api/outage": [
     Done,

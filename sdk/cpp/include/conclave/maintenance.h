@@ -69,6 +69,30 @@ struct SnapshotInfo {
   std::string version = {};  // of the storage format; empty from etcd before 3.6
 };
 
+// A sign that a client may be at fault. On each member, at most one client has a warning of each kind.
+struct ClientWarning {
+  std::string kind = {};  // "connections", "streams", "keepalive streams", "watches", "calls" or "quota"
+  std::string text = {};  // such as "holds 60000 of the member's 65536 streams"
+  std::string key = {};   // an example, if the load concerns keys
+};
+
+// The load that one user at one address puts on a member.
+struct ClientLoad {
+  std::string user = {};  // empty without a login
+  std::string address = {};
+  std::int64_t connections = 0;
+  std::int64_t streams = 0;
+  std::int64_t watches = 0;
+  std::int64_t calls_per_second = 0;  // both rates cover the last 5 to 10 s
+  std::int64_t bytes_per_second = 0;
+  std::int64_t written_bytes = 0;  // of its write requests in the last 30 to 60 minutes
+  // Up to 128 bytes of a key from one of its calls, watches and writes, without regard to `key_prefix`.
+  std::string call_key = {};
+  std::string watch_key = {};
+  std::string write_key = {};
+  std::vector<ClientWarning> warnings = {};
+};
+
 struct HttpPage {
   int status = 0;
   std::string body = {};
@@ -85,6 +109,9 @@ class Maintenance {
   Result<MemberStatus> status(const CallOptions& call = {}) const;
   // Hashes the history up to `revision`. Zero is the current revision. kUnimplemented on etcd 3.4.
   Result<KeyValueHash> hash_kv(Revision revision = {}, const CallOptions& call = {}) const;
+  // The member's 20 heaviest clients by each figure, in no particular order. Needs no quorum. kUnimplemented on etcd,
+  // and on Conclave up to 0.4.0.
+  Result<std::vector<ClientLoad>> heaviest_clients(const CallOptions& call = {}) const;
   // Returns free pages to the file system. A large database needs more than the default timeout.
   Status defragment(const CallOptions& call = {}) const;
   // Transfers leadership. kFailedPrecondition if this member is not the leader, or `target_id` is not a voting member.

@@ -22,6 +22,24 @@ Status maintain(const Client& client, const char* path, const Json& body, const 
   return {};
 }
 
+ClientLoad decode_client_load(const Json& json) {
+  const auto key = [](const Json& text) { return base64_decode(text.text()).value_or(""); };
+  ClientLoad load{.user = json["user"].text(),
+                  .address = json["address"].text(),
+                  .connections = json["connections"].integer(),
+                  .streams = json["streams"].integer(),
+                  .watches = json["watches"].integer(),
+                  .calls_per_second = json["calls_per_second"].integer(),
+                  .bytes_per_second = json["bytes_per_second"].integer(),
+                  .written_bytes = json["written_bytes"].integer(),
+                  .call_key = key(json["call_key"]),
+                  .watch_key = key(json["watch_key"]),
+                  .write_key = key(json["write_key"])};
+  for (const Json& warning : json["warnings"].items())
+    load.warnings.push_back({warning["kind"].text(), warning["text"].text(), key(warning["key"])});
+  return load;
+}
+
 bool is_page_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
          std::string_view("/-_.?=&").find(c) != std::string_view::npos;
@@ -73,6 +91,19 @@ Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& 
                       .hash = static_cast<std::uint32_t>(reply->json["hash"].unsigned_integer()),
                       .revision = Revision{reply->json["hash_revision"].integer()},
                       .compact_revision = Revision{reply->json["compact_revision"].integer()}};
+}
+
+Result<std::vector<ClientLoad>> Maintenance::heaviest_clients(const CallOptions& call) const {
+  constexpr internal::Method kListClients{.path = "/v3/clients/list"};
+  const auto reply =
+      internal::Access::core(client_).call(json_request(kListClients, Json::object(), internal::Effect::kNone), call);
+  if (!reply && reply.error().detail.http_status == 404)
+    return fail(Code::kUnimplemented,
+                "this needs a Conclave release after 0.4.0, and a proxy must forward /v3/clients/");
+  if (!reply) return fail(reply.error());
+  std::vector<ClientLoad> loads;
+  for (const Json& client : reply->json["clients"].items()) loads.push_back(decode_client_load(client));
+  return loads;
 }
 
 Status Maintenance::defragment(const CallOptions& call) const {

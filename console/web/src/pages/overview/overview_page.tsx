@@ -6,6 +6,7 @@ import { Loaded } from "../../ui/loaded";
 import { Badge, Notice, type Tone } from "../../ui/status";
 import { Text } from "../../ui/text";
 import { Chart } from "./chart";
+import { Clients } from "./clients";
 import { Members } from "./members";
 
 const SEVERITIES: [Finding["severity"], Tone][] = [
@@ -87,7 +88,7 @@ export function OverviewPage() {
   return (
     <Page title="Overview" description={overview.data?.cluster_id && `Cluster ${overview.data.cluster_id}`}>
       <Loaded from={overview} ifDenied="The other pages show the data that your roles may read.">
-        {({ members, findings, traffic }) => (
+        {({ members, findings, clients, traffic }) => (
           <>
             <Summary members={members} />
             <div class="charts">
@@ -112,6 +113,7 @@ export function OverviewPage() {
             </div>
             <Members members={members} />
             <Findings findings={findings} />
+            <Clients clients={clients} />
           </>
         )}
       </Loaded>
