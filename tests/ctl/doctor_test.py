@@ -228,7 +228,8 @@ class MockMembers(unittest.TestCase):
             "critical: n2: the ca file of the client port expired 3 days ago",
             "warning: n2: a TLS file of the peer port is unusable",
             "warning: n2: any host that reaches the client port can read and change all data",
-            "warning: n2: every backup has failed"])
+            "warning: n2: every backup has failed",
+            "unknown: no member lists its clients"])
 
 
 HEALTHY = f"""conclave_build_info{{version="0.2.0"}} 1

@@ -8,6 +8,7 @@
 #include "api/reflection.pb.h"
 #include "api/services.pb.h"
 #include "base/thread.h"
+#include "clients/monitor.h"
 #include "rpc/services/fake_member_test.h"
 
 namespace rpc {
@@ -55,10 +56,14 @@ class Streams : public Services {
     large.start();
     context.large = &large;
     add_range_stream(router, context);
+    add_clients(router, context, monitor);
     add_grpc_health(router);
     add_reflection(router);
   }
   ~Streams() override { large.stop(); }
+
+  clients::Ledger ledger{1};
+  clients::Monitor monitor{ledger, real_world().clock, [] { return 0.0; }};
 
   // Until the stream ends, or has said `count` messages.
   template <class Response, class Request>
