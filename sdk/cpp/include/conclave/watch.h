@@ -80,6 +80,11 @@ class [[nodiscard]] Watch {
   // All events up to this revision have been handed out by next().
   Revision synced() const;
 
+  // Without events, synced() advances every 15 s. This makes it advance about 0.5 s after the watch has caught up, so
+  // that a reader of history finds its end. Returns at once; repeat it while you wait. It has no effect before the
+  // watch is ready, on etcd, through an HTTP proxy, or with the cpprestsdk transport.
+  void request_progress() const;
+
   // The header of the latest message with events, which next() may not have returned yet. All zero before the first.
   ResponseHeader header() const;
 

@@ -42,6 +42,7 @@ struct Carrier {
   // Its member has failed a lag check, or the calls have left it. It is never reset, because an attempt to move
   // interrupts the watches until another one succeeds.
   bool must_move = false;
+  bool progress_wanted = false;  // by Watch::request_progress()
 
   TimePoint opened_at = BootClock::now();
   TimePoint asked_at{};          // when `asked` last rose from zero
@@ -84,7 +85,7 @@ struct Carrier {
   }
 
   TimePoint renew_at() const {
-    if (must_move) return opened_at;
+    if (must_move || progress_wanted) return opened_at;
     const TimePoint due = std::min(heard_at + tuning.watch_quiet, progress_at + kBusyFactor * tuning.watch_quiet);
     return renewal ? std::max(due, opened_at + kProgressDelay + tuning.watch_quiet) : due;  // after its own progress
   }

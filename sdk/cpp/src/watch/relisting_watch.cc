@@ -84,6 +84,10 @@ class RelistingWatch final : public WatchReader, public std::enable_shared_from_
     return std::chrono::duration_cast<std::chrono::milliseconds>(BootClock::now() - fresh_at_);
   }
 
+  void request_progress() const override {
+    if (const auto watch = follower_->first_watch()) watch->request_progress();
+  }
+
  private:
   // Runs after every change of the follower's watch.
   bool has_room() CONCLAVE_EXCLUDES(mutex_) {

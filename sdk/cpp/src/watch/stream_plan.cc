@@ -51,6 +51,15 @@ TimePoint StreamPlan::heard_at(const WatchCore* watch) const {
   return carrier != nullptr ? carrier->heard_at : TimePoint{};
 }
 
+// Only a member that is known to be Conclave is asked early: etcd 3.4 would respond before the watch has caught up.
+void StreamPlan::request_progress(const WatchCore* watch) {
+  const auto found = assignments_.find(watch);
+  Carrier* const carrier = found == assignments_.end() ? nullptr : find(found->second.carrier);
+  if (carrier == nullptr || !duplex_.is_usable(carrier->endpoint, BootClock::now())) return;
+  const bool in_flight = carrier->renewal && carrier->progress_at == carrier->opened_at;
+  if (!in_flight) carrier->progress_wanted = true;
+}
+
 Carrier* StreamPlan::find(std::uint64_t id) const {
   const auto found = carriers_.find(id);
   return found == carriers_.end() ? nullptr : found->second.get();

@@ -57,6 +57,7 @@ class StreamPlan {
   void update(Actions& actions, const std::shared_ptr<WatchCore>& watch);  // follows WatchCore::wish()
   void forget(Actions& actions, const WatchCore* watch);
   TimePoint heard_at(const WatchCore* watch) const;
+  void request_progress(const WatchCore* watch);
 
   TimePoint next_due() const;
   void run_due(Actions& actions);

@@ -85,6 +85,10 @@ std::chrono::milliseconds Watch::lag() const {
   return impl_->core().forked() ? std::chrono::milliseconds::max() : impl_->watch->lag();
 }
 
+void Watch::request_progress() const {
+  if (!impl_->core().forked()) impl_->watch->request_progress();
+}
+
 void Watch::close() {
   if (!impl_->core().forked()) impl_->watch.close();
 }

@@ -255,6 +255,10 @@ std::chrono::milliseconds WatchCore::lag() const {
                                                                std::min(fresh_at, member_lag_.since()));
 }
 
+void WatchCore::request_progress() const {
+  watch_hub(*core_).change([this](StreamPlan& plan, StreamPlan::Actions& /*unused*/) { plan.request_progress(this); });
+}
+
 Interruptions WatchCore::interruptions() const {
   std::scoped_lock lock(mutex_);
   Interruptions all = interruptions_;

@@ -39,6 +39,7 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
   Revision synced() const override;
   ResponseHeader header() const override;
   std::chrono::milliseconds lag() const override;
+  void request_progress() const override;
 
   // For a reader that passes batches on: synced(), or `passed_on` if try_next() has returned something newer.
   Revision synced_unless_taken_after(Revision passed_on) const;

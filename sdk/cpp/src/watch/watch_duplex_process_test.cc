@@ -61,6 +61,21 @@ class DuplexWatch : public ::testing::Test {
   Client client_ = Client::open({.endpoints = {proxy_.endpoint()}, .quiet = true}).or_throw();
 };
 
+TEST_F(DuplexWatch, ARequestForProgressEndsAReplayWithoutARenewalTimer) {
+  internal::Access::core(client_).tuning().watch_quiet = kDuplexTransport ? 1h : 200ms;
+  const Revision first = writer_.put("k", "v").or_throw().revision;
+  Watch watch = Watch::open(client_, {.key = "k", .from = first}).or_throw();
+  EXPECT_EQ(watch.next({.timeout = 30s}).or_throw().revision, first);
+  for (int round = 0; round < 2; ++round) {
+    const Revision end = writer_.put("other", "v").or_throw().revision;
+    EXPECT_TRUE(eventually([&] {
+      watch.request_progress();
+      return watch.synced() >= end;
+    }));
+  }
+  expect_event(watch, "k");
+}
+
 TEST_F(DuplexWatch, LockAndQueueWaitsOpenNoStream) {
   warm_up(client_);
   const Session holder = Session::open(writer_).or_throw();

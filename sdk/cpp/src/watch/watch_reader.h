@@ -35,6 +35,7 @@ class WatchReader {
   virtual Revision synced() const = 0;
   virtual ResponseHeader header() const = 0;
   virtual std::chrono::milliseconds lag() const = 0;
+  virtual void request_progress() const = 0;
   Task<Result<WatchBatch>> next(Limit limit);
   Task<Status> wait_ready(Limit limit);
 

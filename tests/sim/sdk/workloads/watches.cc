@@ -87,6 +87,7 @@ class WatchWorkload final : public Workload {
     }
     while (continues(check, until)) {
       if (sim_.dice.one_in(20)) co_await app.sleep_up_to(2s);
+      if (sim_.dice.one_in(10)) watch.request_progress();
       Call<conclave::WatchBatch> call(app, "next");
       call.record().has_reason_to_wait = [&app, &check] { return !app.ending() && check.caught_up(); };
       nonblocking::next(watch, call.options(), call.done());
