@@ -14,35 +14,18 @@
 #include "ctl/output/text.h"
 #include "ctl/transfer/export_format.h"
 #include "ctl/transfer/importer.h"
+#include "ctl/transfer/page_size.h"
 
 namespace ctl {
 namespace {
 
-constexpr std::size_t kExportPageBytes = 4 << 20;
-constexpr std::int64_t kExportPageKeysMax = 8192;
-
-bool may_be_too_large(const conclave::Error& error) {
-  return error.code == conclave::Code::kResourceExhausted || error.code == conclave::Code::kDeadlineExceeded;
-}
-
-// The API limits a page only by its number of keys, so `limit` is adapted to their size.
-conclave::RangeResult next_export_page(conclave::RangePager& pager, std::int64_t& limit) {
-  auto page = pager.next({.limit = limit});
-  while (!page && limit > 1 && may_be_too_large(page.error())) {
-    limit = std::max<std::int64_t>(1, limit / 32);
-    page = pager.next({.limit = limit});
-  }
+conclave::RangeResult next_export_page(conclave::RangePager& pager, PageSize& size) {
+  auto page = size.read_page([&pager](std::int64_t limit) { return pager.next({.limit = limit}); });
   if (!page && page.error().code == conclave::Code::kOutOfRange) {
     throw Failure(Exit::kError, "cannot read revision " + std::to_string(number(pager.revision())) + ": " +
                                     page.error().message + "; export a newer revision, or keep more history");
   }
-  conclave::RangeResult result = std::move(page).or_throw();
-  std::size_t bytes = 0;
-  for (const conclave::KeyValue& kv : result.kvs) bytes += kv.key.size() + kv.value.size();
-  const auto fitting =
-      static_cast<std::int64_t>(kExportPageBytes * result.kvs.size() / std::max<std::size_t>(bytes, 1));
-  limit = std::clamp<std::int64_t>(fitting, 1, std::min(4 * limit, kExportPageKeysMax));
-  return result;
+  return std::move(page).or_throw();
 }
 
 std::chrono::seconds remaining_ttl(const conclave::Client& client, conclave::LeaseId lease) {
@@ -78,10 +61,10 @@ void run_export(Context& context, const Arguments& arguments) {
                                      .revision = conclave::Revision{arguments.integer("rev")},
                                      .call = {.stop = context.stop()}};
   conclave::RangePager pager(context.client(), range);
-  std::int64_t limit = 1;
+  PageSize size;
   const auto file = names_a_file(arguments) ? std::make_unique<AtomicFile>(arguments.positional[0]) : nullptr;
   const auto emit = [&](const std::string& line) { file ? file->write(line) : print(line); };
-  conclave::RangeResult page = next_export_page(pager, limit);
+  conclave::RangeResult page = next_export_page(pager, size);
   const conclave::Revision store_revision = Context::header().revision;
   emit(export_header_line(page.revision, range.key));
   const auto total = static_cast<std::uint64_t>(page.count);
@@ -99,7 +82,7 @@ void run_export(Context& context, const Arguments& arguments) {
     }
     if (shows_progress) progress.update(keys, total);
     if (pager.done()) break;
-    page = next_export_page(pager, limit);
+    page = next_export_page(pager, size);
   }
   emit(export_end_line(keys));
   progress.clear();
