@@ -1,5 +1,6 @@
 #include "ctl/cli/input.h"
 
+#include <poll.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -97,6 +98,15 @@ std::string read_file(const std::string& path, std::size_t bytes_max) {
 }
 
 std::string read_password_file(const std::string& path) { return bare_password(read_file(path, kInputBytesMax)); }
+
+bool is_typed_on_terminal() { return isatty(STDERR_FILENO) == 1 && tcgetpgrp(STDIN_FILENO) == getpid(); }
+
+bool confirm(const std::string& warning) {
+  constexpr int kTimeoutMs = 60'000;
+  print_diagnostic(warning + " Type \"yes\" to continue:");
+  pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  return poll(&input, 1, kTimeoutMs) == 1 && read_line() == "yes";
+}
 
 std::string prompt_password(std::string_view prompt) {
   const std::unique_ptr<std::FILE, CloseStream> terminal(std::fopen("/dev/tty", "r+e"));

@@ -22,6 +22,13 @@ std::optional<std::string> read_line(std::FILE* file = stdin);
 std::string bare_password(std::string text);
 std::string read_password_file(const std::string& path);
 
+// True if standard input and stderr are a terminal, and this process leads its foreground job. A command in a script
+// belongs to the script's job instead, even if the script was started from a terminal.
+bool is_typed_on_terminal();
+
+// Prints the warning, and returns whether "yes" is typed on standard input within a minute.
+bool confirm(const std::string& warning);
+
 // Prompts on the controlling terminal with echo turned off, so standard input stays available for data.
 std::string prompt_password(std::string_view prompt);
 

@@ -6,6 +6,7 @@
 
 #include "ctl/cli/input.h"
 #include "ctl/commands/fields.h"
+#include "ctl/commands/undelete.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/transfer/batch_delete.h"
@@ -15,20 +16,6 @@ namespace {
 
 constexpr std::chrono::seconds kRangeDeleteDelay{2};
 constexpr std::int64_t kDeleteBatchKeysMax = 1'000'000;  // below the server's limit for one revision
-
-conclave::RangeOptions selected_keys(const Arguments& arguments) {
-  arguments.forbid_together("prefix", "from-key");
-  conclave::RangeOptions range{.key = arguments.positional[0], .prefix = arguments.flag("prefix")};
-  if (arguments.positional.size() > 1) {
-    if (range.prefix || arguments.flag("from-key"))
-      throw Failure(Exit::kBadArguments, "RANGE_END cannot be combined with --prefix or --from-key");
-    range.range_end = arguments.positional[1];
-  } else if (arguments.flag("from-key")) {
-    range.prefix = range.key.empty();
-    if (!range.prefix) range.range_end.assign(1, '\0');
-  }
-  return range;
-}
 
 std::pair<conclave::Revision, conclave::Revision> revision_bounds(const Arguments& arguments, const std::string& kind) {
   const std::string min = "min-" + kind + "-rev";
@@ -140,22 +127,45 @@ std::int64_t delete_batch_keys(const Arguments& arguments, const conclave::Op::D
   return keys;
 }
 
+void confirm_deleting_everything(Context& context) {
+  const conclave::ClientOptions& options = context.options();
+  const std::string keys = options.key_prefix.empty() ? "ALL keys" : "ALL keys under \"" + options.key_prefix + "\"";
+  if (!confirm("This deletes " + keys + " on " + join(options.endpoints, ",") + "."))
+    throw Failure(Exit::kError, "the delete was not confirmed; nothing was deleted");
+}
+
 void run_del(Context& context, const Arguments& arguments) {
   const conclave::Op::Delete del = del_request(arguments);
   const std::int64_t batch_keys = delete_batch_keys(arguments, del);
   const conclave::Client& client = context.client();
+  const bool guided = (del.options.prefix || !del.options.range_end.empty()) && is_typed_on_terminal();
+  if (guided && del.key.empty() && del.options.prefix) confirm_deleting_everything(context);
   if (arguments.positional.size() > 1 && !arguments.flag("range")) {
     warn("all keys from \"" + del.key + "\" up to \"" + del.options.range_end +
          "\" will be deleted in 2 seconds. Interrupt the command to cancel, or pass --range to skip this delay.");
     std::this_thread::sleep_for(kRangeDeleteDelay);
   }
-  if (batch_keys > 0) return show_kv_result(context, {delete_in_batches(client, del, batch_keys, context.stop())});
-  auto deleted = client.del(del.key, del.options);
-  if (!deleted && deleted.error().detail.cause == conclave::ErrorCause::kTooManyChanges) {
-    throw Failure(Exit::kError, deleted.error().message +
-                                    ". Nothing was deleted; pass --batch-size 10000 to delete in several revisions");
+  Deletion done;
+  if (batch_keys > 0) {
+    try {
+      show_kv_result(context, {delete_in_batches(client, del, batch_keys, context.stop(), done)});
+    } catch (const std::exception&) {
+      // The last batch may be unconfirmed, so only the history has the exact revisions.
+      if (guided && done.first != 0)
+        print_diagnostic("To find the revisions to undo: " + undelete_command_line(context, arguments, ""));
+      throw;
+    }
+  } else {
+    auto deleted = client.del(del.key, del.options);
+    if (!deleted && deleted.error().detail.cause == conclave::ErrorCause::kTooManyChanges) {
+      throw Failure(Exit::kError, deleted.error().message +
+                                      ". Nothing was deleted; pass --batch-size 10000 to delete in several revisions");
+    }
+    if (deleted && deleted->deleted > 0) done.first = done.last = number(deleted->revision);
+    show_kv_result(context, {std::move(deleted).or_throw()});
   }
-  show_kv_result(context, {std::move(deleted).or_throw()});
+  if (guided && done.first != 0)
+    print_diagnostic("To undo: " + undelete_command_line(context, arguments, done.revisions()));
 }
 
 void run_compaction(Context& context, const Arguments& arguments) {
@@ -223,7 +233,8 @@ std::vector<Command> kv_commands() {
            .max_arguments = 2,
            .summary = "Delete a key or a range of keys",
            .details = "A range is deleted atomically, in one revision, unless --batch-size is given. One revision can "
-                      "change 1048575 keys at most.",
+                      "change 1048575 keys at most. Typed on a terminal, the command asks before it deletes all "
+                      "keys, and prints how to undo the delete of a range.",
            .example = "conclavectl del app/ --prefix\nconclavectl del events/ --prefix --batch-size 10000",
            .options = {{.name = "prefix", .help = "Delete the keys that start with KEY"},
                        {.name = "from-key", .help = "Delete KEY and all keys after it"},
@@ -241,6 +252,20 @@ std::vector<Command> kv_commands() {
            .options = {{.name = "physical", .help = "Wait until the history is removed from the database"}},
            .output = Output::kFixed,
            .run = run_compaction}};
+}
+
+conclave::RangeOptions selected_keys(const Arguments& arguments) {
+  arguments.forbid_together("prefix", "from-key");
+  conclave::RangeOptions range{.key = arguments.positional[0], .prefix = arguments.flag("prefix")};
+  if (arguments.positional.size() > 1) {
+    if (range.prefix || arguments.flag("from-key"))
+      throw Failure(Exit::kBadArguments, "RANGE_END cannot be combined with --prefix or --from-key");
+    range.range_end = arguments.positional[1];
+  } else if (arguments.flag("from-key")) {
+    range.prefix = range.key.empty();
+    if (!range.prefix) range.range_end.assign(1, '\0');
+  }
+  return range;
 }
 
 conclave::Op kv_operation(const std::string& command, const Arguments& arguments) {

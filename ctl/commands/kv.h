@@ -1,4 +1,4 @@
-// The parts of put, get and del that txn and watch share.
+// The parts of put, get and del that txn, watch and undelete share.
 #pragma once
 
 #include <string>
@@ -11,6 +11,9 @@
 namespace ctl {
 
 std::vector<Command> kv_commands();
+
+// The keys that KEY, RANGE_END, --prefix and --from-key select.
+conclave::RangeOptions selected_keys(const Arguments& arguments);
 
 // Converts the arguments of put, get or del to an operation of a transaction.
 conclave::Op kv_operation(const std::string& command, const Arguments& arguments);

@@ -12,7 +12,7 @@
 namespace ctl {
 
 conclave::DeleteResult delete_in_batches(const conclave::Client& client, const conclave::Op::Delete& range,
-                                         std::int64_t batch_keys, const std::stop_token& stop) {
+                                         std::int64_t batch_keys, const std::stop_token& stop, Deletion& done) {
   const std::string end = range.options.prefix ? conclave::prefix_end(range.key) : range.options.range_end;
   std::string next = range.key;
   conclave::RangePager pager(client, {.key = next, .range_end = end, .keys_only = true, .call = {.stop = stop}},
@@ -33,6 +33,8 @@ conclave::DeleteResult delete_in_batches(const conclave::Client& client, const c
       const conclave::DeleteResult deleted = client.del(next, {.range_end = batch_end}).or_throw();
       total.deleted += deleted.deleted;
       total.revision = deleted.revision;
+      if (deleted.deleted > 0) done.last = number(deleted.revision);
+      if (done.first == 0) done.first = done.last;
       if (last) return total;
       next = batch_end;
       progress.update(static_cast<std::uint64_t>(total.deleted), static_cast<std::uint64_t>(*initial_keys));
