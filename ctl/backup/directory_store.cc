@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "ctl/backup/origin.h"
 #include "ctl/output/atomic_file.h"
 #include "ctl/output/failure.h"
 
@@ -48,16 +49,15 @@ class DirectoryStore final : public Store {
   explicit DirectoryStore(const std::string& path) : root_(fs::absolute(path)) {}
 
   std::vector<StoredBackup> list(const std::string& cluster) override {
-    std::vector<StoredBackup> backups;
+    Listing listing;
     for (const std::string& directory : cluster.empty() ? entries_of(root_, true) : std::vector{cluster}) {
       if (!is_cluster_id(directory)) continue;
       for (const std::string& file : entries_of(root_ / directory, false)) {
-        const auto name = Name::parse(directory + "/" + file);
-        if (!name) continue;
-        if (const auto bytes = size(name->text())) backups.push_back({*name, *bytes});
+        const std::string name = directory + "/" + file;
+        listing.add(name, [&] { return size(name); });
       }
     }
-    return backups;
+    return listing.finish();
   }
 
   std::optional<std::uint64_t> size(const std::string& name) override {

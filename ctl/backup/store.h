@@ -20,6 +20,7 @@ using Sink = std::function<void(std::string_view bytes)>;
 struct StoredBackup {
   Name name;
   std::uint64_t bytes = 0;
+  std::string origin = {};  // empty if unknown
 };
 
 // A new file. It is invisible until commit(), and discarded if it is destroyed before.
