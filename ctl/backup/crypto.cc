@@ -1,6 +1,7 @@
 #include "ctl/backup/crypto.h"
 
 #include <openssl/err.h>
+#include <openssl/hmac.h>
 #include <openssl/rand.h>
 
 #include "ctl/output/failure.h"
@@ -34,6 +35,15 @@ std::string sha256(std::string_view bytes) {
   Sha256 hash;
   hash.add(bytes);
   return hash.finish();
+}
+
+std::string hmac_sha256(std::string_view key, std::string_view bytes) {
+  std::string mac(kSha256Bytes, '\0');
+  const auto* data = reinterpret_cast<const unsigned char*>(bytes.data());
+  require(
+      HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), data, bytes.size(), out(mac), nullptr) != nullptr,
+      "HMAC-SHA256");
+  return mac;
 }
 
 std::optional<std::string> md5(std::string_view bytes) {

@@ -27,14 +27,45 @@ std::string percent_encode(std::string_view text, std::string_view kept) {
   return encoded;
 }
 
+// Ceph names another tenant's bucket TENANT:BUCKET; the tenant may be empty. HOST:PORT is a mistake.
+bool is_bucket_name(const std::string& text) {
+  const std::size_t colon = text.find(':');
+  const std::string name = text.substr(colon + 1);
+  if (!is_alphanumeric_or("-._", name) || name.starts_with('.')) return false;
+  return colon == std::string::npos || ((colon == 0 || is_alphanumeric_or("-_", text.substr(0, colon))) &&
+                                        name.find_first_not_of("0123456789") != std::string::npos);
+}
+
 }  // namespace
 
-S3Address::S3Address(const std::string& location, std::string endpoint, std::string region, const std::string& style)
+Url service_url(const std::string& service, std::string endpoint, const std::string& region) {
+  if (endpoint.empty()) endpoint = service + "." + region + ".amazonaws.com" + (region.starts_with("cn-") ? ".cn" : "");
+  if (endpoint.find("://") == std::string::npos) endpoint.insert(0, "https://");
+  const std::string scheme = lower_case(endpoint.substr(0, endpoint.find("://") + 3));
+  std::string server = endpoint.substr(scheme.size());
+  while (server.ends_with('/')) server.pop_back();
+  if ((scheme != "http://" && scheme != "https://") || !is_alphanumeric_or("-._:[]/", server) || server[0] == '/')
+    throw Failure(Exit::kBadArguments,
+                  "--" + service + "-endpoint: expected https://HOST[:PORT] or http://HOST[:PORT]");
+  std::string host = lower_case(server.substr(0, server.find('/')));
+  const std::string path = percent_encode(server.substr(host.size()), "-._/");
+  if (host.ends_with(scheme == "http://" ? ":80" : ":443")) host.erase(host.rfind(':'));
+  return {scheme, host, path};
+}
+
+std::string encode_query(const S3Query& query) {
+  std::vector<std::string> pairs;
+  for (const auto& [name, value] : query) pairs.push_back(name + "=" + percent_encode(value, "-._~"));
+  return join(pairs, "&");
+}
+
+S3Address::S3Address(const std::string& location, const std::string& endpoint, std::string region,
+                     const std::string& style)
     : region_(std::move(region)) {
   std::istringstream segments(location.substr(location.find("://") + 3));
   std::string bucket;
   std::getline(segments, bucket, '/');
-  if (!is_alphanumeric_or("-._", bucket) || bucket.starts_with('.'))
+  if (!is_bucket_name(bucket))
     throw Failure(Exit::kBadArguments,
                   "--location: expected s3://BUCKET/PREFIX; a server's address belongs in --s3-endpoint");
   for (std::string segment; std::getline(segments, segment, '/');) {
@@ -45,25 +76,22 @@ S3Address::S3Address(const std::string& location, std::string endpoint, std::str
   if (!is_alphanumeric_or("-._", region_))
     throw Failure(Exit::kBadArguments, "--s3-region: \"" + region_ + "\" is not a region");
 
+  if (bucket.find(':') != std::string::npos && (endpoint.empty() || style == "virtual"))
+    throw Failure(Exit::kBadArguments,
+                  "--location: TENANT:BUCKET needs --s3-endpoint and --s3-addressing path or auto");
+
+  bucket_ = service_url("s3", endpoint, region_);
   // AWS's wildcard certificate does not match a bucket name with a dot.
   const bool fits_host = is_alphanumeric_or("-", bucket) && lower_case(bucket) == bucket;
-  const bool in_host = style == "virtual" || (style == "auto" && endpoint.empty() && fits_host);
-  if (endpoint.empty()) endpoint = "s3." + region_ + ".amazonaws.com" + (region_.starts_with("cn-") ? ".cn" : "");
-  if (endpoint.find("://") == std::string::npos) endpoint.insert(0, "https://");
-  const std::string scheme = lower_case(endpoint.substr(0, endpoint.find("://") + 3));
-  std::string server = endpoint.substr(scheme.size());
-  while (server.ends_with('/')) server.pop_back();
-  if ((scheme != "http://" && scheme != "https://") || !is_alphanumeric_or("-._:[]/", server))
-    throw Failure(Exit::kBadArguments, "--s3-endpoint: expected https://HOST[:PORT] or http://HOST[:PORT]");
-  bucket_url_ = scheme + (in_host ? bucket + "." + server : server + "/" + bucket);
+  if (style == "virtual" || (style == "auto" && endpoint.empty() && fits_host)) {
+    bucket_.host.insert(0, bucket + ".");
+  } else {
+    bucket_.path += "/" + percent_encode(bucket, "-._");
+  }
 }
 
-std::string S3Address::url(const std::string& key, const S3Query& query) const {
-  std::string text = bucket_url_ + "/" + percent_encode(key, "-._~/");
-  char separator = '?';
-  for (const auto& [name, value] : query)
-    text += std::exchange(separator, '&') + name + "=" + percent_encode(value, "-._~");
-  return text;
+Url S3Address::url(const std::string& key, const S3Query& query) const {
+  return {bucket_.scheme, bucket_.host, bucket_.path + "/" + percent_encode(key, "-._~/"), encode_query(query)};
 }
 
 }  // namespace ctl::backup

@@ -20,7 +20,7 @@ class S3Failure : public Failure {
 };
 
 struct S3Response {
-  std::string etag = {};
+  S3Headers headers = {};
   pugi::xml_document document = {};
 
   std::string field(const char* name) const { return document.document_element().child_value(name); }
@@ -30,18 +30,27 @@ struct S3Response {
 // For one thread at a time.
 class S3Client {
  public:
-  explicit S3Client(S3Options options) : connection_(std::move(options)) {}
+  S3Client(S3Options options, CredentialSource credentials)
+      : connection_(std::move(options)), credentials_(std::move(credentials)) {}
   const S3Options& options() const { return connection_.options(); }
 
   // Returns a successful response, or throws S3Failure. The request may be applied more than once, also if it fails.
   // A download continues where it was cut.
   S3Response send(S3Request request);
 
-  // Nothing if the object is absent. Needs only the permission to list.
+  // Nothing if the object is not listed. Needs only the permission to list.
+  std::optional<std::uint64_t> listed_size(const std::string& key);
+  // Also finds an object that the listing does not show yet, given the permission to read it.
   std::optional<std::uint64_t> object_size(const std::string& key);
 
  private:
+  enum class Service : std::uint8_t { kS3, kSts };
+
+  S3Response send_to(Service service, const Url& url, S3Request request);
+  const S3Credentials& credentials_for(const S3Request& request);
+
   S3Connection connection_;
+  CredentialSource credentials_;
 };
 
 }  // namespace ctl::backup

@@ -18,7 +18,6 @@ namespace ctl::backup {
 namespace {
 
 constexpr std::size_t kResponseBytesMax = 16U << 20U;
-constexpr unsigned kSigningCurlVersion = 0x075800;
 
 // The state that libcurl's callbacks share.
 struct Transfer {
@@ -87,18 +86,20 @@ int limit_unsent_bytes(void*, curl_socket_t socket, curlsocktype) {
 
 bool has_body(const S3Request& request) { return request.method == "PUT" || request.method == "POST"; }
 
-auto header_list(const S3Request& request, const std::string& session_token) {
-  std::vector<std::string> lines = request.headers;
-  lines.push_back("x-amz-content-sha256: " + to_hex(sha256(request.body)));
-  if (!session_token.empty()) lines.push_back("x-amz-security-token: " + session_token);
-  if (request.offset > 0) lines.push_back("Range: bytes=" + std::to_string(request.offset) + "-");
-  if (has_body(request)) lines.emplace_back("Content-Type: application/octet-stream");
+S3Headers headers_of(const S3Request& request) {
+  S3Headers headers = request.headers;
+  if (request.offset > 0) headers["range"] = "bytes=" + std::to_string(request.offset) + "-";
+  if (has_body(request)) headers.emplace("content-type", "application/octet-stream");
   if (request.method == "PUT") {  // Object Lock requires this, and some servers verify only this
-    if (const auto sum = md5(request.body)) lines.push_back("Content-MD5: " + conclave::base64_encode(*sum));
+    if (const auto sum = md5(request.body)) headers["content-md5"] = conclave::base64_encode(*sum);
   }
+  return headers;
+}
+
+auto header_list(const S3Headers& headers) {
   curl_slist* list = nullptr;
-  for (const std::string& line : lines) {
-    list = curl_slist_append(list, line.c_str());
+  for (const auto& [name, value] : headers) {
+    list = curl_slist_append(list, (name + ": " + value).c_str());
     if (list == nullptr) throw std::bad_alloc();
   }
   return std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>(list, curl_slist_free_all);
@@ -121,14 +122,13 @@ void set_callbacks(Transfer& transfer) {
 S3Connection::S3Connection(S3Options options) : options_(std::move(options)) {
   if (curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK) curl_.reset(curl_easy_init());
   if (!curl_) throw Failure(Exit::kError, "cannot initialize libcurl");
-  if (curl_version_info(CURLVERSION_NOW)->version_num < kSigningCurlVersion)
-    throw Failure(Exit::kBadFeature, "S3 needs libcurl 7.88 or later; the release archive includes it");
 }
 
-S3Exchange S3Connection::exchange(const S3Request& request) {
+S3Exchange S3Connection::exchange(const Url& url, const S3Request& request, const S3Credentials* credentials) {
   CURL* const curl = curl_.get();
-  const S3Credentials& credentials = options_.credentials.current();
-  const auto headers = header_list(request, credentials.session_token);
+  const auto headers = header_list(credentials == nullptr ? headers_of(request)
+                                                          : sign(request.method, url, headers_of(request), request.body,
+                                                                 *credentials, options_.address.region()));
   Transfer transfer{curl, request, request.stall_timeout.value_or(options_.stall_timeout),
                     request.stop.value_or(options_.stop)};
   std::array<char, CURL_ERROR_SIZE> error{};
@@ -137,14 +137,10 @@ S3Exchange S3Connection::exchange(const S3Request& request) {
   curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   curl_easy_setopt(curl, CURLOPT_USERAGENT, "conclavectl");
-  curl_easy_setopt(curl, CURLOPT_URL, options_.address.url(request.key, request.query).c_str());
+  curl_easy_setopt(curl, CURLOPT_URL, url.text().c_str());
   curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
-  // Without signing, libcurl would send the secret key as a password.
-  if (curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, ("aws:amz:" + options_.address.region() + ":s3").c_str()) != CURLE_OK)
-    throw Failure(Exit::kBadFeature, "this libcurl was built without AWS request signing");
-  curl_easy_setopt(curl, CURLOPT_USERNAME, credentials.access_key.c_str());
-  curl_easy_setopt(curl, CURLOPT_PASSWORD, credentials.secret_key.c_str());
+  if (request.method == "HEAD") curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
   if (has_body(request)) {
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());

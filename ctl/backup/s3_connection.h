@@ -1,26 +1,23 @@
-// Sends one signed HTTP request at a time with libcurl.
+// Sends one HTTP request at a time with libcurl.
 #pragma once
 
 #include <curl/curl.h>
 
 #include <atomic>
 #include <chrono>
-#include <map>
 #include <memory>
 #include <stop_token>
 #include <string>
-#include <vector>
 
-#include "ctl/backup/s3_address.h"
-#include "ctl/backup/s3_credentials.h"
+#include "ctl/backup/s3_signature.h"
 #include "ctl/backup/store.h"
 
 namespace ctl::backup {
 
 struct S3Options {
   S3Address address;
-  CredentialSource credentials;
-  std::string ca_file;  // empty: the system's authorities
+  S3Headers encryption;  // the server-side encryption of new objects
+  std::string ca_file;   // empty: the system's authorities
   std::chrono::milliseconds stall_timeout;
   std::stop_token stop;
 };
@@ -29,7 +26,7 @@ struct S3Request {
   std::string method = "GET";
   std::string key = {};  // with the prefix; empty for the bucket
   S3Query query = {};
-  std::vector<std::string> headers = {};
+  S3Headers headers = {};
   std::string_view body = {};
   std::string result = {};  // the XML element that a successful response consists of, if any
   Sink sink = {};           // receives the body of a successful response, from `offset` on
@@ -45,7 +42,7 @@ struct S3Exchange {
   CURLcode code = CURLE_OK;
   std::string error = {};  // describes `code`
   long status = 0;
-  std::map<std::string, std::string> headers = {};  // by lower-case name
+  S3Headers headers = {};
   std::string body = {};
   std::uint64_t delivered = 0;  // bytes passed to the sink instead
 };
@@ -54,8 +51,9 @@ class S3Connection {
  public:
   explicit S3Connection(S3Options options);
   const S3Options& options() const { return options_; }
-  // Makes one attempt. Throws what the sink throws, and Failure when it is stopped.
-  S3Exchange exchange(const S3Request& request);
+  // Makes one attempt, which is signed unless `credentials` is null. Throws what the sink throws, and Failure when it
+  // is stopped.
+  S3Exchange exchange(const Url& url, const S3Request& request, const S3Credentials* credentials);
 
  private:
   S3Options options_;

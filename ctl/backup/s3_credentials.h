@@ -1,7 +1,12 @@
-// S3 credentials from variables or a shared credentials file. No metadata service is ever contacted.
+// S3 credentials from variables, a shared credentials file or a web identity. No metadata service is ever contacted.
 #pragma once
 
+#include <chrono>
+#include <functional>
+#include <pugixml.hpp>
 #include <string>
+
+#include "ctl/backup/s3_address.h"
 
 namespace ctl::backup {
 
@@ -13,15 +18,24 @@ struct S3Credentials {
 
 class CredentialSource {
  public:
-  // Uses `file` if it is set, else the AWS_* variables, else AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials.
-  // Throws Failure if the credentials are missing or incomplete.
-  explicit CredentialSource(std::string file);
+  // Posts a form to STS and returns the response, or throws Failure.
+  using StsCall = std::function<pugi::xml_document(const Url& url, const std::string& form)>;
 
-  // Reads a regular file again, because session tokens are renewed while a job runs.
-  const S3Credentials& current();
+  // Uses `file` if it is set, else the AWS_* keys, else AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials, else
+  // AWS_WEB_IDENTITY_TOKEN_FILE. Throws Failure if the credentials are missing, incomplete or of an unsupported kind.
+  CredentialSource(std::string file, const std::string& sts_endpoint, const std::string& region);
+
+  // Reads a regular file again, or renews a web identity's credentials, because both expire while a job runs.
+  const S3Credentials& current(const StsCall& call_sts);
 
  private:
+  void assume_role(const StsCall& call_sts);
+
   std::string file_;
+  std::string token_file_;
+  Url sts_;
+  std::chrono::sys_seconds renew_at_ = {};
+  std::chrono::sys_seconds expires_at_ = {};
   S3Credentials credentials_;
 };
 

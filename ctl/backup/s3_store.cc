@@ -1,5 +1,6 @@
 #include "ctl/backup/s3_store.h"
 
+#include "ctl/backup/origin.h"
 #include "ctl/backup/s3_upload.h"
 
 namespace ctl::backup {
@@ -9,18 +10,18 @@ constexpr int kListPagesMax = 1000;
 
 class S3Store final : public Store {
  public:
-  explicit S3Store(S3Options options) : client_(std::move(options)), prefix_(client_.options().address.prefix()) {}
+  S3Store(S3Options options, CredentialSource credentials)
+      : client_(std::move(options), std::move(credentials)), prefix_(client_.options().address.prefix()) {}
 
   std::vector<StoredBackup> list(const std::string& cluster) override {
     S3Query query = {{"list-type", "2"}, {"prefix", cluster.empty() ? prefix_ : prefix_ + cluster + "/"}};
-    std::vector<StoredBackup> backups;
+    Listing listing;
     for (int pages = 0; pages < kListPagesMax; ++pages) {
       const S3Response page = client_.send({.query = query, .result = "ListBucketResult"});
       for (const pugi::xml_node object : page.items("Contents")) {
-        if (const auto name = name_of(object, cluster))
-          backups.push_back({*name, object.child("Size").text().as_ullong()});
+        listing.add(file_of(object, cluster), [&] { return object.child("Size").text().as_ullong(); });
       }
-      if (page.field("IsTruncated") != "true") return backups;
+      if (page.field("IsTruncated") != "true") return listing.finish();
       const std::string token = page.field("NextContinuationToken");
       if (token.empty() || std::exchange(query["continuation-token"], token) == token)
         throw Failure(Exit::kError, "the S3 server returned part of a listing without a new continuation token");
@@ -44,7 +45,7 @@ class S3Store final : public Store {
                                           .result = "ListMultipartUploadsResult",
                                           .attempts = 1});
     for (const pugi::xml_node upload : page.items("Upload")) {
-      const auto name = name_of(upload, cluster);
+      const auto name = Name::parse(file_of(upload, cluster));
       const std::string id = upload.child_value("UploadId");
       if (name && !id.empty() && name->time + kAbandonedAfter < current_time())
         delete_if_present(name->text(), {{"uploadId", id}});
@@ -52,10 +53,10 @@ class S3Store final : public Store {
   }
 
  private:
-  std::optional<Name> name_of(pugi::xml_node item, const std::string& cluster) const {
+  // Empty if the server returned a key outside the requested prefix.
+  std::string file_of(pugi::xml_node item, const std::string& cluster) const {
     const std::string key = item.child_value("Key");
-    if (!key.starts_with(cluster.empty() ? prefix_ : prefix_ + cluster + "/")) return std::nullopt;
-    return Name::parse(key.substr(prefix_.size()));
+    return key.starts_with(cluster.empty() ? prefix_ : prefix_ + cluster + "/") ? key.substr(prefix_.size()) : "";
   }
 
   void delete_if_present(const std::string& name, const S3Query& query) {
@@ -72,6 +73,8 @@ class S3Store final : public Store {
 
 }  // namespace
 
-std::unique_ptr<Store> open_bucket(S3Options options) { return std::make_unique<S3Store>(std::move(options)); }
+std::unique_ptr<Store> open_bucket(S3Options options, CredentialSource credentials) {
+  return std::make_unique<S3Store>(std::move(options), std::move(credentials));
+}
 
 }  // namespace ctl::backup

@@ -6,6 +6,6 @@
 namespace ctl::backup {
 
 // Keeps backups under a prefix of an existing bucket. Opening sends no request.
-std::unique_ptr<Store> open_bucket(S3Options options);
+std::unique_ptr<Store> open_bucket(S3Options options, CredentialSource credentials);
 
 }  // namespace ctl::backup

@@ -5,6 +5,7 @@
 
 #include "conclave/call.h"
 #include "ctl/output/text.h"
+#include "ctl/process/waiting.h"
 
 namespace ctl::backup {
 namespace {
@@ -12,17 +13,19 @@ namespace {
 constexpr std::uint64_t kPartBytesMin = 8U << 20U;
 constexpr std::uint64_t kPartsPlanned = 9000;  // S3 allows 10,000
 constexpr std::chrono::milliseconds kPacingInterval{5};
+constexpr std::chrono::milliseconds kListingPollInterval{500};
 constexpr std::chrono::seconds kAbortTimeout{3};  // two attempts fit into a container's time to stop
 constexpr int kCompletionTimeoutFactor = 10;      // some servers are silent while they join the parts
 
-// Some servers do not implement the condition. S3Upload's constructor has checked that the random name is free.
+// Servers that lack the condition return 501 or 400, with various codes. S3Upload's constructor has checked that the
+// random name is free.
 void send_unless_present(S3Client& client, const S3Request& request) {
   S3Request conditional = request;
-  conditional.headers.emplace_back("If-None-Match: *");
+  conditional.headers["if-none-match"] = "*";
   try {
     client.send(conditional);
   } catch (const S3Failure& failure) {
-    if (failure.status() != 501) throw;
+    if (failure.status() != 501 && failure.status() != 400) throw;
     client.send(request);
   }
 }
@@ -31,7 +34,7 @@ void send_unless_present(S3Client& client, const S3Request& request) {
 
 S3Upload::S3Upload(S3Client& client, std::string key, std::uint64_t approximate_bytes)
     : client_(client), key_(std::move(key)), part_bytes_(std::max(kPartBytesMin, approximate_bytes / kPartsPlanned)) {
-  if (client_.object_size(key_)) throw Failure(Exit::kError, "the object " + key_ + " already exists");
+  if (client_.listed_size(key_)) throw Failure(Exit::kError, "the object " + key_ + " already exists");
 }
 
 S3Upload::~S3Upload() {
@@ -68,11 +71,13 @@ void S3Upload::write(std::string_view bytes) {
 void S3Upload::start_part() {
   finish_part();
   if (upload_id_.empty()) {
-    upload_id_ =
-        client_
-            .send(
-                {.method = "POST", .key = key_, .query = {{"uploads", ""}}, .result = "InitiateMultipartUploadResult"})
-            .field("UploadId");
+    upload_id_ = client_
+                     .send({.method = "POST",
+                            .key = key_,
+                            .query = {{"uploads", ""}},
+                            .headers = client_.options().encryption,
+                            .result = "InitiateMultipartUploadResult"})
+                     .field("UploadId");
     if (upload_id_.empty()) throw Failure(Exit::kError, "the S3 server returned no upload ID for " + key_);
   }
   sending_.swap(filling_);
@@ -83,7 +88,7 @@ void S3Upload::start_part() {
     const S3Query query = {{"partNumber", number}, {"uploadId", upload_id_}};
     return client_
         .send({.method = "PUT", .key = key_, .query = query, .body = sending_, .sent = &sent_, .stop = stop.token()})
-        .etag;
+        .headers["etag"];
   });
 }
 
@@ -106,7 +111,8 @@ std::string S3Upload::part_list() const {
 }
 
 void S3Upload::commit() {
-  if (upload_id_.empty()) return publish({.method = "PUT", .key = key_, .body = filling_});
+  if (upload_id_.empty())
+    return publish({.method = "PUT", .key = key_, .headers = client_.options().encryption, .body = filling_});
   start_part();
   finish_part();
   const std::string parts = part_list();
@@ -122,14 +128,28 @@ void S3Upload::commit() {
 void S3Upload::publish(const S3Request& request) {
   try {
     send_unless_present(client_, request);
-  } catch (const S3Failure&) {
+  } catch (const S3Failure& failure) {
     // If only a response was lost, the repeated request finds the object present, or the upload gone.
-    if (client_.object_size(key_) == total_) return;
+    const bool applied_before = failure.status() == 412 || failure.status() == 404;
+    if ((applied_before ? await_size() : client_.object_size(key_)) == total_) return;
     throw;
   }
-  if (client_.object_size(key_) != total_)
+  const auto size = await_size();
+  if (size != total_)
     throw Failure(Exit::kError, "the S3 server accepted " + key_ + ", but does not list it with its " +
-                                    std::to_string(total_) + " bytes");
+                                    std::to_string(total_) + " bytes" +
+                                    (size ? "" : "; if its listings lag, grant s3:GetObject or raise --stall-timeout"));
+}
+
+// Some servers list a new object only after a delay.
+std::optional<std::uint64_t> S3Upload::await_size() {
+  const auto deadline = std::chrono::steady_clock::now() + client_.options().stall_timeout;
+  for (;;) {
+    const auto size = client_.object_size(key_);
+    if (size || std::chrono::steady_clock::now() >= deadline) return size;
+    if (!wait_unless_stopped(kListingPollInterval, client_.options().stop))
+      throw Failure(Exit::kInterrupted, "interrupted");
+  }
 }
 
 }  // namespace ctl::backup

@@ -24,6 +24,7 @@ class S3Upload final : public Upload {
   void finish_part();
   std::string part_list() const;
   void publish(const S3Request& request);
+  std::optional<std::uint64_t> await_size();
 
   S3Client& client_;
   const std::string key_;

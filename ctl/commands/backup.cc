@@ -28,16 +28,35 @@ std::chrono::seconds period(const Arguments& arguments, const std::string& name)
 
 bool is_bucket(const std::string& location) { return lower_case(location).starts_with("s3://"); }
 
-std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_token& stop) {
+S3Headers encryption_headers(const Arguments& arguments) {
+  if (!arguments.given("s3-sse") && !arguments.given("s3-sse-kms-key")) return {};
+  if (!is_bucket(std::string(trim(arguments.text("location")))))
+    throw Failure(Exit::kBadArguments,
+                  "--s3-sse and --s3-sse-kms-key need an s3:// location; for a directory, use --recipient");
+  const std::string mode = arguments.given("s3-sse") ? arguments.text("s3-sse") : "aws:kms";
+  S3Headers headers = {{"x-amz-server-side-encryption", mode}};
+  if (!arguments.given("s3-sse-kms-key")) return headers;
+  if (mode == "AES256") throw Failure(Exit::kBadArguments, "--s3-sse-kms-key needs --s3-sse aws:kms or aws:kms:dsse");
+  const std::string key(trim(arguments.text("s3-sse-kms-key")));
+  if (key.empty() || std::ranges::any_of(key, [](char letter) { return letter <= ' '; }))
+    throw Failure(Exit::kBadArguments, "--s3-sse-kms-key: expected the ID, alias or ARN of one key");
+  headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
+  return headers;
+}
+
+std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_token& stop,
+                                  const S3Headers& encryption = {}) {
   const auto text = [&](const char* name) { return std::string(trim(arguments.text(name))); };
   const std::string location = text("location");
   if (location.empty()) throw Failure(Exit::kBadArguments, "set --location to s3://BUCKET/PREFIX or a directory");
   if (is_bucket(location)) {
-    return open_bucket({.address = S3Address(location, text("s3-endpoint"), text("s3-region"), text("s3-addressing")),
-                        .credentials = CredentialSource(text("s3-credentials")),
-                        .ca_file = text("s3-cacert"),
-                        .stall_timeout = period(arguments, "stall-timeout"),
-                        .stop = stop});
+    S3Options options{.address = S3Address(location, text("s3-endpoint"), text("s3-region"), text("s3-addressing")),
+                      .encryption = encryption,
+                      .ca_file = text("s3-cacert"),
+                      .stall_timeout = period(arguments, "stall-timeout"),
+                      .stop = stop};
+    return open_bucket(std::move(options),
+                       CredentialSource(text("s3-credentials"), text("sts-endpoint"), text("s3-region")));
   }
   // A mistyped URL must not become a local directory.
   if (const std::size_t colon = location.find(':'); colon < location.find('/'))
@@ -101,7 +120,7 @@ void run_job(Context& context, const Arguments& arguments) {
     flush_output();
   };
   context.client();  // validates the options
-  const auto store = open_store(arguments, context.stop());
+  const auto store = open_store(arguments, context.stop(), encryption_headers(arguments));
   Job job(context, *store, std::move(options));
   arguments.given("interval") ? job.run_every(period(arguments, "interval")) : job.run_once();
 }
@@ -174,6 +193,10 @@ std::vector<Option> location_options() {
           {.name = "s3-credentials",
            .value = "FILE",
            .help = "An AWS credentials file to use instead of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"},
+          {.name = "sts-endpoint",
+           .value = "URL",
+           .help = "The STS server for AWS_WEB_IDENTITY_TOKEN_FILE, if it is not that of the AWS region",
+           .variables = {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}},
           {.name = "stall-timeout",
            .value = "DURATION",
            .help = "Retry an S3 request that transfers nothing for this long",
@@ -200,6 +223,15 @@ std::vector<Option> job_options() {
        .value = "KEY",
        .help = "Encrypt to this public key of age-keygen; repeatable",
        .variables = {"CONCLAVE_BACKUP_RECIPIENT"}},
+      {.name = "s3-sse",
+       .value = "MODE",
+       .help = "Request server-side encryption",
+       .choices = {"AES256", "aws:kms", "aws:kms:dsse"},
+       .variables = {"CONCLAVE_BACKUP_S3_SSE"}},
+      {.name = "s3-sse-kms-key",
+       .value = "KEY",
+       .help = "The KMS key for server-side encryption; implies --s3-sse aws:kms",
+       .variables = {"CONCLAVE_BACKUP_S3_SSE_KMS_KEY"}},
       {.name = "job",
        .value = "NAME",
        .help = "Distinguishes schedules that have their own retention and alert",
