@@ -50,6 +50,18 @@ std::optional<std::string> stored_checksum(Store& store, const std::string& name
   return lower_case(trim(line).substr(0, 2 * kSha256Bytes));
 }
 
+// A failed listing must not prevent a restore.
+std::string origin_of(Store& store, const Name& name) {
+  try {
+    for (const StoredBackup& backup : store.list(name.cluster)) {
+      if (backup.name.text() == name.text() && !backup.origin.empty()) return backup.origin;
+    }
+  } catch (const Failure& failure) {
+    warn(std::string("cannot look up the backup's origin: ") + failure.what());
+  }
+  return "unknown";
+}
+
 std::string decrypted_or_throw(conclave::Result<std::string> plain) {
   if (plain) return std::move(*plain);
   if (plain.error().code == conclave::Code::kPermissionDenied)
@@ -71,6 +83,7 @@ void fetch(Store& store, const std::string& name, const std::vector<conclave::Ag
   if (encrypted && identities.empty())
     throw Failure(Exit::kBadArguments, "it is encrypted; pass the private key's file with --identity");
   const auto checksum = stored_checksum(store, name);
+  if (const auto parsed = Name::parse(name)) print_diagnostic("Origin of the backup: " + origin_of(store, *parsed));
 
   AtomicFile file(path);
   SnapshotCheck check;

@@ -4,6 +4,7 @@
 
 #include "ctl/backup/crypto.h"
 #include "ctl/backup/key_count.h"
+#include "ctl/backup/origin.h"
 #include "ctl/backup/save.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -15,6 +16,7 @@ namespace {
 constexpr std::chrono::seconds kJobRetryMin{2};
 constexpr std::chrono::seconds kJobRetryMax{900};
 constexpr std::size_t kFailedDeletionsMax = 100;
+constexpr int kSpacingPerAgeMax = 4;
 
 // Runs a step whose failure must not prevent the backup, and returns its error message, if any.
 std::string error_of(const std::function<void()>& step) {
@@ -38,12 +40,20 @@ std::string digest_of(const std::vector<conclave::AgeRecipient>& recipients) {
   return recipients.empty() ? "-" : to_hex(sha256(keys).substr(0, 8));
 }
 
+// The mean is not misled by a few backups in quick succession, such as manual ones.
+std::chrono::seconds mean_spacing(const std::vector<StoredBackup>& backups) {
+  if (backups.size() < 2) return {};
+  const auto [first, last] = std::ranges::minmax_element(backups, {}, [](const auto& one) { return one.name.time; });
+  return (last->name.time - first->name.time) / (std::ssize(backups) - 1);
+}
+
 }  // namespace
 
 void Job::run_once() {
   const Sources sources = find_sources(context_);
   const RecordKey key = open_record(context_, sources, options_.name);
   const std::string id = Name::new_id();
+  JobRecord before;
   // A cluster that refuses writes, as it does when it is full, still needs its backup.
   std::string record_error = error_of([&] {
     const std::int64_t keys = count_durable_keys(key.client(), context_.stop());
@@ -51,11 +61,18 @@ void Job::run_once() {
       if (options_.expected_interval.count() > 0) record.interval_seconds = options_.expected_interval.count();
       record.set_keys(keys);
       record.start(id);
+      before = record;
     });
   });
   const std::string discard_error = error_of([&] { store_.discard_abandoned(hex_id(sources.cluster_id)); });
+  if (before.has_encrypted() && options_.recipients.empty() && !options_.plaintext_intended)
+    warn(
+        "this backup is not encrypted, although earlier ones were; set --recipient or CONCLAVE_BACKUP_RECIPIENT, or "
+        "confirm the change with --plaintext");
 
-  const StoredBackup backup = save(context_, sources, store_, {.id = id, .recipients = options_.recipients});
+  const std::string origin = join({options_.origin_label, options_.name, before.id}, "_");
+  const StoredBackup backup =
+      save(context_, sources, store_, {.id = id, .origin = origin, .recipients = options_.recipients});
   last_saved_ = backup.name.time;
   JobRecord record;
   const std::string finish_error = error_of([&] {
@@ -64,7 +81,7 @@ void Job::run_once() {
       stored.set_keys(keys);
       const conclave::ResponseHeader now = Context::header();  // of the read of `stored`
       if (now.cluster_id == sources.cluster_id && std::cmp_greater_equal(number(now.revision), backup.name.revision))
-        stored.finish(backup, digest_of(options_.recipients));
+        stored.finish(backup, digest_of(options_.recipients), options_.plaintext_intended);
     });
   });
   options_.report("saved", backup);
@@ -75,16 +92,43 @@ void Job::run_once() {
                   "the backup was saved, but not recorded in the cluster, so monitoring and retention ignore it: " +
                       record_error);
   }
-  if (const std::string error = error_of([&] { remove(key, expired(backup.name, record)); }); !error.empty())
-    throw Failure(Exit::kFailedAfterBackup, "the backup was saved, but retention failed: " + error);
+  prune(key, backup, record);
 }
 
-std::vector<StoredBackup> Job::expired(const Name& newest, const JobRecord& record) {
-  if (options_.keep == 0 && options_.keep_for.count() == 0) return {};
+// Records the outcome, because a job whose retention fails still has recent backups, and would look healthy.
+void Job::prune(const RecordKey& key, const StoredBackup& newest, const JobRecord& record) {
+  bool done = false;
+  const std::string error = error_of([&] {
+    const auto backups = expired(newest, record);
+    if (backups) remove(key, *backups);
+    done = backups.has_value();
+  });
+  const std::int64_t failures = done ? 0 : record.retention_failures + 1;
+  if (failures != record.retention_failures) {
+    const std::string record_error =
+        error_of([&] { key.update([&](JobRecord& stored) { stored.retention_failures = failures; }); });
+    if (!record_error.empty()) warn("cannot record the outcome of retention: " + record_error);
+  }
+  if (!error.empty()) throw Failure(Exit::kFailedAfterBackup, "the backup was saved, but retention failed: " + error);
+}
+
+std::optional<std::vector<StoredBackup>> Job::expired(const StoredBackup& saved, const JobRecord& record) {
+  if (options_.keep == 0 && options_.keep_for.count() == 0) return std::vector<StoredBackup>();
+  const Name& newest = saved.name;
   std::vector<StoredBackup> backups = store_.list(newest.cluster);
+  // The upload has confirmed the new backup, but the listing may lag.
+  if (std::ranges::none_of(backups, [&](const auto& backup) { return backup.name.id == newest.id; }))
+    backups.push_back(saved);
   if (const auto others = std::erase_if(backups, [&](const auto& backup) { return !record.has_saved(backup); }))
     print_diagnostic("Retention keeps backups that are not in this job's record: " + std::to_string(others) + " in " +
                      newest.cluster + "/");
+  if (const auto spacing = mean_spacing(backups);
+      options_.keep_for.count() > 0 && options_.keep_for < spacing / kSpacingPerAgeMax) {
+    warn("retention deletes nothing, because --keep-for (" + human_duration(options_.keep_for) +
+         ") is far below the time between backups (" + human_duration(spacing) +
+         "). The unit m means minutes; for six months, write 180d. To keep only a number of backups, use --keep alone");
+    return std::nullopt;
+  }
   // Each backup writes the record, so revisions order the backups even if the clock was wrong.
   std::ranges::sort(backups, {}, [](const StoredBackup& backup) { return backup.name.revision; });
   backups.resize(backups.size() - std::min(backups.size(), static_cast<std::size_t>(options_.keep)));
@@ -104,6 +148,7 @@ void Job::remove(const RecordKey& key, const std::vector<StoredBackup>& backups)
       store_.remove(backup.name.text());
       deleted.push_back(JobRecord::entry(backup));
       store_.remove(backup.name.text() + kChecksumSuffix);
+      if (!backup.origin.empty()) store_.remove(origin_file(backup));
       options_.report("deleted", backup);
     });
     if (!error.empty()) errors.push_back(error);
@@ -124,7 +169,7 @@ std::optional<std::chrono::sys_seconds> Job::last_stored() {
   // After an error, the record is empty, so a backup follows and reports the cause.
   error_of([&] { record = open_record(context_, sources, options_.name).read(); });
   if (record.saved.empty() || record.interval_seconds != options_.expected_interval.count() ||
-      record.recipients != digest_of(options_.recipients))
+      record.recipients != digest_of(options_.recipients) || (record.encryption_lost && options_.plaintext_intended))
     return std::nullopt;
   for (const StoredBackup& backup : store_.list(hex_id(sources.cluster_id))) {
     if (JobRecord::entry(backup) == record.saved.back()) return backup.name.time;

@@ -18,7 +18,9 @@ namespace ctl::backup {
 // A count or duration of zero is not set.
 struct JobOptions {
   std::string name = {};
+  std::string origin_label = {};
   std::vector<conclave::AgeRecipient> recipients = {};
+  bool plaintext_intended = false;
   std::chrono::seconds expected_interval = {};
   std::int64_t keep = 0;
   std::chrono::seconds keep_for = {};
@@ -37,7 +39,9 @@ class Job {
 
  private:
   std::optional<std::chrono::sys_seconds> last_stored();
-  std::vector<StoredBackup> expired(const Name& newest, const JobRecord& record);
+  void prune(const RecordKey& key, const StoredBackup& newest, const JobRecord& record);
+  // Returns nothing, after a warning, if keep_for looks mistaken.
+  std::optional<std::vector<StoredBackup>> expired(const StoredBackup& saved, const JobRecord& record);
   void remove(const RecordKey& key, const std::vector<StoredBackup>& backups);
 
   Context& context_;

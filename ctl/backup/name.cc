@@ -23,13 +23,15 @@ std::optional<Name> Name::parse(const std::string& text) {
   std::getline(fields, name.cluster, '/') >> std::get_time(&time, kNameTimeFormat);
   fields.ignore(2) >> name.revision;
   std::getline(fields.ignore(1), name.id, '.');
-  if (!fields || !is_cluster_id(name.cluster) || name.id.size() != kIdDigits || !is_hex(name.id)) return std::nullopt;
+  if (!fields || !is_cluster_id(name.cluster) || !is_id(name.id)) return std::nullopt;
   name.time = std::chrono::sys_seconds(std::chrono::seconds(::timegm(&time)));
   if (name.text() != text) return std::nullopt;
   return name;
 }
 
 std::string Name::new_id() { return to_hex(random_bytes(kIdDigits / 2)); }
+
+bool Name::is_id(const std::string& text) { return text.size() == kIdDigits && is_hex(text); }
 
 std::string Name::text() const {
   return cluster + "/" + format_utc(time, kNameTimeFormat) + "-r" + std::to_string(revision) + "-" + id + ".snap" +

@@ -21,6 +21,7 @@ struct Name {
   // Returns nothing unless text() would return exactly `text`.
   static std::optional<Name> parse(const std::string& text);
   static std::string new_id();
+  static bool is_id(const std::string& text);
   std::string text() const;
 };
 

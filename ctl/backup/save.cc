@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "ctl/backup/crypto.h"
+#include "ctl/backup/origin.h"
 #include "ctl/backup/snapshot_start.h"
 #include "ctl/cli/endpoints.h"
 #include "ctl/output/failure.h"
@@ -25,10 +26,11 @@ T encrypted_or_throw(conclave::Result<T> result) {
 // Encrypts, hashes and uploads one backup.
 class BackupWriter {
  public:
-  BackupWriter(Store& store, const Name& name, std::uint64_t snapshot_bytes,
-               const std::vector<conclave::AgeRecipient>& recipients)
-      : store_(store), backup_{name}, upload_(store.create(name.text(), snapshot_bytes)) {
-    if (name.encrypted) encryption_ = encrypted_or_throw(conclave::AgeWriter::open(recipients));
+  BackupWriter(Store& store, const Name& name, std::uint64_t snapshot_bytes, const SaveOptions& options)
+      : store_(store),
+        backup_{.name = name, .origin = options.origin},
+        upload_(store.create(name.text(), snapshot_bytes)) {
+    if (name.encrypted) encryption_ = encrypted_or_throw(conclave::AgeWriter::open(options.recipients));
   }
 
   void write(std::string_view bytes) {
@@ -39,18 +41,22 @@ class BackupWriter {
     if (encryption_) upload(encrypted_or_throw(encryption_->finish()));
     upload_->commit();
     const std::string name = backup_.name.text();
-    const std::string line = to_hex(hash_.finish()) + "  " + name.substr(name.find('/') + 1) + "\n";
-    try {
-      upload_ = store_.create(name + kChecksumSuffix, line.size());
-      upload_->write(line);
-      upload_->commit();
-    } catch (const Failure& failure) {
-      warn(std::string("the backup is complete, but has no .sha256 file: ") + failure.what());
-    }
+    write_beside(name + kChecksumSuffix, to_hex(hash_.finish()) + "  " + name.substr(name.find('/') + 1));
+    write_beside(origin_file(backup_), backup_.origin);
     return backup_;
   }
 
  private:
+  void write_beside(const std::string& file, const std::string& line) {
+    try {
+      upload_ = store_.create(file, line.size() + 1);
+      upload_->write(line + "\n");
+      upload_->commit();
+    } catch (const Failure& failure) {
+      warn("the backup is complete, but has no " + file.substr(file.rfind('.')) + " file: " + failure.what());
+    }
+  }
+
   void upload(std::string_view bytes) {
     hash_.add(bytes);
     backup_.bytes += bytes.size();
@@ -105,7 +111,7 @@ StoredBackup save_from(Context& context, const std::string& endpoint, std::uint6
       if (start->cluster_id != cluster_id || std::cmp_less(start->revision, current))
         return conclave::fail(conclave::Code::kUnavailable, "the snapshot is outdated or from another cluster");
       name.revision = start->revision;
-      writer.emplace(store, name, total, options.recipients);
+      writer.emplace(store, name, total, options);
     }
     writer->write(bytes);
     return {};

@@ -20,11 +20,12 @@ Sources find_sources(Context& context);
 
 struct SaveOptions {
   std::string id = {};
+  std::string origin = {};
   std::vector<conclave::AgeRecipient> recipients = {};  // empty: no encryption
 };
 
-// Stores a backup that holds every write acknowledged before the call, and its checksum file. If a member fails, it
-// starts again with the next one. An incomplete or unverified snapshot never becomes visible.
+// Stores a backup that holds every write acknowledged before the call, its checksum file and its origin. If a member
+// fails, it starts again with the next one. An incomplete or unverified snapshot never becomes visible.
 StoredBackup save(Context& context, const Sources& sources, Store& store, const SaveOptions& options);
 
 }  // namespace ctl::backup

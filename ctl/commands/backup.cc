@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <tuple>
@@ -9,6 +10,7 @@
 #include "ctl/backup/directory_store.h"
 #include "ctl/backup/fetch.h"
 #include "ctl/backup/job.h"
+#include "ctl/backup/origin.h"
 #include "ctl/backup/s3_store.h"
 #include "ctl/cli/age_options.h"
 #include "ctl/output/failure.h"
@@ -72,22 +74,32 @@ std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_to
 Json backup_json(const StoredBackup& backup) {
   const Name& name = backup.name;
   return {{"name", name.text()},       {"cluster", name.cluster}, {"time", format_utc(name.time)},
-          {"revision", name.revision}, {"size", backup.bytes},    {"encrypted", name.encrypted}};
+          {"revision", name.revision}, {"size", backup.bytes},    {"encrypted", name.encrypted},
+          {"origin", backup.origin}};
 }
 
 JobOptions read_job_options(const Arguments& arguments) {
   JobOptions options{
       .name = lower_case(trim(arguments.text("job"))),
+      .origin_label = arguments.given("origin") ? lower_case(trim(arguments.text("origin"))) : host_label(),
+      .plaintext_intended = arguments.flag("plaintext"),
       .expected_interval = period(arguments, arguments.given("expect-every") ? "expect-every" : "interval"),
       .keep = arguments.integer("keep"),
       .keep_for = period(arguments, "keep-for")};
   if (options.name.empty() || options.name.size() > 63 ||
       options.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos)
     throw Failure(Exit::kBadArguments, "--job: expected 1 to 63 letters, digits, hyphens, underscores or dots");
+  if (!is_origin_label(options.origin_label))
+    throw Failure(Exit::kBadArguments, "--origin: expected 1 to 104 letters, digits, hyphens, underscores or dots");
   const std::string& origin = arguments.setting("recipient").origin;
   for (const std::string& key : arguments.list("recipient")) options.recipients.push_back(parse_recipient(key, origin));
   if (arguments.given("recipient") && options.recipients.empty())
     throw Failure(Exit::kBadArguments, origin + " is empty; leave it out for an unencrypted backup");
+  if (options.plaintext_intended && !options.recipients.empty())
+    throw Failure(Exit::kBadArguments,
+                  arguments.setting("plaintext").origin + " and " + origin + " cannot be combined");
+  if (options.recipients.empty() && !options.plaintext_intended && std::getenv("CONCLAVE_BACKUP_RECIPIENT") != nullptr)
+    warn("CONCLAVE_BACKUP_RECIPIENT is empty, so backups are not encrypted");
   return options;
 }
 
@@ -132,11 +144,14 @@ void run_list(Context& context, const Arguments& arguments) {
   });
   Json list = Json::array();
   Table table{.header = {"name", "time", "revision", "size"}, .align_left = true};
+  const bool has_origins = std::ranges::any_of(backups, [](const auto& backup) { return !backup.origin.empty(); });
+  if (has_origins) table.header.emplace_back("origin");
   for (const StoredBackup& backup : backups) {
     const Name& name = backup.name;
     list.push_back(backup_json(backup));
     table.rows.push_back(
         {name.text(), format_utc(name.time), std::to_string(name.revision), human_bytes(backup.bytes)});
+    if (has_origins) table.rows.back().push_back(backup.origin.empty() ? "unknown" : backup.origin);
   }
   if (backups.empty())
     warn("there are no backups in " + arguments.text("location") +
@@ -217,12 +232,15 @@ std::vector<Option> job_options() {
       {.name = "keep", .value = "N", .help = "Keep the newest N backups", .variables = {"CONCLAVE_BACKUP_KEEP_LAST"}},
       {.name = "keep-for",
        .value = "DURATION",
-       .help = "Keep the backups of this period, such as 30d",
+       .help = "Keep the backups of this period, such as 30d; m means minutes",
        .variables = {"CONCLAVE_BACKUP_KEEP_FOR"}},
       {.name = "recipient",
        .value = "KEY",
        .help = "Encrypt to this public key of age-keygen; repeatable",
        .variables = {"CONCLAVE_BACKUP_RECIPIENT"}},
+      {.name = "plaintext",
+       .help = "Confirm that a job that used to encrypt no longer does",
+       .variables = {"CONCLAVE_BACKUP_PLAINTEXT"}},
       {.name = "s3-sse",
        .value = "MODE",
        .help = "Request server-side encryption",
@@ -232,6 +250,10 @@ std::vector<Option> job_options() {
        .value = "KEY",
        .help = "The KMS key for server-side encryption; implies --s3-sse aws:kms",
        .variables = {"CONCLAVE_BACKUP_S3_SSE_KMS_KEY"}},
+      {.name = "origin",
+       .value = "LABEL",
+       .help = "Names this installation in the list of backups; by default, the host name",
+       .variables = {"CONCLAVE_BACKUP_ORIGIN"}},
       {.name = "job",
        .value = "NAME",
        .help = "Distinguishes schedules that have their own retention and alert",
@@ -249,7 +271,9 @@ std::vector<Command> backup_commands() {
            {.name = "run",
             .summary = "Save a verified backup from a healthy member",
             .details = "After a success, it deletes the job's backups that neither --keep nor --keep-for retains. "
-                       "Without both options it deletes nothing. It never deletes backups from before a data loss.",
+                       "Either option alone deletes; with neither, nothing is deleted. Earlier backups also stay after "
+                       "a restore, a lost or rolled-back data directory, or the deletion of over 90% of the keys "
+                       "without a lease. Smaller deletions and overwritten values are not noticed.",
             .example = "conclavectl backup run --location s3://backups/conclave --keep 14\n"
                        "conclavectl backup run --location /mnt/backups --interval 24h --keep-for 30d",
             .options = job_options(),
