@@ -1,5 +1,6 @@
 #include "cmd/backup_job_metrics.h"
 
+#include <algorithm>
 #include <sstream>
 
 namespace {
@@ -10,6 +11,8 @@ constexpr int64_t kBackupJobBytesMax = int64_t{4} << 20;
 struct BackupJobState {
   int64_t last_success = 0;
   int64_t interval = 0;
+  int64_t encryption_lost = 0;
+  int64_t retention_failures = 0;
 };
 
 bool is_backup_job_name(const std::string& name) {
@@ -31,13 +34,16 @@ std::vector<metrics::Sample> sample_backup_jobs(member::Member& member, int64_t 
   std::vector<metrics::Sample> samples;
   for (const auto& record : response.kvs()) {
     const std::string name = record.key().substr(request.key().size());
-    std::istringstream fields(record.value().substr(0, 100));
+    std::istringstream fields(record.value().substr(0, std::min<size_t>(record.value().find('\n'), 200)));
     std::string magic;
     int format = 0;
     BackupJobState state;
     fields >> magic >> format >> state.last_success >> state.interval;
-    if (fields && magic == "conclave-backup-job" && is_backup_job_name(name))
-      samples.push_back({{{"name", name}}, static_cast<double>(state.*field)});
+    if (!fields || magic != "conclave-backup-job" || !is_backup_job_name(name)) continue;
+    // Jobs of 0.4.0 omit the last two fields, which then stay zero.
+    if (std::string skipped; format == 1)
+      fields >> skipped >> skipped >> skipped >> skipped >> state.encryption_lost >> state.retention_failures;
+    samples.push_back({{{"name", name}}, static_cast<double>(state.*field)});
   }
   return samples;
 }
@@ -51,4 +57,10 @@ void add_backup_job_metrics(metrics::Registry& registry, member::Member& member)
   registry.gauges("conclave_backup_job_interval_seconds",
                   "Expected time between the backups of a conclavectl backup job.",
                   [&member] { return sample_backup_jobs(member, &BackupJobState::interval); });
+  registry.gauges("conclave_backup_job_encryption_lost",
+                  "1 if a conclavectl backup job encrypted earlier backups, but not its last one.",
+                  [&member] { return sample_backup_jobs(member, &BackupJobState::encryption_lost); });
+  registry.gauges("conclave_backup_job_retention_failures",
+                  "Consecutive runs of a conclavectl backup job in which retention failed or was suspended.",
+                  [&member] { return sample_backup_jobs(member, &BackupJobState::retention_failures); });
 }
