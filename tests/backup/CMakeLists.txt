@@ -1,4 +1,4 @@
-# conclavectl backup, with directories and with real S3 servers.
+# conclavectl backup, with directories, with models of providers and with real S3 servers.
 if(NOT CONCLAVE_TESTS)
   return()
 endif()
@@ -7,7 +7,7 @@ set(work ${CMAKE_CURRENT_BINARY_DIR})
 set(python env PYTHONPATH=${here}/../cluster:${here}/../ctl TEST_SERVER=$<TARGET_FILE:conclave>
     TEST_CTL=$<TARGET_FILE:conclavectl> ${Python3_EXECUTABLE} -B)
 
-foreach(name files job)
+foreach(name files job providers)
   add_test(NAME backup_${name} COMMAND ${python} ${here}/${name}_test.py -v)
   set_tests_properties(backup_${name} PROPERTIES LABELS process TIMEOUT 300)
 endforeach()

@@ -36,6 +36,10 @@ class BackupCase(unittest.TestCase):
     def names(self) -> list[str]:
         return [backup["name"] for backup in self.ctl.json("backup", "list")]
 
+    def warnings(self) -> list[str]:
+        """Returns what doctor objects to in the backups."""
+        return [one["finding"] for one in self.ctl.json("doctor") if one["check"] == "backups" and one["result"] != "ok"]
+
     def fetch(self, name: str, *options: object) -> Path:
         """Returns the file, which the server has accepted."""
         path = self.scratch / f"{os.urandom(6).hex()}.snap"

@@ -1,6 +1,9 @@
 """The stored files: names, checksums, encryption, and what fetch refuses."""
 import hashlib
 import random
+import re
+import shutil
+import socket
 import subprocess
 import unittest
 from pathlib import Path
@@ -23,7 +26,25 @@ class Files(BackupCase):
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         self.assertEqual(self.fetch(name).read_bytes(), path.read_bytes())
         self.assertRegex(self.ctl("get", "__backups/default", "--print-value-only"),
-                         rf"^conclave-backup-job 1 \d{{10}} 86400 1 2 -\n\n{name[-13:-5]}:{path.stat().st_size}\n\n$")
+                         rf"^conclave-backup-job 1 \d{{10}} 86400 1 2 - [0-9a-f]{{8}} 0 0\n\n{name[-13:-5]}:{path.stat().st_size}\n\n$")
+
+    def test_two_installations_with_one_cluster_id_have_different_origins(self):
+        member = self.start_member()
+        names = [self.save(), self.save()]
+        member.kill()
+        shutil.rmtree(Path(member.folder, "data"))
+        member.start()
+        names += [self.save(), self.save("--origin", " EU-West ")]
+        self.assertEqual(len(list(self.location.iterdir())), 1)
+        listed = {line.split(", ")[0]: line.split(", ")[-1] for line in self.ctl("backup", "list").splitlines()}
+        first, same, other, labeled = (listed[name] for name in names)
+        self.assertRegex(first, rf"^{re.escape(socket.gethostname().lower())}_default_[0-9a-f]{{8}}$")
+        self.assertEqual((same, labeled), (first, f"eu-west_default_{other[-8:]}"))
+        self.assertNotEqual(first, other)
+        self.assertEqual({backup["name"]: backup["origin"] for backup in self.ctl.json("backup", "list")}, listed)
+        self.assertIn(f"Origin of the backup: {other}", self.ctl.run("backup", "fetch", names[2], self.scratch / "file").stderr)
+        self.assertEqual(len(self.ctl.json("backup", "run", "--origin", "o" * 104, "--job", "j" * 63)["saved"]["origin"]), 177)
+        self.assertEqual(len(list(self.location.glob("*/*.origin"))), 5)
 
     def test_a_terminal_shows_progress(self):
         self.environment["TERM"] = "xterm"
@@ -97,6 +118,8 @@ class Files(BackupCase):
                 (128, "--recipient is empty", "--recipient", ""),
                 (128, "at least 1s", "--interval", "0"),
                 (128, "--job", "--job", "a/b"),
+                (128, "--origin: expected", "--origin", "a/b"),
+                (128, "cannot be combined", "--plaintext", "--recipient", public),
                 (4, '"gs:" is not supported', "--location", "gs://bucket"),
                 (4, '"s3:" is not supported', "--location", "s3:/bucket"),
                 (128, "--s3-endpoint", "--location", "s3://host:9000/bucket"),
@@ -122,8 +145,23 @@ class Files(BackupCase):
         for _ in range(4):  # the version in the record
             self.ctl("put", "__backups/default", record)
         name = self.save()
+        job_id = next(self.location.glob(f"{name}_*.origin")).stem[-8:]
         self.assertEqual(self.ctl("get", "__backups/default", "--print-value-only").split()[3:],
-                         ["43200", "1", "6", "-", *record.split()[7:], f"{name[-13:-5]}:{(self.location / name).stat().st_size}"])
+                         ["43200", "1", "6", "-", job_id, "1", "0", *record.split()[7:],
+                          f"{name[-13:-5]}:{(self.location / name).stat().st_size}"])
+
+    def test_golden_files_with_origins(self):
+        golden = GOLDEN.with_name("backup-job-1-origin")
+        self.start_member()
+        self.location.mkdir(parents=True)
+        subprocess.run(["tar", "-xf", golden / "location.tar.xz", "-C", self.location], check=True)
+        self.assertEqual(self.ctl("backup", "list"), (golden / "list.txt").read_text())
+        record = (golden / "record.txt").read_text()
+        for _ in range(int(record.split()[5])):  # the version in the record
+            self.ctl("put", "__backups/default", record)
+        self.assertEqual(self.warnings()[-2:], ["job default no longer encrypts its backups",
+                                                "job default: retention did not complete in the last run"])
+        self.assertEqual(self.ctl.json("backup", "run", "--origin=new")["saved"]["origin"], f"new_default_{record.split()[7]}")
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import member_states as states
 from backup_case import BackupCase
 from cluster import Cluster, eventually
 from ctl_harness import SERVER, TIMEOUT, read_until
+from server import b64
 
 
 def dated(name, days_ago):
@@ -26,8 +27,8 @@ class Retention(BackupCase):
     def save_dated(self, days_ago):
         name = self.save()
         renamed = dated(name, days_ago)
-        for suffix in ("", ".sha256"):
-            (self.location / (name + suffix)).rename(self.location / (renamed + suffix))
+        for path in list(self.location.glob(f"{name}*")):
+            path.rename(str(path).replace(name, renamed))
         return renamed
 
     def register(self, count):
@@ -48,7 +49,21 @@ class Retention(BackupCase):
         for options, deleted in ((["--keep=4", "--keep-for=30d"], 1), (["--keep=1", "--keep-for=30d"], 2), (["--keep-for=2d"], 3)):
             names.append(self.save(*options))
             self.assertEqual(self.names(), names[deleted:])
-        self.assertEqual(len(list(self.location.glob("*/*"))), 2 * len(names[3:]))
+        self.assertEqual(len(list(self.location.glob("*/*"))), 3 * len(names[3:]))
+
+    def test_an_age_far_below_the_spacing_deletes_nothing(self):
+        names = [self.save_dated(days) for days in (3, 2, 1)]
+        for options in ([], [], ["--keep=1"]):  # the later runs follow a backup closely
+            self.assertRegex(self.ctl.run("backup", "run", "--keep-for=6m", *options).stderr, "Warning: .*--keep-for.* m means minutes")
+            self.assertEqual(self.names()[:3], names)
+        self.assertEqual(self.warnings(), ["job default: retention did not complete in the last 3 runs"])
+        self.save("--keep-for=36h")
+        self.assertEqual((self.names()[0], self.warnings()), (names[2], []))
+
+    def test_the_help_describes_retention(self):
+        text = " ".join(self.ctl("backup", "run", "--help").split())
+        self.assertIn("Either option alone deletes", text)
+        self.assertIn("Smaller deletions and overwritten values are not noticed", text)
 
     def test_a_wrong_clock_does_not_change_the_order(self):
         names = [self.save_dated(-365), self.save(), self.save("--keep", 2)]
@@ -72,6 +87,26 @@ class Retention(BackupCase):
         self.ctl("del", "--prefix", "order")
         self.register(5)
         self.assert_survive(names)
+
+    def put_many(self, prefix, count, value, lease=0):
+        for first in range(0, count, 100):
+            puts = [{"request_put": {"key": b64(f"{prefix}{number}"), "value": b64(value), "lease": lease}}
+                    for number in range(first, min(first + 100, count))]
+            self.assertEqual(self.member.post("/v3/kv/txn", {"success": puts}, timeout=TIMEOUT)[0], 200)
+
+    def assert_leases_hide_no_loss(self, instances, value):
+        self.put_many("/services/", instances, value, int(self.register(0), 16))
+        self.put_many("config/", 500, "setting")
+        good = self.save()
+        self.ctl("del", "--prefix", "config/")
+        self.assertIn("fell from 501 to 1,", self.ctl.run("backup", "run", "--keep=1").stderr)
+        self.assert_survive([good])
+
+    def test_deleted_keys_among_many_leased_ones(self):
+        self.assert_leases_hide_no_loss(12_000, "up")
+
+    def test_deleted_keys_among_large_leased_ones(self):
+        self.assert_leases_hide_no_loss(1000, "x" * 10_000)
 
     def test_leased_keys_that_expire_are_no_data_loss(self):
         lease = self.register(20)
@@ -176,6 +211,17 @@ class Schedule(BackupCase):
             read_until(job.stderr.fileno(), b"The next backup is due")
             job.send_signal(signal.SIGTERM)
             self.assertEqual((job.wait(TIMEOUT), len(self.names())), (0, count))
+
+    def test_lost_encryption_is_reported_until_it_is_repaired_or_confirmed(self):
+        member, key = self.start_member(), self.new_key()[0]
+        self.assertIn("RECIPIENT is empty", self.client([member], CONCLAVE_BACKUP_RECIPIENT="").run("backup", "run").stderr)
+        for remedy in (f"--recipient={key}", "--plaintext"):
+            self.save("--recipient", key)
+            for ctl in (self.client([member], CONCLAVE_BACKUP_RECIPIENT=""), self.ctl):
+                self.assertIn("Warning: this backup is not encrypted", ctl.run("backup", "run").stderr)
+                self.assertEqual(self.warnings(), ["job default no longer encrypts its backups"])
+            self.assertEqual((self.ctl.run("backup", "run", remedy).stderr, self.warnings()), ("", []))
+        self.assertEqual(self.ctl.run("backup", "run").stderr, "")
 
     def test_a_time_in_the_future_is_reported(self):
         self.start_member()

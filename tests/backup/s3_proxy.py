@@ -21,7 +21,7 @@ class Exchange(BaseHTTPRequestHandler):
         with contextlib.suppress(OSError):  # the client may have given up
             type(self).script(self)
 
-    do_GET = do_PUT = do_POST = do_DELETE = serve
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
 
     def read(self) -> bytes:
         return self.rfile.read(self.length)
@@ -34,14 +34,17 @@ class Exchange(BaseHTTPRequestHandler):
             connection.request(self.command, self.path, body, {name: value for name, value in self.headers.items() if name != "Expect"})
             response = connection.getresponse()
             self.response_headers = [pair for pair in response.getheaders() if pair[0].lower() in ("etag", "content-range")]
+            if self.command == "HEAD":
+                self.response_headers.append(("Content-Length", response.getheader("Content-Length", "0")))
             return response.status, response.read()
 
     def respond(self, status: int, body: bytes, cut_at: int | None = None) -> None:
         self.send_response_only(status)
-        for name, value in [*self.response_headers, ("Content-Length", str(len(body))), ("Connection", "close")]:
+        for name, value in ({"Content-Length": str(len(body)), "Connection": "close"} | dict(self.response_headers)).items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(body[:cut_at])
+        if self.command != "HEAD":
+            self.wfile.write(body[:cut_at])
 
     def relay(self) -> None:
         self.respond(*self.forward())

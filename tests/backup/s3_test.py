@@ -2,6 +2,7 @@
 import functools
 import random
 import re
+import shutil
 import signal
 import ssl
 import subprocess
@@ -9,10 +10,11 @@ import tempfile
 import threading
 import time
 import unittest
+from pathlib import Path
 
 from backup_case import BackupCase, flipped
 from certificates import Authority
-from ctl_harness import SERVER, TIMEOUT, read_until
+from ctl_harness import CTL, SERVER, TIMEOUT, read_until
 from s3_proxy import Exchange, proxy
 from s3_servers import ACCESS_KEY, SECRET_KEY, Minio, Seaweed
 from server import Server, b64
@@ -82,6 +84,13 @@ class AnyServer:
         name = self.save("--keep=1", "--s3-addressing=Virtual", f"--s3-endpoint=http://s3.localhost:{self.s3.port}/")
         self.assertEqual(self.names(), [name])
         self.fetch(name)
+
+    def test_a_plus_sign_with_a_libcurl_that_would_sign_it_as_a_space(self):
+        libraries = str(Path(shutil.which("minio")).parents[1] / "lib")  # programs.txt selects the version
+        self.environment |= {"LD_LIBRARY_PATH": libraries, "CONCLAVE_BACKUP_LOCATION": f"s3://{self.s3.bucket}/{self.prefix}/a+b"}
+        self.ctl = self.client([large])
+        self.assertIn(f"{libraries}/libcurl.so", subprocess.check_output(["ldd", CTL], env=self.ctl.env, text=True))
+        self.fetch(self.save())
 
     def test_two_clusters_and_1500_existing_objects(self):
         self.start_member()
@@ -172,7 +181,7 @@ class OnMinio(AnyServer, BackupCase):
         for message, command, pattern, action in (
                 ("set --s3-region eu-west-1", "list", "GET", lambda e: e.refuse(400, "Malformed", "<Region>eu-west-1</Region>")),
                 ("continuation token", "list", "GET", lambda e: e.respond(200, endless)),
-                ("does not list it", "run --keep=1", "PUT", lambda e: (e.read(), e.respond(200, b""))),
+                ("does not list it", "run --keep=1 --stall-timeout=2s", "PUT", lambda e: (e.read(), e.respond(200, b""))),
                 ("requests of 8 MiB", "run --keep=1", "PUT", lambda e: e.refuse(413, ""))):
             self.assertIn(message, self.ctl.fails(1, "backup", *command.split(), self.fault(pattern, action)))
         self.fetch(good)
