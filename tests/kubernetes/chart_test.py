@@ -77,6 +77,7 @@ class Chart(unittest.TestCase):
                        "updateStrategy=OnDelete", "updateStrategy=null", S3, "recovery=true,auth.rootSecret=a",
                        f"recovery=true,{S3},backupJob.s3.caSecret=a", "recovery=true,backupJob.claim=a",
                        "recovery=true,backupJob.claim=a,backups.claim=a",
+                       "recovery=true,backupJob.s3.url=s3://a/b,backupJob.serviceAccountName=a",
                        "recovery=true,backupJob=null,setupJob=null,networkPolicy=null"):
             for item in self.render("--set", values, release="no"):  # a Boolean in YAML 1.1
                 if pod := pod_template(item).get("spec"):
@@ -142,6 +143,21 @@ class Chart(unittest.TestCase):
         (job,) = self.render("--set", S3, "--show-only", "templates/backup.yaml")
         (rule,) = job["spec"]["jobTemplate"]["spec"]["podFailurePolicy"]["rules"]
         self.assertEqual((rule["action"], rule["onExitCodes"]["values"]), ("FailJob", [8]))
+
+    def test_a_weekly_backup(self):
+        self.assertIn("--expect-every=7d", self.pods("--set", "backupJob.expectEvery=7d")["conclave-backup"]["spec"]["containers"][0]["args"])
+
+    def test_the_backup_identity_reaches_members_only_in_recovery_mode(self):
+        values = ("backupJob.claim=,backupJob.s3.url=s3://tenant:a/b,backupJob.s3.sse=aws:kms,backupJob.s3.kmsKey=alias/a,"
+                  "backupJob.serviceAccountName=backup,backupJob.extraEnv[0].name=AWS_ROLE_SESSION_NAME,backupJob.extraEnv[0].value=a")
+        for recovery, expected in (("false", {"conclave-backup"}), ("true", {"conclave-backup", "conclave"})):
+            pods = {name: pod["spec"] for name, pod in self.pods("--set", f"{values},recovery={recovery}").items()}
+            self.assertEqual({name for name, pod in pods.items() if pod.get("serviceAccountName") == "backup"}, expected)
+            self.assertEqual({name for name, pod in pods.items()
+                              if {"name": "AWS_ROLE_SESSION_NAME", "value": "a"} in pod["containers"][0].get("env", [])}, expected)
+        job = pods["conclave-backup"]["containers"][0]
+        self.assertLessEqual({"--s3-sse=aws:kms", "--s3-sse-kms-key=alias/a"}, set(job["args"]))
+        self.assertEqual(resolve(job, {"namespace": "shop"}, {})[1]["CONCLAVE_BACKUP_ORIGIN"], "conclave.shop")
 
     def test_network_policies(self):
         def sources(*options):
@@ -217,6 +233,7 @@ class Chart(unittest.TestCase):
             f"{S3},backupJob.claim=a": "set either",
             "backupJob.s3.url=s3://a": "needs backupJob.s3.credentialsSecret",
             "backupJob.s3.url=bucket": "url",
+            f"{S3},backupJob.s3.sse=AES256,backupJob.s3.kmsKey=a": "kmsKey needs",
             "backupJob.s3.credentialsSecret=a": "need backupJob.s3.url",
             "backupJob.recipients={AGE-SECRET-KEY-1}": "recipients",
             "extraVolumes[0].name=data": "the chart uses the name",

@@ -95,13 +95,20 @@ backupJob:
     region: ""
     addressing: ""  # path or virtual. Empty: automatic.
     caSecret: ""  # A secret with the key ca.crt, for an endpoint with a private CA.
+    sse: ""  # Server-side encryption: AES256, aws:kms or aws:kms:dsse. Empty: the bucket's default.
+    kmsKey: ""  # The KMS key's ID, alias or ARN. Implies aws:kms.
+  # An existing service account with a web identity, as on EKS, instead of s3.credentialsSecret.
+  # In recovery mode, the members get this account and extraEnv too.
+  serviceAccountName: ""
+  extraEnv: []  # Further variables, such as {name: AWS_ENDPOINT_URL_STS, value: "https://sts.example"}.
+  origin: ""  # Names this installation in `conclavectl backup list`. Empty: NAME.NAMESPACE.
   claim: ""  # An existing ReadWriteMany claim. In recovery mode, all members mount it.
   schedule: 0 2 * * *
   expectEvery: 24h  # The longest gap in the schedule. The alert and `conclavectl doctor` judge a backup's age by it.
   deadlineSeconds: 21600  # For one backup, including retries.
   # A backup is deleted only if neither value keeps it. With 0 and "", none is deleted.
   keep: 14
-  keepFor: ""  # Such as 30d.
+  keepFor: ""  # Such as 30d. The unit m means minutes.
   recipients: []  # Encrypts backups to these public keys from age-keygen.
   resources:
     requests: {cpu: 100m, memory: 128Mi}

@@ -4,7 +4,7 @@
 {{- $client := include "conclave.clientScheme" . }}
 {{- $peer := include "conclave.peerScheme" . }}
 {{- $tls := .Values.tls }}
-{{- /* Only in recovery mode do these pods get root's password and the backup job's storage. */}}
+{{- /* Only in recovery mode do these pods get root's password and the backup job's storage and identity. */}}
 {{- $root := and .Values.recovery .Values.auth.rootSecret }}
 {{- $job := and .Values.recovery (include "conclave.backupLocation" .) .Values.backupJob | default dict }}
 {{- $files := or $tls.clientSecret $tls.peerSecret $root ($job.s3).caSecret }}
@@ -14,6 +14,9 @@
       {{- include "conclave.podMetadata" (list $name .Values) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
+      {{- with $job.serviceAccountName }}
+      {{- include "conclave.backupAccount" . | nindent 6 }}
+      {{- end }}
       {{- include "conclave.pod" . | nindent 6 }}
       {{- include "conclave.spread" (list $name .Values) | nindent 6 }}
       containers:

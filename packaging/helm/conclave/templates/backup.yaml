@@ -26,6 +26,9 @@ spec:
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
+          {{- with $job.serviceAccountName }}
+          {{- include "conclave.backupAccount" . | nindent 10 }}
+          {{- end }}
           {{- include "conclave.pod" . | nindent 10 }}
           containers:
             - name: backup
@@ -42,12 +45,19 @@ spec:
                 {{- with $job.recipients }}
                 - --recipient={{ join "," . }}
                 {{- end }}
+                {{- with ($job.s3).sse }}
+                - --s3-sse={{ . }}
+                {{- end }}
+                {{- with ($job.s3).kmsKey }}
+                - {{ include "conclave.text" (print "--s3-sse-kms-key=" .) }}
+                {{- end }}
                 {{- if .Values.auth.rootSecret }}
                 - --user=root
                 - --password-file=/etc/conclave/root.password
                 {{- end }}
               env:
                 {{- include "conclave.clientEnv" . | nindent 16 }}
+                - {name: CONCLAVE_BACKUP_ORIGIN, value: {{ $job.origin | default (print (include "conclave.name" .) ".$(NAMESPACE)") | quote }}}
                 {{- include "conclave.backupEnv" . | nindent 16 }}
               resources: {{ $job.resources | default (dict "requests" (dict "cpu" "100m" "memory" "128Mi")) | toJson }}
           {{- if or $files $job.claim }}
@@ -74,6 +84,12 @@ spec:
 {{- if (.Values.backupJob).claim }}/var/archive/conclave{{ else }}{{ ((.Values.backupJob).s3).url | default "" }}{{ end }}
 {{- end }}
 
+{{- /* Kubernetes copies the name into the deprecated field, and back if an upgrade removes only the name. */}}
+{{- define "conclave.backupAccount" -}}
+serviceAccountName: {{ quote . }}
+serviceAccount: {{ quote . }}
+{{- end }}
+
 {{- /* The variables with which `conclavectl backup` reaches the backups. */}}
 {{- define "conclave.backupEnv" }}
 {{- $s3 := .Values.backupJob.s3 | default dict -}}
@@ -89,5 +105,8 @@ spec:
 - name: {{ . }}
   valueFrom: {secretKeyRef: {name: {{ quote $s3.credentialsSecret }}, key: {{ . }}, optional: {{ eq . "AWS_SESSION_TOKEN" }}}}
 {{- end }}
+{{- end }}
+{{- range .Values.backupJob.extraEnv }}
+- {{ toJson . }}
 {{- end }}
 {{- end }}

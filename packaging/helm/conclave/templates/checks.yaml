@@ -25,8 +25,11 @@
     {{- if and .claim $s3.url }}
       {{- fail "set either backupJob.claim or backupJob.s3.url" }}
     {{- end }}
-    {{- if and $s3.url (not $s3.credentialsSecret) }}
-      {{- fail "backupJob.s3.url needs backupJob.s3.credentialsSecret" }}
+    {{- if and $s3.url (not (or $s3.credentialsSecret .serviceAccountName .extraEnv)) }}
+      {{- fail "backupJob.s3.url needs backupJob.s3.credentialsSecret, backupJob.serviceAccountName, or credentials in backupJob.extraEnv" }}
+    {{- end }}
+    {{- if and $s3.kmsKey (eq (toString $s3.sse) "AES256") }}
+      {{- fail "backupJob.s3.kmsKey needs backupJob.s3.sse aws:kms or aws:kms:dsse" }}
     {{- end }}
     {{- if and (not $s3.url) (values $s3 | compact) }}
       {{- fail "the values in backupJob.s3 need backupJob.s3.url" }}
