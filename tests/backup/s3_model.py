@@ -44,7 +44,7 @@ class Bucket:
         else:
             status, content = self.policy(request) or self.apply(request, path.removeprefix(f"/{self.name}/"), query, body)
         if status >= 400:
-            content = f"<Error><Code>{content}</Code><Message>Refused.</Message></Error>"
+            content = f"<Error><Code>{content!s}</Code><Message>Refused.</Message></Error>"
         request.respond(status, content if isinstance(content, bytes) else content.encode())
 
     def apply(self, request: Exchange, key: str, query: dict[str, str], body: bytes) -> tuple[int, str | bytes]:
