@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <tuple>
@@ -9,6 +10,7 @@
 #include "ctl/backup/directory_store.h"
 #include "ctl/backup/fetch.h"
 #include "ctl/backup/job.h"
+#include "ctl/backup/origin.h"
 #include "ctl/backup/s3_store.h"
 #include "ctl/cli/age_options.h"
 #include "ctl/output/failure.h"
@@ -28,16 +30,35 @@ std::chrono::seconds period(const Arguments& arguments, const std::string& name)
 
 bool is_bucket(const std::string& location) { return lower_case(location).starts_with("s3://"); }
 
-std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_token& stop) {
+S3Headers encryption_headers(const Arguments& arguments) {
+  if (!arguments.given("s3-sse") && !arguments.given("s3-sse-kms-key")) return {};
+  if (!is_bucket(std::string(trim(arguments.text("location")))))
+    throw Failure(Exit::kBadArguments,
+                  "--s3-sse and --s3-sse-kms-key need an s3:// location; for a directory, use --recipient");
+  const std::string mode = arguments.given("s3-sse") ? arguments.text("s3-sse") : "aws:kms";
+  S3Headers headers = {{"x-amz-server-side-encryption", mode}};
+  if (!arguments.given("s3-sse-kms-key")) return headers;
+  if (mode == "AES256") throw Failure(Exit::kBadArguments, "--s3-sse-kms-key needs --s3-sse aws:kms or aws:kms:dsse");
+  const std::string key(trim(arguments.text("s3-sse-kms-key")));
+  if (key.empty() || std::ranges::any_of(key, [](char letter) { return letter <= ' '; }))
+    throw Failure(Exit::kBadArguments, "--s3-sse-kms-key: expected the ID, alias or ARN of one key");
+  headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
+  return headers;
+}
+
+std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_token& stop,
+                                  const S3Headers& encryption = {}) {
   const auto text = [&](const char* name) { return std::string(trim(arguments.text(name))); };
   const std::string location = text("location");
   if (location.empty()) throw Failure(Exit::kBadArguments, "set --location to s3://BUCKET/PREFIX or a directory");
   if (is_bucket(location)) {
-    return open_bucket({.address = S3Address(location, text("s3-endpoint"), text("s3-region"), text("s3-addressing")),
-                        .credentials = CredentialSource(text("s3-credentials")),
-                        .ca_file = text("s3-cacert"),
-                        .stall_timeout = period(arguments, "stall-timeout"),
-                        .stop = stop});
+    S3Options options{.address = S3Address(location, text("s3-endpoint"), text("s3-region"), text("s3-addressing")),
+                      .encryption = encryption,
+                      .ca_file = text("s3-cacert"),
+                      .stall_timeout = period(arguments, "stall-timeout"),
+                      .stop = stop};
+    return open_bucket(std::move(options),
+                       CredentialSource(text("s3-credentials"), text("sts-endpoint"), text("s3-region")));
   }
   // A mistyped URL must not become a local directory.
   if (const std::size_t colon = location.find(':'); colon < location.find('/'))
@@ -53,22 +74,32 @@ std::unique_ptr<Store> open_store(const Arguments& arguments, const std::stop_to
 Json backup_json(const StoredBackup& backup) {
   const Name& name = backup.name;
   return {{"name", name.text()},       {"cluster", name.cluster}, {"time", format_utc(name.time)},
-          {"revision", name.revision}, {"size", backup.bytes},    {"encrypted", name.encrypted}};
+          {"revision", name.revision}, {"size", backup.bytes},    {"encrypted", name.encrypted},
+          {"origin", backup.origin}};
 }
 
 JobOptions read_job_options(const Arguments& arguments) {
   JobOptions options{
       .name = lower_case(trim(arguments.text("job"))),
+      .origin_label = arguments.given("origin") ? lower_case(trim(arguments.text("origin"))) : host_label(),
+      .plaintext_intended = arguments.flag("plaintext"),
       .expected_interval = period(arguments, arguments.given("expect-every") ? "expect-every" : "interval"),
       .keep = arguments.integer("keep"),
       .keep_for = period(arguments, "keep-for")};
   if (options.name.empty() || options.name.size() > 63 ||
       options.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos)
     throw Failure(Exit::kBadArguments, "--job: expected 1 to 63 letters, digits, hyphens, underscores or dots");
+  if (!is_origin_label(options.origin_label))
+    throw Failure(Exit::kBadArguments, "--origin: expected 1 to 104 letters, digits, hyphens, underscores or dots");
   const std::string& origin = arguments.setting("recipient").origin;
   for (const std::string& key : arguments.list("recipient")) options.recipients.push_back(parse_recipient(key, origin));
   if (arguments.given("recipient") && options.recipients.empty())
     throw Failure(Exit::kBadArguments, origin + " is empty; leave it out for an unencrypted backup");
+  if (options.plaintext_intended && !options.recipients.empty())
+    throw Failure(Exit::kBadArguments,
+                  arguments.setting("plaintext").origin + " and " + origin + " cannot be combined");
+  if (options.recipients.empty() && !options.plaintext_intended && std::getenv("CONCLAVE_BACKUP_RECIPIENT") != nullptr)
+    warn("CONCLAVE_BACKUP_RECIPIENT is empty, so backups are not encrypted");
   return options;
 }
 
@@ -101,7 +132,7 @@ void run_job(Context& context, const Arguments& arguments) {
     flush_output();
   };
   context.client();  // validates the options
-  const auto store = open_store(arguments, context.stop());
+  const auto store = open_store(arguments, context.stop(), encryption_headers(arguments));
   Job job(context, *store, std::move(options));
   arguments.given("interval") ? job.run_every(period(arguments, "interval")) : job.run_once();
 }
@@ -113,11 +144,14 @@ void run_list(Context& context, const Arguments& arguments) {
   });
   Json list = Json::array();
   Table table{.header = {"name", "time", "revision", "size"}, .align_left = true};
+  const bool has_origins = std::ranges::any_of(backups, [](const auto& backup) { return !backup.origin.empty(); });
+  if (has_origins) table.header.emplace_back("origin");
   for (const StoredBackup& backup : backups) {
     const Name& name = backup.name;
     list.push_back(backup_json(backup));
     table.rows.push_back(
         {name.text(), format_utc(name.time), std::to_string(name.revision), human_bytes(backup.bytes)});
+    if (has_origins) table.rows.back().push_back(backup.origin.empty() ? "unknown" : backup.origin);
   }
   if (backups.empty())
     warn("there are no backups in " + arguments.text("location") +
@@ -174,6 +208,10 @@ std::vector<Option> location_options() {
           {.name = "s3-credentials",
            .value = "FILE",
            .help = "An AWS credentials file to use instead of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"},
+          {.name = "sts-endpoint",
+           .value = "URL",
+           .help = "The STS server for AWS_WEB_IDENTITY_TOKEN_FILE, if it is not that of the AWS region",
+           .variables = {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}},
           {.name = "stall-timeout",
            .value = "DURATION",
            .help = "Retry an S3 request that transfers nothing for this long",
@@ -194,12 +232,28 @@ std::vector<Option> job_options() {
       {.name = "keep", .value = "N", .help = "Keep the newest N backups", .variables = {"CONCLAVE_BACKUP_KEEP_LAST"}},
       {.name = "keep-for",
        .value = "DURATION",
-       .help = "Keep the backups of this period, such as 30d",
+       .help = "Keep the backups of this period, such as 30d; m means minutes",
        .variables = {"CONCLAVE_BACKUP_KEEP_FOR"}},
       {.name = "recipient",
        .value = "KEY",
        .help = "Encrypt to this public key of age-keygen; repeatable",
        .variables = {"CONCLAVE_BACKUP_RECIPIENT"}},
+      {.name = "plaintext",
+       .help = "Confirm that a job that used to encrypt no longer does",
+       .variables = {"CONCLAVE_BACKUP_PLAINTEXT"}},
+      {.name = "s3-sse",
+       .value = "MODE",
+       .help = "Request server-side encryption",
+       .choices = {"AES256", "aws:kms", "aws:kms:dsse"},
+       .variables = {"CONCLAVE_BACKUP_S3_SSE"}},
+      {.name = "s3-sse-kms-key",
+       .value = "KEY",
+       .help = "The KMS key for server-side encryption; implies --s3-sse aws:kms",
+       .variables = {"CONCLAVE_BACKUP_S3_SSE_KMS_KEY"}},
+      {.name = "origin",
+       .value = "LABEL",
+       .help = "Names this installation in the list of backups; by default, the host name",
+       .variables = {"CONCLAVE_BACKUP_ORIGIN"}},
       {.name = "job",
        .value = "NAME",
        .help = "Distinguishes schedules that have their own retention and alert",
@@ -217,7 +271,9 @@ std::vector<Command> backup_commands() {
            {.name = "run",
             .summary = "Save a verified backup from a healthy member",
             .details = "After a success, it deletes the job's backups that neither --keep nor --keep-for retains. "
-                       "Without both options it deletes nothing. It never deletes backups from before a data loss.",
+                       "Either option alone deletes; with neither, nothing is deleted. Earlier backups also stay after "
+                       "a restore, a lost or rolled-back data directory, or the deletion of over 90% of the keys "
+                       "without a lease. Smaller deletions and overwritten values are not noticed.",
             .example = "conclavectl backup run --location s3://backups/conclave --keep 14\n"
                        "conclavectl backup run --location /mnt/backups --interval 24h --keep-for 30d",
             .options = job_options(),
