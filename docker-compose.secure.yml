@@ -161,6 +161,10 @@ services:
       CONCLAVE_BACKUP_KEEP_LAST: ${CONCLAVE_BACKUP_KEEP_LAST-14}
       CONCLAVE_BACKUP_KEEP_FOR:
       CONCLAVE_BACKUP_RECIPIENT:
+      CONCLAVE_BACKUP_PLAINTEXT:
+      CONCLAVE_BACKUP_ORIGIN:
+      CONCLAVE_BACKUP_S3_SSE:
+      CONCLAVE_BACKUP_S3_SSE_KMS_KEY:
       CONCLAVE_ENDPOINTS: https://conclave1:2379,https://conclave2:2379,https://conclave3:2379
       CONCLAVE_CA_FILE: /etc/conclave/backup/ca.crt
       CONCLAVE_SDK_CERT_FILE: /etc/conclave/backup/client.crt

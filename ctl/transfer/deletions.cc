@@ -10,7 +10,8 @@ namespace ctl {
 namespace {
 
 constexpr std::chrono::milliseconds kReplayPoll{5};
-constexpr std::chrono::seconds kReplayNoticeAfter{1};
+constexpr std::chrono::milliseconds kReplayProgressAfter{200};
+constexpr std::chrono::seconds kReplayNoticeAfter{2};
 constexpr std::chrono::seconds kReplayTimeout{120};  // several of the SDK's progress requests
 constexpr std::ptrdiff_t kListedNewest = 10;
 constexpr std::ptrdiff_t kListedLargest = 10;
@@ -40,8 +41,8 @@ std::optional<conclave::WatchBatch> DeletionReplay::next(std::int64_t until, boo
     auto batch = watch_.next({.timeout = kReplayPoll, .stop = stop_});
     if (batch || batch.error().code != conclave::Code::kDeadlineExceeded) return std::move(batch).or_throw();
     if (!wait) return std::nullopt;
-    if (waited == kReplayNoticeAfter && !std::exchange(announced_, true))
-      print_diagnostic("Reading the history, which can take about 15 seconds");
+    if (waited >= kReplayProgressAfter) watch_.request_progress();
+    if (waited == kReplayNoticeAfter && !std::exchange(announced_, true)) print_diagnostic("Reading the history");
   }
   throw Failure(Exit::kBadConnection,
                 "timed out reading the history after revision " + std::to_string(number(watch_.synced())));

@@ -29,8 +29,8 @@ class DeletionReplay {
  public:
   DeletionReplay(const conclave::Client& client, const conclave::RangeOptions& range, std::int64_t from);
 
-  // Returns the next revision with deletions or the next gap, or nothing after revision `until`. Learning that no more
-  // deletions follow can take 15 s. Without `wait`, it also returns nothing if no event has arrived yet.
+  // Returns the next revision with deletions or the next gap, or nothing after revision `until`. Without `wait`, it
+  // also returns nothing if no event has arrived yet.
   std::optional<conclave::WatchBatch> next(std::int64_t until, bool wait = true);
 
  private:

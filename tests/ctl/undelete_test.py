@@ -74,7 +74,7 @@ class Procedure(unittest.TestCase):
         self.assertIn(f"revisions 1-{mistake} are not listed: the history was compacted", remaining.stderr)
 
     def test_conclave(self):
-        self.follow_the_manual(SERVER, QUICK_PROGRESS)
+        self.follow_the_manual(SERVER, ())
 
     def test_etcd(self):
         self.follow_the_manual(etcd_program(), QUICK_PROGRESS)
