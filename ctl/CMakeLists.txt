@@ -9,7 +9,8 @@ if(NOT TARGET conclave_releases)
   message(FATAL_ERROR "conclavectl needs conclave::releases; install PCRE2 (libpcre2-dev)")
 endif()
 
-file(GLOB sources CONFIGURE_DEPENDS backup/*.cc cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS backup/*.cc cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc
+  usage/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console gateway log_queue probe sdk releases
   LIBS CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "ctl/cli/context.h"
+#include "ctl/commands/usage.h"
 #include "ctl/doctor/checks.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/json.h"
@@ -22,12 +23,15 @@ void run_doctor(Context& context, const Arguments& arguments) {
   const Survey survey = survey_cluster_once(connections);
   Severity worst = Severity::kOk;
   Json list = Json::array();
-  for (const auto& [check, finding] : run_checks(survey)) {
+  const auto add = [&](const char* check, const Finding& finding) {
     worst = std::max(worst, finding.severity);
     const char* severity = severity_name(finding.severity);
     if (!context.json()) print_finding(severity, check, finding);
     list.push_back({{"result", severity}, {"check", check}, {"finding", finding.message}, {"advice", finding.advice}});
-  }
+  };
+  for (const auto& [check, finding] : run_checks(survey)) add(check, finding);
+  flush_output();  // the scan may take a while
+  if (const auto finding = check_usage(context, survey)) add("usage", *finding);
   if (context.json()) print_json(list);
   flush_output();
   if (survey.error) throw conclave::Exception(*survey.error);
@@ -38,7 +42,8 @@ std::vector<Command> doctor_commands() {
   return {{.name = "doctor",
            .summary = "Check every member, and say what to do about problems",
            .details = "Checks the quorum, alarms, lag, disk latency, space, versions, certificate expiry, open access "
-                      "and backups. It changes nothing. The exit code is 1 if a finding is critical.",
+                      "and backups. If the quota is nearly full, it reads the keys for up to 20 s to name the largest "
+                      "prefixes. It changes nothing. The exit code is 1 if a finding is critical.",
            .example = "conclavectl doctor\nconclavectl doctor --strict -w json",
            .options = {{.name = "strict", .help = "Also exit with 1 for a warning"}},
            .output = Output::kJsonAndTable,

@@ -117,6 +117,7 @@ Finding alarm_finding(const Survey& survey, const std::string& type, std::uint64
   const std::string alarm = type + " on " + (is_member ? owner->name() : "ID " + hex_id(id));
   if (type == "NOSPACE") {
     return {Severity::kCritical, alarm + ": the cluster rejects writes",
+            "Find the largest prefixes with conclavectl usage. "
             "Delete keys, then run conclavectl compaction with the revision from conclavectl endpoint status -w json; "
             "or raise --quota-backend-bytes. The alarm then clears itself; on etcd, run defrag and alarm disarm."};
   }
