@@ -91,6 +91,9 @@ std::vector<Route> lock_routes(std::vector<std::string> default_prefixes, const 
 std::vector<Route> key_routes();
 std::vector<Route> lease_routes();
 std::vector<Route> config_routes();
+// Returns the response of /api/usage within a bounded time.
+using UsageScanner = std::function<Json(const conclave::Client&, const std::string& prefix, std::int64_t depth)>;
+std::vector<Route> usage_routes(UsageScanner scan);
 
 std::string encode_key(std::string_view bytes);
 std::string lease_text(conclave::LeaseId lease);

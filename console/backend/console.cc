@@ -16,7 +16,7 @@ std::vector<Route> all_routes(const ConsoleOptions& options) {
   std::vector<Route> routes;
   for (const auto& group :
        {service_routes(options.registry_prefix), lock_routes(options.lock_prefixes, options.registry_prefix),
-        key_routes(), lease_routes(), config_routes()})
+        key_routes(), lease_routes(), config_routes(), usage_routes(options.scan_usage)})
     routes.insert(routes.end(), group.begin(), group.end());
   return routes;
 }

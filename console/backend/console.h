@@ -22,6 +22,7 @@ struct ConsoleOptions {
   bool read_only = false;
   std::string version = {};
   OverviewFactory open_overview = nullptr;
+  UsageScanner scan_usage = nullptr;
   std::function<Json()> outage = nullptr;  // returns null while the cluster has a leader; must not block
   std::function<void(const std::string& line)> log = nullptr;  // logins and changes; called from any thread
 };

@@ -11,9 +11,12 @@
 #include "ctl/output/text.h"
 #include "ctl/overview/overview.h"
 #include "ctl/process/waiting.h"
+#include "ctl/usage/scan.h"
 
 namespace ctl {
 namespace {
+
+constexpr std::size_t kConsoleUsageRowsMax = 100;
 
 void run_console(Context& context, const Arguments& arguments) {
   if (!console::is_available()) {
@@ -34,6 +37,11 @@ void run_console(Context& context, const Arguments& arguments) {
   const auto open_overview = [&roster, &traffic](const conclave::ClientOptions& options) {
     return [overview = std::make_shared<Overview>(options, roster, traffic)] { return overview->read(); };
   };
+  const auto scan = [stop, timeout = context.options().call_timeout](const conclave::Client& client,
+                                                                     const std::string& prefix, std::int64_t depth) {
+    return usage_json(scan_usage(client, {.prefix = prefix, .depth = depth, .call_timeout = timeout, .stop = stop}),
+                      kConsoleUsageRowsMax);
+  };
   const console::Console running({.listen = listen,
                                   .client = context.options(),
                                   .allowed_hosts = read_allowed_hosts(arguments),
@@ -42,6 +50,7 @@ void run_console(Context& context, const Arguments& arguments) {
                                   .read_only = arguments.flag("read-only"),
                                   .version = CONCLAVE_PROJECT_VERSION,
                                   .open_overview = open_overview,
+                                  .scan_usage = scan,
                                   .outage = [&roster] { return roster.outage(); },
                                   .log = log_with_time});
   warn_if_exposed(running.server(), "console");

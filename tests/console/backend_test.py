@@ -6,6 +6,7 @@ import re
 import signal
 import unittest
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 from accounts import FAST_HASHES, add_user, call, enable_auth, password, prefix
 from cluster import Cluster
@@ -102,6 +103,17 @@ class Routes(ClusterTest):
                          [("a", "é"), ("blob", None)])
         self.assertEqual([config["prefix"] for config in self.console.get("configs")["configs"]], ["config/a/"])
 
+    def test_usage(self):
+        self.put_all([b"used/\xff/a/1", b"used/\xff/b"])
+        self.put_all([b"used/\xff/b"])
+        [row] = self.console.post("usage", prefix="used/")["rows"]
+        self.assertEqual((row["prefix"], row["keys"], row["live_bytes"], row["history_bytes"]),
+                         (encoded(b"used/\xff/"), 2, 18, 8))
+        self.assertEqual(len(self.console.post("usage", prefix="used/", depth=2)["rows"]), 2)
+        self.assertEqual(self.console.post("usage", prefix="used/%FF/a")["total"]["keys"], 1)
+        self.console.post("usage", status=400, prefix="", depth=0)
+        self.console.get("usage", status=405, prefix="")
+
     def test_overview(self):
         overview = self.console.get("overview")
         [member] = overview["members"]
@@ -177,6 +189,8 @@ class Logins(unittest.TestCase):
         console.post("key/put", key="app/k", value="", mod_revision=0)
         console.post("key/put", status=403, key="other", value="", mod_revision=0)
         console.get("keys", status=403, prefix="")
+        console.post("usage", status=403, prefix="")
+        self.assertEqual(console.post("usage", prefix="app/")["total"]["keys"], 1)
         self.assertEqual(console.get("overview")["members"][0]["role"], "leader")
         cookie = console.cookie
         console.post("logout")
@@ -190,6 +204,19 @@ class Logins(unittest.TestCase):
         for program in (SERVER, etcd_program()):
             with self.subTest(program), Cluster(program, 1, flags=FAST_HASHES) as cluster:
                 self.check_logins(Console(self, Ctl(cluster)), *cluster)
+
+    def test_one_scan_runs_at_a_time_and_ends_with_the_console(self):
+        with Cluster(SERVER, 1, flags=FAST_HASHES) as cluster, ThreadPoolExecutor() as pool:
+            [member] = cluster
+            member.put("other", "")  # a user who cannot see the last revision waits for the watch's progress report
+            add_user(member, "app", read=prefix("app/"))
+            enable_auth(member)
+            console = Console(self, Ctl(cluster), "--read-only")
+            console.post("login", user="app", password=password("app"))
+            scans = [pool.submit(console.send, "POST", "/api/usage", '{"prefix": "app/"}') for _ in range(2)]
+            self.assertEqual(next(as_completed(scans)).result()[0], 429)
+            console.process.terminate()
+            self.assertEqual(console.process.wait(TIMEOUT), 0)
 
     def test_the_certificate_of_the_console_grants_nothing(self):
         with Cluster(SERVER, 1, flags=FAST_HASHES, tls=True) as cluster:

@@ -252,6 +252,24 @@ class OneMember(ConsoleTest):
         self.confirm("Revoke")
         self.assertNotIn("kvs", member.read(b"paged/\xff &#+%41"))
 
+    def test_usage_is_scanned_on_request(self):
+        for _ in range(3):
+            self.ctl("put", f"usage/{MARKUP}/state", "v" * 2000)
+        scans = []
+        self.page.on("request", lambda request: request.url.endswith("/api/usage") and scans.append(request))
+        self.page.goto("/usage")
+        self.expect_text("Start a scan")
+        self.button("Scan").click()
+        self.button("Scan usage/").click()
+        expect(self.row(f"usage/{MARKUP}/").get_by_role("cell")).to_have_text(
+            [f"usage/{MARKUP}/", "1", "2 KiB", "2", "4 KiB", "Scan"])
+        self.screenshot("usage")
+        self.field("Key prefix").fill("usage/")
+        self.button("2").click()
+        self.button("Scan").click()
+        expect(self.row(f"usage/{MARKUP}/state")).to_be_visible()
+        self.assertEqual(len(scans), 3)
+
     def test_markup_stays_text(self):
         self.ctl("put", f"markup/{MARKUP}\u202e\n", MARKUP)
         self.register("markup", "one", "--ttl", 60, "--meta", f"note={MARKUP}")

@@ -219,6 +219,23 @@ export interface ConfigEdit extends ConfigBase {
 
 type Done = Record<string, never>;
 
+export interface UsageSums {
+  keys: number;
+  live_bytes: number;
+  history_versions: number;
+  history_bytes: number;
+}
+
+export type UsageRow = UsageSums & { prefix: Base64; merged: boolean };
+
+export interface Usage {
+  revision: number;
+  incomplete: string; // if not empty, why the figures are only lower bounds
+  total: UsageSums;
+  rows: UsageRow[]; // largest first
+  omitted_rows: number;
+}
+
 export interface GetRoutes {
   "/api/session": [Done, Session];
   "/api/overview": [Done, { cluster_id: string; members: Member[]; findings: Finding[]; traffic: Traffic }];
@@ -275,6 +292,7 @@ export interface PostRoutes {
   "/api/key/delete": [{ key: EncodedKey; mod_revision: number }, Done];
   "/api/lease/revoke": [{ id: string }, Done];
   // The checks write nothing, and also work in a read-only console.
+  "/api/usage": [{ prefix: EncodedKey; depth: number }, Usage]; // 429 while another scan runs
   "/api/config/check": [
     ConfigEdit,
     { problems: ConfigProblem[]; warnings: ConfigProblem[]; changes: ConfigChange[]; overwritten: string[] },

@@ -13,6 +13,7 @@ import { LocksPage } from "../pages/locks/locks_page";
 import { OverviewPage } from "../pages/overview/overview_page";
 import { ServiceList } from "../pages/services/list";
 import { ServicePage } from "../pages/services/service_page";
+import { UsagePage } from "../pages/usage/usage_page";
 import { rooted, usePath, useQuery } from "../state/location";
 import { loginNeeded, session, startSession } from "../state/session";
 import { useStore } from "../state/store";
@@ -40,6 +41,7 @@ const PAGES: Record<string, ComponentType> = {
   "/keys/history": KeyHistoryPage,
   "/leases": LeaseList,
   "/leases/lease": LeasePage,
+  "/usage": UsagePage,
 };
 
 function NotFound() {

@@ -20,6 +20,7 @@ const SECTIONS: [href: string, label: string, icon: IconName][] = [
   ["/locks", "Locks and elections", "lock"],
   ["/keys", "Keys", "key"],
   ["/leases", "Leases", "clock"],
+  ["/usage", "Usage", "usage"],
 ];
 
 function UnsavedChanges() {

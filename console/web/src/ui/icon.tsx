@@ -7,6 +7,7 @@ const PATHS = {
   lock: "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3",
   key: "M8 11a4.5 4.5 0 1 0 0 9a4.5 4.5 0 0 0 0-9zM11.5 12.5L20 4M16 8l3 3",
   clock: `${CIRCLE}M12 7v5l3 2`,
+  usage: "M4 6h16M4 12h10M4 18h5",
   folder: "M3 5h6l2 3h10v11H3z",
   file: "M6 3h8l4 4v14H6zM14 3v4h4",
   good: "M5 12.5l4.5 4.5L19 7",
