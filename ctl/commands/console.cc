@@ -37,9 +37,9 @@ void run_console(Context& context, const Arguments& arguments) {
   const auto open_overview = [&roster, &traffic](const conclave::ClientOptions& options) {
     return [overview = std::make_shared<Overview>(options, roster, traffic)] { return overview->read(); };
   };
-  const auto scan = [stop, timeout = context.options().call_timeout](const conclave::Client& client,
-                                                                     const std::string& prefix, std::int64_t depth) {
-    return usage_json(scan_usage(client, {.prefix = prefix, .depth = depth, .call_timeout = timeout, .stop = stop}),
+  const auto scan = [stop, options = context.options()](const conclave::Client& client, const std::string& prefix,
+                                                        std::int64_t depth) {
+    return usage_json(scan_usage(client, {.connection = options, .prefix = prefix, .depth = depth, .stop = stop}),
                       kConsoleUsageRowsMax);
   };
   const console::Console running({.listen = listen,

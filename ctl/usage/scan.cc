@@ -5,6 +5,7 @@
 #include "conclave/watch.h"
 #include "ctl/output/text.h"
 #include "ctl/transfer/page_size.h"
+#include "ctl/usage/version_estimate.h"
 
 namespace ctl {
 namespace {
@@ -21,12 +22,18 @@ class UsageScan {
       : client_(client), options_(options), deadline_(deadline), tally_(options.prefix, options.depth) {}
 
   UsageReport run() {
-    UsageReport report{.has_history = options_.history};
+    UsageReport report;
     std::string phase = "the live keys";
     try {
+      const auto safe_history = [this] {
+        return is_replay_safe(options_.connection, next_call_) ? UsageHistory::kExact : UsageHistory::kEstimated;
+      };
+      report.history = options_.history ? *options_.history : safe_history();
+      if (report.history == UsageHistory::kEstimated)
+        estimate_since_ = oldest_revision(client_, options_.prefix + '\0', next_call_);
       read_keys(revision_, &UsageRow::live);
       phase = "the history";
-      if (options_.history) replay_history();
+      if (report.history == UsageHistory::kExact) replay_history();
     } catch (const conclave::Exception& failed) {
       const bool compacted = failed.error().code == conclave::Code::kOutOfRange;
       const bool expired = revision_ != conclave::Revision{} && Clock::now() >= deadline_;
@@ -41,9 +48,9 @@ class UsageScan {
   }
 
  private:
-  conclave::CallOptions call(std::chrono::milliseconds timeout) const {
+  conclave::CallOptions call(std::optional<std::chrono::milliseconds> timeout = std::nullopt) const {
     const auto remaining = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - Clock::now());
-    return {.timeout = std::min(timeout, remaining), .stop = options_.stop};
+    return {.timeout = std::min(timeout.value_or(options_.connection.call_timeout), remaining), .stop = options_.stop};
   }
 
   void count(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount) {
@@ -57,11 +64,11 @@ class UsageScan {
                                                     bool& plain) const {
     range.limit = limit;
     const auto read_plain = [&] {
-      range.call = call(options_.call_timeout);
+      range.call = call();
       return client_.range(range);
     };
     if (plain) return read_plain();
-    auto result = client_.commit(conclave::Txn().then(conclave::op::range(range)), call(options_.call_timeout));
+    auto result = client_.commit(conclave::Txn().then(conclave::op::range(range)), call());
     plain = !result && limit == 1 && result.error().code == conclave::Code::kResourceExhausted;
     if (plain) return read_plain();
     if (!result) return conclave::fail(result.error());
@@ -81,6 +88,10 @@ class UsageScan {
         count(kv, amount);
         last_put_ = std::max(last_put_, kv.mod_revision);
       }
+      if (estimate_since_) {
+        const auto versions = stored_versions(client_, page.kvs, *estimate_since_, next_call_);
+        for (std::size_t i = 0; i < versions.size(); ++i) tally_.add(page.kvs[i], &UsageRow::stored, versions[i]);
+      }
       if (!page.more || page.kvs.empty()) return;
       rest = {
           .key = page.kvs.back().key + '\0', .range_end = conclave::prefix_end(options_.prefix), .revision = revision};
@@ -90,15 +101,14 @@ class UsageScan {
   conclave::Result<conclave::Watch> watch_after(conclave::Revision position, bool deletes) const {
     const conclave::Revision from{number(position) + 1};
     auto watch = conclave::Watch::open(client_, {.key = watched_, .prefix = true, .from = from, .deletes = deletes});
-    const conclave::Status ready = watch ? watch->wait_ready(call(options_.call_timeout)) : conclave::Status();
+    const conclave::Status ready = watch ? watch->wait_ready(call()) : conclave::Status();
     if (!ready) return conclave::fail(ready.error());
     return watch;
   }
 
   bool few_deletes_follow(conclave::Revision position) const {
     const auto keys_at = [&](conclave::Revision at) {
-      return client_.range(
-          {.key = watched_, .prefix = true, .revision = at, .count_only = true, .call = call(options_.call_timeout)});
+      return client_.range({.key = watched_, .prefix = true, .revision = at, .count_only = true, .call = call()});
     };
     const auto before = keys_at(position);
     const auto after = keys_at(revision_);
@@ -145,7 +155,9 @@ class UsageScan {
   const conclave::Client& client_;
   const UsageOptions& options_;
   const Clock::time_point deadline_;
+  const NextCall next_call_ = [this] { return call(); };
   UsageTally tally_;
+  std::optional<conclave::Revision> estimate_since_;
   conclave::Revision revision_{};
   conclave::Revision last_put_{};  // of the keys that read_keys() has seen
   std::string watched_;            // a prefix
@@ -168,7 +180,7 @@ UsageReport scan_usage(const conclave::Client& client, const UsageOptions& optio
 Json usage_json(const UsageReport& report, std::size_t rows_max) {
   const auto with_sums = [&report](const UsageRow& row, Json fields) {
     fields.update({{"keys", row.live.count}, {"live_bytes", row.live.bytes}});
-    if (report.has_history)
+    if (report.history != UsageHistory::kNone)
       fields.update({{"history_versions", row.history_versions()}, {"history_bytes", row.history_bytes()}});
     return fields;
   };
@@ -180,6 +192,7 @@ Json usage_json(const UsageReport& report, std::size_t rows_max) {
   }
   return {{"revision", number(report.revision)},
           {"incomplete", report.incomplete},
+          {"history_estimated", report.history == UsageHistory::kEstimated},
           {"total", with_sums(report.total, Json::object())},
           {"rows", rows},
           {"omitted_rows", report.rows.size() - rows.size()}};

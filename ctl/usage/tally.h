@@ -34,8 +34,9 @@ class UsageTally {
  public:
   UsageTally(std::string prefix, std::int64_t depth) : prefix_(std::move(prefix)), depth_(depth) {}
 
-  void add(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount);  // the key must begin with the prefix
-  std::vector<UsageRow> finish();                                         // largest first
+  // The key must begin with the prefix.
+  void add(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount, std::int64_t times = 1);
+  std::vector<UsageRow> finish();  // largest first
 
  private:
   using Rows = std::map<std::string, UsageRow, std::less<>>;  // by prefix, which finish() copies into the row

@@ -10,7 +10,7 @@ import unittest
 from accounts import FAST_HASHES, add_user, call, enable_auth, password, prefix
 from cluster import Cluster, eventually
 from ctl_harness import SERVER, TIMEOUT, Ctl, etcd_program
-from member_states import QUOTA_FLAGS, alarms
+from member_states import QUOTA_FLAGS, alarms, metric
 from server import b64
 
 SUMS = ("keys", "live_bytes", "history_versions", "history_bytes")
@@ -23,6 +23,7 @@ def rows(report):
 
 class UsageTest(unittest.TestCase):
     program = SERVER
+    options = ()
 
     def start(self, *flags):
         [self.member] = self.enterContext(Cluster(self.program, 1, flags=["--max-txn-ops=1000", *FAST_HASHES, *flags]))
@@ -48,13 +49,13 @@ class UsageTest(unittest.TestCase):
         self.addCleanup(done.set)
 
     def usage(self, *arguments):
-        return rows(self.ctl.json("usage", "--limit=0", *arguments))
+        return rows(self.ctl.json("usage", "--limit=0", *self.options, *arguments))
 
 
 class Sums(UsageTest):
     def test_sums_equal_a_model_before_and_after_compactions(self):
         self.start()
-        self.assertEqual(self.ctl("usage"), "total, 0, 0 B, 0, 0 B\n")
+        self.assertEqual(self.ctl("usage", *self.options), "total, 0, 0 B, 0, 0 B\n")
         chance = random.Random(5)
         groups = {b"a/x/1": b"a/x/", b"a/x/2": b"a/x/", b"a/y": b"a/y", b"/r/p/1": b"/r/p/", b"\xff\0": b"\xff\0"}
         live, old = {}, []  # old: (key, bytes, the revision that replaced it)
@@ -94,14 +95,31 @@ class Sums(UsageTest):
         first = self.put_all(["busy/k"], "1234")
         self.repeat(lambda: self.put_all(["busy/k"], "1234"))
         for _ in range(3):
-            report = self.ctl.json("usage")
+            report = self.ctl.json("usage", *self.options)
             versions = report["revision"] - first
             self.assertEqual(rows(report), {b"busy/": (1, 10, versions, 10 * versions)})
 
 
 class EtcdSums(Sums):
+    options = ("--exact",)
+
     def setUp(self):
         self.program = etcd_program()
+
+    def test_history_is_estimated_without_a_watch_by_default(self):
+        self.start()
+        for _ in range(5):
+            revision = self.put_all(["old/k", "hot/k"], "12345")
+        self.ctl("compaction", revision)
+        for _ in range(3):
+            self.put_all(["hot/k", "new/k", "gone/k"], "12345")
+        self.ctl("del", "gone/k")
+        done = self.ctl.run("usage", "-w", "json")
+        self.assertIn("estimate without deleted keys", done.stderr)
+        self.assertTrue(json.loads(done.stdout)["history_estimated"])
+        self.assertEqual(rows(json.loads(done.stdout)),
+                         {b"hot/": (1, 10, 3, 30), b"new/": (1, 10, 2, 20), b"old/": (1, 10, 0, 0)})
+        self.assertEqual(metric(self.member, "etcd_debugging_mvcc_events_total"), 0)
 
 
 class Output(UsageTest):
@@ -116,6 +134,7 @@ class Output(UsageTest):
         self.assertNotIn("history_bytes", self.ctl.json("usage", "--live-only")["total"])
         self.assertRegex(self.ctl("usage", "-w", "table"), "PREFIX .* KEYS .* LIVE .* OLD VERSIONS .* HISTORY")
         self.assertEqual(self.ctl.json("usage", "--limit=1")["omitted_rows"], 2)
+        self.assertIn("--exact", self.ctl.fails(128, "usage", "--exact", "--live-only"))
         for option in ("--depth=0", "--depth=x", "--limit=-1", "--time-limit=0s", "--time-limit=25h"):
             self.assertIn(option.partition("=")[0], self.ctl.fails(128, "usage", option))
 

@@ -231,6 +231,7 @@ export type UsageRow = UsageSums & { prefix: Base64; merged: boolean };
 export interface Usage {
   revision: number;
   incomplete: string; // if not empty, why the figures are only lower bounds
+  history_estimated: boolean;
   total: UsageSums;
   rows: UsageRow[]; // largest first
   omitted_rows: number;

@@ -38,6 +38,7 @@ function Report({ prefix, usage, onScan }: { prefix: EncodedKey; usage: Usage; o
       <p>
         {prefix ? <KeyName value={prefix} /> : "All keys"} at revision {usage.revision}: {plural(total.keys, "key")},{" "}
         {formatBytes(total.live_bytes)} live and {formatBytes(total.history_bytes)} of history.
+        {usage.history_estimated && " The history is an estimate without deleted keys."}
         {omitted > 0 && ` The table omits ${plural(omitted, "smaller row")}.`}
       </p>
       {rows.length > 0 && (
