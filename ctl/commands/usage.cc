@@ -44,8 +44,7 @@ std::string usage_advice(const UsageReport& report) {
     return "Stop the application that rewrites these keys. To discard all history, run: conclavectl compaction " +
            std::to_string(number(report.revision));
   }
-  if (report.history ==
-      UsageHistory::kEstimated) {  // deleted keys may be the cause, so no prefix is proposed for deletion
+  if (!report.has_history) {  // it may be the cause, so no prefix is proposed for deletion
     return "Delete unneeded keys, if any. Then run conclavectl compaction with the revision from conclavectl endpoint "
            "status -w json.";
   }
@@ -67,7 +66,7 @@ void print_usage_table(const Context& context, const UsageReport& report, std::s
                           std::to_string(row.history_versions()), human_bytes(row.history_bytes())});
     table.rows.back().resize(table.header.size());
   };
-  if (report.history == UsageHistory::kNone) table.header.resize(3);
+  if (!report.has_history) table.header.resize(3);
   UsageRow others;
   for (const UsageRow& row : report.rows) table.rows.size() < rows_max ? add(usage_label(row), row) : others.add(row);
   if (report.rows.size() > rows_max) add(std::to_string(report.rows.size() - rows_max) + " more", others);
@@ -76,21 +75,19 @@ void print_usage_table(const Context& context, const UsageReport& report, std::s
 }
 
 void run_usage(Context& context, const Arguments& arguments) {
-  arguments.forbid_together("live-only", "exact");
   if (arguments.integer("depth") < 1) throw Failure(Exit::kBadArguments, "--depth must be at least 1");
   const std::chrono::milliseconds time_limit = arguments.duration("time-limit");
   if (time_limit.count() <= 0 || time_limit > kUsageTimeLimitMax)
     throw Failure(Exit::kBadArguments, "--time-limit must be from 1ms to 24h");
   const std::size_t rows_max = arguments.integer("limit") == 0 ? kAnyNumber : arguments.integer("limit");
   Progress progress("Reading", "versions");
-  UsageOptions options{.connection = context.options(),
-                       .prefix = arguments.positional.empty() ? "" : arguments.positional[0],
-                       .depth = arguments.integer("depth"),
-                       .time_limit = time_limit,
-                       .stop = context.stop(),
-                       .on_progress = [&progress](std::uint64_t read) { progress.update(read, 0); }};
-  if (arguments.flag("live-only")) options.history = UsageHistory::kNone;
-  if (arguments.flag("exact")) options.history = UsageHistory::kExact;
+  const UsageOptions options{.connection = context.options(),
+                             .prefix = arguments.positional.empty() ? "" : arguments.positional[0],
+                             .depth = arguments.integer("depth"),
+                             .history = !arguments.flag("live-only"),
+                             .time_limit = time_limit,
+                             .stop = context.stop(),
+                             .on_progress = [&progress](std::uint64_t read) { progress.update(read, 0); }};
   UsageReport report;
   try {
     report = scan_usage(context.client(), options);
@@ -101,10 +98,8 @@ void run_usage(Context& context, const Arguments& arguments) {
   progress.clear();
   context.json() ? print_json(usage_json(report, rows_max)) : print_usage_table(context, report, rows_max);
   flush_output();
-  if (report.history == UsageHistory::kEstimated)
-    warn(
-        "the history is an estimate without deleted keys, because the server was not identified as Conclave; see "
-        "--exact");
+  if (options.history && !report.has_history)
+    warn("the history was not read, because /metrics does not identify the server as Conclave");
   if (report.incomplete.empty()) return;
   throw Failure(Exit::kError, "the figures are lower bounds: " + report.incomplete +
                                   "; pass a longer PREFIX, --live-only or a higher --time-limit");
@@ -122,7 +117,6 @@ std::vector<Command> usage_commands() {
        .example = "conclavectl usage\nconclavectl usage app/ --depth 2 -w json",
        .options =
            {{.name = "depth", .value = "COUNT", .help = "Group by this many segments between slashes", .fallback = "1"},
-            {.name = "exact", .help = "Replay the history on etcd too, which can need ten times its size in memory"},
             {.name = "limit", .value = "COUNT", .help = "Show this many rows; 0 is all", .fallback = "20"},
             {.name = "live-only", .help = "Do not read the history"},
             {.name = "time-limit", .value = "DURATION", .help = "End the scan after this time", .fallback = "10m"}},
@@ -141,8 +135,7 @@ std::optional<Finding> check_usage(Context& context, const Survey& survey) {
     UsageReport report = scan_usage(context.client(), {.connection = context.options()});
     const std::string history = largest_prefixes(report, &UsageRow::history_bytes);
     const std::string live = largest_prefixes(report, [](const UsageRow& row) { return row.live.bytes; });
-    std::string message = "live data: " + live + "; history: " + history;
-    if (report.history == UsageHistory::kEstimated) message += "; the history is an estimate without deleted keys";
+    std::string message = "live data: " + live + "; history: " + (report.has_history ? history : "not read");
     if (!context.options().key_prefix.empty()) message += "; only the keys below --key-prefix were read";
     if (!report.incomplete.empty()) message += "; these figures are partial: " + report.incomplete;
     return Finding{Severity::kWarning, message, usage_advice(report)};

@@ -1,18 +1,18 @@
 // The store holds the keys of the compacted revision and every later put. Whatever of that is not live is history.
 #include "ctl/usage/scan.h"
 
+#include "conclave/maintenance.h"
 #include "conclave/text.h"
 #include "conclave/watch.h"
+#include "ctl/doctor/metrics_page.h"
 #include "ctl/output/text.h"
 #include "ctl/transfer/page_size.h"
-#include "ctl/usage/version_estimate.h"
 
 namespace ctl {
 namespace {
 
 constexpr int kScanAttemptsMax = 3;
-constexpr std::chrono::milliseconds kReplaySilence{500};
-constexpr std::int64_t kReplayedDeletesMax = 10'000;
+constexpr std::chrono::milliseconds kReplaySilence{200};
 
 class UsageScan {
  public:
@@ -25,15 +25,10 @@ class UsageScan {
     UsageReport report;
     std::string phase = "the live keys";
     try {
-      const auto safe_history = [this] {
-        return is_replay_safe(options_.connection, next_call_) ? UsageHistory::kExact : UsageHistory::kEstimated;
-      };
-      report.history = options_.history ? *options_.history : safe_history();
-      if (report.history == UsageHistory::kEstimated)
-        estimate_since_ = oldest_revision(client_, options_.prefix + '\0', next_call_);
+      report.has_history = options_.history && is_replay_safe();
       read_keys(revision_, &UsageRow::live);
       phase = "the history";
-      if (report.history == UsageHistory::kExact) replay_history();
+      if (report.has_history) replay_history();
     } catch (const conclave::Exception& failed) {
       const bool compacted = failed.error().code == conclave::Code::kOutOfRange;
       const bool expired = revision_ != conclave::Revision{} && Clock::now() >= deadline_;
@@ -53,8 +48,17 @@ class UsageScan {
     return {.timeout = std::min(timeout.value_or(options_.connection.call_timeout), remaining), .stop = options_.stop};
   }
 
+  // etcd loads its whole history into memory for a watch that starts in the past.
+  bool is_replay_safe() const {
+    for (const std::string& endpoint : options_.connection.endpoints) {
+      const auto page = conclave::Maintenance::open(options_.connection, endpoint).or_throw().fetch("/metrics", call());
+      if (page) return MetricsPage(page->body).is_from_conclave();
+    }
+    return false;
+  }
+
   void count(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount) {
-    if (kv.key.starts_with(options_.prefix)) tally_.add(kv, amount);
+    tally_.add(kv, amount);
     if (++versions_read_ % 64 == 0 && options_.on_progress) options_.on_progress(versions_read_);
   }
 
@@ -84,60 +88,24 @@ class UsageScan {
     for (PageSize size;;) {
       const auto page = size.read_page([&](std::int64_t limit) { return read_page(rest, limit, plain); }).or_throw();
       if (revision == conclave::Revision{}) revision = page.revision;
-      for (const conclave::KeyValue& kv : page.kvs) {
-        count(kv, amount);
-        last_put_ = std::max(last_put_, kv.mod_revision);
-      }
-      if (estimate_since_) {
-        const auto versions = stored_versions(client_, page.kvs, *estimate_since_, next_call_);
-        for (std::size_t i = 0; i < versions.size(); ++i) tally_.add(page.kvs[i], &UsageRow::stored, versions[i]);
-      }
+      for (const conclave::KeyValue& kv : page.kvs) count(kv, amount);
       if (!page.more || page.kvs.empty()) return;
       rest = {
           .key = page.kvs.back().key + '\0', .range_end = conclave::prefix_end(options_.prefix), .revision = revision};
     }
   }
 
-  conclave::Result<conclave::Watch> watch_after(conclave::Revision position, bool deletes) const {
-    const conclave::Revision from{number(position) + 1};
-    auto watch = conclave::Watch::open(client_, {.key = watched_, .prefix = true, .from = from, .deletes = deletes});
-    const conclave::Status ready = watch ? watch->wait_ready(call()) : conclave::Status();
-    if (!ready) return conclave::fail(ready.error());
-    return watch;
-  }
-
-  bool few_deletes_follow(conclave::Revision position) const {
-    const auto keys_at = [&](conclave::Revision at) {
-      return client_.range({.key = watched_, .prefix = true, .revision = at, .count_only = true, .call = call()});
-    };
-    const auto before = keys_at(position);
-    const auto after = keys_at(revision_);
-    return before && after && before->count >= after->count && before->count - after->count <= kReplayedDeletesMax;
-  }
-
-  // The replay ends at the first event that reaches the scan's revision, or else at the watch's next progress report.
-  // To get such an event, it watches all keys if the user may. It includes deletes only at the end and if they are few,
-  // because the client holds all events of one revision in memory.
+  // Deletes are left out, because the client holds all events of one revision in memory.
   void replay_history() {
     conclave::Revision position{1};  // an empty store's revision
-    conclave::Revision probed{};
-    bool deletes = false;
-    if (last_put_ == revision_) watched_ = options_.prefix;
-    auto opened = watch_after(position, deletes);
-    if (!opened && opened.error().code == conclave::Code::kPermissionDenied) {
-      watched_ = options_.prefix;
-      opened = watch_after(position, deletes);
-    }
-    conclave::Watch watch = std::move(opened).or_throw();
-    while (position < revision_) {
+    const conclave::WatchOptions puts{
+        .key = options_.prefix, .prefix = true, .from = conclave::Revision{2}, .deletes = false};
+    conclave::Watch watch = conclave::Watch::open(client_, puts).or_throw();
+    while (position < revision_ && watch.synced() < revision_) {
       if (Clock::now() >= deadline_) throw conclave::Exception({.code = conclave::Code::kDeadlineExceeded});
       auto next = watch.next(call(kReplaySilence));
       if (!next && next.error().code == conclave::Code::kDeadlineExceeded) {
-        if (position < last_put_) continue;  // also because etcd before 3.5.8 reports progress too early
-        if (watch.synced() >= revision_) return;
-        if (deletes || std::exchange(probed, position) == position) continue;
-        deletes = few_deletes_follow(position);
-        if (deletes) watch = watch_after(position, deletes).or_throw();
+        watch.request_progress();
         continue;
       }
       const conclave::WatchBatch batch = std::move(next).or_throw();
@@ -146,21 +114,15 @@ class UsageScan {
       position = batch.revision;
       if (position > revision_) return;
       if (batch.gap && position < revision_) read_keys(position, &UsageRow::stored);  // the compacted revision
-      for (const conclave::Event& event : batch.events) {
-        if (event.type == conclave::EventType::kPut) count(event.kv, &UsageRow::stored);
-      }
+      for (const conclave::Event& event : batch.events) count(event.kv, &UsageRow::stored);
     }
   }
 
   const conclave::Client& client_;
   const UsageOptions& options_;
   const Clock::time_point deadline_;
-  const NextCall next_call_ = [this] { return call(); };
   UsageTally tally_;
-  std::optional<conclave::Revision> estimate_since_;
   conclave::Revision revision_{};
-  conclave::Revision last_put_{};  // of the keys that read_keys() has seen
-  std::string watched_;            // a prefix
   std::uint64_t versions_read_ = 0;
 };
 
@@ -180,7 +142,7 @@ UsageReport scan_usage(const conclave::Client& client, const UsageOptions& optio
 Json usage_json(const UsageReport& report, std::size_t rows_max) {
   const auto with_sums = [&report](const UsageRow& row, Json fields) {
     fields.update({{"keys", row.live.count}, {"live_bytes", row.live.bytes}});
-    if (report.history != UsageHistory::kNone)
+    if (report.has_history)
       fields.update({{"history_versions", row.history_versions()}, {"history_bytes", row.history_bytes()}});
     return fields;
   };
@@ -192,7 +154,7 @@ Json usage_json(const UsageReport& report, std::size_t rows_max) {
   }
   return {{"revision", number(report.revision)},
           {"incomplete", report.incomplete},
-          {"history_estimated", report.history == UsageHistory::kEstimated},
+          {"has_history", report.has_history},
           {"total", with_sums(report.total, Json::object())},
           {"rows", rows},
           {"omitted_rows", report.rows.size() - rows.size()}};

@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <functional>
-#include <optional>
 #include <stop_token>
 
 #include "conclave/client.h"
@@ -12,25 +11,19 @@
 
 namespace ctl {
 
-enum class UsageHistory : std::uint8_t {
-  kNone,
-  kExact,      // from a replay
-  kEstimated,  // see version_estimate.h
-};
-
 struct UsageOptions {
   conclave::ClientOptions connection = {};  // the endpoints, TLS settings and timeout of the client
   std::string prefix = {};
   std::int64_t depth = 1;
-  std::optional<UsageHistory> history = std::nullopt;               // unset: exact if that is safe for the server
-  std::chrono::milliseconds time_limit = std::chrono::seconds(20);  // a watch may take 15 s to report its progress
+  bool history = true;  // it is read only if the server's metrics identify it as Conclave
+  std::chrono::milliseconds time_limit = std::chrono::seconds(20);  // through a proxy, progress reports take 15 s
   std::stop_token stop = {};
   std::function<void(std::uint64_t versions_read)> on_progress = nullptr;
 };
 
 struct UsageReport {
   conclave::Revision revision{};
-  UsageHistory history = UsageHistory::kNone;
+  bool has_history = false;
   std::vector<UsageRow> rows = {};  // largest first
   UsageRow total = {};
   std::string incomplete = {};  // if not empty, why the figures are only lower bounds

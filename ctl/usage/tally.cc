@@ -17,13 +17,13 @@ void UsageRow::add(const UsageRow& other) {
   stored = {stored.count + other.stored.count, stored.bytes + other.stored.bytes};
 }
 
-void UsageTally::add(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount, std::int64_t times) {
+void UsageTally::add(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount) {
   std::size_t end = prefix_.size();  // the searches start after it, so that a leading slash is not a segment
   for (std::int64_t level = 0; level < depth_ && end < kv.key.size(); ++level)
     end = std::min(kv.key.find('/', end + 1), kv.key.size());
   const std::string_view name = std::string_view(kv.key).substr(0, end + 1);
   UsageRow one;
-  one.*amount = {times, times * (std::ssize(kv.key) + std::ssize(kv.value))};
+  one.*amount = {1, std::ssize(kv.key) + std::ssize(kv.value)};
   if (name.size() > prefix_.size() + kRowNameBytesMax) return merged_row(name).add(one);
   if (const auto row = named_.find(name); row != named_.end()) return row->second.add(one);
   if (named_.size() == kNamedRowsMax) {

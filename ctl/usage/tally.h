@@ -35,7 +35,7 @@ class UsageTally {
   UsageTally(std::string prefix, std::int64_t depth) : prefix_(std::move(prefix)), depth_(depth) {}
 
   // The key must begin with the prefix.
-  void add(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount, std::int64_t times = 1);
+  void add(const conclave::KeyValue& kv, UsageAmount UsageRow::*amount);
   std::vector<UsageRow> finish();  // largest first
 
  private:

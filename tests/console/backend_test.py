@@ -19,6 +19,8 @@ def encoded(value):
 
 
 class Routes(ClusterTest):
+    on_conclave = True
+
     def setUp(self):
         self.console = Console(self, self.ctl)
 
@@ -107,8 +109,8 @@ class Routes(ClusterTest):
         self.put_all([b"used/\xff/a/1", b"used/\xff/b"])
         self.put_all([b"used/\xff/b"])
         [row] = self.console.post("usage", prefix="used/")["rows"]
-        self.assertEqual((row["prefix"], row["keys"], row["live_bytes"], row["history_bytes"]),
-                         (encoded(b"used/\xff/"), 2, 18, 8))
+        self.assertEqual((row["prefix"], row["keys"], row["live_bytes"], row.get("history_bytes")),
+                         (encoded(b"used/\xff/"), 2, 18, 8 if self.on_conclave else None))
         self.assertEqual(len(self.console.post("usage", prefix="used/", depth=2)["rows"]), 2)
         self.assertEqual(self.console.post("usage", prefix="used/%FF/a")["total"]["keys"], 1)
         self.console.post("usage", status=400, prefix="", depth=0)
@@ -120,9 +122,12 @@ class Routes(ClusterTest):
         self.assertEqual((member["role"], member["status"]["quota_bytes"]), ("leader", 2 << 30))
         self.assertEqual([finding["check"] for finding in overview["findings"]],
                          [finding["check"] for finding in self.ctl.json("doctor")])
+        self.assertEqual([client["address"] for client in overview["clients"]], ["127.0.0.1"] if self.on_conclave else [])
 
 
 class EtcdRoutes(Routes):
+    on_conclave = False
+
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(etcd_program(), 1))

@@ -33,6 +33,8 @@ class ThreeMembers(ConsoleTest):
         expect(self.row("leader")).to_have_count(1)
         expect(self.row("follower")).to_have_count(2)
         expect(self.page.get_by_role("img", name="Request rate over time")).to_be_visible()
+        clients = self.page.get_by_role("table", name="Heaviest clients")
+        expect(clients.get_by_role("row").filter(has_text="127.0.0.1")).to_contain_text("m0, m1, m2")
 
     def test_instances_are_steered_and_a_killed_one_disappears(self):
         self.register("orders", "orders-1", "--ttl", 60, "--zone", "eu-1")

@@ -1,6 +1,8 @@
 """conclavectl usage, and doctor's finding for a full quota, against Conclave and etcd."""
 import base64
 import collections
+import contextlib
+import http.server
 import json
 import random
 import shlex
@@ -21,9 +23,25 @@ def rows(report):
             for row in report["rows"]}
 
 
+class WithoutWatches(http.server.BaseHTTPRequestHandler):
+    """Forwards requests to `server.member`, except that watches are unavailable."""
+
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.path == "/v3/watch":
+            return self.send_error(503)
+        with contextlib.closing(self.server.member.connect(TIMEOUT)) as member:
+            member.request(self.command, self.path, body)
+            response = member.getresponse()
+            self.send_response(response.status)
+            self.end_headers()
+            self.wfile.write(response.read())
+
+    do_GET = do_POST
+
+
 class UsageTest(unittest.TestCase):
     program = SERVER
-    options = ()
 
     def start(self, *flags):
         [self.member] = self.enterContext(Cluster(self.program, 1, flags=["--max-txn-ops=1000", *FAST_HASHES, *flags]))
@@ -49,13 +67,13 @@ class UsageTest(unittest.TestCase):
         self.addCleanup(done.set)
 
     def usage(self, *arguments):
-        return rows(self.ctl.json("usage", "--limit=0", *self.options, *arguments))
+        return rows(self.ctl.json("usage", "--limit=0", *arguments))
 
 
 class Sums(UsageTest):
     def test_sums_equal_a_model_before_and_after_compactions(self):
         self.start()
-        self.assertEqual(self.ctl("usage", *self.options), "total, 0, 0 B, 0, 0 B\n")
+        self.assertEqual(self.ctl("usage"), "total, 0, 0 B, 0, 0 B\n")
         chance = random.Random(5)
         groups = {b"a/x/1": b"a/x/", b"a/x/2": b"a/x/", b"a/y": b"a/y", b"/r/p/1": b"/r/p/", b"\xff\0": b"\xff\0"}
         live, old = {}, []  # old: (key, bytes, the revision that replaced it)
@@ -95,30 +113,20 @@ class Sums(UsageTest):
         first = self.put_all(["busy/k"], "1234")
         self.repeat(lambda: self.put_all(["busy/k"], "1234"))
         for _ in range(3):
-            report = self.ctl.json("usage", *self.options)
+            report = self.ctl.json("usage")
             versions = report["revision"] - first
             self.assertEqual(rows(report), {b"busy/": (1, 10, versions, 10 * versions)})
 
 
-class EtcdSums(Sums):
-    options = ("--exact",)
-
-    def setUp(self):
+class Etcd(UsageTest):
+    def test_only_live_data_is_read(self):
         self.program = etcd_program()
-
-    def test_history_is_estimated_without_a_watch_by_default(self):
         self.start()
-        for _ in range(5):
-            revision = self.put_all(["old/k", "hot/k"], "12345")
-        self.ctl("compaction", revision)
         for _ in range(3):
-            self.put_all(["hot/k", "new/k", "gone/k"], "12345")
-        self.ctl("del", "gone/k")
-        done = self.ctl.run("usage", "-w", "json")
-        self.assertIn("estimate without deleted keys", done.stderr)
-        self.assertTrue(json.loads(done.stdout)["history_estimated"])
-        self.assertEqual(rows(json.loads(done.stdout)),
-                         {b"hot/": (1, 10, 3, 30), b"new/": (1, 10, 2, 20), b"old/": (1, 10, 0, 0)})
+            self.put_all(["hot/k"], "12345")
+        done = self.ctl.run("usage")
+        self.assertIn("the history was not read", done.stderr)
+        self.assertEqual(done.stdout, '"hot/", 1, 10 B\ntotal, 1, 10 B\n')
         self.assertEqual(metric(self.member, "etcd_debugging_mvcc_events_total"), 0)
 
 
@@ -134,7 +142,6 @@ class Output(UsageTest):
         self.assertNotIn("history_bytes", self.ctl.json("usage", "--live-only")["total"])
         self.assertRegex(self.ctl("usage", "-w", "table"), "PREFIX .* KEYS .* LIVE .* OLD VERSIONS .* HISTORY")
         self.assertEqual(self.ctl.json("usage", "--limit=1")["omitted_rows"], 2)
-        self.assertIn("--exact", self.ctl.fails(128, "usage", "--exact", "--live-only"))
         for option in ("--depth=0", "--depth=x", "--limit=-1", "--time-limit=0s", "--time-limit=25h"):
             self.assertIn(option.partition("=")[0], self.ctl.fails(128, "usage", option))
 
@@ -180,16 +187,16 @@ class Bounds(UsageTest):
     def test_a_scan_that_cannot_finish_returns_lower_bounds(self):
         self.start()
         self.put_all(["app/k", "app/k2"])
-        self.put_all(["other"])
-        add_user(self.member, "app", read=prefix("app/"))
-        enable_auth(self.member)
-        # This user sees no event of the last revision, and the first progress report is due only after 15 s.
-        done = self.ctl.run("usage", "app/", "--time-limit=3s", f"--user=app:{password('app')}", code=1)
+        proxy = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), WithoutWatches))
+        proxy.member = self.member
+        threading.Thread(target=proxy.serve_forever).start()
+        self.addCleanup(proxy.shutdown)
+        done = Ctl().run("usage", "app/", "--time-limit=3s", f"--endpoints=127.0.0.1:{proxy.server_port}", code=1)
         self.assertIn("lower bounds: the time limit ended the scan", done.stderr)
         self.assertIn("total, 2, 11 B", done.stdout)
 
     def test_a_user_who_may_read_one_prefix(self):
-        self.start("--watch-progress-notify-interval=100ms")
+        self.start()
         for key in ("app/k", "app/k", "secret/k"):
             self.put_all([key], "12345")
         add_user(self.member, "app", read=prefix("app/"))
@@ -235,7 +242,7 @@ class FullQuota(UsageTest):
     def test_etcd(self):
         self.program = etcd_program()
         self.fill(lambda _: "state/blob")
-        self.assertRegex(self.finding()["finding"], r'; history: .* \("state/" ')
+        self.assertRegex(self.finding()["finding"], r'^live data: .* \("state/" .*; history: not read$')
 
     def test_doctor_without_permission_to_read_all_keys(self):
         self.fill(lambda number: f"secret/{number}")

@@ -235,8 +235,8 @@ type Done = Record<string, never>;
 export interface UsageSums {
   keys: number;
   live_bytes: number;
-  history_versions: number;
-  history_bytes: number;
+  history_versions?: number;
+  history_bytes?: number;
 }
 
 export type UsageRow = UsageSums & { prefix: Base64; merged: boolean };
@@ -244,7 +244,7 @@ export type UsageRow = UsageSums & { prefix: Base64; merged: boolean };
 export interface Usage {
   revision: number;
   incomplete: string; // if not empty, why the figures are only lower bounds
-  history_estimated: boolean;
+  has_history: boolean; // false on etcd
   total: UsageSums;
   rows: UsageRow[]; // largest first
   omitted_rows: number;
