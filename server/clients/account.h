@@ -65,6 +65,7 @@ struct Account {
   const std::shared_ptr<Account> anonymous;  // the account of this address without a user; null in that account
 
   std::atomic<int64_t> address_connections{0};    // of all users; counted only in the account without a user
+  std::atomic<int64_t> evictions_due{0};          // likewise: idle connections that are to make room for new ones
   std::atomic<int64_t> connections{0};            // whose latest call came from this user
   std::array<std::atomic<int64_t>, 2> streams{};  // by StreamKind
   std::atomic<int64_t> watches{0};

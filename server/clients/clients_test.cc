@@ -60,14 +60,14 @@ class ClientsTest : public testing::Test {
   }
 
   ManualClock clock;
-  double quota_share = 0;
+  int64_t used_bytes = 0;
   Ledger ledger{730};
-  Monitor monitor{ledger, clock, [this] { return quota_share; }};
+  Monitor monitor{ledger, clock, 50'000'000, [this] { return used_bytes; }};
 };
 
 TEST_F(ClientsTest, OneAddressGetsNearlyAllConnectionsAndOthersTheRest) {
   const Meters leaked = leak_connections("10.0.0.7:1234");
-  EXPECT_EQ(std::ranges::count(leaked, false, &Meter::over_share), 688);
+  EXPECT_EQ(std::ranges::count(leaked, false, &Meter::over_share), 685);
   EXPECT_EQ(leaked.size(), 708U);
   const auto other = ledger.connect("[::1]:80");
   ASSERT_NE(other, nullptr);
@@ -76,9 +76,23 @@ TEST_F(ClientsTest, OneAddressGetsNearlyAllConnectionsAndOthersTheRest) {
   for (size_t i = 1; i < 500; ++i) leaked[i]->count("leak", {});
   EXPECT_THAT(warnings(), ElementsAre("leak@10.0.0.7: holds 708 of the member's 730 connections: "));
   EXPECT_EQ(listed("", "[::1]").connections(), 1);
-  for (const auto& meter : leaked) meter->close();
+  EXPECT_TRUE(leaked.back()->must_close());
+  for (size_t i = 0; i + 1 < leaked.size(); ++i) leaked[i]->close();
+  EXPECT_FALSE(leaked.back()->must_close());
+  leaked.back()->close();
   EXPECT_THAT(warnings(), IsEmpty());
   EXPECT_EQ(ledger.connections().used(), 1);
+}
+
+TEST_F(ClientsTest, ReplicasThatLeakTogetherLeaveTheReserveToOthers) {
+  Meters meters;
+  for (int i = 0; i < 1000; ++i) meters.push_back(ledger.connect("replica" + std::to_string(i % 4)));
+  std::erase(meters, nullptr);
+  for (const auto& meter : meters) {
+    if (meter->over_share()) meter->close();
+  }
+  const Meters bystander = leak_connections("bystander");
+  EXPECT_EQ(std::ranges::count(bystander, false, &Meter::over_share), 34);  // all but the last 1/64 of the limit
 }
 
 TEST_F(ClientsTest, ManySmallHoldersCanUseTheWholeLimit) {
@@ -96,18 +110,18 @@ TEST_F(ClientsTest, ASeriesOfLeaksLeavesStreamsForANewClient) {
 TEST_F(ClientsTest, LeakedStreamsSpareKeepalivesOtherUsersAndOtherConnections) {
   const auto meter = ledger.connect("10.0.0.7:1");
   const Slots leaked = leak_streams(meter, "app");
-  EXPECT_EQ(leaked.size(), 61'681U);
+  EXPECT_EQ(leaked.size(), 61'440U);
   EXPECT_NE(StreamSlot::take(meter, "app", kKeepaliveStream), nullptr);
   EXPECT_NE(StreamSlot::take(meter, "other", kOrdinaryStream), nullptr);
   EXPECT_EQ(leak_streams(ledger.connect("10.0.0.7:2"), "app").size(), 16U);
   leaked.front()->set_watches(1, "jobs/1");
-  EXPECT_THAT(warnings(), ElementsAre("app@10.0.0.7: holds 61681 of the member's 65536 streams: jobs/1"));
+  EXPECT_THAT(warnings(), ElementsAre("app@10.0.0.7: holds 61440 of the member's 65536 streams: jobs/1"));
 }
 
 TEST_F(ClientsTest, LeakedKeepalivesSpareThoseOfOthers) {
   const Slots leaked = leak_streams(ledger.connect("10.0.0.7:1"), "app", kKeepaliveStream);
   EXPECT_NE(StreamSlot::take(ledger.connect("10.0.0.8:1"), "app", kKeepaliveStream), nullptr);
-  EXPECT_THAT(warnings(), ElementsAre("app@10.0.0.7: holds 61681 of the member's 65536 keepalive streams: "));
+  EXPECT_THAT(warnings(), ElementsAre("app@10.0.0.7: holds 61440 of the member's 65536 keepalive streams: "));
 }
 
 TEST_F(ClientsTest, AStreamMovesToTheUserWhoIsRecognizedLater) {
@@ -151,8 +165,11 @@ TEST_F(ClientsTest, ANearlyFullQuotaNamesTheLargestWriterOfTheLastHour) {
   pass(600s);
   meter->count("other", {"small", 10});
   EXPECT_THAT(warnings(), IsEmpty());
-  quota_share = 0.81;
+  used_bytes = 41'000'000;
   EXPECT_THAT(warnings(), ElementsAre(testing::MatchesRegex("app@10.0.0.7: sent 1000020 bytes .*: events/1")));
+  pass(3600s);
+  meter->count("other", {"small", 10});
+  EXPECT_THAT(warnings(), IsEmpty());  // too little to be the cause
 }
 
 TEST_F(ClientsTest, ShortConnectionsFromManyAddressesKeepTheTableAndTheListBounded) {

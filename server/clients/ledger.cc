@@ -14,6 +14,8 @@ constexpr int64_t kWrittenBytesPerSample = 16'381;
 std::shared_ptr<Meter> Ledger::connect(std::string_view address) {
   std::shared_ptr<Account> anonymous = account(std::string(address.substr(0, address.rfind(':'))), {}, nullptr);
   const Pool::Grant grant = connections_.take(anonymous->address_connections.load(), /*light_use=*/true);
+  // Leaked connections are mostly idle. Closing them keeps other programs at their address connected.
+  if (grant != Pool::Grant::kGranted && anonymous->evictions_due < connections_.limit() / 8) ++anonymous->evictions_due;
   if (grant == Pool::Grant::kRefused) return nullptr;
   return std::make_shared<Meter>(*this, std::move(anonymous), grant == Pool::Grant::kOverShare);
 }
@@ -52,6 +54,20 @@ Meter::Meter(Ledger& ledger, std::shared_ptr<Account> anonymous, bool over_share
     : ledger_(ledger), anonymous_(std::move(anonymous)), over_share_(over_share), account_(anonymous_) {
   ++anonymous_->address_connections;
   ++anonymous_->connections;
+}
+
+bool Meter::must_close() {
+  if (ledger_.connections_.would_grant_again(anonymous_->address_connections)) return false;
+  ledger_.connections_.count_refusal();
+  return true;
+}
+
+bool Meter::must_evict() {
+  const Pool& pool = ledger_.connections_;
+  std::atomic<int64_t>& due = anonymous_->evictions_due;
+  int64_t expected = due.load();
+  if (expected > 0 && pool.used() < pool.limit() - pool.limit() / 8) due = expected = 0;  // there is room again
+  return expected > 0 && due.compare_exchange_strong(expected, expected - 1);
 }
 
 void Meter::sent(int64_t bytes) {

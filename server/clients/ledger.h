@@ -60,8 +60,10 @@ class Meter {
  public:
   Meter(Ledger& ledger, std::shared_ptr<Account> anonymous, bool over_share);
 
-  // True if the address already holds its share of the connections. This one is then to be closed soon.
+  // True if the address already held its share of the connections. Call must_close() a little later.
   bool over_share() const { return over_share_; }
+  bool must_close();  // true, and counted as a refusal, if the address is still over its share
+  bool must_evict();  // for an idle connection: true if it is to make room for a new one of its address
 
   // The connection's I/O thread.
   void received(int64_t bytes) { uncharged_bytes_.fetch_add(bytes, std::memory_order_relaxed); }

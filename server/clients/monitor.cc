@@ -13,7 +13,8 @@ constexpr std::chrono::seconds kRatePeriod{5};
 constexpr std::chrono::minutes kWritePeriod{30};
 constexpr std::chrono::milliseconds kListLifetime{100};
 constexpr std::chrono::minutes kWarningInterval{1};
-constexpr double kWarningShare = 0.8;  // of a pool, and of the quota
+
+bool is_near_limit(int64_t used, int64_t limit) { return used >= limit - limit / 5; }
 
 // One reading of an account.
 struct Load {
@@ -77,9 +78,10 @@ struct Rule {
   KeySample Account::*key = nullptr;
 };
 
-std::vector<Rule> warning_rules(const Ledger& ledger, const std::vector<Load>& loads, double quota_share) {
+std::vector<Rule> warning_rules(const Ledger& ledger, const std::vector<Load>& loads, int64_t used_bytes,
+                                int64_t quota_bytes) {
   const auto of_pool = [](const char* kind, const Pool& pool, Figure figure, KeySample Account::*key) {
-    const bool applies = static_cast<double>(pool.used()) >= kWarningShare * static_cast<double>(pool.limit());
+    const bool applies = is_near_limit(pool.used(), pool.limit());
     return Rule{kind, applies, figure, "holds", "of the member's " + std::to_string(pool.limit()) + " " + kind, key};
   };
   const auto reaches = [&](Figure figure, int64_t threshold) {
@@ -92,7 +94,8 @@ std::vector<Rule> warning_rules(const Ledger& ledger, const std::vector<Load>& l
       {"watches", reaches(&Load::watches, kWarningWatches), &Load::watches, "holds", "watches", &Account::watch_key},
       {"calls", reaches(&Load::calls_per_second, kWarningCallsPerSecond), &Load::calls_per_second, "makes",
        "calls per second", &Account::call_key},
-      {"quota", quota_share > kWarningShare, &Load::written_bytes, "sent",
+      {"quota", is_near_limit(used_bytes, quota_bytes) && reaches(&Load::written_bytes, quota_bytes / 100),
+       &Load::written_bytes, "sent",
        "bytes of writes within the last hour, more than any other client, and the database is near its quota",
        &Account::write_key}};
 }
@@ -113,10 +116,11 @@ void fill_load(const Load& load, conclavepb::ClientLoad& out) {
 
 }  // namespace
 
-Monitor::Monitor(const Ledger& ledger, Clock& clock, std::function<double()> quota_share)
+Monitor::Monitor(const Ledger& ledger, Clock& clock, int64_t quota_bytes, std::function<int64_t()> used_bytes)
     : ledger_(ledger),
       clock_(clock),
-      quota_share_(std::move(quota_share)),
+      quota_bytes_(quota_bytes),
+      used_bytes_(std::move(used_bytes)),
       previous_period_start_(clock.monotonic()),
       period_start_(previous_period_start_),
       write_period_start_(previous_period_start_) {}
@@ -133,15 +137,15 @@ void Monitor::refresh(Time now) {
   const std::vector<Load> loads = read_loads(ledger_, now - previous_period_start_);
   list_.Clear();
   std::map<size_t, conclavepb::ClientLoad*> listed;
-  const auto entry = [&](size_t index) {
+  const auto entry = [&, &list = list_](size_t index) {
     const auto [at, is_new] = listed.try_emplace(index);
-    if (is_new) fill_load(loads[index], *(at->second = list_.add_clients()));
+    if (is_new) fill_load(loads[index], *(at->second = list.add_clients()));
     return at->second;
   };
   for (const Figure figure : kFigures) {
     for (const size_t index : largest(loads, figure, kListedPerFigure)) entry(index);
   }
-  for (const Rule& rule : warning_rules(ledger_, loads, quota_share_())) {
+  for (const Rule& rule : warning_rules(ledger_, loads, used_bytes_(), quota_bytes_)) {
     for (const size_t index : largest(loads, rule.figure, rule.applies ? 1 : 0)) {
       const Load& load = loads[index];
       auto& warning = *entry(index)->add_warnings();

@@ -21,8 +21,8 @@ inline constexpr int64_t kWarningCallsPerSecond = 10'000;
 // Thread-safe.
 class Monitor {
  public:
-  // `quota_share` returns the used part of the database quota, from 0 to about 1, on any thread.
-  Monitor(const Ledger& ledger, Clock& clock, std::function<double()> quota_share);
+  // `used_bytes` returns how much of the database quota is in use, on any thread.
+  Monitor(const Ledger& ledger, Clock& clock, int64_t quota_bytes, std::function<int64_t()> used_bytes);
 
   // The response without its header. It may be 100 ms old, which bounds the work that callers can cause.
   conclavepb::ClientListResponse list() EXCLUDES(mutex_);
@@ -36,7 +36,8 @@ class Monitor {
 
   const Ledger& ledger_;
   Clock& clock_;
-  const std::function<double()> quota_share_;
+  const int64_t quota_bytes_;
+  const std::function<int64_t()> used_bytes_;
   Mutex mutex_;
   Time previous_period_start_ GUARDED_BY(mutex_);
   Time period_start_ GUARDED_BY(mutex_);

@@ -155,11 +155,6 @@ void exit_if_shutdown_hangs(int status) {
 
 bool has_leader(const member::Member& member) { return member.state().raft.leader != raft::kNobody; }
 
-double quota_share(const member::Member& member) {
-  return static_cast<double>(member.state().store.size_in_use_bytes) /
-         static_cast<double>(member.options().quota_bytes);
-}
-
 // Until a signal asks to stop, or the member has to.
 void serve(member::Member& member, rpc::Context& context, AccessControl& access, http::Server& clients,
            http::Server& peers, MetricsPort& metrics_port, ScheduledBackups& backups, clients::Monitor& client_monitor,
@@ -340,7 +335,8 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   WorkerPool watch_worker("watch-large", 1, SIZE_MAX);  // the limit on streams bounds its queue
   rpc::Context context{**member, header, readers,         counters, {options.max_request_bytes, options.max_txn_ops},
                        &large,   &turns, &write_responses};
-  clients::Monitor client_monitor(clients.ledger(), real_world().clock, [&member] { return quota_share(**member); });
+  clients::Monitor client_monitor(clients.ledger(), real_world().clock, (*member)->options().quota_bytes,
+                                  [&member] { return (*member)->state().store.size_in_use_bytes; });
   rpc::LearnerAdmission admission(**member);
   const auto gate = access.open_gate(**member, metrics, is_unused(**member));
   if (!gate) return failed(gate.error());

@@ -2,7 +2,6 @@
 import contextlib
 import json
 import resource
-import select
 import socket
 import unittest
 import urllib.request
@@ -105,7 +104,7 @@ class Incidents(unittest.TestCase):
         check_lock = self.hold_lock(as_user([server], "orders"))
         leaks = [self.grpc(server, "leak") for _ in range(5)]
         held = sum(open_watch_streams(client, 13_200) for client in leaks)
-        self.assertIn(held, range(61_000, 62_000))
+        self.assertIn(held, range(61_436, 61_441))  # 15/16 of the limit, with the watches of the lock's holder
 
         lease = call(server, "lease/grant", TTL=60)["ID"]
         self.assertEqual(call(server, "lease/keepalive", ID=lease)["result"]["TTL"], "60")
@@ -119,6 +118,14 @@ class Incidents(unittest.TestCase):
                       findings(root))
         first = root.json("clients")[0]
         self.assertEqual([first[name] for name in ("user", "connections", "streams", "watches")], ["leak", 5, held, held])
+
+        while open_watch_streams(self.grpc(server, "leak"), 16) == 16:  # light connections have an allowance
+            pass
+        with contextlib.closing(server.connect(TIMEOUT)) as json_client:
+            json_client.request("POST", "/v3/watch", "{}", {"Authorization": log_in(server, "leak")})
+            refused = json_client.getresponse()
+            self.assertEqual((refused.status, json.load(refused)),
+                             (429, {"error": {"code": 8, "message": "etcdserver: too many requests"}}))
 
         root("user", "delete", "leak")
         eventually(lambda: all(row["streams"] == 0 for row in root.json("clients") if row["user"] == "leak"), TIMEOUT,
@@ -152,9 +159,7 @@ class Incidents(unittest.TestCase):
         resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 4096)), hard))
         leaked = [self.enterContext(socket.create_connection(("127.0.0.1", server.port), TIMEOUT, (source, 0)))
                   for _ in range(1000)]
-        poll = select.poll()
-        poll.register(leaked[-1], select.POLLIN)
-        self.assertTrue(poll.poll(1000 * TIMEOUT), "the last connection is closed")
+        eventually(lambda: log_lines(server, "client connection rejected"), TIMEOUT, "the limit is reached")
         return leaked
 
     def test_leaked_connections(self):
@@ -172,10 +177,11 @@ class Incidents(unittest.TestCase):
         self.assertRegex(findings(ctl), rf"^warning: .* the client at {source} holds \d+ of the member's {limit} conn")
         first = ctl.json("clients", "--sort", "connections")[0]
         self.assertEqual(first["address"], source)
-        self.assertGreater(first["connections"], 0.93 * limit)
+        self.assertGreater(first["connections"], 0.8 * limit)  # some idle ones were closed
         self.assertEqual(warning(server, "connections")["client"], source)
         (rejected,) = log_lines(server, "client connection rejected")
         self.assertEqual(rejected["client"].split(":")[0], source)
+        self.assertGreater(rejected["connections"], 0.96 * limit)
         check_lock(server)
         for connection in leaked:
             connection.close()
@@ -228,7 +234,7 @@ class Command(unittest.TestCase):
         with Cluster(SERVER, 3, flags=FAST_HASHES) as cluster:
             first, second, third = cluster
             add_user(first, "app\x1b", readwrite=prefix("app/"))
-            enable_auth(first)
+            enable_auth(*cluster)
             root = as_user([first], "root")
             for member in (first, second):
                 client = Http2(member.port, token=log_in(member, "app\x1b"))

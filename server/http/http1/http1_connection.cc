@@ -278,12 +278,12 @@ void Http1Connection::continue_stop() {
   if (phase_ == Phase::kStream) cancel_stream(kErrorStopped);
   // A connection pool may never close its side.
   if (phase_ == Phase::kLinger && quiet_ && output_acknowledged()) return abort();
-  const bool idle = phase_ == Phase::kHead && !closing_ && out_.empty() && !in_handshake();
-  if (idle && quiet_) {
+  const bool between_requests = phase_ == Phase::kHead && !closing_ && out_.empty() && !in_handshake();
+  if (between_requests && quiet_) {
     if (awaits_handshake()) return abort();
     send_closing_notice();
   }
-  quiet_ = quiet_ || idle;
+  quiet_ = quiet_ || between_requests;
   stop_timer_->expires_after(kStopStep);
   stop_timer_->async_wait([weak = std::weak_ptr(self())](const boost::system::error_code& error) {
     if (const auto self = weak.lock(); self && !error && !self->closed()) self->continue_stop();

@@ -60,6 +60,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
 
   // http1_connection.cc
   bool wants_input() const override;
+  bool idle() const override { return phase_ == Phase::kHead && !parser_ && out_.empty() && stop_timer_ == nullptr; }
   void on_input(std::string_view data) override;
   void on_eof() override;
   void before_write() override;

@@ -56,6 +56,7 @@ class Http2Connection final : public Connection {
 
  private:
   bool wants_input() const override { return !awaits_pass_; }
+  bool idle() const override { return calls_.empty() && !stopping_; }
   void on_input(std::string_view data) override;
   void on_eof() override { abort(); }
   void before_write() override;

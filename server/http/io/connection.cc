@@ -19,6 +19,7 @@ namespace {
 constexpr std::chrono::seconds kDrainGracePeriod{3};  // for requests in flight
 // Enough for a keepalive or a diagnosis from the address of a client that leaks connections.
 constexpr std::chrono::seconds kOverShareLifetime{2};
+constexpr std::chrono::seconds kEvictionIdleTime{1};
 
 void set_option(int socket, int level, int name, int value) {
   // A socket that refuses an option works without it.
@@ -50,7 +51,8 @@ void drop_front(std::string& text, size_t bytes) {
 Connection::Connection(IoThread& io, Socket socket, std::shared_ptr<const Peer> peer, bool tcp)
     : io_(io), inbox_(io.inbox()), peer_(std::move(peer)), tcp_(tcp), socket_(std::move(socket)) {
   if (tcp_) set_tcp_options(socket_->native_handle());
-  if (peer_->meter != nullptr && peer_->meter->over_share()) drain_at_ = IoThread::Clock::now() + kOverShareLifetime;
+  if (peer_->meter != nullptr && peer_->meter->over_share())
+    share_check_at_ = IoThread::Clock::now() + kOverShareLifetime;
 }
 
 Connection::~Connection() { CHECK(closed()); }
@@ -104,6 +106,7 @@ void Connection::on_readable() {
 }
 
 void Connection::count_received(size_t bytes) {
+  last_input_ = io_.now();
   io_.shared().bytes_received.fetch_add(bytes, std::memory_order_relaxed);
   if (peer_->meter != nullptr) peer_->meter->received(static_cast<int64_t>(bytes));
 }
@@ -180,9 +183,8 @@ void Connection::recheck_certificate(IoThread::Clock::time_point now) {
   drain(now);
 }
 
-// Asks the client to leave, and closes the connection if it is called again after the grace period.
+// Asks the client to leave. look() closes the connection after the grace period.
 void Connection::drain(IoThread::Clock::time_point now) {
-  if (now >= drain_deadline_) return abort();
   if (drain_deadline_ != IoThread::Clock::time_point::max()) return;
   drain_deadline_ = now + kDrainGracePeriod;
   begin_stop();
@@ -277,7 +279,14 @@ void Connection::wait_write() {
 
 void Connection::look(IoThread::Clock::time_point now) {
   if (tls_ != nullptr) recheck_certificate(now);
-  if (!closed() && now >= drain_at_) drain(now);
+  if (closed()) return;
+  if (now >= share_check_at_) {
+    share_check_at_ = IoThread::Clock::time_point::max();
+    if (peer_->meter->must_close()) drain(now);
+  }
+  if (peer_->meter != nullptr && now - last_input_ >= kEvictionIdleTime && idle() && peer_->meter->must_evict())
+    drain(now);
+  if (now >= drain_deadline_) abort();
   if (closed()) return;
   if (now < handshake_deadline_) return sweep(now);
   io_.shared().tls->refused(peer_->address, "the handshake timed out");

@@ -53,6 +53,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
  protected:
   // What the protocol has to say.
   virtual bool wants_input() const = 0;
+  virtual bool idle() const = 0;  // it has no request or stream, and is not closing
   virtual void on_input(std::string_view data) = 0;
   virtual void on_eof() = 0;
   virtual void before_write() = 0;  // brings what is to be written into out_
@@ -113,8 +114,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<TlsSession> tls_;  // from its first byte on
   IoThread::Clock::time_point handshake_deadline_ = IoThread::Clock::time_point::max();
   // Set if the client's address holds more than its share of the connections.
-  IoThread::Clock::time_point drain_at_ = IoThread::Clock::time_point::max();
+  IoThread::Clock::time_point share_check_at_ = IoThread::Clock::time_point::max();
   IoThread::Clock::time_point drain_deadline_ = IoThread::Clock::time_point::max();  // set once draining has begun
+  IoThread::Clock::time_point last_input_ = IoThread::Clock::now();
   size_t slot_ = 0;
   bool unsettled_ = false;
   bool reading_ = false;    // waiting for the socket to be readable

@@ -139,6 +139,34 @@ TEST_F(ServerLimitsTest, TooManyConnections) {
   EXPECT_EQ(server_->counters().connections_refused, 1u);
 }
 
+TEST_F(ServerLimitsTest, AConnectionBeyondTheShareOfItsAddressIsServedBriefly) {
+  start({.limits = {.connections_max = 32}});
+  std::vector<std::unique_ptr<Client>> watchers;
+  for (int i = 0; i < 31; ++i) {
+    watchers.push_back(std::make_unique<Client>(url_));
+    watchers.back()->post("/v3/watch", R"({"create_request":{"key":"YQ=="}})");
+    ASSERT_TRUE(watchers.back()->head()) << i;
+  }
+  while (server_->counters().connections_open > 30) std::this_thread::yield();
+  EXPECT_EQ(server_->counters().streams_open, 30U);
+  EXPECT_EQ(server_->counters().connections_refused, 1U);
+}
+
+TEST_F(ServerLimitsTest, AnIdleConnectionMakesRoomForANewOneOfItsAddress) {
+  start({.limits = {.connections_max = 32}});
+  Client idle(url_);
+  idle.get("/health");
+  ASSERT_EQ(idle.response()->status, 200);
+  std::vector<std::unique_ptr<Client>> watchers;
+  for (int i = 0; i < 30; ++i) {
+    watchers.push_back(std::make_unique<Client>(url_));
+    watchers.back()->post("/v3/watch", R"({"create_request":{"key":"YQ=="}})");
+    ASSERT_TRUE(watchers.back()->head()) << i;
+  }
+  EXPECT_EQ(idle.response()->status, 408);  // the closing notice
+  EXPECT_TRUE(idle.closed());
+}
+
 // They wait until there are descriptors again, and are told of once. (The time is for the server to try in.)
 TEST_F(ServerLimitsTest, AcceptingWithoutDescriptorsIsToldOnce) {
   start();

@@ -101,10 +101,10 @@ Error missing_rule(const std::string& method) {
 
 }  // namespace
 
-clients::Call metered_call(const AccessPlan& plan, const http::Message& request) {
+clients::Call metered_call(const AccessPlan& plan, const http::Message& request, const Status& permitted) {
   const auto& keys = plan.demand.keys;
   const auto written = std::ranges::find(keys, auth::Access::kWrite, &auth::Demand::Keys::access);
-  if (written != keys.end()) return {written->key, static_cast<int64_t>(request.ByteSizeLong())};
+  if (permitted && written != keys.end()) return {written->key, static_cast<int64_t>(request.ByteSizeLong())};
   return keys.empty() ? clients::Call{} : clients::Call{keys.front().key};
 }
 
@@ -144,9 +144,9 @@ http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open
   const auto kind =
       method == "/etcdserverpb.Lease/LeaseKeepAlive" ? clients::kKeepaliveStream : clients::kOrdinaryStream;
   return [this, method, rule, kind, open = std::move(open)](http::StreamStart start) -> Opened {
-    StreamOwner owner{.user = authenticator_.identify(start.info, *authority_.state()).value_or(auth::Identity{}).user};
+    StreamOwner owner{.identity = authenticator_.identify(start.info, *authority_.state()).value_or(auth::Identity{})};
     if (const auto& meter = start.info.peer->meter) {
-      owner.slot = clients::StreamSlot::take(meter, owner.user, kind);
+      owner.slot = clients::StreamSlot::take(meter, owner.identity.user, kind);
       if (owner.slot == nullptr) return ::fail(Code::kResourceExhausted, "etcdserver: too many requests");
     }
     TRY_ASSIGN(auto handler, open(start));
@@ -166,7 +166,8 @@ void Gate::admit(const Method& method, http::UnaryCall&& call, bool may_defer) {
     if (defer(*waiting->request, resume)) return;
     call = std::move(*waiting);
   }
-  if (const auto& meter = call.info.peer->meter) meter->count(verdict.caller.user, metered_call(plan, *call.request));
+  if (const auto& meter = call.info.peer->meter)
+    meter->count(verdict.caller.user, metered_call(plan, *call.request, verdict.status));
   call.reply.describe(verdict.caller.user,
                       plan.demand.keys.empty() ? std::string_view() : plan.demand.keys.front().key);
   if (!verdict.status) {

@@ -19,8 +19,8 @@
 
 namespace rpc {
 
-// What a request adds to the load of its client.
-clients::Call metered_call(const AccessPlan& plan, const http::Message& request);
+// What a request adds to the load of its client. A write that is not permitted takes no space.
+clients::Call metered_call(const AccessPlan& plan, const http::Message& request, const Status& permitted);
 
 class Gate final : public http::Interceptor {
  public:

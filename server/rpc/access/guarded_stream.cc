@@ -19,12 +19,11 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
         start_(std::move(start)),
         handler_(std::move(handler)),
         watches_(dynamic_cast<WatchSet*>(handler_.get())),
-        slot_(std::move(owner.slot)),
-        user_(std::move(owner.user)) {
+        slot_(std::move(owner.slot)) {
     const bool has_credentials = !start_.info.token.empty() || !start_.info.peer->certificate_name.empty();
     if (watches_ != nullptr || has_credentials) subscribe();
     const MutexLock lock(mutex_);
-    user_seen_ = user_seen_ || (!user_.empty() && gate_.authority().state()->user(user_) != nullptr);
+    recognize(owner.identity);
   }
 
   bool may_receive() override { return deferred_ == nullptr && handler_->may_receive(); }
@@ -75,9 +74,8 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
       }
       caller_ = verdict.caller;
       generation_ = verdict.generation;
-      if (!caller_.user.empty()) user_ = caller_.user;
-      user_seen_ = user_seen_ || (verdict.status && caller_.revision != 0);
-      if (slot_ != nullptr) slot_->count(user_, metered_call(plan, *request));
+      recognize(caller_);
+      if (slot_ != nullptr) slot_->count(user_, metered_call(plan, *request, verdict.status));
       record(plan, verdict.status);
       if (!verdict.status) return refuse(verdict.status.error());
       handler_->on_message(std::move(request));
@@ -94,6 +92,17 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
 
   void count_watches(std::string_view new_key = {}) {
     if (slot_ != nullptr && watches_ != nullptr) slot_->set_watches(static_cast<int64_t>(watches_->watches()), new_key);
+  }
+
+  // A token shows that its user existed at the token's revision. A certificate shows nothing.
+  void recognize(const auth::Identity& identity) REQUIRES(mutex_) {
+    if (identity.user.empty() || user_existed_at_) return;
+    user_ = identity.user;
+    if (identity.revision != 0) {
+      user_existed_at_ = identity.revision;
+    } else if (const auth::StatePtr state = gate_.authority().state(); state->user(user_) != nullptr) {
+      user_existed_at_ = state->revision();
+    }
   }
 
   bool user_is_gone(const auth::State& state) const REQUIRES(mutex_) {
@@ -144,12 +153,11 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
     if (!state.enabled() && !gate_.requires_auth()) return;
     MutexLock lock(mutex_);
     if (watches_ != nullptr) cancel_refused_watches(state);
-    // A user that this member has never seen may be new, and the member behind.
-    if (user_seen_ && user_is_gone(state)) {
+    // A member that is behind may lack a new user, or still have to delete an earlier one of that name.
+    if (user_existed_at_ && state.revision() >= *user_existed_at_ && user_is_gone(state)) {
       const bool has_token = !start_.info.token.empty();
       start_.stream->abort((has_token ? auth::kInvalidToken : auth::kPermissionDenied)().value());
     }
-    user_seen_ = user_seen_ || state.user(user_) != nullptr;
     if (watches_ == nullptr) start_.stream->wake();  // a stream that reads checks its permission again
   }
 
@@ -177,8 +185,8 @@ class GuardedStream final : public http::StreamHandler, private http::Sink {
 
   Mutex mutex_;
   auth::Identity caller_ GUARDED_BY(mutex_);
-  std::string user_ GUARDED_BY(mutex_);        // unlike caller_, known before the first request
-  bool user_seen_ GUARDED_BY(mutex_) = false;  // in some auth state
+  std::string user_ GUARDED_BY(mutex_);                         // unlike caller_, known before the first request
+  std::optional<uint64_t> user_existed_at_ GUARDED_BY(mutex_);  // a revision of the auth state
 
   // The I/O thread's.
   http::MessagePtr deferred_;  // a request that waits until the member has caught up

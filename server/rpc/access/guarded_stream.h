@@ -21,7 +21,7 @@ class WatchSet {
 
 // The client that has opened a stream.
 struct StreamOwner {
-  std::string user;                                // empty if it is anonymous or not yet recognized
+  auth::Identity identity;                         // without a user if it is anonymous or not yet recognized
   std::unique_ptr<clients::StreamSlot> slot = {};  // null: the connection is not accounted for
 };
 

@@ -163,6 +163,18 @@ TEST_F(GateTest, AStreamWaitsForItsLoginAndEndsWithItsPermission) {
   EXPECT_EQ(reader->outcome.value().error().code, Code::kPermissionDenied);
 }
 
+TEST_F(GateTest, AStreamEndsWithItsUserButNotWithAnEarlierOneOfThatName) {
+  enable();
+  const uint64_t added_again = member.authority.state()->revision() + 2;  // which this member has yet to apply
+  member.tokens.add(auth::Sessions::digest_of("token"), {"app", added_again}, real_world().clock.monotonic(), {});
+  const auto stream = start_stream();
+  apply_change(auth::test::change(AuthChange::DELETE_USER, "app"));
+  apply_change(auth::test::change(AuthChange::ADD_USER, "app"));
+  EXPECT_FALSE(reader->aborted);
+  apply_change(auth::test::change(AuthChange::DELETE_USER, "app"));
+  EXPECT_EQ(reader->aborted.value().code, Code::kUnauthenticated);
+}
+
 TEST_F(GateTest, AQuarantineDiscardsWhatItsStreamsHaveNotSent) {
   const auto stream = std::make_shared<EndlessReader>();
   Quarantine quarantine;

@@ -63,7 +63,7 @@ class Streams : public Services {
   ~Streams() override { large.stop(); }
 
   clients::Ledger ledger{1};
-  clients::Monitor monitor{ledger, real_world().clock, [] { return 0.0; }};
+  clients::Monitor monitor{ledger, real_world().clock, 1, [] { return 0; }};
 
   // Until the stream ends, or has said `count` messages.
   template <class Response, class Request>
