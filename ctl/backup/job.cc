@@ -40,11 +40,14 @@ std::string digest_of(const std::vector<conclave::AgeRecipient>& recipients) {
   return recipients.empty() ? "-" : to_hex(sha256(keys).substr(0, 8));
 }
 
-// The mean is not misled by a few backups in quick succession, such as manual ones.
-std::chrono::seconds mean_spacing(const std::vector<StoredBackup>& backups) {
+// The upper quartile is misled neither by a few manual backups in quick succession, nor by an outage or a wrong date.
+std::chrono::seconds usual_spacing(std::vector<StoredBackup> backups) {
   if (backups.size() < 2) return {};
-  const auto [first, last] = std::ranges::minmax_element(backups, {}, [](const auto& one) { return one.name.time; });
-  return (last->name.time - first->name.time) / (std::ssize(backups) - 1);
+  std::ranges::sort(backups, {}, [](const StoredBackup& backup) { return backup.name.time; });
+  std::vector<std::chrono::seconds> gaps;
+  for (std::size_t i = 1; i < backups.size(); ++i) gaps.push_back(backups[i].name.time - backups[i - 1].name.time);
+  std::ranges::sort(gaps);
+  return gaps[3 * gaps.size() / 4];
 }
 
 }  // namespace
@@ -122,7 +125,7 @@ std::optional<std::vector<StoredBackup>> Job::expired(const StoredBackup& saved,
   if (const auto others = std::erase_if(backups, [&](const auto& backup) { return !record.has_saved(backup); }))
     print_diagnostic("Retention keeps backups that are not in this job's record: " + std::to_string(others) + " in " +
                      newest.cluster + "/");
-  if (const auto spacing = mean_spacing(backups);
+  if (const auto spacing = std::min(usual_spacing(backups), std::chrono::seconds(record.interval_seconds));
       options_.keep_for.count() > 0 && options_.keep_for < spacing / kSpacingPerAgeMax) {
     warn("retention deletes nothing, because --keep-for (" + human_duration(options_.keep_for) +
          ") is far below the time between backups (" + human_duration(spacing) +

@@ -60,6 +60,11 @@ class Retention(BackupCase):
         self.save("--keep-for=36h")
         self.assertEqual((self.names()[0], self.warnings()), (names[2], []))
 
+    def test_one_wrong_date_does_not_suspend_retention(self):
+        names = [self.save_dated(days) for days in (9000, 3, 2, 1)]
+        self.save("--keep-for=36h")
+        self.assertEqual((self.names()[0], self.warnings()), (names[3], []))
+
     def test_the_help_describes_retention(self):
         text = " ".join(self.ctl("backup", "run", "--help").split())
         self.assertIn("Either option alone deletes", text)
