@@ -6,12 +6,12 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "cluster"))
-from sizes import client_churn, large_store, lock_history, many_instances, many_members
+from sizes import client_churn, large_store, lock_history, many_instances, many_members, space_usage
 from sizes.report import Report, compare, say
 from workloads.servers import FAILURES
 
 BENCHMARKS = {"store": large_store, "instances": many_instances, "members": many_members, "locks": lock_history,
-              "clients": client_churn}
+              "clients": client_churn, "usage": space_usage}
 
 
 def parse_arguments() -> argparse.Namespace:
