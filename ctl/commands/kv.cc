@@ -131,7 +131,7 @@ void confirm_deleting_everything(Context& context) {
   const conclave::ClientOptions& options = context.options();
   const std::string keys = options.key_prefix.empty() ? "ALL keys" : "ALL keys under \"" + options.key_prefix + "\"";
   if (!confirm("This deletes " + keys + " on " + join(options.endpoints, ",") + "."))
-    throw Failure(Exit::kError, "the delete was not confirmed; nothing was deleted");
+    throw Failure(Exit::kError, "the delete was not confirmed; nothing was deleted. In a script, pass --yes");
 }
 
 void run_del(Context& context, const Arguments& arguments) {
@@ -139,7 +139,7 @@ void run_del(Context& context, const Arguments& arguments) {
   const std::int64_t batch_keys = delete_batch_keys(arguments, del);
   const conclave::Client& client = context.client();
   const bool guided = (del.options.prefix || !del.options.range_end.empty()) && is_typed_on_terminal();
-  if (guided && del.key.empty() && del.options.prefix) confirm_deleting_everything(context);
+  if (guided && del.key.empty() && del.options.prefix && !arguments.flag("yes")) confirm_deleting_everything(context);
   if (arguments.positional.size() > 1 && !arguments.flag("range")) {
     warn("all keys from \"" + del.key + "\" up to \"" + del.options.range_end +
          "\" will be deleted in 2 seconds. Interrupt the command to cancel, or pass --range to skip this delay.");
@@ -240,7 +240,8 @@ std::vector<Command> kv_commands() {
                        {.name = "from-key", .help = "Delete KEY and all keys after it"},
                        {.name = "prev-kv", .help = "Print the deleted keys and values"},
                        {.name = "batch-size", .value = "COUNT", .help = "Delete COUNT keys per revision; not atomic"},
-                       {.name = "range", .help = "Delete up to RANGE_END without the warning and its 2 s delay"}},
+                       {.name = "range", .help = "Delete up to RANGE_END without the warning and its 2 s delay"},
+                       {.name = "yes", .help = "Delete all keys without asking, even on a terminal"}},
            .run = run_del},
           {.name = "compaction",
            .aliases = {"compact"},

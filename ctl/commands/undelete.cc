@@ -5,158 +5,26 @@
 #include <cctype>
 #include <map>
 
-#include "conclave/range_pager.h"
 #include "conclave/text.h"
-#include "ctl/backup/job_record.h"
+#include "ctl/cli/endpoints.h"
 #include "ctl/commands/config_output.h"
 #include "ctl/commands/kv.h"
+#include "ctl/output/atomic_file.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/progress.h"
 #include "ctl/output/text.h"
-#include "ctl/transfer/deletions.h"
+#include "ctl/transfer/deleted_keys.h"
 #include "ctl/transfer/importer.h"
-#include "ctl/transfer/page_size.h"
 
 namespace ctl {
 namespace {
 
-constexpr std::size_t kUndeleteMemoryMax = 128 << 20;
-constexpr std::size_t kUndeleteEntryBytes = 96;  // in addition to the key
+constexpr std::int64_t kListedDeletionsMax = 10'000;
 
 Failure history_failure(const std::string& cause) {
   return Failure(Exit::kError,
                  "cannot restore from the history: " + cause + "; compacted keys can only be restored from a backup");
 }
-
-conclave::RangeOptions range_at(conclave::RangeOptions range, std::int64_t revision, bool keys_only) {
-  range.revision = conclave::Revision{revision};
-  range.keys_only = keys_only;
-  return range;
-}
-
-// Reads at `revision` (0: now), and returns the revision that was read. Throws kOutOfRange if it is compacted.
-std::int64_t probe_range(const conclave::Client& client, const conclave::RangeOptions& range, std::int64_t revision) {
-  return number(conclave::RangePager(client, range_at(range, revision, true)).next({.limit = 1}).or_throw().revision);
-}
-
-// Tests whether keys exist at a revision (0: now), holding one page at a time. Pass the keys in ascending order.
-class KeyCursor {
- public:
-  KeyCursor(const conclave::Client& client, const conclave::RangeOptions& range, std::int64_t revision)
-      : pager_(client, range_at(range, revision, true), conclave::PageRevision::kLatest) {}
-
-  bool contains(const std::string& key) {
-    while (!pager_.done() && pager_.position() <= key) page_ = pager_.next().or_throw().kvs;
-    return std::ranges::binary_search(page_, key, {}, &conclave::KeyValue::key);
-  }
-
- private:
-  conclave::RangePager pager_;
-  std::vector<conclave::KeyValue> page_;
-};
-
-// A key was deleted in a revision if it exists at the previous one and not at that one. Comparing the two in pages
-// needs less memory than the revision's events, so only a span of revisions is replayed.
-class Undelete {
- public:
-  Undelete(const conclave::Client& client, const conclave::RangeOptions& range, const Deletion& mistake, bool dry_run)
-      : client_(client),
-        range_(range),
-        first_(mistake.first),
-        last_(mistake.last),
-        dry_run_(dry_run),
-        replay_(client, range, first_ == last_ ? last_ + 1 : first_),
-        importer_(client, false) {
-    if (first_ == last_) parts_[last_] = {range.key, range.range_end};
-  }
-
-  // Returns the number of deleted keys, including skipped ones.
-  std::uint64_t run(std::int64_t now) {
-    probe_range(client_, range_, first_ - 1);
-    while (const auto batch = replay_.next(now)) remember(*batch);
-    std::uint64_t found = 0;
-    PageSize size;
-    Progress progress("Restoring", "keys");
-    for (const auto& [revision, keys] : parts_) {
-      const conclave::RangeOptions part{.key = keys.first, .range_end = keys.second, .call = range_.call};
-      conclave::RangePager before(client_, range_at(part, revision - 1, false));
-      KeyCursor after(client_, part, revision);
-      KeyCursor current(client_, part, 0);
-      while (!before.done()) {
-        auto page = size.read_page([&](std::int64_t limit) { return before.next({.limit = limit}); }).or_throw();
-        now = number(Context::header().revision);
-        while (const auto batch = replay_.next(now, false)) remember(*batch);
-        for (conclave::KeyValue& kv : page.kvs) {
-          if (range_.call.stop.stop_requested()) throw Failure(Exit::kInterrupted, "interrupted");
-          if (after.contains(kv.key)) continue;
-          ++found;
-          const std::string reason = reason_to_skip(kv, revision, current);
-          ++(reason.empty() ? planned_ : skipped_[reason]);
-          if (dry_run_) print_rows({.rows = {{std::to_string(revision), reason.empty() ? "restore" : reason, kv.key}}});
-          if (!dry_run_ && reason.empty()) importer_.add({.kv = std::move(kv)});
-        }
-        if (!dry_run_) progress.update(found, 0);
-      }
-    }
-    importer_.finish();
-    return found;
-  }
-
-  std::uint64_t written() const { return importer_.counts().written; }
-
-  std::string summary() const {
-    auto skipped = skipped_;
-    if (const auto raced = importer_.counts().unchanged + importer_.counts().conflicts) skipped["exists"] += raced;
-    std::string text = dry_run_ ? "Would restore " + std::to_string(planned_) : "Restored " + std::to_string(written());
-    text += " keys";
-    for (const auto& [reason, keys] : skipped) text += "; " + reason + ": " + std::to_string(keys);
-    return text;
-  }
-
- private:
-  void remember(const conclave::WatchBatch& batch) {
-    if (batch.gap) {
-      probe_range(client_, range_, number(batch.gap->after));
-      throw Failure(Exit::kError, batch.gap->reason + "; restore longer prefixes one at a time");
-    }
-    const Deletion deletion = summarize_deletion(batch);
-    const bool mistaken = deletion.last <= last_;
-    if (mistaken) {
-      parts_[deletion.last] = {deletion.lowest_key, deletion.highest_key + '\0'};
-      bytes_ += kUndeleteEntryBytes + deletion.lowest_key.size() + deletion.highest_key.size();
-    }
-    for (const conclave::Event& event : batch.events) {
-      if (mistaken && event.kv.key > highest_key_) continue;  // no earlier part has this key
-      if (last_deleted_.insert_or_assign(event.kv.key, deletion.last).second)
-        bytes_ += kUndeleteEntryBytes + event.kv.key.size();
-    }
-    highest_key_ = std::max(highest_key_, deletion.highest_key);
-    if (bytes_ > kUndeleteMemoryMax)
-      throw Failure(Exit::kError, "too many deletions to keep in memory; restore longer prefixes one at a time");
-  }
-
-  std::string reason_to_skip(const conclave::KeyValue& kv, std::int64_t revision, KeyCursor& current) const {
-    if (number(kv.lease) != 0) return "leased";
-    if (backup::is_job_record(kv)) return "backup record";  // a stale one could let retention delete good backups
-    if (current.contains(kv.key)) return "exists";
-    const auto again = last_deleted_.find(kv.key);
-    return again != last_deleted_.end() && again->second > revision ? "deleted again" : "";
-  }
-
-  const conclave::Client client_;
-  const conclave::RangeOptions range_;
-  const std::int64_t first_;
-  const std::int64_t last_;
-  const bool dry_run_;
-  DeletionReplay replay_;
-  Importer importer_;
-  std::map<std::int64_t, std::pair<std::string, std::string>> parts_;  // the key range of each revision to undo
-  std::map<std::string, std::int64_t> last_deleted_;                   // for keys that may have been deleted twice
-  std::string highest_key_;                                            // of all events so far
-  std::size_t bytes_ = 0;                                              // in the two maps
-  std::uint64_t planned_ = 0;
-  std::map<std::string, std::uint64_t> skipped_;
-};
 
 Deletion parse_revisions(const std::string& text) {
   const std::size_t dash = text.find('-', 1);
@@ -166,18 +34,113 @@ Deletion parse_revisions(const std::string& text) {
   return {.first = first, .last = last};
 }
 
-void show_deletions(Context& context, const conclave::RangeOptions& range, std::int64_t now) {
+void show_deletions(Context& context, const conclave::RangeOptions& range, std::int64_t now, std::int64_t limit) {
+  if (limit < 1 || limit > kListedDeletionsMax)
+    throw Failure(Exit::kBadArguments, "--limit must be from 1 to " + std::to_string(kListedDeletionsMax));
   DeletionReplay replay(context.client(), range, 1);
   Table table{.header = {"revisions", "keys", "first key", "last key"}, .align_left = true};
-  for (const Deletion& one : list_deletions(replay, now))
+  for (const Deletion& one : list_deletions(replay, now, limit))
     table.rows.push_back({one.revisions(), std::to_string(one.keys), one.lowest_key, one.highest_key});
   if (table.rows.empty()) throw history_failure("it has no deletion of these keys");
   context.show_with_header(table);
   print_diagnostic("To preview a restore, add --rev REVISIONS --dry-run");
 }
 
+struct UndeleteTally {
+  std::uint64_t keys = 0;
+  std::int64_t growth_bytes = 0;  // of the database, estimated
+  std::map<std::string, std::uint64_t> skipped;
+
+  // Returns true unless the key is skipped.
+  bool add(const conclave::KeyValue& kv, const std::string& skip) {
+    ++(skip.empty() ? keys : skipped[skip]);
+    if (skip.empty()) growth_bytes += (std::ssize(kv.key) + std::ssize(kv.value) + 64) * 5 / 4;
+    return skip.empty();
+  }
+  std::string summary(const std::string& verb) const {
+    std::string text = verb + " " + std::to_string(keys) + " keys";
+    for (const auto& [reason, count] : skipped) text += "; " + reason + ": " + std::to_string(count);
+    return text;
+  }
+};
+
+// How far a restore may grow the database. Nothing if even a copy of all data would fit. From 75% of the quota, members
+// may compact the very history that it reads, and at 100% all writes stop.
+std::optional<std::int64_t> room_for_restore(Context& context) {
+  for (const auto& status : query_statuses(context, context.options().endpoints)) {
+    if (!status || status->quota_bytes <= 0) continue;
+    const std::int64_t quota = status->quota_bytes;
+    const std::int64_t used = status->database_bytes_in_use;
+    const std::int64_t room = std::max(quota / 4 * 3 - used, std::clamp<std::int64_t>(quota - used, 0, quota / 100));
+    if (room < used) return room;
+  }
+  return std::nullopt;
+}
+
+std::string lack_of_room(const UndeleteTally& tally) {
+  return "restoring about " + human_bytes(tally.growth_bytes) +
+         " would take the database near its quota, where the history can be compacted and writes can stop. Add --save "
+         "FILE, then run conclavectl compaction, and then conclavectl import FILE";
+}
+
+void preview_restore(Context& context, const conclave::RangeOptions& range, const Deletion& mistake) {
+  UndeleteTally tally;
+  for_each_deleted_key(context.client(), range, mistake, [&](auto& kv, std::int64_t revision, const std::string& skip) {
+    print_rows({.rows = {{std::to_string(revision), tally.add(kv, skip) ? "restore" : skip, kv.key}}});
+  });
+  print_line(tally.summary("Would restore"));
+  if (const auto room = room_for_restore(context); room && tally.growth_bytes > *room) warn(lack_of_room(tally));
+}
+
+void save_deleted(Context& context, const conclave::RangeOptions& range, const Deletion& mistake,
+                  const std::string& path) {
+  UndeleteTally tally;
+  AtomicFile file(path);
+  file.write(export_header_line(conclave::Revision{mistake.first - 1}, ""));
+  for_each_deleted_key(context.client(), range, mistake, [&](auto& kv, std::int64_t, const std::string& skip) {
+    if (tally.add(kv, skip)) file.write(export_key_line({.kv = std::move(kv)}));
+  });
+  file.write(export_end_line(tally.keys));
+  file.commit(AtomicFile::Existing::kRefuse);  // an earlier file may be the only copy of its keys
+  print_line(tally.summary("Saved"));
+}
+
+void restore_deleted(Context& context, const conclave::RangeOptions& range, const Deletion& mistake) {
+  UndeleteTally tally;
+  if (const auto room = room_for_restore(context)) {
+    for_each_deleted_key(context.client(), range, mistake,
+                         [&](auto& kv, auto, const auto& skip) { tally.add(kv, skip); });
+    if (tally.growth_bytes > *room) throw Failure(Exit::kError, "nothing was restored: " + lack_of_room(tally));
+    tally = {};
+  }
+  Importer importer(context.client(), /*overwrite=*/false);
+  const auto summary = [&tally, &counts = importer.counts()] {
+    tally.keys = counts.written;
+    if (const auto raced = counts.unchanged + counts.conflicts) tally.skipped["exists"] += raced;
+    return tally.summary("Restored");
+  };
+  try {
+    Progress progress("Restoring", "keys");
+    for_each_deleted_key(context.client(), range, mistake, [&](auto& kv, std::int64_t, const std::string& skip) {
+      if (tally.add(kv, skip)) importer.add({.kv = std::move(kv)});
+      progress.update(tally.keys, 0);
+    });
+    importer.finish();
+  } catch (const std::exception& error) {
+    if (importer.counts().written == 0) throw;
+    print_diagnostic(summary() + " before the error. Repeating is safe.");
+    const auto* failed = dynamic_cast<const conclave::Exception*>(&error);
+    // That exit code would promise that nothing was changed.
+    if (failed != nullptr && exit_code(failed->error()) == Exit::kBadConnection)
+      throw Failure(Exit::kError, describe(failed->error()));
+    throw;
+  }
+  print_line(summary());
+}
+
 void run_undelete(Context& context, const Arguments& arguments) {
-  const bool dry_run = arguments.flag("dry-run");
+  if (arguments.given("save") && (!arguments.given("rev") || arguments.flag("dry-run")))
+    throw Failure(Exit::kBadArguments, "--save needs --rev, and cannot be combined with --dry-run");
   const Deletion mistake = arguments.given("rev") ? parse_revisions(arguments.text("rev")) : Deletion{};
   conclave::RangeOptions range = selected_keys(arguments);
   if (range.range_end.empty()) {
@@ -186,24 +149,16 @@ void run_undelete(Context& context, const Arguments& arguments) {
   }
   range.call.stop = context.stop();
   const std::int64_t now = probe_range(context.client(), range, 0);
-  if (mistake.first == 0) return show_deletions(context, range, now);
+  if (mistake.first == 0) return show_deletions(context, range, now, arguments.integer("limit"));
   if (mistake.last > now) throw Failure(Exit::kError, "--rev is after the current revision, " + std::to_string(now));
 
-  Undelete undelete(context.client(), range, mistake, dry_run);
   try {
-    if (undelete.run(now) == 0)
-      throw Failure(Exit::kError, "--rev " + mistake.revisions() + " deleted none of these keys; omit it for a list");
-  } catch (const std::exception& error) {
-    if (undelete.written() > 0) print_diagnostic(undelete.summary() + " before the error. Repeating is safe.");
-    const auto* failed = dynamic_cast<const conclave::Exception*>(&error);
-    if (failed == nullptr) throw;
-    if (failed->error().code == conclave::Code::kOutOfRange) throw history_failure(failed->error().message);
-    // That exit code would promise that nothing was changed.
-    if (undelete.written() > 0 && exit_code(failed->error()) == Exit::kBadConnection)
-      throw Failure(Exit::kError, describe(failed->error()));
+    if (arguments.given("save")) return save_deleted(context, range, mistake, arguments.text("save"));
+    arguments.flag("dry-run") ? preview_restore(context, range, mistake) : restore_deleted(context, range, mistake);
+  } catch (const conclave::Exception& failed) {
+    if (failed.error().code == conclave::Code::kOutOfRange) throw history_failure(failed.error().message);
     throw;
   }
-  print_line(undelete.summary());
 }
 
 // Unlike shell_word(), this also covers the empty string and bytes that a terminal cannot show.
@@ -229,6 +184,10 @@ std::vector<Command> undelete_commands() {
                       "conclavectl undelete app/ --rev 1207",
            .options = {{.name = "rev", .value = "FIRST[-LAST]", .help = "Restore the keys deleted in these revisions"},
                        {.name = "dry-run", .help = "Print what would happen to each key, and change nothing"},
+                       {.name = "save",
+                        .value = "FILE",
+                        .help = "Write the keys to a new file for import, instead of restoring them"},
+                       {.name = "limit", .value = "COUNT", .help = "List this many deletions", .fallback = "20"},
                        {.name = "prefix", .help = "Select the keys that start with KEY; the default"},
                        {.name = "from-key", .help = "Select KEY and all keys after it"}},
            .output = Output::kFixed,

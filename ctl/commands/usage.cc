@@ -39,9 +39,10 @@ std::string largest_prefixes(UsageReport& report, const std::function<std::int64
 }
 
 // The rows must be sorted by their live bytes.
-std::string usage_advice(const UsageReport& report) {
+std::string usage_advice(const UsageReport& report, const std::string& key_prefix) {
   if (report.total.history_bytes() > report.total.live.bytes) {
-    return "Stop the application that rewrites these keys. To discard all history, run: conclavectl compaction " +
+    return "If an application keeps changing these keys, stop it. If they were deleted by mistake, see conclavectl "
+           "undelete first: a compaction is final. To discard all history, run: conclavectl compaction " +
            std::to_string(number(report.revision));
   }
   if (!report.has_history) {  // it may be the cause, so no prefix is proposed for deletion
@@ -50,9 +51,10 @@ std::string usage_advice(const UsageReport& report) {
   }
   if (!report.incomplete.empty() || report.rows.empty()) return "For complete figures, run: conclavectl usage";
   const UsageRow& row = report.rows.front();
-  // A merged row or a whole key, taken as a prefix, would also select the keys of other rows.
-  const bool is_usable =
-      !row.merged && row.prefix.ends_with('/') && row.prefix.size() > 1 && escape(row.prefix) == row.prefix;
+  // A merged row or a whole key, taken as a prefix, would also select the keys of other rows. Without the same
+  // --key-prefix, a command would select other keys.
+  const bool is_usable = key_prefix.empty() && !row.merged && row.prefix.ends_with('/') && row.prefix.size() > 1 &&
+                         escape(row.prefix) == row.prefix;
   const std::string word = is_usable ? shell_word(row.prefix) : "PREFIX";
   return "List the largest keys with: conclavectl usage -- " + word +
          " ; if none of them is needed, stop their writer and run: conclavectl del --prefix --batch-size 10000 -- " +
@@ -138,7 +140,7 @@ std::optional<Finding> check_usage(Context& context, const Survey& survey) {
     std::string message = "live data: " + live + "; history: " + (report.has_history ? history : "not read");
     if (!context.options().key_prefix.empty()) message += "; only the keys below --key-prefix were read";
     if (!report.incomplete.empty()) message += "; these figures are partial: " + report.incomplete;
-    return Finding{Severity::kWarning, message, usage_advice(report)};
+    return Finding{Severity::kWarning, message, usage_advice(report, context.options().key_prefix)};
   } catch (const conclave::Exception& failed) {
     return Finding{Severity::kUnknown, "the largest prefixes could not be determined: " + describe(failed.error()),
                    "Run conclavectl usage as a user who may read all keys, or with a prefix that you may read."};

@@ -13,8 +13,6 @@ constexpr std::chrono::milliseconds kReplayPoll{5};
 constexpr std::chrono::milliseconds kReplayProgressAfter{200};
 constexpr std::chrono::seconds kReplayNoticeAfter{2};
 constexpr std::chrono::seconds kReplayTimeout{120};  // several of the SDK's progress requests
-constexpr std::ptrdiff_t kListedNewest = 10;
-constexpr std::ptrdiff_t kListedLargest = 10;
 
 }  // namespace
 
@@ -48,8 +46,9 @@ std::optional<conclave::WatchBatch> DeletionReplay::next(std::int64_t until, boo
                 "timed out reading the history after revision " + std::to_string(number(watch_.synced())));
 }
 
-std::vector<Deletion> list_deletions(DeletionReplay& replay, std::int64_t until) {
+std::vector<Deletion> list_deletions(DeletionReplay& replay, std::int64_t until, std::int64_t limit) {
   std::vector<Deletion> list;
+  Deletion omitted{.first = until};
   std::int64_t batch_keys = 0;  // the size of the batches in list.back(); 0 after a smaller, final one
   while (const auto batch = replay.next(until)) {
     if (const auto& gap = batch->gap) {
@@ -67,8 +66,15 @@ std::vector<Deletion> list_deletions(DeletionReplay& replay, std::int64_t until)
     }
     batch_keys = next.keys;
     list.push_back(next);
-    if (std::ssize(list) > kListedNewest + kListedLargest)
-      list.erase(std::ranges::min_element(list.begin(), list.end() - kListedNewest, {}, &Deletion::keys));
+    if (std::ssize(list) <= limit) continue;
+    const auto smallest = std::ranges::min_element(list.begin(), list.end() - (limit + 1) / 2, {}, &Deletion::keys);
+    omitted = {std::min(omitted.first, smallest->first), std::max(omitted.last, smallest->last),
+               omitted.keys + smallest->keys};
+    list.erase(smallest);
+  }
+  if (omitted.keys > 0) {
+    warn("the list omits smaller deletions of " + std::to_string(omitted.keys) + " keys in revisions " +
+         omitted.revisions() + "; raise --limit, or preview that span");
   }
   return list;
 }

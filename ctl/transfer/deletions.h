@@ -39,8 +39,8 @@ class DeletionReplay {
   bool announced_ = false;
 };
 
-// Returns the newest and the largest deletions up to revision `until`, oldest first. Revisions that look like the
-// batches of one delete are combined. Reports gaps in the history on stderr.
-std::vector<Deletion> list_deletions(DeletionReplay& replay, std::int64_t until);
+// Returns `limit` deletions up to revision `until`, oldest first: half are the newest, and the others the largest.
+// Revisions that look like the batches of one delete are combined. Reports omissions and gaps on stderr.
+std::vector<Deletion> list_deletions(DeletionReplay& replay, std::int64_t until, std::int64_t limit);
 
 }  // namespace ctl

@@ -226,7 +226,9 @@ class FullQuota(UsageTest):
         finding = self.finding()
         self.assertRegex(finding["finding"], r'''^live data: .* \("-it's \$x/" .*, "config/" 2.0 kB\); history: 0 B$''')
         [deletion] = [step.partition("run: conclavectl ")[2] for step in finding["advice"].split(" ; ") if " del " in step]
+        self.assertIn("-- PREFIX ;", self.finding("--key-prefix=-it")["advice"])
         self.ctl(*shlex.split(deletion))
+        self.assertIn("see conclavectl undelete first", self.finding()["advice"])
         self.assertEqual(self.usage("config/"), {b"config/a": (1, 2008, 0, 0)})
         self.ctl("compaction", self.ctl.json("endpoint", "status")[0]["Status"]["header"]["revision"])
         eventually(lambda: not alarms(self.member), TIMEOUT, "NOSPACE clears")

@@ -129,6 +129,30 @@ class Restore(ClusterTest):
         rows = listed(self.ctl, "busy/")
         self.assertEqual((len(rows), rows[0][:2], rows[-1][0]), (20, [str(mistake), "5"], str(newest)))
 
+    def test_the_list_reports_what_it_omits(self):
+        keys = sorted(fill(self.ctl, numbered("single/", 25)), reverse=True)
+        revisions = [delete(self.ctl, key) for key in keys]
+        self.assertIn(f"omits smaller deletions of 5 keys in revisions {revisions[0]}-{revisions[4]};",
+                      self.ctl.run("undelete", "single/").stderr)
+        whole = self.ctl.run("undelete", "single/", "--limit=25")
+        self.assertEqual((len(whole.stdout.splitlines()), "omits" in whole.stderr), (25, False))
+
+    def test_a_restore_that_would_fill_the_quota_goes_through_a_file(self):
+        ctl = Ctl(self.enterContext(Cluster(SERVER, 1, flags=["--quota-backend-bytes=4000000", "--auto-compaction-before-quota"])))
+        data = fill(ctl, numbered("rows/", 200, "x" * 10_000))
+        ctl("put", "rows/lock", "held", "--lease", ctl("lease", "grant", 3600).split()[1])
+        mistake = delete(ctl, "rows/", "--prefix")
+        self.assertIn("Add --save FILE", ctl.run("undelete", "rows/", "--rev", mistake, "--dry-run").stderr)
+        self.assertIn("nothing was restored", ctl.fails(1, "undelete", "rows/", "--rev", mistake))
+        self.assertEqual(stored(ctl), {})
+        self.assertEqual(ctl("undelete", "rows/00007", "--rev", mistake), "Restored 1 keys\n")
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "keys.jsonl"
+        self.assertEqual(ctl("undelete", "rows/", "--rev", mistake, "--save", file), "Saved 199 keys; exists: 1; leased: 1\n")
+        self.assertIn("exists", ctl.run("undelete", "rows/00008", "--rev", mistake, "--save", file, code=None).stderr)
+        ctl("compaction", "--physical", mistake)
+        ctl("import", file)
+        self.assertTrue(stored(ctl) == data)
+
     def test_large_values(self):
         data = fill(self.ctl, numbered("large/", 8, "x" * 1_200_000))
         self.ctl("undelete", "large/", "--rev", delete(self.ctl, "large/", "--prefix"))
@@ -202,6 +226,10 @@ class OnTerminal(ClusterTest):
             self.assertEqual(stored(self.ctl), {})
             self.paste(line)
             self.assertEqual(stored(self.ctl), data)
+
+    def test_yes_skips_the_question(self):
+        fill(self.ctl, {"a": "v"})
+        self.assertEqual((Terminal(self, self.ctl, "del", "", "--prefix", "--yes").wait(), stored(self.ctl)), (0, {}))
 
     def test_scripts_get_no_prompt_and_no_hint(self):
         self.ctl("del", "", "--prefix")

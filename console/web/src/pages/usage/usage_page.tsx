@@ -38,7 +38,9 @@ function Report({ prefix, usage, onScan }: { prefix: EncodedKey; usage: Usage; o
       <p>
         {prefix ? <KeyName value={prefix} /> : "All keys"} at revision {usage.revision}: {plural(total.keys, "key")},{" "}
         {formatBytes(total.live_bytes)} live
-        {usage.has_history ? ` and ${formatBytes(total.history_bytes ?? 0)} of history.` : ". The history was not read."}
+        {usage.has_history
+          ? ` and ${formatBytes(total.history_bytes ?? 0)} of history.`
+          : ". The history was not read."}
         {omitted > 0 && ` The table omits ${plural(omitted, "smaller row")}.`}
       </p>
       {rows.length > 0 && (
@@ -51,8 +53,16 @@ function Report({ prefix, usage, onScan }: { prefix: EncodedKey; usage: Usage; o
               { title: "Prefix", cell: name },
               { title: "Keys", kind: "number", cell: (row) => formatNumber(row.keys) },
               { title: "Live", kind: "number", cell: (row) => formatBytes(row.live_bytes) },
-              usage.has_history && { title: "Old versions", kind: "number", cell: (row) => formatNumber(row.history_versions ?? 0) },
-              usage.has_history && { title: "History", kind: "number", cell: (row) => formatBytes(row.history_bytes ?? 0) },
+              usage.has_history && {
+                title: "Old versions",
+                kind: "number",
+                cell: (row) => formatNumber(row.history_versions ?? 0),
+              },
+              usage.has_history && {
+                title: "History",
+                kind: "number",
+                cell: (row) => formatBytes(row.history_bytes ?? 0),
+              },
               { title: "Actions", kind: "actions", cell: scanBelow },
             ]}
           />
