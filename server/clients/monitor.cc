@@ -114,6 +114,29 @@ void fill_load(const Load& load, conclavepb::ClientLoad& out) {
   out.set_write_key(load.account->write_key.key());
 }
 
+conclavepb::ClientListResponse list_of(const std::vector<Load>& loads, const std::vector<Rule>& rules) {
+  conclavepb::ClientListResponse list;
+  std::map<size_t, conclavepb::ClientLoad*> listed;
+  const auto entry = [&](size_t index) {
+    const auto [at, is_new] = listed.try_emplace(index);
+    if (is_new) fill_load(loads[index], *(at->second = list.add_clients()));
+    return at->second;
+  };
+  for (const Figure figure : kFigures) {
+    for (const size_t index : largest(loads, figure, kListedPerFigure)) entry(index);
+  }
+  for (const Rule& rule : rules) {
+    for (const size_t index : largest(loads, rule.figure, rule.applies ? 1 : 0)) {
+      const Load& load = loads[index];
+      auto& warning = *entry(index)->add_warnings();
+      warning.set_kind(rule.kind);
+      warning.set_text(rule.before + " " + std::to_string(load.*rule.figure) + " " + rule.after);
+      if (rule.key != nullptr) warning.set_key((*load.account.*rule.key).key());
+    }
+  }
+  return list;
+}
+
 }  // namespace
 
 Monitor::Monitor(const Ledger& ledger, Clock& clock, int64_t quota_bytes, std::function<int64_t()> used_bytes)
@@ -135,25 +158,7 @@ void Monitor::refresh(Time now) {
   if (now < fresh_until_) return;
   fresh_until_ = now + kListLifetime;
   const std::vector<Load> loads = read_loads(ledger_, now - previous_period_start_);
-  list_.Clear();
-  std::map<size_t, conclavepb::ClientLoad*> listed;
-  const auto entry = [&, &list = list_](size_t index) {
-    const auto [at, is_new] = listed.try_emplace(index);
-    if (is_new) fill_load(loads[index], *(at->second = list.add_clients()));
-    return at->second;
-  };
-  for (const Figure figure : kFigures) {
-    for (const size_t index : largest(loads, figure, kListedPerFigure)) entry(index);
-  }
-  for (const Rule& rule : warning_rules(ledger_, loads, used_bytes_(), quota_bytes_)) {
-    for (const size_t index : largest(loads, rule.figure, rule.applies ? 1 : 0)) {
-      const Load& load = loads[index];
-      auto& warning = *entry(index)->add_warnings();
-      warning.set_kind(rule.kind);
-      warning.set_text(rule.before + " " + std::to_string(load.*rule.figure) + " " + rule.after);
-      if (rule.key != nullptr) warning.set_key((*load.account.*rule.key).key());
-    }
-  }
+  list_ = list_of(loads, warning_rules(ledger_, loads, used_bytes_(), quota_bytes_));
 }
 
 void Monitor::step() {
