@@ -229,7 +229,7 @@ class MockMembers(unittest.TestCase):
             "warning: n2: a TLS file of the peer port is unusable",
             "warning: n2: any host that reaches the client port can read and change all data",
             "warning: n2: every backup has failed",
-            "unknown: no member lists its clients"])
+            "unknown: n1, n2: cannot list the clients: this needs a Conclave release after 0.4.0, and a proxy must forward /v3/clients/"])
 
 
 HEALTHY = f"""conclave_build_info{{version="0.2.0"}} 1

@@ -54,6 +54,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             member.stopped.wait(TIMEOUT)
         elif member.stalled and self.path != "/v3/maintenance/status":
             self.reply(json.dumps({"code": 14, "message": STALL}), 503)
+        elif self.path == "/v3/clients/list":  # as 0.4.0
+            self.reply(json.dumps({"code": 5, "message": "Not Found"}), 404)
         else:
             header = {"cluster_id": "7", "member_id": str(member.id), "revision": "1"}
             self.reply(json.dumps({"header": header, "leader": "1", "version": "3.7.1", "raftIndex": member.index,

@@ -97,7 +97,7 @@ Result<std::vector<ClientLoad>> Maintenance::heaviest_clients(const CallOptions&
   constexpr internal::Method kListClients{.path = "/v3/clients/list"};
   const auto reply =
       internal::Access::core(client_).call(json_request(kListClients, Json::object(), internal::Effect::kNone), call);
-  if (!reply && reply.error().detail.http_status == 404)
+  if (!reply && (reply.error().detail.cause == ErrorCause::kNoSuchRoute || reply.error().detail.http_status == 404))
     return fail(Code::kUnimplemented,
                 "this needs a Conclave release after 0.4.0, and a proxy must forward /v3/clients/");
   if (!reply) return fail(reply.error());
