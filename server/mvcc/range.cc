@@ -1,6 +1,7 @@
 #include "mvcc/range.h"
 
 #include <algorithm>
+#include <queue>
 #include <utility>
 #include <vector>
 
@@ -46,6 +47,44 @@ bool limit_cuts_from_the_end(const RangeRequest& request) {
          !has_filters(request);
 }
 
+bool is_filtered_out(const RangeRequest& request, const Found& found) {
+  const int64_t mod = revision_of(found.id).main;
+  const int64_t create = found.create_revision;
+  return (request.max_mod_revision() != 0 && mod > request.max_mod_revision()) ||
+         (request.min_mod_revision() != 0 && mod < request.min_mod_revision()) ||
+         (request.max_create_revision() != 0 && create > request.max_create_revision()) ||
+         (request.min_create_revision() != 0 && create < request.min_create_revision());
+}
+
+// Locks and queues read their few oldest or newest keys. This drops most other keys before they are copied and sorted.
+class RevisionShortlist {
+ public:
+  explicit RevisionShortlist(const RangeRequest& request)
+      : request_(request),
+        applies_(request.limit() > 0 && request.limit() <= kLimitMax && !limit_cuts_first(request) &&
+                 (request.sort_target() == RangeRequest::CREATE || request.sort_target() == RangeRequest::MOD)) {}
+
+  // False if the key cannot be in the response, nor be the one that sets `more`. Takes the keys in ascending order.
+  bool admits(const Found& found) {
+    if (!applies_ || !found.newest) return true;
+    const int64_t revision =
+        request_.sort_target() == RangeRequest::CREATE ? found.create_revision : revision_of(found.id).main;
+    const int64_t rank = request_.sort_order() == RangeRequest::DESCEND ? -revision : revision;
+    const bool full = std::ssize(best_) > request_.limit();
+    if ((full && rank >= best_.top()) || is_filtered_out(request_, found)) return false;
+    if (full) best_.pop();
+    best_.push(rank);
+    return true;
+  }
+
+ private:
+  static constexpr int64_t kLimitMax = 128;
+
+  const RangeRequest& request_;
+  const bool applies_;
+  std::priority_queue<int64_t> best_;  // the lowest ranks so far
+};
+
 // Counting is cheap, so a range with far too many keys fails before any of them is visited.
 Status check_key_count(const KeyIndex& index, int64_t revision, const RangeRequest& request, ReadBudget& budget) {
   const bool stops_early = request.limit() > 0 && (limit_cuts_first(request) || limit_cuts_from_the_end(request));
@@ -66,15 +105,13 @@ bool collect(const KeyIndex& index, int64_t revision, const RangeRequest& reques
   if (request.count_only()) return index.count(interval, revision, &out->count, &budget);
   const bool backwards = limit_cuts_from_the_end(request);
   const int64_t limit = request.limit() > 0 && (backwards || limit_cuts_first(request)) ? request.limit() : INT64_MAX;
+  RevisionShortlist shortlist(request);
   const auto keep = [&](std::string_view key, const Found& found) {
-    Item item{.found = found};
-    if (keep_keys) {
-      item.key_at = out->keys.size();
-      item.key_size = key.size();
-      out->keys += key;
-      budget.read(std::ssize(key));
+    if (keep_keys) budget.read(std::ssize(key));
+    if (shortlist.admits(found)) {
+      out->items.push_back({.found = found, .key_at = out->keys.size(), .key_size = keep_keys ? key.size() : 0});
+      if (keep_keys) out->keys += key;
     }
-    out->items.push_back(item);
     return ++out->count <= limit && !budget.exceeded();  // one key beyond the limit shows that there are more
   };
   if (!index.walk(interval, revision, backwards, keep, &budget)) return false;
@@ -104,17 +141,6 @@ Result<bool> complete_heads(const Source& source, int64_t revision, ReadBudget& 
   return source.rows.load(revision, ids, true, [&](size_t i, const store::RowView& row) {
     (*items)[missing[i].second].found = {row.id, false, row.create_revision, row.version, row.lease};
     return true;
-  });
-}
-
-void filter(const RangeRequest& request, std::vector<Item>* items) {
-  std::erase_if(*items, [&](const Item& item) {
-    const int64_t mod = revision_of(item.found.id).main;
-    const int64_t create = item.found.create_revision;
-    return (request.max_mod_revision() != 0 && mod > request.max_mod_revision()) ||
-           (request.min_mod_revision() != 0 && mod < request.min_mod_revision()) ||
-           (request.max_create_revision() != 0 && create > request.max_create_revision()) ||
-           (request.min_create_revision() != 0 && create < request.min_create_revision());
   });
 }
 
@@ -317,7 +343,7 @@ Result<bool> execute_range(const Source& source, int64_t revision, const RangeRe
     TRY_ASSIGN(const bool there, complete_heads(source, revision, budget, &items));
     if (!there) return false;
   }
-  filter(request, &items);
+  std::erase_if(items, [&request](const Item& item) { return is_filtered_out(request, item.found); });
   sort_items(request, &items);
   response->set_more(limit > 0 && static_cast<int64_t>(items.size()) > limit);
   if (response->more() && !by_value) items.resize(static_cast<size_t>(limit));
