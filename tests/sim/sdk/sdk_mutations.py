@@ -34,8 +34,7 @@ TABLE = [
          "options.puts && ++silent_searches == kSilentSearchesMax"),
     ]),
     Mutation("witness_takes_a_permit", "try_acquire counts a commit's witness as a holder", FALLBACK, [
-        (SRC + "lock/permit_waiter.cc", "[](const KeyValue& kv) { return !is_marker_key(kv); }",
-         "[](const KeyValue&) { return true; }"),
+        (SRC + "lock/permit_waiter.cc", " - std::ranges::count_if((*all)->kvs, is_marker_key)", ""),
     ]),
     Mutation("commit_after_key_is_gone", "a commit takes the previous commit's write for its own", SCENARIOS, [
         (SRC + "fallback/marked_writer.cc", "    if (gone_) co_return fail(key_gone_);\n", ""),
@@ -77,7 +76,7 @@ TABLE = [
     ]),
     # --- Queues, counters and barriers
     Mutation("pop_without_grace", "a timeout abandons the deletion of an item", SDK, [
-        (SRC + "recipes/queue.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),
+        (SRC + "recipes/queue_consumer.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),
     ]),
     Mutation("first_add_applied_late", "a late first add recreates a deleted counter", FALLBACK, [
         (SRC + "fallback/receipts.cc", "(change.modified == Revision{}) txn", "(change.modified < Revision{}) txn"),
@@ -87,7 +86,7 @@ TABLE = [
     ]),
     Mutation("push_overwrites_item", "a push that overlaps a restore replaces a restored item", SCENARIOS, [
         (SRC + "recipes/queue.cc",
-         'change.when.push_back(compare::create_revision(newest.item ? key : lane + "/").all_with_prefix() == 0);', ""),
+         'change.when.push_back(compare::create_revision(newest.version != 0 ? key : lane + "/").all_with_prefix() == 0);', ""),
     ]),
     Mutation("wait_never_rereads", "a wait hangs if a restore hides the release from its watch", SCENARIOS, [
         (SRC + "once/changes.cc", "kRereadInterval{1}", "kRereadInterval{60}"),

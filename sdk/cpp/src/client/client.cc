@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "client/calls/waits.h"
+#include "client/calls/conflicts.h"
 #include "client/core.h"
 #include "client/endpoint_urls.h"
 #include "client/prepared_txn.h"
@@ -131,10 +131,10 @@ Result<PutResult> Client::update(std::string_view key, const UpdateFunction& cha
   const std::string name(key);
   const auto& stop = options.call.stop;
   const auto deadline = internal::deadline_of(options.call, handle_->core()->call_timeout());
-  internal::Backoff backoff(kUpdatePauseMax);
+  internal::Conflicts conflicts(*handle_->core(), kUpdatePauseMax, internal::Limit(deadline, stop));
   auto now = get(name, {.call = internal::rest_of(deadline, stop)});
   if (!now) return fail(std::move(now.error()));
-  for (int conflicts = 0;;) {
+  while (true) {
     auto value = change(*now);
     if (!value) return fail(std::move(value.error()));
     Txn txn;
@@ -147,17 +147,15 @@ Result<PutResult> Client::update(std::string_view key, const UpdateFunction& cha
     if (result->succeeded) return PutResult{.revision = result->revision, .previous = std::move(*now)};
     const RangeResult* found = result->results.empty() ? nullptr : result->results.front().range();
     if (found == nullptr) return fail(Code::kInternal, "the server's response to the update has no key");
-    // What came along serves the second attempt. Then there is a crowd: each waits a little and reads again.
-    if (++conflicts == 1) {
+    const Result<bool> reuse = conflicts.await_attempt(name);
+    if (!reuse) return fail(reuse.error());
+    if (*reuse) {
       *now = found->kvs.empty() ? std::nullopt : std::optional<KeyValue>(found->kvs.front());
       continue;
     }
-    if (auto paused = run_blocking(pause_for(*handle_->core(), backoff.next(), internal::Limit(deadline, stop)));
-        !paused)
-      return fail(std::move(paused.error()));
     if (internal::BootClock::now() >= deadline)
       return fail(Code::kDeadlineExceeded, name + ": concurrent writes conflicted with all " +
-                                               std::to_string(conflicts) + " attempts; nothing was stored");
+                                               std::to_string(conflicts.count()) + " attempts; nothing was stored");
     now = get(name, {.call = internal::rest_of(deadline, stop)});
     if (!now) return fail(std::move(now.error()));
   }

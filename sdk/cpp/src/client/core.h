@@ -37,6 +37,7 @@
 #include "runtime/firing.h"
 #include "runtime/fork.h"
 #include "runtime/handler_queue.h"
+#include "runtime/local_queue.h"
 #include "runtime/loop.h"
 #include "runtime/operations.h"
 #include "runtime/platform.h"
@@ -102,6 +103,7 @@ class Core : public std::enable_shared_from_this<Core> {
   Identity& identity() { return identity_; }
   Denials& denials() { return denials_; }
   PendingReleases& releases() { return releases_; }
+  LocalQueue& turns() { return turns_; }  // see take_turn()
   Throttle& lists() { return lists_; }
   Login* login() const { return login_.get(); }              // null without a user
   const Secrets* secrets() const { return secrets_.get(); }  // may be null
@@ -192,6 +194,7 @@ class Core : public std::enable_shared_from_this<Core> {
   WatchHubSlot watches_;
   Throttle lists_{*this};
   PendingReleases releases_{*this};
+  LocalQueue turns_;
   CallLimiter application_calls_{*this};
   CallLimiter recipe_calls_{*this};
   CallLimiter background_calls_{*this};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/calls/kv_tasks.h"
+#include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
@@ -54,6 +55,21 @@ Task<Status> drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, Limi
   co_return next ? Status() : fail(std::move(next.error()));
 }
 
+// The callers that share a key keep their order strictly, which nonblocking.h promises.
+Task<Result<Turn>> wait_in_session(SessionCore& session, const LockSpec& spec, HolderLookup& holder, Limit limit) {
+  if (!spec.shares_key()) {
+    if (auto turn = session.waiters().try_enter(spec.queue())) co_return std::move(*turn);
+    holder.schedule();
+    co_return co_await take_turn(session.core(), session.waiters(), spec.queue(), limit);
+  }
+  Turn turn = session.queue().enter(spec.name);
+  if (turn.reached.stop_requested()) co_return turn;
+  holder.schedule();
+  Status reached = co_await wait_for(session.core(), turn.reached, limit);
+  if (!reached) co_return fail(std::move(reached.error()));
+  co_return turn;
+}
+
 }  // namespace
 
 Task<Error> acquisition_error(SessionCore& session, const LockSpec& spec, const Limit& limit, Status cause,
@@ -67,18 +83,16 @@ Task<Error> acquisition_error(SessionCore& session, const LockSpec& spec, const 
 Task<Result<std::unique_ptr<Hold>>> acquire_hold(std::shared_ptr<SessionCore> session, const LockSpec& spec,
                                                  Limit limit, std::function<void()> queued) {
   const AnyStop either{limit.stop, session->lost()};
-  Turn turn = spec.queues_locally() ? session->queue().enter(spec.name) : Turn();
-  const std::stop_token first = turn.reached;
-  auto hold = spec.make_hold(session, std::move(turn));
   HolderLookup holder(session, spec, limit.deadline);
+  auto turn = co_await wait_in_session(*session, spec, holder, limit.with(either));
   Status acquired;
   std::string blocker;
-  if (first.stop_possible() && !first.stop_requested()) {
-    holder.schedule();
-    acquired = co_await wait_for(session->core(), first, limit.with(either));
-    if (!acquired) blocker = holder.describe_local_wait();
-  }
-  if (acquired) {
+  std::unique_ptr<Hold> hold;
+  if (!turn) {
+    acquired = fail(std::move(turn.error()));
+    blocker = holder.describe_local_wait();
+  } else {
+    hold = spec.make_hold(session, spec.shares_key() ? std::move(*turn) : Turn());
     const auto waiter = make_waiter(spec, *hold);
     acquired = co_await drive_waiter(*waiter, *hold, holder, limit.with(either), std::move(queued));
     if (acquired && session->held()) co_return std::move(hold);
@@ -93,7 +107,7 @@ Task<Result<std::unique_ptr<Hold>>> try_hold(std::shared_ptr<SessionCore> sessio
   Status tried = co_await session->core().releases().wait(spec.name, limit.with(either));
   const std::string detail = tried ? "" : "the cluster has not confirmed an earlier release";
   if (tried) {
-    std::optional<Turn> turn = spec.queues_locally() ? session->queue().try_enter(spec.name) : Turn();
+    std::optional<Turn> turn = spec.shares_key() ? session->queue().try_enter(spec.name) : Turn();
     if (!turn) co_return std::unique_ptr<Hold>();
     auto hold = spec.make_hold(session, std::move(*turn));
     const auto waiter = make_waiter(spec, *hold);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lock/hold.h"
-#include "session/local_queue.h"
+#include "runtime/local_queue.h"
 
 namespace conclave::inline v1::internal {
 

@@ -19,9 +19,9 @@ struct LockSpec {
   Status check() const;
   // The prefix of all holders and waiters.
   std::string queue() const;
-  // One key per session, so that the session's callers take turns in its LocalQueue.
-  bool queues_locally() const { return kind == HoldKind::kLock || kind == HoldKind::kLeadership; }
-  // Sends nothing. `turn` is empty unless it queues locally.
+  // Whether the session's callers use the same key, one after the other.
+  bool shares_key() const { return kind == HoldKind::kLock || kind == HoldKind::kLeadership; }
+  // Sends nothing. `turn` is empty unless the key is shared.
   std::unique_ptr<Hold> make_hold(const std::shared_ptr<SessionCore>& session, Turn turn) const;
   std::string subject() const;  // continues "waiting "
   // `detail` names the holder or the cause, and may be empty.

@@ -1,15 +1,19 @@
 // Waits until fewer than `limit` older keys are left: semaphores.
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "client/calls/turns.h"
 #include "lock/contenders.h"
 #include "lock/waiter.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
+
+constexpr std::int64_t kHoldersListedFirst = 128;  // with more keys, their count often decides
 
 class PermitWaiter final : public Waiter {
  public:
@@ -30,7 +34,11 @@ class PermitWaiter final : public Waiter {
   enum class Step : std::uint8_t { kEnqueue, kStoreLimit, kRead };
 
   Op read_all() const { return op::range({.key = hold_.name().range, .prefix = true, .keys_only = true}); }
+  Op read_some() const {
+    return op::range({.key = hold_.name().range, .prefix = true, .limit = kHoldersListedFirst, .keys_only = true});
+  }
   Status advance(const TxnResult& result);
+  Task<Result<std::optional<Revision>>> find_room(Limit limit);
 
   Hold& hold_;
   const std::string limit_key_;
@@ -44,7 +52,7 @@ Txn PermitWaiter::request() const {
   Txn txn;
   if (step_ == Step::kEnqueue) {
     txn.when(compare::value(limit_key_) == std::to_string(limit_), compare::missing(hold_.key()))
-        .then(hold_.put(), read_all())
+        .then(hold_.put(), read_some())
         .otherwise(op::get(hold_.key()), read_all(), op::get(limit_key_));
   } else if (step_ == Step::kStoreLimit) {
     txn.when(compare::missing(limit_key_)).then(op::put(limit_key_, std::to_string(limit_)));
@@ -97,6 +105,7 @@ Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
   for (const auto& [key, created] : before) {
     if (!older_.contains(key)) hold_.add_predecessor({key, created});
   }
+  if ((*all)->more) return std::cmp_less_equal((*all)->count, limit_) ? Next::kAcquired : Next::kRequest;
   if (older_.size() < limit_) return Next::kAcquired;
   if (data != nullptr) return fail(blocked_by_data_key(hold_.name().name, *data));
   if (oldest != nullptr) set_blocker(*oldest);
@@ -120,27 +129,46 @@ void PermitWaiter::note_predecessors(const std::vector<KeyValue>& keys) {
   }
 }
 
-// Reads first, and creates the key only if none was added meanwhile: an unwanted key would delay others.
+// Returns nothing if no permit is free. Otherwise one stays free while no key is created at the returned revision or
+// later, since each key has a revision of its own.
+Task<Result<std::optional<Revision>>> PermitWaiter::find_room(Limit limit) {
+  Txn read = Txn().then(read_some());
+  while (true) {
+    auto now = co_await hold_.run(read, limit);
+    if (!now) co_return fail(std::move(now.error()));
+    const auto all = range_result(*now, 0);
+    if (!all) co_return fail(all.error());
+    const auto holders = (*all)->count - std::ranges::count_if((*all)->kvs, is_marker_key);
+    if (std::cmp_less(holders, limit_))
+      co_return std::optional<Revision>(Revision{number(now->revision) + static_cast<std::int64_t>(limit_) - holders});
+    for (const KeyValue& kv : (*all)->kvs)
+      if (is_data_key(kv)) co_return fail(blocked_by_data_key(hold_.name().name, kv));
+    if (!(*all)->more) co_return std::optional<Revision>();
+    read = Txn().then(read_all());
+  }
+}
+
+// Reads first, and creates the key only if there is still room: an unwanted key would delay others. The callers of
+// one client would defeat each other's attempts, so they take turns after the first.
 Task<Result<bool>> PermitWaiter::try_acquire(Limit limit) {
+  Result<Turn> turn;
+  bool contended = false;
   while (step_ != Step::kRead) {
     Txn txn = request();
     if (step_ == Step::kEnqueue) {
-      const Txn read = Txn().then(read_all());
-      auto now = co_await hold_.run(read, limit);
-      if (!now) co_return fail(std::move(now.error()));
-      const auto all = range_result(*now, 0);
-      if (!all) co_return fail(all.error());
-      const auto holders = std::ranges::count_if((*all)->kvs, [](const KeyValue& kv) { return !is_marker_key(kv); });
-      if (std::cmp_greater_equal(holders, limit_)) {
-        for (const KeyValue& kv : (*all)->kvs)
-          if (is_data_key(kv)) co_return fail(blocked_by_data_key(hold_.name().name, kv));
-        co_return false;
-      }
-      txn.when(compare::create_revision(hold_.name().range).all_with_prefix() < number(now->revision) + 1);
+      if (contended && !turn->reached.stop_requested())
+        turn = co_await take_turn(hold_.session().core(), "try a permit of", hold_.name().name, limit);
+      if (!turn) co_return fail(std::move(turn.error()));
+      const auto room = co_await find_room(limit);
+      if (!room) co_return fail(room.error());
+      const std::optional<Revision> free_until = *room;
+      if (!free_until) co_return false;
+      txn.when(compare::create_revision(hold_.name().range).all_with_prefix() < number(*free_until));
     }
     auto result = co_await hold_.run(txn, limit);
     if (!result) co_return fail(std::move(result.error()));
     if (auto advanced = advance(*result); !advanced) co_return fail(std::move(advanced.error()));
+    contended = true;
   }
   co_return true;
 }

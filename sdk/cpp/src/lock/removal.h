@@ -6,7 +6,7 @@
 #include <string>
 
 #include "conclave/txn.h"
-#include "session/local_queue.h"
+#include "runtime/local_queue.h"
 #include "session/session_core.h"
 
 namespace conclave::inline v1::internal {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/calls/kv_tasks.h"
+#include "lock/holder_lookup.h"
 #include "lock/waiter.h"
 #include "lock/write_protocol.h"
 #include "once/changes.h"
@@ -35,28 +36,28 @@ class BarrierEntry {
 
  private:
   struct State {
-    RangeResult keys;
+    RangeResult keys;   // their count, and those that were requested
     Revision opened{};  // when the latest round was opened; zero if it was cleared
     Revision read_at{};
 
     std::ptrdiff_t created_before(std::int64_t revision) const {
       return std::ranges::count_if(keys.kvs, [=](const KeyValue& kv) { return number(kv.create_revision) < revision; });
     }
-    bool has(const std::string& key) const {
-      return std::ranges::find(keys.kvs, key, &KeyValue::key) != keys.kvs.end();
-    }
   };
 
   Task<Result<Revision>> arrive();
   Task<Result<State>> create_key();
+  Task<Status> await_departure(const State& state);
+  Task<Result<std::ptrdiff_t>> count_earlier(State& state);  // may update `state`
   Task<Result<Revision>> wait_for_round(Revision read_at);
   Task<Result<Revision>> open_round();
   Task<Result<Revision>> withdraw(Error why);
   Status check_room(std::ptrdiff_t present) const;
-  Task<Result<State>> read_state();
+  Task<Result<State>> read_state(bool list_keys = false);
   static Result<State> state_in(const TxnResult& result, std::size_t index);
 
   RangeOptions all_keys() const { return {.key = own_.name().range, .prefix = true, .keys_only = true}; }
+  RangeOptions key_count() const { return {.key = own_.name().range, .prefix = true, .count_only = true}; }
   Compare own_key_exists() const { return compare::create_revision(own_.key()) == own_.revision(); }
   bool is_inside(const State& state) const { return number(state.opened) > own_.revision(); }
   Limit request_limit() const { return grace_.limit().with(stop_requests_); }
@@ -79,14 +80,9 @@ class BarrierEntry {
 Task<Result<Revision>> BarrierEntry::arrive() {
   auto state = co_await create_key();
   if (!state) co_return fail(std::move(state.error()));
-  if (is_inside(*state)) {  // after a lost response; some may have left by now
-    RangeOptions then = all_keys();
-    then.revision = Revision{own_.revision()};
-    auto keys = co_await read_range(own_.session().core(), then, request_limit());
-    if (!keys && keys.error().code != Code::kOutOfRange) co_return fail(std::move(keys.error()));
-    if (keys) state->keys = std::move(*keys);
-  }
-  const std::ptrdiff_t before = state->created_before(own_.revision());
+  const auto earlier = co_await count_earlier(*state);
+  if (!earlier) co_return fail(earlier.error());
+  const std::ptrdiff_t before = *earlier;
   if (auto room = check_room(before); !room) {
     uncounted_ = true;
     co_return fail(std::move(room.error()));
@@ -96,6 +92,22 @@ Task<Result<Revision>> BarrierEntry::arrive() {
   co_return co_await open_round();
 }
 
+// Counts the participants that arrived before this one. After a lost response, some may have left by now.
+Task<Result<std::ptrdiff_t>> BarrierEntry::count_earlier(State& state) {
+  if (number(state.read_at) == own_.revision()) co_return state.keys.count - 1;
+  auto now = co_await read_state(true);
+  if (!now) co_return fail(std::move(now.error()));
+  state = std::move(*now);
+  if (is_inside(state)) {
+    RangeOptions then = key_count();
+    then.revision = Revision{own_.revision()};
+    auto keys = co_await read_range(own_.session().core(), then, request_limit());
+    if (keys) co_return keys->count - 1;
+    if (keys.error().code != Code::kOutOfRange) co_return fail(std::move(keys.error()));
+  }
+  co_return state.created_before(own_.revision());
+}
+
 // The end of a round deletes every key that a creation could compare, so a late copy would join the next round.
 Task<Result<BarrierEntry::State>> BarrierEntry::create_key() {
   const WriteProtocol& protocol = known_protocol(own_.session().core());
@@ -103,26 +115,37 @@ Task<Result<BarrierEntry::State>> BarrierEntry::create_key() {
   while (true) {
     Txn txn;
     txn.when(compare::missing(own_.key()), compare::mod_revision(ready_) == ended)
-        .then(own_.put(), op::range(all_keys()), op::get(ready_))
-        .otherwise(op::get(own_.key()), op::range(all_keys()), op::get(ready_));
+        .then(own_.put(), op::range(key_count()), op::get(ready_))
+        .otherwise(op::get(own_.key()), op::range(oldest_key(own_.name().range)), op::get(ready_));
     auto result = co_await protocol.create_once(own_, txn, request_limit());
     if (!result) co_return fail(std::move(result.error()));
     auto state = state_in(*result, 1);
     if (!state) co_return state;
-    if (state->has(own_.key())) {
+    if (result->succeeded || key_in(*result, 0).version != 0) {
       if (auto created = own_.created(*result); !created) co_return fail(std::move(created.error()));
       co_return state;
     }
-    const std::ptrdiff_t inside = state->created_before(number(state->opened));
-    if (auto room = check_room(inside); !room) co_return fail(std::move(room.error()));
-    if (inside == 0) {
+    if (state->created_before(number(state->opened)) == 0) {
       ended = state->opened;
       continue;
     }
-    const WatchOptions departures{.key = own_.name().range, .prefix = true, .puts = false};
-    auto left = co_await wait(departures, state->read_at);
+    Status left = co_await await_departure(*state);
     if (!left) co_return fail(std::move(left.error()));
   }
+}
+
+// Waits for the oldest participant of the open round, which is the last to leave, unless that round is still full.
+Task<Status> BarrierEntry::await_departure(const State& state) {
+  if (state.keys.count >= count_) {
+    RangeOptions round = all_keys();
+    round.max_create_revision = state.opened;
+    const auto inside = co_await read_range(own_.session().core(), round, request_limit());
+    Status room = inside ? check_room(std::ssize(inside->kvs)) : fail(inside.error());
+    if (!room) co_return room;
+  }
+  const WatchOptions departure{.key = state.keys.kvs.front().key, .puts = false};
+  auto left = co_await wait(departure, state.read_at);
+  co_return left ? Status() : fail(std::move(left.error()));
 }
 
 Task<Result<Revision>> BarrierEntry::wait_for_round(Revision read_at) {
@@ -152,7 +175,7 @@ Task<Result<Revision>> BarrierEntry::withdraw(Error why) {
     const auto state = co_await read_state();
     if (!state) break;
     if (is_inside(*state)) co_return state->opened;
-    if (std::ssize(state->keys.kvs) >= count_) co_return co_await open_round();
+    if (state->keys.count >= count_) co_return co_await open_round();
     Txn txn;
     txn.when(own_key_exists(), compare::mod_revision(ready_) < own_.revision(),
              compare::create_revision(own_.name().range).all_with_prefix() < number(state->read_at) + 1)
@@ -171,8 +194,8 @@ Status BarrierEntry::check_room(std::ptrdiff_t present) const {
 }
 
 // Also proves that the own key still exists: the others count on it.
-Task<Result<BarrierEntry::State>> BarrierEntry::read_state() {
-  const Txn txn = Txn().when(own_key_exists()).then(op::range(all_keys()), op::get(ready_));
+Task<Result<BarrierEntry::State>> BarrierEntry::read_state(bool list_keys) {
+  const Txn txn = Txn().when(own_key_exists()).then(op::range(list_keys ? all_keys() : key_count()), op::get(ready_));
   auto result = co_await send(txn);
   if (!result) co_return fail(std::move(result.error()));
   if (!result->succeeded) co_return fail(own_.removed_by_others().error());

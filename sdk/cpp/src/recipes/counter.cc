@@ -6,6 +6,7 @@
 
 #include "client/calls/drivers.h"
 #include "client/calls/kv_tasks.h"
+#include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "conclave/nonblocking.h"
@@ -29,10 +30,12 @@ Result<std::int64_t> number_in(const RangeResult& found) {
 
 internal::Task<Result<std::int64_t>> add_to_counter(internal::Core& core, std::string name, std::int64_t delta,
                                                     internal::Limit limit) {
+  const auto turn = co_await take_turn(core, "add to", name, limit);
+  if (!turn) co_return fail(turn.error());
   const RangeOptions key{.key = name};
   internal::Backoff backoff(kAddPauseMax);
-  while (true) {
-    auto now = co_await read_range(core, key, limit);
+  auto now = co_await read_range(core, key, limit);
+  for (bool just_read = true;; just_read = !just_read) {
     if (!now) co_return fail(std::move(now.error()));
     auto value = number_in(*now);
     if (!value) co_return value;
@@ -48,10 +51,18 @@ internal::Task<Result<std::int64_t>> add_to_counter(internal::Core& core, std::s
     // After a restore, the same revision can belong to another value.
     if (exists) change.when.push_back(compare::value(name) == now->kvs.front().value);
     change.then.push_back(op::put(name, std::to_string(sum), {.ignore_lease = exists}));
+    change.otherwise.push_back(op::range(key));
     auto changed = co_await change_once(core, change, limit);
     if (!changed) co_return fail(std::move(changed.error()));
     if (changed->done) co_return sum;
-    (void)co_await pause_for(core, backoff.next(), limit);  // the next read reports an interruption
+    const RangeResult* seen = changed->result.results.empty() ? nullptr : changed->result.results.front().range();
+    if (just_read && seen != nullptr) {  // an attempt without a read beats a client that adds continuously
+      now = *seen;
+      now->revision = changed->result.revision;
+      continue;
+    }
+    (void)co_await pause_for(core, backoff.next(), limit);  // the read reports an interruption
+    now = co_await read_range(core, key, limit);
   }
 }
 

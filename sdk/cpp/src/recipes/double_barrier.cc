@@ -47,15 +47,21 @@ class Participant {
   }
 
  private:
-  Task<Status> wait_for_all(Limit limit) {
+  // Reads the first or the last participant that is still inside.
+  Task<Result<RangeResult>> read_outermost(SortOrder order, Limit limit) const {
     const RangeOptions round{.key = name_.range,
                              .prefix = true,
-                             .order = SortOrder::kAscend,
+                             .limit = 1,
+                             .order = order,
                              .sort_by = SortTarget::kCreate,
                              .keys_only = true,
                              .max_create_revision = opened_};
+    co_return co_await read_range(core(), round, limit);
+  }
+
+  Task<Status> wait_for_all(Limit limit) {
     while (ownership_->session().held()) {
-      auto inside = co_await read_range(core(), round, limit);
+      auto inside = co_await read_outermost(SortOrder::kAscend, limit);
       if (!inside) co_return fail(std::move(inside.error()));
       if (inside->kvs.empty()) co_return co_await remove(false, limit);  // reports it if another client was faster
       Status stepped = co_await step(*inside, limit);
@@ -68,14 +74,21 @@ class Participant {
   // first. The next round can therefore start as soon as any of them returns.
   Task<Status> step(const RangeResult& inside, Limit limit) {
     const bool first = !own_.empty() && inside.kvs.front().key == own_.front()->key();
-    if (first && inside.kvs.size() == 1) co_return co_await remove(true, limit);
+    if (first && !inside.more) co_return co_await remove(true, limit);
     if (!first) {
       Status removed = co_await remove(false, limit);
       if (!removed) co_return removed;
+      co_return co_await await_departure(inside, limit);
     }
-    const WatchOptions departure{.key = (first ? inside.kvs.back() : inside.kvs.front()).key,
-                                 .from = Revision{number(inside.revision) + 1},
-                                 .puts = false};
+    const auto last = co_await read_outermost(SortOrder::kDescend, limit);
+    if (!last) co_return fail(last.error());
+    if (last->kvs.empty() || last->kvs.front().key == own_.front()->key()) co_return Status();
+    co_return co_await await_departure(*last, limit);
+  }
+
+  Task<Status> await_departure(const RangeResult& read, Limit limit) const {
+    const WatchOptions departure{
+        .key = read.kvs.front().key, .from = Revision{number(read.revision) + 1}, .puts = false};
     auto gone = co_await next_change(core(), departure, limit);
     co_return gone ? Status() : fail(std::move(gone.error()));  // after a gap too, the keys are read again
   }

@@ -1,18 +1,17 @@
 #include "conclave/queue.h"
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "client/calls/drivers.h"
 #include "client/calls/kv_tasks.h"
+#include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "conclave/nonblocking.h"
 #include "fallback/queue_push.h"
 #include "lock/write_protocol.h"
-#include "once/changes.h"
-#include "once/grace.h"
+#include "recipes/queue_consumer.h"
 #include "runtime/random.h"
 
 namespace conclave {
@@ -25,7 +24,8 @@ using internal::Task;
 
 namespace {
 
-constexpr std::size_t kComparedItemBytesMax = 1024;  // a pop does not send a larger item back
+using Order = internal::QueueOrder;
+
 constexpr std::size_t kItemIdDigits = 16;
 constexpr std::size_t kPriorityDigits = 5;
 constexpr std::size_t kSequenceDigits = 16;
@@ -36,90 +36,14 @@ std::string padded(std::uint64_t number, std::size_t digits) {
   return text.size() >= digits ? text : std::string(digits - text.size(), '0') + text;
 }
 
-// What the two queues have in common: which item is the first.
-struct Order {
-  std::string name;
-  SortTarget by;
-  int slashes;  // in a key, after `<name>/`
-
-  RangeOptions first() const {
-    return {.key = name + "/", .prefix = true, .limit = 1, .order = SortOrder::kAscend, .sort_by = by};
-  }
-  Status check(const std::string& key) const {
-    if (std::count(key.begin() + static_cast<std::ptrdiff_t>(name.size()) + 1, key.end(), '/') == slashes) return {};
-    return fail(Code::kFailedPrecondition, key + " belongs to another queue than " + name);
-  }
-};
-
-struct Seen {
-  std::optional<KeyValue> item;
-  Revision at{};  // the answer's
-};
-
-Seen seen(const RangeResult* range, Revision at) {
-  if (range == nullptr || range->kvs.empty()) return {.item = std::nullopt, .at = at};
-  return {.item = range->kvs.front(), .at = at};
-}
-
-Seen seen(const TxnResult& result, std::size_t index) {
-  return seen(index < result.results.size() ? result.results[index].range() : nullptr, result.revision);
-}
-
-// An item whose delete is abandoned is lost, so a delete that has started gets extra time.
-Task<Result<internal::Changed>> delete_item(Core& core, const Order& order, const KeyValue& item, Revision seen_at,
-                                            Limit limit) {
-  if (limit.stopped()) co_return fail(internal::stopped_error());
-  if (limit.expired()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
-  internal::Change change{
-      .key = item.key, .modified = item.mod_revision, .seen = seen_at, .receipt = "__" + order.name + "/taken"};
-  // After a restore, the same key and revision can belong to another item.
-  if (item.value.size() <= kComparedItemBytesMax) change.when.push_back(compare::value(item.key) == item.value);
-  change.then.push_back(op::del(item.key));
-  change.otherwise.push_back(op::range(order.first()));
-  const internal::Grace grace(core, limit);
-  co_return co_await change_once(core, change, grace.limit());
-}
-
-// A push wakes all waiting consumers. One gets the item, and the others learn from their response what is next.
-Task<Result<std::optional<std::string>>> take(Core& core, Order order, bool wait, Limit limit) {
-  const RangeOptions first = order.first();
-  Seen now;
-  bool known = false;
-  while (true) {
-    if (!known) {
-      auto range = co_await read_range(core, first, limit);
-      if (!range) co_return fail(std::move(range.error()));
-      now = seen(&*range, range->revision);
-    }
-    known = true;
-    if (!now.item) {
-      if (!wait) co_return std::optional<std::string>();
-      const WatchOptions pushes{
-          .key = first.key, .prefix = true, .from = Revision{number(now.at) + 1}, .deletes = false};
-      auto change = co_await next_change(core, pushes, limit);
-      if (!change) co_return fail(std::move(change.error()));
-      known = !change->gap && !change->events.empty();
-      if (!known) continue;
-      now.item = change->events.front().kv;
-      now.at = change->revision;
-    }
-    KeyValue& item = *now.item;
-    if (auto checked = order.check(item.key); !checked) co_return fail(std::move(checked.error()));
-    auto taken = co_await delete_item(core, order, item, now.at, limit);
-    if (!taken) co_return fail(std::move(taken.error()));
-    if (taken->done) co_return std::optional<std::string>(std::move(item.value));
-    now = seen(taken->result, 0);
-  }
-}
-
 Task<Result<std::string>> pop_first(Core& core, Order order, Limit limit) {
-  auto item = co_await take(core, order, true, limit);
+  auto item = co_await take_item(core, order, true, limit);
   if (!item) co_return fail(std::move(item.error()));
   co_return std::move(*item).value_or(std::string());
 }
 
 Task<Result<std::optional<std::string>>> try_pop_first(Core& core, Order order, const CallOptions& call) {
-  return take(core, std::move(order), false, Limit(call, core.call_timeout()));
+  return take_item(core, std::move(order), false, Limit(call, core.call_timeout()));
 }
 
 Task<Status> push_item(Core& core, internal::QueueItem item, Limit limit) {
@@ -134,6 +58,8 @@ Task<Status> push_item(Core& core, internal::QueueItem item, Limit limit) {
 Task<Status> push_with_priority(Core& core, std::string name, std::string value, std::uint16_t priority, Limit limit) {
   const std::string lane = name + "/" + padded(priority, kPriorityDigits);
   const std::string last = "__" + lane;
+  const auto turn = co_await take_turn(core, "push to", lane, limit);
+  if (!turn) co_return fail(turn.error());
   Txn read;
   read.then(op::range({.key = lane + "/",
                        .prefix = true,
@@ -143,30 +69,35 @@ Task<Status> push_with_priority(Core& core, std::string name, std::string value,
                        .keys_only = true}),
             op::get(last));
   internal::Backoff backoff(kPushPauseMax);
-  while (true) {
-    auto now = co_await commit_txn(core, read, internal::Effect::kNone, limit, internal::Purpose::kRecipe);
+  auto now = co_await commit_txn(core, read, internal::Effect::kNone, limit, internal::Purpose::kRecipe);
+  for (bool just_read = true;; just_read = !just_read) {
     if (!now) co_return fail(std::move(now.error()));
-    const Seen newest = seen(now->result, 0);
-    const Seen guard = seen(now->result, 1);
+    const KeyValue newest = internal::key_in(now->result, 0);
+    const KeyValue guard = internal::key_in(now->result, 1);
     std::uint64_t sequence = 0;
-    if (newest.item) {
-      const std::string& key = newest.item->key;
+    if (newest.version != 0) {
+      const std::string& key = newest.key;
       const char* end = key.data() + key.size();
       const auto parsed = std::from_chars(key.data() + lane.size() + 1, end, sequence);
       if (parsed.ec != std::errc() || parsed.ptr != end)
         co_return fail(Code::kFailedPrecondition, key + " is not a priority queue item");
       ++sequence;
     }
-    internal::Change change{
-        .key = last, .modified = guard.item ? guard.item->mod_revision : Revision{}, .seen = guard.at, .receipt = last};
+    internal::Change change{.key = last, .modified = guard.mod_revision, .seen = now->result.revision, .receipt = last};
     const std::string key = lane + "/" + padded(sequence, kSequenceDigits);
     // A restore can bring back items without changing the guard. After an empty read, they may have any number.
-    change.when.push_back(compare::create_revision(newest.item ? key : lane + "/").all_with_prefix() == 0);
+    change.when.push_back(compare::create_revision(newest.version != 0 ? key : lane + "/").all_with_prefix() == 0);
     change.then.push_back(op::put(key, value));
+    change.otherwise = read.then_ops();
     auto pushed = co_await change_once(core, change, limit);
     if (!pushed) co_return fail(std::move(pushed.error()));
     if (pushed->done) co_return Status();
-    (void)co_await pause_for(core, backoff.next(), limit);  // the next read reports an interruption
+    if (just_read) {  // an attempt without a read beats a client that pushes continuously
+      now->result = std::move(pushed->result);
+      continue;
+    }
+    (void)co_await pause_for(core, backoff.next(), limit);  // the read reports an interruption
+    now = co_await commit_txn(core, read, internal::Effect::kNone, limit, internal::Purpose::kRecipe);
   }
 }
 

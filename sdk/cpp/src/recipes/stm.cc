@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "client/calls/conflicts.h"
 #include "client/calls/drivers.h"
 #include "client/calls/kv_tasks.h"
-#include "client/calls/waits.h"
 #include "client/core.h"
 
 namespace conclave {
@@ -32,6 +32,7 @@ class Stm::Impl {
 
   // Nothing: a key that was read has changed.
   Result<std::optional<Revision>> commit();
+  const std::string& conflict() const { return conflict_; }  // the first such key
   void begin(bool reuse);  // another run; `reuse`: with what the failed commit brought along
 
  private:
@@ -46,6 +47,7 @@ class Stm::Impl {
   const std::stop_token stop_;
   Revision revision_{};
   bool stale_ = false;
+  std::string conflict_;
   Reads reads_;
   Reads fresh_;  // of the same revision, not yet read by this run
   std::map<std::string, Write, std::less<>> writes_;
@@ -87,10 +89,13 @@ Result<std::optional<Revision>> Stm::Impl::commit() {
   if (!result) return fail(std::move(result.error()));
   if (result->succeeded) return std::optional<Revision>(result->revision);
   fresh_.clear();
+  conflict_.clear();
   auto answer = result->results.begin();
   for (const auto& [key, kv] : reads_) {
     const RangeResult* now = answer == result->results.end() ? nullptr : (answer++)->range();
     if (now == nullptr) return fail(Code::kInternal, "the server's response has no " + key);
+    const Revision modified = now->kvs.empty() ? Revision{} : now->kvs.front().mod_revision;
+    if (conflict_.empty() && modified != (kv ? kv->mod_revision : Revision{})) conflict_ = key;
     fresh_.emplace(key, now->kvs.empty() ? std::nullopt : std::optional<KeyValue>(now->kvs.front()));
   }
   revision_ = result->revision;
@@ -125,7 +130,7 @@ Result<StmResult> internal::StmRun::atomically(const Client& client, const StmFu
   const auto& stop = options.call.stop;
   const TimePoint deadline = deadline_of(options.call, Access::core(client).call_timeout());
   Stm::Impl impl(client, deadline, stop);
-  Backoff backoff(kCommitPauseMax);
+  Conflicts conflicts(Access::core(client), kCommitPauseMax, Limit(deadline, stop));
   for (int attempt = 1;; ++attempt) {
     Stm stm(impl);
     const Status done = run(stm);
@@ -138,15 +143,12 @@ Result<StmResult> internal::StmRun::atomically(const Client& client, const StmFu
     if (attempt == options.attempts_max)
       return fail(Code::kAborted, "concurrent writes conflicted with all " + std::to_string(attempt) +
                                       " attempts; nothing was written");
-    // What came along serves the second attempt. Then there is a crowd: each waits a little and reads again.
-    const bool reuse = done && attempt == 1;
-    const auto pause = reuse ? std::chrono::milliseconds(0) : backoff.next();
-    if (auto paused = run_blocking(pause_for(Access::core(client), pause, Limit(deadline, stop))); !paused)
-      return fail(std::move(paused.error()));
+    const Result<bool> reuse = conflicts.await_attempt(impl.conflict());
+    if (!reuse) return fail(reuse.error());
     if (BootClock::now() >= deadline)
       return fail(Code::kDeadlineExceeded, "concurrent writes conflicted with all " + std::to_string(attempt) +
                                                " attempts; nothing was written");
-    impl.begin(reuse);
+    impl.begin(done && *reuse);
   }
 }
 

@@ -12,9 +12,9 @@
 
 #include "client/core.h"
 #include "conclave/session.h"
+#include "runtime/local_queue.h"
 #include "session/commit_markers.h"
 #include "session/lease_requests.h"
-#include "session/local_queue.h"
 
 namespace conclave::inline v1::internal {
 
@@ -28,6 +28,10 @@ struct KeyAuditSlot {
   std::shared_ptr<KeyAudit> audit;
 };
 
+// Of one session for one semaphore or SharedMutex. More would add work to each release; fewer would slow down a burst
+// of acquisitions that need not wait.
+constexpr std::size_t kWaitingKeysMax = 16;
+
 class SessionCore final : public ResetListener, public std::enable_shared_from_this<SessionCore> {
  public:
   // Called on each change of state with the session's mutex held: it may only post work elsewhere.
@@ -36,7 +40,8 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener);
 
   Core& core() { return *core_; }
-  LocalQueue& queue() { return queue_; }
+  LocalQueue& queue() { return queue_; }      // for a name with one key per session, until that key is gone
+  LocalQueue& waiters() { return waiters_; }  // for a name with one key per caller, until the caller's wait ends
   LocalQueue& wait_warnings() { return wait_warnings_; }  // has the names with a recent warning about a long wait
   KeyAuditSlot& key_audit() { return key_audit_; }
   SpareMarkers& spare_markers() { return spare_markers_; }
@@ -79,6 +84,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const std::uint64_t epoch_;  // of the history in which the lease was granted
   const Listener listener_;
   LocalQueue queue_;
+  LocalQueue waiters_{kWaitingKeysMax};
   LocalQueue wait_warnings_;
   std::atomic<std::uint64_t> last_key_number_{0};
   KeyAuditSlot key_audit_;

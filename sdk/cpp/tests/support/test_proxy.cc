@@ -109,6 +109,7 @@ bool TestProxy::forward(int from, int to, bool request) {
     data.replace(at, rewritten_text_.size(), replacement_);
     ++rewritten_;
   }
+  if (!request) response_bytes_ += data.size();
   if (data.starts_with("POST /v3/watch")) ++watch_requests_;
   if (data.starts_with("POST /v3/kv/put") || (request && data.find(R"(},"request_put":)") != data.npos)) ++puts_;
   if (request && data.find(R"({"calls":[{)") != data.npos) ++batches_;

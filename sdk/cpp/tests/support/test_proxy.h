@@ -27,8 +27,9 @@ class TestProxy {
   int watch_requests() const { return watch_requests_; }
   int puts() const { return puts_; }
   int batches() const { return batches_; }  // that hold calls
-  void stall_connects(bool on);             // new connections are not established until it is turned off
-  void stop_listening();                    // new connections are refused, and the open ones keep working
+  std::size_t response_bytes() const { return response_bytes_; }
+  void stall_connects(bool on);  // new connections are not established until it is turned off
+  void stop_listening();         // new connections are refused, and the open ones keep working
 
   // Takes the next request that contains `text` out of its connection, and closes that once `then` has returned. `then`
   // runs on the proxy's thread. `deliver` sends the request to the server and discards the response; it may be kept.
@@ -67,6 +68,7 @@ class TestProxy {
   std::atomic<int> watch_requests_{0};
   std::atomic<int> puts_{0};
   std::atomic<int> batches_{0};
+  std::atomic<std::size_t> response_bytes_{0};
   std::atomic<int> backlog_filler_{-1};  // a connection, while connects are stalled
   std::mutex mutex_;
   std::vector<Pair> pairs_;

@@ -1,4 +1,4 @@
-#include "session/local_queue.h"
+#include "runtime/local_queue.h"
 
 #include <gtest/gtest.h>
 
@@ -22,6 +22,26 @@ TEST(LocalQueue, LetsThemThroughInOrderAndWakesOnlyTheNext) {
   EXPECT_FALSE(fourth.reached.stop_requested());
   third = {};
   EXPECT_TRUE(fourth.reached.stop_requested());
+}
+
+TEST(LocalQueue, AdmitsAsManyAsItsWidth) {
+  LocalQueue queue(2);
+  const Turn first = queue.enter("a");
+  Turn second = queue.enter("a");
+  Turn third = queue.enter("a");
+  Turn fourth = queue.enter("a");
+  Turn fifth = queue.enter("a");
+  EXPECT_TRUE(second.reached.stop_requested());
+  EXPECT_FALSE(third.reached.stop_requested());
+  third = {};
+  EXPECT_FALSE(fourth.reached.stop_requested());
+  second = {};
+  EXPECT_TRUE(fourth.reached.stop_requested());
+  EXPECT_FALSE(fifth.reached.stop_requested());
+  fifth = {};
+  EXPECT_FALSE(queue.try_enter("a"));
+  fourth = {};
+  EXPECT_TRUE(queue.try_enter("a"));
 }
 
 TEST(LocalQueue, KeepsNamesApartAndKnowsWhetherOneIsFree) {

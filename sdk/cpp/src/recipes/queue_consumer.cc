@@ -1,0 +1,153 @@
+#include "recipes/queue_consumer.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "client/calls/kv_tasks.h"
+#include "client/calls/turns.h"
+#include "client/calls/waits.h"
+#include "lock/write_protocol.h"
+#include "once/changes.h"
+#include "once/grace.h"
+#include "runtime/random.h"
+#include "watch/scoped_watch.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+
+constexpr std::size_t kComparedItemBytesMax = 1024;  // a pop does not send a larger item back
+// The longest that a consumer leaves a new item to others, after losing one, two or more items in a row.
+constexpr std::array<std::uint64_t, 3> kHeadStartMicrosMax{10'000, 100'000, 200'000};
+constexpr std::chrono::milliseconds kPopPauseMax{200};  // between two attempts on a queue that has items
+
+RangeOptions first_item(const QueueOrder& order) {
+  return {.key = order.name + "/", .prefix = true, .limit = 1, .order = SortOrder::kAscend, .sort_by = order.by};
+}
+
+Status check_item(const QueueOrder& order, const std::string& key) {
+  if (std::count(key.begin() + std::ssize(order.name) + 1, key.end(), '/') == order.slashes) return {};
+  return fail(Code::kFailedPrecondition, key + " belongs to another queue than " + order.name);
+}
+
+struct Seen {
+  std::optional<KeyValue> item;
+  Revision at{};  // the answer's
+};
+
+Seen seen(const RangeResult* range, Revision at) {
+  if (range == nullptr || range->kvs.empty()) return {.item = std::nullopt, .at = at};
+  return {.item = range->kvs.front(), .at = at};
+}
+
+// An item whose delete is abandoned is lost, so a delete that has started gets extra time.
+Task<Result<Changed>> delete_item(Core& core, const QueueOrder& order, const KeyValue& item, Revision seen_at,
+                                  Limit limit) {
+  if (limit.stopped()) co_return fail(stopped_error());
+  if (limit.expired()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
+  Change change{
+      .key = item.key, .modified = item.mod_revision, .seen = seen_at, .receipt = "__" + order.name + "/taken"};
+  // After a restore, the same key and revision can belong to another item.
+  if (item.value.size() <= kComparedItemBytesMax) change.when.push_back(compare::value(item.key) == item.value);
+  change.then.push_back(op::del(item.key));
+  change.otherwise.push_back(op::range(first_item(order)));
+  const Grace grace(core, limit);
+  co_return co_await change_once(core, change, grace.limit());
+}
+
+Task<Result<Seen>> read_first(Core& core, const QueueOrder& order, Limit limit) {
+  const RangeOptions first = first_item(order);
+  auto range = co_await read_range(core, first, limit);
+  if (!range) co_return fail(std::move(range.error()));
+  co_return seen(&*range, range->revision);
+}
+
+// Returns the value of `now.item`, or nothing if another consumer was faster. `now` then shows what is next.
+Task<Result<std::optional<std::string>>> claim_item(Core& core, const QueueOrder& order, Seen& now, Limit limit) {
+  KeyValue item = std::exchange(now.item, std::nullopt).value_or(KeyValue());
+  if (auto checked = check_item(order, item.key); !checked) co_return fail(std::move(checked.error()));
+  auto taken = co_await delete_item(core, order, item, now.at, limit);
+  if (!taken) co_return fail(std::move(taken.error()));
+  if (taken->done) co_return std::optional<std::string>(std::move(item.value));
+  now = seen(taken->result.results.empty() ? nullptr : taken->result.results.front().range(), taken->result.revision);
+  co_return std::optional<std::string>();
+}
+
+// Shortens a pause that would use up the call's time.
+std::chrono::nanoseconds within_call(std::chrono::nanoseconds pause, const Limit& limit) {
+  return std::min<std::chrono::nanoseconds>(pause, (limit.deadline - BootClock::now()) / 4);
+}
+
+std::chrono::microseconds head_start(std::size_t losses) {
+  const std::uint64_t longest = kHeadStartMicrosMax.at(std::min(losses, kHeadStartMicrosMax.size()) - 1);
+  return std::chrono::microseconds(random_below(longest));
+}
+
+// These two wait on a queue that was empty at `empty_at`. The queue may be empty again when they return.
+Task<Result<Seen>> await_push(Core& core, const QueueOrder& order, Revision empty_at, Limit limit) {
+  const WatchOptions pushes{
+      .key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}, .deletes = false};
+  auto change = co_await next_change(core, pushes, limit);
+  if (!change) co_return fail(std::move(change.error()));
+  if (change->gap || change->events.empty()) co_return co_await read_first(core, order, limit);
+  Seen pushed{.item = std::move(change->events.front().kv), .at = change->revision};
+  co_return pushed;
+}
+
+// Sends no request for an item that another consumer takes during its head start.
+Task<Result<Seen>> await_unclaimed(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses,
+                                   Limit limit) {
+  const ScopedWatch watch(core, {.key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}});
+  std::int64_t items = 0;
+  TimePoint due = kNever;
+  while (BootClock::now() < due) {
+    auto batch = co_await next_or_gap(*watch.get(), limit.until(due));
+    if (!batch && (batch.error().code != Code::kDeadlineExceeded || limit.expired()))
+      co_return fail(std::move(batch.error()));
+    if (!batch || batch->gap) break;
+    for (const Event& event : batch->events) items += event.type == EventType::kDelete ? -1 : (event.created() ? 1 : 0);
+    if (items == 0) due = kNever;
+    if (items != 0 && due == kNever) due = BootClock::now() + within_call(head_start(losses), limit);
+  }
+  co_return co_await read_first(core, order, limit);
+}
+
+}  // namespace
+
+// One pop and one try_pop of each client compete for the next item. Between clients, a consumer that keeps losing gives
+// the others a random head start.
+Task<Result<std::optional<std::string>>> take_item(Core& core, QueueOrder order, bool wait, Limit limit) {
+  const char* operation = wait ? "pop from" : "try to pop from";
+  if (!wait && has_callers(core, operation, order.name)) {  // an empty queue needs no turn
+    const RangeOptions items{.key = order.name + "/", .prefix = true, .count_only = true};
+    const auto counted = co_await read_range(core, items, limit);
+    if (!counted) co_return fail(counted.error());
+    if (counted->count == 0) co_return std::optional<std::string>();
+  }
+  const auto turn = co_await take_turn(core, operation, order.name, limit);
+  if (!turn) co_return fail(turn.error());
+  Backoff backoff(kPopPauseMax);
+  std::size_t losses = 0;
+  auto now = co_await read_first(core, order, limit);
+  while (now) {
+    if (now->item) {
+      auto claimed = co_await claim_item(core, order, *now, limit);
+      if (!claimed || *claimed) co_return claimed;
+      ++losses;
+    }
+    if (!now->item && !wait) co_return std::optional<std::string>();
+    if (!now->item && losses == 0) {
+      now = co_await await_push(core, order, now->at, limit);
+    } else if (!now->item) {
+      now = co_await await_unclaimed(core, order, now->at, losses, limit);
+    } else if (losses % 2 == 0) {  // each second attempt needs no read, which lets it beat the last winner
+      (void)co_await pause_for(core, within_call(backoff.next(), limit), limit);  // the read reports an interruption
+      now = co_await read_first(core, order, limit);
+    }
+  }
+  co_return fail(std::move(now.error()));
+}
+
+}  // namespace conclave::inline v1::internal
