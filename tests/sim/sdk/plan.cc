@@ -67,6 +67,7 @@ Plan Plan::of(std::uint64_t seed, const std::string& workload) {
   plan.call_timeout = dice.pick<std::chrono::milliseconds>({5s, 5s, 2s, 1min, std::chrono::milliseconds::max()});
   if (severity >= 2 && plan.cluster.size > 1 && !plan.has(Fault::kRestore) && dice.one_in(3))
     plan.doomed_member = dice.below(plan.cluster.size);
+  if (dice.one_in(5)) plan.crowd = dice.pick<std::size_t>({6, 24, 40});
   return plan;
 }
 
@@ -81,6 +82,7 @@ bool Plan::reliable() const {
 std::string Plan::describe() const {
   std::string text = std::to_string(cluster.size) + " members, " + std::to_string(clients) + " clients";
   for (const std::string& workload : workloads) text += ", " + workload;
+  if (crowd != 0) text += ", " + std::to_string(crowd) + " callers each";
   if (cluster.etcd_features) text += ", etcd's features";
   if (upgrade_after) text += ", upgraded";
   if (cluster.authentication) text += ", authentication";

@@ -40,12 +40,14 @@ struct Plan {
   bool faultless() const { return faults.empty() && reliable(); }  // calls still time out and are canceled
   bool reliable() const;                                           // every client can always reach a leader
   bool all_identified() const { return !cluster.etcd_features && !upgrade_after; }  // no client uses the fallback
+  std::size_t callers(std::size_t usual) const { return crowd != 0 ? crowd : usual; }
   std::string describe() const;
 
   Members::Options cluster = {};
   // Exactly-once writes become available after this time, and some clients never use them, as earlier SDKs do not.
   std::optional<Time> upgrade_after = std::nullopt;
   std::size_t clients = 2;
+  std::size_t crowd = 0;  // if not 0, so many callers in each client use a recipe at once
   std::vector<std::string> workloads = {};
   Time load_time = 8s;
   MessageFaults messages = {};

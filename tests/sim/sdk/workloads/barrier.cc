@@ -23,7 +23,7 @@ class BarrierWorkload final : public Workload {
   void start(App& app) override {
     const auto barrier = app.keep<conclave::Barrier>(app.client(), kBarrier);
     app.spawn(hold_and_release(app, *barrier));
-    app.spawn(wait(app, *barrier));
+    for (std::size_t i = 0; i < sim_.plan.callers(1); ++i) app.spawn(wait(app, *barrier));
   }
 
   void tick() override {

@@ -19,9 +19,12 @@ constexpr const char* kWaiters = "rounds/waiters/";
 
 class DoubleBarrierWorkload final : public Workload {
  public:
-  explicit DoubleBarrierWorkload(Simulation& sim) : sim_(sim), count_(2 + sim.dice.below(sim.plan.clients - 1)) {}
+  explicit DoubleBarrierWorkload(Simulation& sim)
+      : sim_(sim), count_(2 + sim.dice.below(sim.plan.clients * participants_per_app() - 1)) {}
 
-  void start(App& app) override { app.spawn(take_part(app, *app.keep<SessionSlot>(app))); }
+  void start(App& app) override {
+    for (std::size_t i = 0; i < participants_per_app(); ++i) app.spawn(take_part(app, *app.keep<SessionSlot>(app)));
+  }
 
   std::string why_unsettled() override {
     const auto keys = sim_.history().range(kWaiters, sim_.history().revision());
@@ -44,6 +47,9 @@ class DoubleBarrierWorkload final : public Workload {
 
     bool owns(const Change& key) const { return leases.contains(key.lease) && key.created > call.began.revision; }
   };
+
+  // Each has its own session, by which the checks find its key.
+  std::size_t participants_per_app() const { return std::min<std::size_t>(sim_.plan.callers(1), 4); }
 
   Task take_part(App& app, SessionSlot& slot) {
     while (sim_.loading) {

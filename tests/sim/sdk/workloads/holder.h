@@ -72,7 +72,7 @@ class HoldWorkload : public Workload {
 
   Simulation& sim_;
   HoldLedger ledger_;
-  const std::uint64_t tasks_per_app_ = 1 + sim_.dice.below(2);
+  const std::uint64_t tasks_per_app_ = sim_.plan.callers(1 + sim_.dice.below(2));
 
  private:
   Task work(App& app, SessionSlot& slot) {

@@ -21,8 +21,10 @@ class QueueWorkload final : public Workload {
 
   void start(App& app) override {
     const auto queue = app.keep<Queue>(app.client(), name_);
-    app.spawn(produce(app, *queue));
-    app.spawn(consume(app, *queue));
+    for (std::size_t i = 0; i < sim_.plan.callers(1); ++i) {
+      app.spawn(produce(app, *queue));
+      app.spawn(consume(app, *queue));
+    }
   }
 
   void check() override {

@@ -20,7 +20,7 @@ class CounterWorkload final : public Workload {
 
   void start(App& app) override {
     const auto counter = app.keep<conclave::Counter>(app.client(), kName);
-    for (int i = 0; i < 2; ++i) app.spawn(add(app, *counter));
+    for (std::size_t i = 0; i < sim_.plan.callers(2); ++i) app.spawn(add(app, *counter));
   }
 
   // After the load, the counter stays deleted, so that late requests find it as the first add did.
