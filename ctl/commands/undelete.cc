@@ -141,6 +141,8 @@ void restore_deleted(Context& context, const conclave::RangeOptions& range, cons
 void run_undelete(Context& context, const Arguments& arguments) {
   if (arguments.given("save") && (!arguments.given("rev") || arguments.flag("dry-run")))
     throw Failure(Exit::kBadArguments, "--save needs --rev, and cannot be combined with --dry-run");
+  if (arguments.given("limit") && arguments.given("rev"))
+    throw Failure(Exit::kBadArguments, "--limit applies to the list of deletions, and cannot be combined with --rev");
   const Deletion mistake = arguments.given("rev") ? parse_revisions(arguments.text("rev")) : Deletion{};
   conclave::RangeOptions range = selected_keys(arguments);
   if (range.range_end.empty()) {

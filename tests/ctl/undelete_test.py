@@ -136,6 +136,8 @@ class Restore(ClusterTest):
                       self.ctl.run("undelete", "single/").stderr)
         whole = self.ctl.run("undelete", "single/", "--limit=25")
         self.assertEqual((len(whole.stdout.splitlines()), "omits" in whole.stderr), (25, False))
+        refused = self.ctl.run("undelete", "single/", "--limit=1", "--rev", revisions[0], code=None)
+        self.assertIn("cannot be combined with --rev", refused.stderr)
 
     def test_a_restore_that_would_fill_the_quota_goes_through_a_file(self):
         ctl = Ctl(self.enterContext(Cluster(SERVER, 1, flags=["--quota-backend-bytes=4000000", "--auto-compaction-before-quota"])))
