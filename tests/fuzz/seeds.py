@@ -85,6 +85,15 @@ SEEDS: dict[str, list[bytes]] = {
         b'{"Op":0,"Addr":"[::1]:80","Metadata":{"k":1}}',
         b"host:80",
     ],
+    "sdk_response_fuzz": [
+        (b'{"header":{"cluster_id":"1","member_id":"2","revision":"7","raft_term":"3"},"more":true,"count":"1","kvs":'
+         b'[{"key":"YQ==","create_revision":"2","mod_revision":5,"version":"3","value":"\\/wA=","lease":"-9"}]}'),
+        (b'{"header":{"revision":"9"},"identity":{"client":"SUQ=","sequence":"5"},"incomplete":true,"response_txn":'
+         b'{"succeeded":true,"responses":[{"response_put":{"prev_kv":{"key":"YQ=="}}},{"response_txn":{"header":{}}}]}}'),
+        b'{"responses":[{"response_range":{"kvs":[{}]}},{"response_delete_range":{"deleted":"1","prev_kvs":[{}]}}]}',
+        b'{"header":{},"response_lease_grant":{"ID":"1","TTL":"10"},"future":[null,1.5,false]}',
+        b'{"header":{},"error":{"code":14,"message":"etcdserver: no leader"}}',
+    ],
     # Choices, which the fuzzer consumes from the end.
     "sdk_schema_fuzzer": [
         bytes([3, 1, 1, 3, 1, 25, 3, 1, 0, 0, 9] + [3, 1, 25, 0, 3])[::-1],  # {"properties":{"a":{"type":"integer"}}}, {"a":0}

@@ -33,9 +33,9 @@ Result<TxnResult> with_ranges(Result<TxnResult> result, std::size_t count) {
 // Runs a transaction of ranges. Unlike Client::commit, it is retried after a leader change or a lost response.
 Result<TxnResult> read_ranges(const Client& client, const Txn& txn, const CallOptions& call) {
   Core& core = Access::core(client);
-  const auto reply = core.call(txn_request(core.keys(), txn, Effect::kNone), call);
+  auto reply = core.call(txn_request(core.keys(), txn, Effect::kNone), call);
   if (!reply) return fail(reply.error());
-  return with_ranges(decode_txn(reply->json, core.keys()), txn.then_ops().size());
+  return with_ranges(take_txn(*reply, core.keys()), txn.then_ops().size());
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ Result<MemberStatus> Maintenance::status(const CallOptions& call) const {
       json_request(internal::method::kStatus, Json::object(), internal::Effect::kNone), call);
   if (!reply) return fail(reply.error());
   const Json& json = reply->json;
-  MemberStatus status{.header = internal::decode_header(json),
+  MemberStatus status{.header = reply->header,
                       .version = json["version"].text(),
                       .storage_version = json["storageVersion"].text(),
                       .leader_id = json["leader"].unsigned_integer(),
@@ -87,7 +87,7 @@ Result<KeyValueHash> Maintenance::hash_kv(Revision revision, const CallOptions& 
   if (!reply && reply.error().detail.http_status == 404)
     return fail(Code::kUnimplemented, "the server has no /v3/maintenance/hashkv; etcd 3.4 offers it only over gRPC");
   if (!reply) return fail(reply.error());
-  return KeyValueHash{.header = internal::decode_header(reply->json),
+  return KeyValueHash{.header = reply->header,
                       .hash = static_cast<std::uint32_t>(reply->json["hash"].unsigned_integer()),
                       .revision = Revision{reply->json["hash_revision"].integer()},
                       .compact_revision = Revision{reply->json["compact_revision"].integer()}};

@@ -18,16 +18,16 @@ namespace {
 
 using internal::Access;
 using internal::Core;
-using internal::Json;
 using internal::KeySpace;
 using internal::Request;
+using internal::Response;
 
 template <class T>
 struct KvCall {
   Core& core;
   Result<Request> request;
   CallOptions options;
-  std::function<Result<T>(Json&, const KeySpace&)> decode;  // may move from the response
+  std::function<Result<T>(Response&, const KeySpace&)> take;
 
   // `done` must not block.
   void start(Callback<T> done) && {
@@ -37,9 +37,9 @@ struct KvCall {
     core.application_calls().start(
         std::move(*request), {internal::Purpose::kApplication, internal::deadline_of(options, core.call_timeout())},
         options.stop,
-        [&keys = core.keys(), decode = std::move(decode), done = std::move(done),
+        [&keys = core.keys(), take = std::move(take), done = std::move(done),
          tracked = std::make_shared<std::shared_ptr<void>>(std::move(tracked))](Result<internal::Reply> reply) {
-          done(reply ? decode(reply->json, keys) : fail(std::move(reply.error())));
+          done(reply ? take(*reply, keys) : fail(std::move(reply.error())));
           tracked->reset();  // before the application's objects in `done`, which may end the client
         });
   }
@@ -61,7 +61,7 @@ struct KvCall {
   }
 };
 
-Result<std::optional<KeyValue>> decode_get(Json& response, const KeySpace& keys) {
+Result<std::optional<KeyValue>> take_get(Response& response, const KeySpace& keys) {
   auto found = internal::take_range(response, keys);
   if (found.kvs.empty()) return std::optional<KeyValue>();
   return std::optional<KeyValue>(std::move(found.kvs.front()));
@@ -70,7 +70,7 @@ Result<std::optional<KeyValue>> decode_get(Json& response, const KeySpace& keys)
 KvCall<std::optional<KeyValue>> get_call(const Client& client, std::string_view key, const GetOptions& options) {
   Core& core = Access::core(client);
   const RangeOptions range{.key = std::string(key), .revision = options.revision, .serializable = options.serializable};
-  return {core, range_request(core.keys(), range), options.call, decode_get};
+  return {core, range_request(core.keys(), range), options.call, take_get};
 }
 
 KvCall<RangeResult> range_call(const Client& client, const RangeOptions& options) {
@@ -81,18 +81,18 @@ KvCall<RangeResult> range_call(const Client& client, const RangeOptions& options
 KvCall<PutResult> put_call(const Client& client, std::string_view key, std::string_view value,
                            const PutOptions& options) {
   Core& core = Access::core(client);
-  return {core, put_request(core.keys(), key, value, options), options.call, internal::decode_put};
+  return {core, put_request(core.keys(), key, value, options), options.call, internal::take_put};
 }
 
 KvCall<DeleteResult> delete_call(const Client& client, std::string_view key, const DeleteOptions& options) {
   Core& core = Access::core(client);
-  return {core, delete_request(core.keys(), key, options), options.call, internal::decode_delete};
+  return {core, delete_request(core.keys(), key, options), options.call, internal::take_delete};
 }
 
 KvCall<TxnResult> commit_call(const Client& client, const Txn& txn, const CallOptions& call) {
   Core& core = Access::core(client);
   auto prepared = internal::prepare_txn(txn, core.keys());
-  return {core, std::move(prepared.request), call, prepared.decode};
+  return {core, std::move(prepared.request), call, prepared.take};
 }
 
 }  // namespace

@@ -101,21 +101,21 @@ Result<RangeResult> Client::range(RangeOptions options) const {
   auto& core = *handle_->core();
   auto reply = core.call(range_request(core.keys(), options), options.call);
   if (!reply) return fail(std::move(reply.error()));
-  return internal::take_range(reply->json, core.keys());
+  return internal::take_range(*reply, core.keys());
 }
 
 Result<PutResult> Client::put(std::string_view key, std::string_view value, PutOptions options) const {
   auto& core = *handle_->core();
   auto reply = core.call(put_request(core.keys(), key, value, options), options.call);
   if (!reply) return fail(std::move(reply.error()));
-  return internal::decode_put(reply->json, core.keys());
+  return internal::take_put(*reply, core.keys());
 }
 
 Result<DeleteResult> Client::del(std::string_view key, DeleteOptions options) const {
   auto& core = *handle_->core();
   auto reply = core.call(delete_request(core.keys(), key, options), options.call);
   if (!reply) return fail(std::move(reply.error()));
-  return internal::decode_delete(reply->json, core.keys());
+  return internal::take_delete(*reply, core.keys());
 }
 
 Result<TxnResult> Client::commit(const Txn& txn, CallOptions call) const {
@@ -123,7 +123,7 @@ Result<TxnResult> Client::commit(const Txn& txn, CallOptions call) const {
   auto prepared = internal::prepare_txn(txn, core.keys());
   auto reply = core.call(std::move(prepared.request), call);
   if (!reply) return fail(std::move(reply.error()));
-  return prepared.decode(reply->json, core.keys());
+  return prepared.take(*reply, core.keys());
 }
 
 Result<PutResult> Client::update(std::string_view key, const UpdateFunction& change, UpdateOptions options) const {
@@ -167,7 +167,7 @@ Result<Revision> Client::compact(Revision revision, CompactOptions options) cons
       json_request(internal::method::kCompact, internal::encode_compact(revision, options.physical), Effect::kOnce),
       options.call);
   if (!reply) return fail(std::move(reply.error()));
-  return internal::header_revision(reply->json);
+  return reply->header.revision;
 }
 
 Result<ServerStatus> Client::status(CallOptions call) const {

@@ -142,7 +142,7 @@ Result<Reply> Core::call(Result<Request> request, const CallOptions& call) {
 
 void Core::report_to_caller(const CallReport& report, const Result<Reply>& reply) {
   tell(report);
-  latest_response_header = reply ? decode_header(reply->json) : ResponseHeader{};
+  latest_response_header = reply ? reply->header : ResponseHeader{};
 }
 
 Result<std::shared_ptr<void>> Core::admit_pending_call() {

@@ -96,7 +96,7 @@ void History::ask() {
                 const auto core = weak.lock();
                 if (!core) return;
                 const bool open =
-                    reply ? number(header_revision(reply->json)) < seen : reply.error().code != Code::kUnavailable;
+                    reply ? number(reply->header.revision) < seen : reply.error().code != Code::kUnavailable;
                 if (open) return core->history().read_key();
                 core->history().answered(reply);
               });

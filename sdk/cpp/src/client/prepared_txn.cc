@@ -18,8 +18,8 @@ bool only_compares(const Txn& txn, const Compare*& compare) {
   return true;
 }
 
-Result<TxnResult> decode_without_extra_range(const Json& response, const KeySpace& keys) {
-  auto result = decode_txn(response, keys);
+Result<TxnResult> take_without_extra_range(Response& response, const KeySpace& keys) {
+  auto result = take_txn(response, keys);
   if (result && !result->succeeded && !result->results.empty()) result->results.pop_back();
   return result;
 }
@@ -28,11 +28,11 @@ Result<TxnResult> decode_without_extra_range(const Json& response, const KeySpac
 
 PreparedTxn prepare_txn(const Txn& txn, const KeySpace& keys) {
   const Compare* compare = nullptr;
-  if (!only_compares(txn, compare) || compare == nullptr) return {txn_request(keys, txn, Effect::kOnce), &decode_txn};
+  if (!only_compares(txn, compare) || compare == nullptr) return {txn_request(keys, txn, Effect::kOnce), &take_txn};
   // Reading a compared key needs no further permission.
   Txn extended = txn;
   extended.otherwise(op::range({.key = compare->key, .prefix = compare->prefix, .count_only = true}));
-  return {txn_request(keys, extended, Effect::kOnce), &decode_without_extra_range};
+  return {txn_request(keys, extended, Effect::kOnce), &take_without_extra_range};
 }
 
 }  // namespace conclave::inline v1::internal

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "client/calls/request.h"
-#include "codec/json.h"
 #include "codec/key_space.h"
+#include "codec/response.h"
 #include "conclave/result.h"
 #include "conclave/txn.h"
 
@@ -14,7 +14,7 @@ namespace conclave::inline v1::internal {
 
 struct PreparedTxn {
   Result<Request> request;
-  Result<TxnResult> (*decode)(const Json& response, const KeySpace& keys);  // omits the result of the extra range
+  Result<TxnResult> (*take)(Response& response, const KeySpace& keys);  // omits the result of the extra range
 };
 
 PreparedTxn prepare_txn(const Txn& txn, const KeySpace& keys);

@@ -46,16 +46,6 @@ Enum decode_name(const Json& json, std::span<const char* const> names) {
   return static_cast<Enum>(found == names.end() ? 0 : found - names.begin());
 }
 
-// The keys are either in `decoded`, or still in the tree.
-RangeResult range_of(const Json& answer, Json::KeyValues decoded, const KeySpace& keys) {
-  for (KeyValue& kv : decoded) kv.key = keys.strip(std::move(kv.key));
-  for (const Json& kv : answer["kvs"].items()) decoded.push_back(decode_kv(kv, keys));
-  return {.kvs = std::move(decoded),
-          .more = answer["more"].boolean(),
-          .count = answer["count"].integer(),
-          .revision = header_revision(answer)};
-}
-
 }  // namespace
 
 Json int64(std::int64_t number) { return Json(std::to_string(number)); }
@@ -74,16 +64,6 @@ RangeOptions decode_range_request(const Json& request) {
   options.min_create_revision = Revision{request["min_create_revision"].integer()};
   options.max_create_revision = Revision{request["max_create_revision"].integer()};
   return options;
-}
-
-Json encode_kv(const KeyValue& kv) {
-  return Json::object()
-      .set("key", bytes(kv.key))
-      .set("value", bytes(kv.value))
-      .set("create_revision", int64(number(kv.create_revision)))
-      .set("mod_revision", int64(number(kv.mod_revision)))
-      .set("version", int64(kv.version))
-      .set("lease", int64(number(kv.lease)));
 }
 
 Json encode_compact(Revision revision, bool physical) {
@@ -106,27 +86,6 @@ Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeyS
   if (!options.deletes) filters.push("NODELETE");
   if (!filters.items().empty()) create.set("filters", std::move(filters));
   return Json::object().set("create_request", std::move(create));
-}
-
-RangeResult decode_range(const Json& answer, const KeySpace& keys) {
-  const Json::KeyValues* decoded = answer["kvs"].key_values();
-  return range_of(answer, decoded != nullptr ? *decoded : Json::KeyValues(), keys);
-}
-
-RangeResult take_range(Json& answer, const KeySpace& keys) {
-  return range_of(answer, answer.take_key_values("kvs"), keys);
-}
-
-PutResult decode_put(const Json& answer, const KeySpace& keys) {
-  PutResult result{.revision = header_revision(answer)};
-  if (answer.has("prev_kv")) result.previous = decode_kv(answer["prev_kv"], keys);
-  return result;
-}
-
-DeleteResult decode_delete(const Json& answer, const KeySpace& keys) {
-  DeleteResult result{.revision = header_revision(answer), .deleted = answer["deleted"].integer()};
-  for (const Json& kv : answer["prev_kvs"].items()) result.previous.push_back(decode_kv(kv, keys));
-  return result;
 }
 
 Event decode_event(const Json& event, const KeySpace& keys) {

@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "codec/key_space.h"
 #include "codec/method.h"
+#include "codec/response.h"
 #include "conclave/client.h"
 #include "conclave/kv.h"
 #include "conclave/result.h"
@@ -28,17 +29,10 @@ Result<std::string> encode_txn(const Txn& txn, const KeySpace& keys);
 
 Json encode_compact(Revision revision, bool physical);
 Result<Json> encode_watch(const WatchOptions& options, Revision from, const KeySpace& keys, bool fragments = false);
-Json encode_kv(const KeyValue& kv);
 
 // The inverse of encode_range() without a prefix. Of a put or a delete, it returns the keys.
 RangeOptions decode_range_request(const Json& request);
 
-RangeResult decode_range(const Json& answer, const KeySpace& keys);
-RangeResult take_range(Json& answer, const KeySpace& keys);  // the same, without copying the keys
-PutResult decode_put(const Json& answer, const KeySpace& keys);
-DeleteResult decode_delete(const Json& answer, const KeySpace& keys);
-// kInternal if the answer does not fit the transaction sent.
-Result<TxnResult> decode_txn(const Json& answer, const KeySpace& keys);
 Event decode_event(const Json& event, const KeySpace& keys);
 ServerStatus decode_status(const Json& answer);
 std::vector<std::string> decode_client_urls(const Json& member_list);  // of the voting members

@@ -65,12 +65,5 @@ TEST(Codec, RefusesADeadlineInsideATransaction) {
   EXPECT_FALSE(encode_txn(Txn().then(op::put("k", "v", {.call = {.stop = stop.get_token()}})), keys));
 }
 
-TEST(Codec, SaysWhenAnAnswerDoesNotFit) {
-  const auto answer = Json::parse(R"({"header":{"revision":"5"},"succeeded":true,"responses":[{"response_moon":{}}]})");
-  const auto result = decode_txn(*answer, KeySpace());
-  ASSERT_FALSE(result);
-  EXPECT_EQ(result.error().outcome, Outcome::kMayHaveHappened);
-}
-
 }  // namespace
 }  // namespace conclave::inline v1::internal

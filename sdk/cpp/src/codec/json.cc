@@ -100,23 +100,6 @@ const Json::Object& Json::members() const {
   return object != nullptr ? *object : kNoMembers;
 }
 
-Json::KeyValues Json::take_key_values(std::string_view key) {
-  auto* object = std::get_if<Object>(&value_);
-  if (object == nullptr) return {};
-  for (auto& [name, member] : *object)
-    if (auto* kvs = std::get_if<KeyValues>(&member.value_); kvs != nullptr && name == key)
-      return std::exchange(*kvs, {});
-  return {};
-}
-
-Json Json::take(std::string_view key) {
-  auto* object = std::get_if<Object>(&value_);
-  if (object == nullptr) return {};
-  for (auto& [name, member] : *object)
-    if (name == key) return std::exchange(member, {});
-  return {};
-}
-
 const std::string& Json::text() const {
   const auto* string = std::get_if<std::string>(&value_);
   return string != nullptr ? *string : kNoText;

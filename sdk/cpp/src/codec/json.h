@@ -1,6 +1,7 @@
 // A JSON value, for the gateway's messages, the registry's records and the copies on disk.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,7 +19,8 @@ class Json {
  public:
   using Array = std::vector<Json>;
   using Object = std::vector<std::pair<std::string, Json>>;  // in the order written; parsed ones by name
-  using KeyValues = std::vector<KeyValue>;                   // see parse_response()
+
+  static constexpr std::size_t kDepthMax = 128;
 
   Json() = default;
   Json(bool value) : value_(value) {}
@@ -30,15 +32,13 @@ class Json {
   Json(std::string_view value) : value_(std::string(value)) {}
   Json(Array value) : value_(std::move(value)) {}
   Json(Object value) : value_(std::move(value)) {}
-  explicit Json(KeyValues value) : value_(std::move(value)) {}
 
   static Json object() { return Json(Object{}); }
   static Json array() { return Json(Array{}); }
 
   // kInvalidArgument with the position. Accepts comments and strings that are not UTF-8; at most 128 levels deep.
   static Result<Json> parse(std::string_view text);
-  // The same for a member's response, several times as fast. Objects may keep their order, and an array named "kvs"
-  // may be decoded to KeyValues, so only decode_range() should read it.
+  // The same for a member's response, several times as fast. Objects may keep their order.
   static Result<Json> parse_response(std::string_view text);
   std::string dump() const;
 
@@ -55,9 +55,6 @@ class Json {
   bool has(std::string_view key) const { return !(*this)[key].is_null(); }
   const Array& items() const;
   const Object& members() const;
-  const KeyValues* key_values() const { return std::get_if<KeyValues>(&value_); }
-  KeyValues take_key_values(std::string_view key);  // of that member, which is left empty
-  Json take(std::string_view key);                  // that member, which is left null
   const std::string& text() const;
   std::int64_t integer() const;            // a number, or a decimal string as the gateway writes 64-bit ones
   std::uint64_t unsigned_integer() const;  // the same, for ids
@@ -70,7 +67,7 @@ class Json {
   Json&& push(Json value) && { return std::move(push(std::move(value))); }
 
  private:
-  std::variant<std::monostate, bool, std::int64_t, double, std::string, Array, Object, KeyValues> value_;
+  std::variant<std::monostate, bool, std::int64_t, double, std::string, Array, Object> value_;
 };
 
 using v1::base64_decode;

@@ -14,8 +14,6 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr std::size_t kJsonDepthMax = 128;
-
 // Service records and cache files hold the application's strings as they are, which may not be UTF-8, and the parser
 // accepts only UTF-8. Such text is parsed with each byte above 0x7f mapped to the private-use code point U+10FF00 +
 // byte.
@@ -106,8 +104,8 @@ class JsonBuilder {
   std::string restore(const std::string& parsed) const { return masked_ ? unmask_high_bytes(parsed) : parsed; }
 
   bool open(bool is_object) {
-    if (open_.size() == kJsonDepthMax) {
-      error_ = "JSON is nested deeper than " + std::to_string(kJsonDepthMax) + " levels";
+    if (open_.size() == Json::kDepthMax) {
+      error_ = "JSON is nested deeper than " + std::to_string(Json::kDepthMax) + " levels";
       return false;
     }
     open_.push_back({.is_object = is_object});

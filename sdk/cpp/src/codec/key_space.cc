@@ -21,7 +21,8 @@ const std::string kNoEnd(1, '\0');
 
 std::string KeySpace::strip(std::string key) const {
   if (prefix_.empty() || key.compare(0, prefix_.size(), prefix_) != 0) return key;
-  return key.substr(prefix_.size());
+  key.erase(0, prefix_.size());
+  return key;
 }
 
 Result<KeySpace::Range> KeySpace::range(std::string_view key, bool prefix, std::string_view range_end) const {

@@ -19,6 +19,7 @@ class KeySpace {
   explicit KeySpace(std::string prefix = {}) : prefix_(std::move(prefix)) {}
 
   std::string key(std::string_view name) const { return prefix_ + std::string(name); }
+  bool has_prefix() const { return !prefix_.empty(); }
   std::string strip(std::string key) const;
   // kInvalidArgument: an empty key without `prefix` or `range_end`, or both of these.
   Result<Range> range(std::string_view key, bool prefix, std::string_view range_end) const;

@@ -72,9 +72,9 @@ LastGoodConfig::Former LastGoodConfig::former(const ConfigView& view, std::size_
 // Whether the cluster once had these keys, so that a client has deleted them.
 bool LastGoodConfig::history_has(std::size_t layer, const Former& former) const {
   const RangeOptions range{.key = layers_[layer], .prefix = true, .revision = former.revision, .keys_only = true};
-  const auto reply =
+  auto reply =
       core_.call(range_request(core_.keys(), range), {.timeout = std::chrono::seconds(2), .stop = hooks_.call.stop});
-  if (reply) return has_keys(layer, ConfigValues::of(layers_[layer], decode_range(reply->json, core_.keys())).values);
+  if (reply) return has_keys(layer, ConfigValues::of(layers_[layer], take_range(*reply, core_.keys())).values);
   // The revision may be compacted. A reloader that has followed the cluster since then would have noticed a reset.
   return former.followed_since;
 }

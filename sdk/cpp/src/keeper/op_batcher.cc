@@ -132,15 +132,15 @@ Task<Result<std::vector<OpResult>>> OpBatcher::send(std::span<const Op> ops, con
   const bool plain_range = range != nullptr && ops.size() == 1;
   auto request = plain_range ? range_request(keys, *range)
                              : batch_request(ops, keys, range != nullptr ? Effect::kNone : Effect::kIdempotent);
-  const auto reply = co_await send_request(*core_, std::move(request), core_->refresh_policy(), stop);
+  auto reply = co_await send_request(*core_, std::move(request), core_->refresh_policy(), stop);
   if (reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened) ++unanswered_;
   if (!reply) co_return fail(reply.error());
   std::vector<OpResult> results(1);
   if (plain_range) {
-    results.front().value = decode_range(reply->json, keys);
+    results.front().value = take_range(*reply, keys);
     co_return results;
   }
-  auto txn = decode_txn(reply->json, keys);
+  auto txn = take_txn(*reply, keys);
   if (!txn) co_return fail(std::move(txn.error()));
   if (ops.size() == 1) {
     results.front().value = std::move(*txn);

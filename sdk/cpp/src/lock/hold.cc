@@ -110,7 +110,7 @@ Task<Result<TxnResult>> Hold::run(const Txn& txn, Limit limit) {
   session_->on_reset(core.history().last_reset());  // this very response may have revealed a restore
   if (!reply && reply.error().code == Code::kNotFound) session_->lose("server error: " + reply.error().message, false);
   const bool uncertain = reply ? reply->uncertain : reply.error().outcome == Outcome::kMayHaveHappened;
-  auto result = reply ? decode_txn(reply->json, core.keys()) : fail(std::move(reply.error()));
+  auto result = reply ? take_txn(*reply, core.keys()) : fail(std::move(reply.error()));
   if (revision_ == 0 && (uncertain || (reply && !result))) unanswered_ = true;
   if (session_->lost().stop_requested() || (!session_->held() && !result)) co_return fail(session_->loss_error());
   co_return std::move(result);

@@ -98,7 +98,7 @@ void KeyAudit::send(SessionCore& session, Result<Request> request, Handler handl
   policy.pause_max = kAuditRetryPauseMax;
   core.start(std::move(request), policy,
              [&core, weak = session_, handler = std::move(handler)](Result<Reply> reply) {  // the call holds `core`
-               core.loop().post([weak, handler, reply = std::move(reply)] {
+               core.loop().post([weak, handler, reply = std::move(reply)]() mutable {
                  if (const auto owner = weak.lock()) handler(*owner, reply);
                });
              });
@@ -133,9 +133,9 @@ void KeyAudit::check_next(SessionCore& session) {
   if (unchecked_.empty()) return schedule(session);
   const std::string key = std::move(unchecked_.extract(unchecked_.begin()).value());
   send(session, range_request(session.core().keys(), {.key = key}),
-       [this, key, expected = revision_of(key)](SessionCore& owner, const Result<Reply>& reply) {
+       [this, key, expected = revision_of(key)](SessionCore& owner, Result<Reply>& reply) {
          if (!reply) return check_next(owner);
-         const auto kvs = decode_range(reply->json, owner.core().keys()).kvs;
+         const auto kvs = take_range(*reply, owner.core().keys()).kvs;
          if (expected != 0 && (kvs.empty() || number(kvs.front().create_revision) != expected))
            report_vanished(key, expected);
          if (kvs.empty() || kvs.front().lease != owner.lease() || !was_released(kvs.front())) return check_next(owner);
@@ -150,7 +150,8 @@ void KeyAudit::remove(SessionCore& session, const KeyValue& kv) {
       .then(op::del(kv.key), op::del(marker_key(kv.key)));
   send(session, txn_request(session.core().keys(), txn, Effect::kIdempotent),
        [this, key = kv.key, stray = !is_being_removed(kv.key)](SessionCore& owner, const Result<Reply>& reply) {
-         if (stray && reply && reply->json["succeeded"].boolean())
+         const TxnResult* result = reply ? reply->result.txn() : nullptr;
+         if (stray && result != nullptr && result->succeeded)
            owner.core().log(LogLevel::kWarning, key + ": deleted the key, which existed after its release");
          check_next(owner);
        });

@@ -40,7 +40,7 @@ class KeyAudit {
     std::stop_source vanished;
     std::int64_t revision = 0;  // 0 until the creation is confirmed
   };
-  using Handler = std::function<void(SessionCore&, const Result<Reply>&)>;
+  using Handler = std::function<void(SessionCore&, Result<Reply>&)>;
 
   void schedule(SessionCore& session);
   void hurry(SessionCore& session);

@@ -197,7 +197,7 @@ void Follower::on_response(std::uint64_t epoch, Result<Reply> reply) {
 Result<bool> Follower::add_response(Result<Reply> reply) {
   if (!reply) return fail(std::move(reply.error()));
   if (options_.ranges.size() > 1) {
-    auto txn = decode_txn(reply->json, core_->keys());
+    auto txn = take_txn(*reply, core_->keys());
     if (!txn) return fail(std::move(txn.error()));
     for (OpResult& result : txn->results)
       if (auto* range = std::get_if<RangeResult>(&result.value)) listing_.ranges.push_back(std::move(*range));
@@ -205,7 +205,7 @@ Result<bool> Follower::add_response(Result<Reply> reply) {
     if (listing_.ranges.size() == options_.ranges.size()) return true;
     return fail(Code::kInternal, "the response does not match the transaction");
   }
-  RangeResult page = take_range(reply->json, core_->keys());
+  RangeResult page = take_range(*reply, core_->keys());
   const bool more = std::exchange(page.more, false) && !page.kvs.empty();
   if (listing_.ranges.empty()) {
     listing_.revision = in_past_ ? reported_.front() : page.revision;

@@ -19,12 +19,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kTokenSpreads{100};  // within that, all members know a new token
 
-bool is_success(const Json& response, const Request& request) {
-  if (has_header(response)) return !decode_error(response);
-  return request.method.headerless_field != nullptr && response.is_object() &&
-         response.members().size() == (response.has(request.method.headerless_field) ? 1U : 0U);
-}
-
 bool is_interrupted(const Core& core, const CallPolicy& policy, const Cancellation& cancellation) {
   return cancellation.token().stop_requested() || core.ended() || (core.closed() && !policy.survives_close());
 }
@@ -156,10 +150,10 @@ class Transmission {
     endpoint_ = attempt->endpoint;
     answered_sent_at_ = attempt->started_at;
     if (reply.status == kHttpOk && reply.failure.empty()) {
-      auto json = Json::parse_response(reply.body);
-      if (json && !endpoints.belongs(endpoint_, header_cluster(*json), answered_sent_at_))
+      auto response = decode_response(reply.body, request_.method);
+      if (response && !endpoints.belongs(endpoint_, response->header.cluster_id, answered_sent_at_))
         return failed(id, foreign_response(core_, endpoint_));
-      if (json && is_success(*json, request_)) return succeeded(id, std::move(*json));
+      if (response && response->is_success) return succeeded(id, std::move(*response));
     }
     AttemptFailure failure = classify_failure(core_, endpoint_, request_, policy_.insists, reply);
     if (failure.evidence == AttemptFailure::Evidence::kHealthy) endpoints.good(endpoint_);
@@ -171,14 +165,15 @@ class Transmission {
     failed(id, std::move(failure));
   }
 
-  void succeeded(int id, Json json) {
+  void succeeded(int id, Response&& response) {
     const bool wrote = request_.effect != Effect::kNone;
     core_.endpoints().good(endpoint_);
     if (request_.batchable) core_.endpoints().measured({endpoint_, wrote, answered_sent_at_});
-    if (wrote) core_.leader_search().wrote(endpoint_, decode_header(json).raft_term);
+    if (wrote) core_.leader_search().wrote(endpoint_, response.header.raft_term);
     std::erase_if(machine_.attempts(), [id](const Attempt& open) { return open.id == id; });
-    result_ =
-        Reply{.json = std::move(json), .endpoint = core_.endpoints().url(endpoint_), .sent_at = answered_sent_at_};
+    Reply& reply = *result_.emplace(tl::in_place, std::move(response));
+    reply.endpoint = core_.endpoints().url(endpoint_);
+    reply.sent_at = answered_sent_at_;
   }
 
   void failed(int id, AttemptFailure failure) {
@@ -246,7 +241,7 @@ Task<Result<Reply>> PendingCall::perform() {
   if (!reply) report_.error = reply.error();
   report_.duration = BootClock::now() - started_at;
   core_->metrics().finished(report_);
-  if (reply) core_->history().heard(header_revision(reply->json), known, linearizable);
+  if (reply) core_->history().heard(reply->header.revision, known, linearizable);
   co_return reply;
 }
 

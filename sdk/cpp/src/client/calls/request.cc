@@ -59,20 +59,25 @@ Result<Request> range_request(const KeySpace& keys, const RangeOptions& options)
 
 Result<Request> put_request(const KeySpace& keys, std::string_view key, std::string_view value,
                             const PutOptions& options, Effect effect) {
-  return kv_request(method::kPut, encode_put(key, value, options, keys), effect, {.put = true});
+  auto request = kv_request(method::kPut, encode_put(key, value, options, keys), effect, {.put = true});
+  if (request) request->returns_keys = options.prev_kv;
+  return request;
 }
 
 Result<Request> delete_request(const KeySpace& keys, std::string_view key, const DeleteOptions& options) {
   auto request = kv_request(method::kDelete, encode_delete(key, options, keys), Effect::kOnce, {});
   if (request) request->linearizable = true;
+  if (request) request->returns_keys = options.prev_kv;
   return request;
 }
 
 Result<Request> txn_request(const KeySpace& keys, const Txn& txn, Effect effect) {
   Contents contents;
   contents(txn);
-  return kv_request(method::kTxn, encode_txn(txn, keys), contents.put || contents.del ? effect : Effect::kNone,
-                    contents);
+  auto request =
+      kv_request(method::kTxn, encode_txn(txn, keys), contents.put || contents.del ? effect : Effect::kNone, contents);
+  if (request) request->returns_keys = true;
+  return request;
 }
 
 }  // namespace conclave::inline v1::internal

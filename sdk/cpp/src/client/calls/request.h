@@ -7,10 +7,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "codec/json.h"
 #include "codec/key_space.h"
 #include "codec/method.h"
+#include "codec/response.h"
 #include "conclave/kv.h"
 #include "conclave/result.h"
 #include "conclave/txn.h"
@@ -32,6 +34,10 @@ struct Request {
   Effect effect = Effect::kNone;
   bool linearizable = false;  // the revision of its response is the cluster's latest, not only the member's
   bool batchable = false;
+  bool returns_keys = false;  // a write whose response may hold keys and values
+  // Of an envelope, as in its Ticket.
+  std::uint64_t registration = 0;
+  std::uint64_t sequence = 0;
 };
 
 // These fail with kInvalidArgument if the operation cannot be encoded.
@@ -64,8 +70,9 @@ struct CallPolicy {
   std::chrono::milliseconds pause_max{2000};  // after a failure
 };
 
-struct Reply {
-  Json json;
+struct Reply : Response {
+  explicit Reply(Response response = {}) : Response(std::move(response)) {}
+
   std::string endpoint;
   TimePoint sent_at{};     // no later than the sending of the attempt that succeeded
   bool uncertain = false;  // an earlier attempt may have taken effect too

@@ -22,7 +22,9 @@ Request enclose(const Request& write, const Ticket& ticket) {
   constexpr std::size_t kFieldBytes = 48;
   Request envelope{.method = method::kOnceWrite,
                    .effect = Effect::kIdempotent,
-                   .batchable = write.batchable && ticket.json.size() <= kBatchedIdentityBytesMax};
+                   .batchable = write.batchable && ticket.json.size() <= kBatchedIdentityBytesMax,
+                   .registration = ticket.registration,
+                   .sequence = ticket.sequence};
   std::string& body = envelope.body;
   body.reserve(kFieldBytes + ticket.json.size() + write.body.size());
   body.append(kIdentityField).append(ticket.json).append(R"(,"request_)").append(write.method.operation);
@@ -33,10 +35,8 @@ Request enclose(const Request& write, const Ticket& ticket) {
 std::string renewed_body(const Request& request, const Identity& identity) {
   std::string body = request.body;
   if (request.method.name() != method::kOnceWrite.name()) return body;
-  const std::size_t size = body.find('}') + 1 - kIdentityField.size();
-  const Json sent = Json::parse_response(body.substr(kIdentityField.size(), size)).value_or(Json());
-  if (const auto ticket = identity.renew(sent["client"].text(), sent["sequence"].unsigned_integer()))
-    body.replace(kIdentityField.size(), size, ticket->json);
+  if (const auto ticket = identity.renew(request.registration, request.sequence))
+    body.replace(kIdentityField.size(), body.find('}') + 1 - kIdentityField.size(), ticket->json);
   return body;
 }
 
@@ -44,17 +44,13 @@ Request abandon_request(const Ticket& ticket) {
   return {.method = method::kAbandon, .body = std::string(kIdentityField) + ticket.json + '}'};
 }
 
-Result<Verdict> open_envelope(Json envelope, const Ticket& ticket) {
-  const Json& identity = envelope["identity"];
-  const std::string& client = identity["client"].text();
-  if (identity["sequence"].unsigned_integer() != ticket.sequence || client.empty() ||
-      ticket.json.find(client) == std::string::npos)
+Result<bool> was_applied(Result<Reply>& reply, const Ticket& ticket) {
+  if (!reply) return fail(std::move(reply.error()));
+  const Envelope& envelope = reply->envelope;
+  if (envelope.sequence != ticket.sequence || envelope.client.empty() ||
+      ticket.json.find(envelope.client) == std::string::npos)
     return fail(Code::kInternal, "the response belongs to another write", Outcome::kMayHaveHappened);
-  Verdict verdict{.response = std::nullopt, .incomplete = envelope["incomplete"].boolean()};
-  for (const auto& [name, member] : envelope.members()) {
-    if (name.starts_with("response_")) verdict.response = envelope.take(name).set("header", envelope.take("header"));
-  }
-  return verdict;
+  return envelope.applied;
 }
 
 }  // namespace conclave::inline v1::internal

@@ -22,12 +22,8 @@ Request enclose(const Request& write, const Ticket& ticket);
 std::string renewed_body(const Request& request, const Identity& identity);
 Request abandon_request(const Ticket& ticket);
 
-// The response to either of these two.
-struct Verdict {
-  std::optional<Json> response;  // as etcd's route would return it; nothing if the write is barred
-  bool incomplete = false;
-};
-// kInternal if the response does not echo the ticket.
-Result<Verdict> open_envelope(Json envelope, const Ticket& ticket);
+// Checks the response to either of these two. Returns whether the write was applied; otherwise it is barred. Moves the
+// error out of `reply`, or fails with kInternal if the response does not echo the ticket.
+Result<bool> was_applied(Result<Reply>& reply, const Ticket& ticket);
 
 }  // namespace conclave::inline v1::internal

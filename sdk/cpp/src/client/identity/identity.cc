@@ -84,9 +84,10 @@ Ticket Identity::ticket_for(std::uint64_t sequence) const {
   return ticket;
 }
 
-std::optional<Ticket> Identity::renew(const std::string& id, std::uint64_t sequence) const {
+std::optional<Ticket> Identity::renew(std::uint64_t registration, std::uint64_t sequence) const {
   const MutexGuard lock(mutex_);
-  const bool open = id == id_ && sequence >= numbers_.floor && numbers_.open.at(sequence - numbers_.floor);
+  const bool open =
+      registration == registration_ && sequence >= numbers_.floor && numbers_.open.at(sequence - numbers_.floor);
   return open ? std::optional(ticket_for(sequence)) : std::nullopt;
 }
 

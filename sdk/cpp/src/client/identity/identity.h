@@ -55,8 +55,8 @@ class Identity {
   // What a write does next. With kIdentified, it fills `ticket` unless that is null; pass that to finish() later.
   Step next(Ticket* ticket, const std::optional<Unrepeatable>& write = std::nullopt) CONCLAVE_EXCLUDES(mutex_);
   void end_confirming(bool responded) CONCLAVE_EXCLUDES(mutex_);  // without a response, the next write confirms
-  // The ticket of an open number as it would be now. Nothing if the number is finished, or `id` is no longer the ID.
-  std::optional<Ticket> renew(const std::string& id, std::uint64_t sequence) const CONCLAVE_EXCLUDES(mutex_);
+  // The ticket of an open number as it would be now. Nothing if the number is finished, or belongs to an earlier ID.
+  std::optional<Ticket> renew(std::uint64_t registration, std::uint64_t sequence) const CONCLAVE_EXCLUDES(mutex_);
   Condition& changed() { return changed_; }
 
   // As the cluster last said. False before it was asked.

@@ -151,10 +151,10 @@ TEST_F(RegisteredIdentity, AcceptsOnlyAResponseThatEchoesTheTicket) {
   const Ticket ticket = take();
   const auto open = [&](const std::string& identity_json) {
     const std::string text = R"({"header":{"revision":"7"},"identity":)" + identity_json + R"(,"response_put":{}})";
-    return open_envelope(Json::parse(text).or_throw(), ticket);
+    Result<Reply> reply = Reply(decode_response(text, method::kOnceWrite).value());
+    return was_applied(reply, ticket);
   };
-  EXPECT_EQ(open(json(R"("sequence":"1")")).or_throw().response.value_or(Json()).dump(),
-            R"({"header":{"revision":"7"}})");
+  EXPECT_TRUE(open(json(R"("sequence":"1")")).or_throw());
   for (const char* other : {"{}", R"({"client":"SUQ=","sequence":"2"})", R"({"client":"TkVX","sequence":"1"})"})
     EXPECT_EQ(open(other).error().outcome, Outcome::kMayHaveHappened) << other;
 }

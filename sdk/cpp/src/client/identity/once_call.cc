@@ -24,10 +24,6 @@ using Resolution = std::optional<Result<Reply>>;
 bool is_registration(const Request& request) { return request.method.name() == method::kRegister.name(); }
 bool is_uncertain(const Error& error) { return error.outcome == Outcome::kMayHaveHappened; }
 
-bool may_store_data(const Request& write) {
-  return write.method.name() == method::kTxn.name() || write.body.find("prev_kv") != std::string::npos;
-}
-
 // The cluster no longer knows the ID, or does not serve its routes.
 bool is_lost_identity(const Error& error) {
   return error.detail.cause == ErrorCause::kUnknownClient || error.detail.cause == ErrorCause::kNoSuchRoute;
@@ -60,17 +56,17 @@ Task<Result<Reply>> OnceCall::run() {
     if (!step) co_return fail(step.error());
     if (wanted == nullptr) co_return Reply();
     if (*step == Step::kPlain) co_return co_await send(std::move(request_), policy_);
-    ticket.stores_data = may_store_data(request_);
+    ticket.stores_data = request_.returns_keys;
     const TimePoint first_sent = BootClock::now();
     Result<Reply> reply = co_await send(enclose(request_, ticket), policy_);
-    Result<Verdict> verdict = reply ? open_envelope(std::move(reply->json), ticket) : fail(std::move(reply.error()));
+    Result<bool> applied = was_applied(reply, ticket);
     Resolution resolved;
-    if (verdict && verdict->response) {
+    if (applied && *applied) {
       identity.finish(ticket, Identity::End::kDecided);
-      resolved = co_await complete(ticket, std::move(*reply), std::move(*verdict));
+      resolved = co_await complete(ticket, *reply);
     } else {
       Error error{Code::kInternal, Outcome::kMayHaveHappened, "the server's response to the write is empty"};
-      if (!verdict) error = std::move(verdict.error());
+      if (!applied) error = std::move(applied.error());
       resolved = co_await resolve_failure(ticket, std::move(error));
     }
     if (!resolved) continue;
@@ -156,15 +152,15 @@ Task<Resolution> OnceCall::resolve_failure(const Ticket& ticket, Error error) {
   }
   if (asks) {
     auto reply = co_await send(abandon_request(ticket), unbudgeted());
-    auto verdict = reply ? open_envelope(std::move(reply->json), ticket) : fail(std::move(reply.error()));
-    if (verdict && verdict->response) {
+    Result<bool> applied = was_applied(reply, ticket);
+    if (applied && *applied) {
       identity.finish(ticket, Identity::End::kDecided);
-      co_return co_await complete(ticket, std::move(*reply), std::move(*verdict));
+      co_return co_await complete(ticket, *reply);
     }
-    if (verdict) {
+    if (applied) {
       mark_not_applied(error);
-    } else if (verdict.error().detail.cause == ErrorCause::kUnknownClient) {
-      error = std::move(verdict.error());  // that, not the refusal, is why the outcome is unknown
+    } else if (applied.error().detail.cause == ErrorCause::kUnknownClient) {
+      error = std::move(applied.error());  // that, not the refusal, is why the outcome is unknown
       error.outcome = Outcome::kMayHaveHappened;
     }
   }
@@ -187,26 +183,22 @@ void OnceCall::note_lost_identity(const Ticket& ticket, Error& error) {
       "has changed its authentication";
 }
 
-Task<Resolution> OnceCall::complete(const Ticket& ticket, Reply reply, Verdict verdict) {
-  reply.json = std::move(verdict.response).value_or(Json());
+Task<Resolution> OnceCall::complete(const Ticket& ticket, Reply& reply) {
   reply.uncertain = false;
-  if (!verdict.incomplete) co_return Resolution(std::move(reply));
+  if (!reply.envelope.incomplete) co_return Resolution(std::move(reply));
   const int attempts = report_.attempts;
   const SendRequest read = [this](Request request) { return send(std::move(request), unbudgeted()); };
-  auto rebuilt = co_await rebuild_values(request_, reply.json, read);
+  Status rebuilt = co_await rebuild_values(request_, reply, read);
   if (rebuilt || rebuilt.error().code == Code::kOutOfRange) {
     Status same = co_await check_same_history(ticket);
     if (!same) rebuilt = fail(std::move(same.error()));
   }
   report_.attempts = attempts;
-  if (rebuilt) {
-    reply.json = std::move(*rebuilt);
-    co_return Resolution(std::move(reply));
-  }
+  if (rebuilt) co_return Resolution(std::move(reply));
   Error& error = rebuilt.error();
-  if (changed_keys(request_.method.operation, reply.json)) {
+  if (changed_keys(reply.result)) {
     error.outcome = Outcome::kMayHaveHappened;
-    error.message = "the write was applied at revision " + std::to_string(number(header_revision(reply.json))) +
+    error.message = "the write was applied at revision " + std::to_string(number(reply.header.revision)) +
                     ", but its response cannot be read from the history: " + error.message;
   }
   const bool history_gone = error.detail.cause == ErrorCause::kCompacted || is_lost_identity(error);

@@ -26,7 +26,7 @@ class OnceCall final : public PendingCall {
   Task<Status> confirm_id(const Ticket& ticket);
   // These two return nothing if the write is to be sent again, with a new ticket or without one.
   Task<std::optional<Result<Reply>>> resolve_failure(const Ticket& ticket, Error error);
-  Task<std::optional<Result<Reply>>> complete(const Ticket& ticket, Reply reply, Verdict verdict);
+  Task<std::optional<Result<Reply>>> complete(const Ticket& ticket, Reply& reply);
   Task<Status> check_same_history(const Ticket& ticket);
   void note_lost_identity(const Ticket& ticket, Error& error);
   bool may_resend(const Error& error);

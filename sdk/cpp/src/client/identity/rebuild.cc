@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "client/identity/txn_history.h"
@@ -10,20 +11,22 @@
 
 namespace conclave::inline v1::internal {
 
-bool changed_keys(std::string_view operation, const Json& outcome) {
-  if (operation != "txn") return operation == "put" || outcome["deleted"].integer() > 0;
-  return std::ranges::any_of(outcome["responses"].items(), [](const Json& part) {
-    return part.has("response_put") || changed_keys("delete_range", part["response_delete_range"]) ||
-           changed_keys("txn", part["response_txn"]);
-  });
+bool changed_keys(const OpResult& outcome) {
+  if (const TxnResult* txn = outcome.txn()) return std::ranges::any_of(txn->results, changed_keys);
+  return outcome.put() != nullptr || (outcome.del() != nullptr && outcome.del()->deleted > 0);
 }
 
 namespace {
 
-Json encode_kvs(const std::vector<KeyValue>& kvs) {
-  Json list = Json::array();
-  for (const KeyValue& kv : kvs) list.push(encode_kv(kv));
-  return list;
+[[noreturn]] void throw_misfit() {
+  throw Exception({.code = Code::kInternal, .message = "the stored outcome does not fit the transaction"});
+}
+
+template <class Typed>
+Typed& outcome_as(OpResult& outcome) {
+  auto* typed = std::get_if<Typed>(&outcome.value);
+  if (typed == nullptr) throw_misfit();
+  return *typed;
 }
 
 void announce_writes(const Json& txn, TxnHistory& history) {
@@ -42,28 +45,28 @@ class ValueBuilder {
  public:
   ValueBuilder(TxnHistory history, const SendRequest& send) : send_(send), history_(std::move(history)) {}
 
-  Task<Json> build(std::string_view operation, const Json& request, Json outcome) {
-    if (operation == "txn") co_return co_await build_txn(request, std::move(outcome));
-    const RangeOptions keys = decode_range_request(request);
-    if (operation == "range") {
-      const RangeResult found = co_await history_.range(keys, read_);
-      co_return std::move(outcome)
-          .set("kvs", encode_kvs(found.kvs))
-          .set("more", found.more)
-          .set("count", int64(found.count));
+  Task<void> build(std::string_view operation, const Json& request, OpResult& outcome) {
+    if (operation == "txn") {
+      co_await build_txn(request, outcome_as<TxnResult>(outcome));
+      co_return;
     }
-    if (request["prev_kv"].boolean()) {
-      const RangeResult previous = co_await history_.range(keys, read_);
-      if (operation != "put") outcome.set("prev_kvs", encode_kvs(previous.kvs));
-      if (operation == "put" && !previous.kvs.empty()) outcome.set("prev_kv", encode_kv(previous.kvs.front()));
+    const RangeOptions keys = decode_range_request(request);
+    RangeResult found;
+    if (operation == "range" || request["prev_kv"].boolean()) found = co_await history_.range(keys, read_);
+    if (operation == "range") {
+      auto& range = outcome_as<RangeResult>(outcome);
+      found.revision = range.revision;
+      range = std::move(found);
+      co_return;
     }
     if (operation == "put") {
+      if (!found.kvs.empty()) outcome_as<PutResult>(outcome).previous = std::move(found.kvs.front());
       put_keys_.push_back(keys.key);
     } else {
+      outcome_as<DeleteResult>(outcome).previous = std::move(found.kvs);
       check_no_put_deleted(keys);
     }
     history_.wrote(keys);
-    co_return outcome;
   }
 
  private:
@@ -78,28 +81,22 @@ class ValueBuilder {
     }
   }
 
-  Task<Json> build_txn(const Json& request, Json outcome) {
+  Task<void> build_txn(const Json& request, TxnResult& outcome) {
     constexpr std::string_view kPrefix = "request_";
-    const Json::Array& operations = request[outcome["succeeded"].boolean() ? "success" : "failure"].items();
-    const Json::Array& parts = outcome["responses"].items();
-    if (parts.size() != operations.size())
-      throw Exception({.code = Code::kInternal, .message = "the stored outcome does not fit the transaction"});
-    Json built = Json::array();
-    for (std::size_t i = 0; i < parts.size(); ++i) {
+    const Json::Array& operations = request[outcome.succeeded ? "success" : "failure"].items();
+    if (outcome.results.size() != operations.size()) throw_misfit();
+    for (std::size_t i = 0; i < operations.size(); ++i) {
       const auto& field = operations[i].members().at(0);
       const std::string operation = field.first.substr(kPrefix.size());
-      const std::string name = "response_" + operation;
-      Json part = co_await build(operation, field.second, parts[i][name]);
-      built.push(Json::object().set(name, std::move(part)));
+      co_await build(operation, field.second, outcome.results[i]);
     }
-    co_return std::move(outcome).set("responses", std::move(built));
   }
 
   Task<RangeResult> read(const RangeOptions& options) const {
     Request request = range_request(keys_, options).or_throw();
     auto reply = co_await send_(std::move(request));
     if (!reply) throw Exception(std::move(reply.error()));
-    co_return take_range(reply->json, keys_);
+    co_return take_range(*reply, keys_);
   }
 
   const KeySpace keys_;
@@ -111,16 +108,18 @@ class ValueBuilder {
 
 }  // namespace
 
-Task<Result<Json>> rebuild_values(const Request& write, const Json& outcome, const SendRequest& send) {
+// Keeping the operations for this rare case would cost every write a copy, so they are parsed from the request.
+Task<Status> rebuild_values(const Request& write, Response& outcome, const SendRequest& send) {
   const auto request = Json::parse(write.body);
   if (!request) co_return fail(request.error());
-  const Revision after = header_revision(outcome);
-  const Revision before{number(after) - (changed_keys(write.method.operation, outcome) ? 1 : 0)};
+  const Revision after = outcome.header.revision;
+  const Revision before{number(after) - (changed_keys(outcome.result) ? 1 : 0)};
   try {
     TxnHistory history(before, after);
     announce_writes(*request, history);
     ValueBuilder builder(std::move(history), send);
-    co_return co_await builder.build(write.method.operation, *request, outcome);
+    co_await builder.build(write.method.operation, *request, outcome.result);
+    co_return Status();
   } catch (const Exception& failed) {
     co_return fail(failed.error());
   }
