@@ -20,6 +20,7 @@ namespace {
 constexpr int kUnbatchedInFlight = 4;            // calls
 constexpr std::chrono::milliseconds kGather{4};  // about the latency of a write under load
 constexpr std::size_t kBatchCallsMax = 32;       // the member works on one batch while the next is filled
+constexpr std::size_t kBatchFramingBytes = 32;   // for each call
 
 }  // namespace
 
@@ -137,8 +138,12 @@ class BatchLane : public std::enable_shared_from_this<BatchLane> {
     if (calls.empty()) return;
     const bool alone = calls.size() == 1;
     std::string body = alone ? calls[0]->body : std::string();
-    if (!alone)
+    if (!alone) {
+      std::size_t bytes = 0;
+      for (const auto& call : calls) bytes += call->body.size() + kBatchFramingBytes;
+      body.reserve(bytes);
       for (const auto& call : calls) append_to_batch(body, call->method.batch_field, call->body);
+    }
     auto exchange =
         send(core, alone ? calls[0]->method : method::kBatch, std::move(body), true, static_cast<int>(calls.size()),
              [this, flight](const HttpReply& reply) { land(*flight, reply); });  // InFlight holds `this`

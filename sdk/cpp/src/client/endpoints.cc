@@ -136,8 +136,7 @@ void Endpoints::set_active(std::uint64_t set) {
 }
 
 void Endpoints::clear_failure(std::size_t i) {
-  heard();
-  entries_[i].responded_at = BootClock::now();
+  heard_at_ = entries_[i].responded_at = BootClock::now();
   entries_[i].unanswered_since = kNever;
   entries_[i].last_error.reset();
   if ((failing_ & endpoint_bit(i)) == 0) return;
@@ -164,7 +163,7 @@ void Endpoints::good(std::size_t i) {
   change([&] {
     if (!is_active(i)) return;
     clear_failure(i);
-    if (BootClock::now() > moved_at_ + kMoveSettles) current_ = i;
+    if (entries_[i].responded_at > moved_at_ + kMoveSettles) current_ = i;
     connected_ = true;
   });
 }

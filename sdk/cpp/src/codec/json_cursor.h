@@ -1,9 +1,11 @@
 // Reads the JSON that members send, element by element and without allocating.
 #pragma once
 
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 
 #include "codec/json.h"
@@ -22,20 +24,15 @@ class JsonCursor {
   explicit JsonCursor(std::string_view text, Source source = Source::kNetwork) : rest_(text), source_(source) {}
 
   // The first character of the next element, or NUL at the end.
-  char peek() {
-    for (; !rest_.empty(); rest_.remove_prefix(1)) {
-      const char c = rest_[0];
-      if (c > ' ' || (c != ' ' && c != '\n' && c != '\r' && c != '\t')) return c;
-    }
-    return '\0';
-  }
+  [[gnu::always_inline]] char peek() { return !rest_.empty() && rest_[0] > ' ' ? rest_[0] : skip_space(); }
 
   bool at_end() { return peek() == '\0' && rest_.empty(); }
 
   // Consumes `word` if it comes next.
-  bool take(std::string_view word) {
-    if (peek() != word[0] || !rest_.starts_with(word)) return false;
-    rest_.remove_prefix(word.size());
+  template <std::size_t Size>
+  [[gnu::always_inline]] bool take(const char (&word)[Size]) {
+    if (peek() != word[0] || rest_.size() < Size - 1 || std::memcmp(rest_.data(), word, Size - 1) != 0) return false;
+    rest_.remove_prefix(Size - 1);
     return true;
   }
 
@@ -58,7 +55,7 @@ class JsonCursor {
     for (std::size_t end = 0; end < rest_.size(); ++end) {
       const char c = rest_[end];
       if (c == '"') {
-        to = rest_.substr(0, end);
+        to = {rest_.data(), end};
         rest_.remove_prefix(end + 1);
         return true;
       }
@@ -112,8 +109,13 @@ class JsonCursor {
   }
 
  private:
+  char skip_space() {
+    rest_.remove_prefix(std::min(rest_.find_first_not_of(" \n\r\t"), rest_.size()));
+    return rest_.empty() ? '\0' : rest_[0];
+  }
+
   template <class Item>
-  bool sequence(std::string_view open, std::string_view close, Item item) {
+  bool sequence(const char (&open)[2], const char (&close)[2], Item item) {
     if (depth_ == Json::kDepthMax || !take(open)) return false;
     if (take(close)) return true;
     ++depth_;

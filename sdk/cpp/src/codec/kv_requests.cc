@@ -65,7 +65,7 @@ class RequestWriter {
   }
 
  private:
-  static constexpr std::size_t kUsualBytes = 512;
+  static constexpr std::size_t kUsualBytes = 768;
 
   Status write(const Compare& compare) {
     if (auto opened = open_with_keys(compare.key, compare.prefix, {}); !opened) return opened;
@@ -114,12 +114,17 @@ class RequestWriter {
   }
 
   Status open_with_keys(std::string_view key, bool prefix, std::string_view range_end) {
+    if (!key.empty() && !prefix && range_end.empty() && !keys_.has_prefix()) return open_with_range(key, {});
     const auto range = keys_.range(key, prefix, range_end);
     if (!range) return fail(range.error());
+    return open_with_range(range->key, range->end);
+  }
+
+  Status open_with_range(std::string_view key, std::string_view end) {
     text_ += R"({"key":")";
-    append_base64(text_, range->key);
+    append_base64(text_, key);
     text_ += '"';
-    if (!range->end.empty()) encoded("range_end", range->end);
+    if (!end.empty()) encoded("range_end", end);
     return {};
   }
 

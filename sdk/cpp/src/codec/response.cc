@@ -1,6 +1,8 @@
 #include "codec/response.h"
 
 #include <charconv>
+#include <cstddef>
+#include <cstring>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -12,6 +14,12 @@
 namespace conclave::inline v1::internal {
 
 namespace {
+
+// Compiles to a few integer comparisons. In a large unit, GCC calls strlen() and memcmp() for operator==.
+template <std::size_t Size>
+[[gnu::always_inline]] inline bool is_named(std::string_view name, const char (&known)[Size]) {
+  return name.size() == Size - 1 && std::memcmp(name.data(), known, Size - 1) == 0;
+}
 
 // A nested transaction has no revision of its own.
 void set_revision(OpResult& result, Revision revision) {
@@ -32,11 +40,11 @@ class ResponseDecoder {
     OpResult& result = response_.result;
     if (type != ResponseType::kEnvelope) emplace(result, type);
     const bool read = fields([&](std::string_view name) {
-      if (name == "header") {
+      if (is_named(name, "header")) {
         response_.is_success = cursor_.peek() == '{';
         return value(response_.header);
       }
-      may_be_error_ = may_be_error_ || name == "code" || name == "error";
+      may_be_error_ = may_be_error_ || is_named(name, "code") || is_named(name, "error");
       return type == ResponseType::kEnvelope ? envelope_field(name) : field(name, result);
     });
     set_revision(result, response_.header.revision);
@@ -47,10 +55,10 @@ class ResponseDecoder {
 
  private:
   static ResponseType type_named(std::string_view name) {
-    if (name == "response_range") return ResponseType::kRange;
-    if (name == "response_put") return ResponseType::kPut;
-    if (name == "response_delete_range") return ResponseType::kDelete;
-    return name == "response_txn" ? ResponseType::kTxn : ResponseType::kJson;
+    if (is_named(name, "response_range")) return ResponseType::kRange;
+    if (is_named(name, "response_put")) return ResponseType::kPut;
+    if (is_named(name, "response_delete_range")) return ResponseType::kDelete;
+    return is_named(name, "response_txn") ? ResponseType::kTxn : ResponseType::kJson;
   }
 
   static void emplace(OpResult& result, ResponseType type) {
@@ -68,11 +76,11 @@ class ResponseDecoder {
 
   bool envelope_field(std::string_view name) {
     Envelope& envelope = response_.envelope;
-    if (name == "incomplete") return value(envelope.incomplete);
-    if (name == "identity") {
+    if (is_named(name, "incomplete")) return value(envelope.incomplete);
+    if (is_named(name, "identity")) {
       return fields([&](std::string_view part) {
-        if (part == "sequence") return value(envelope.sequence);
-        if (part != "client" || cursor_.peek() != '"') return cursor_.skip();
+        if (is_named(part, "sequence")) return value(envelope.sequence);
+        if (!is_named(part, "client") || cursor_.peek() != '"') return cursor_.skip();
         std::string_view client;
         const bool read = cursor_.string(client);
         envelope.client = client;
@@ -92,24 +100,25 @@ class ResponseDecoder {
   bool message(OpResult& to, ResponseType type) {
     emplace(to, type);
     ResponseHeader header;
-    const bool read = fields([&](std::string_view name) { return name == "header" ? value(header) : field(name, to); });
+    const bool read =
+        fields([&](std::string_view name) { return is_named(name, "header") ? value(header) : field(name, to); });
     set_revision(to, header.revision);
     return read;
   }
 
   bool field(std::string_view name, OpResult& to) {
     if (auto* range = std::get_if<RangeResult>(&to.value)) {
-      if (name == "kvs") return value(range->kvs);
-      if (name == "more") return value(range->more);
-      if (name == "count") return value(range->count);
+      if (is_named(name, "kvs")) return value(range->kvs);
+      if (is_named(name, "more")) return value(range->more);
+      if (is_named(name, "count")) return value(range->count);
     } else if (auto* put = std::get_if<PutResult>(&to.value)) {
-      if (name == "prev_kv") return value(put->previous.emplace(KeyValue()));
+      if (is_named(name, "prev_kv")) return value(put->previous.emplace(KeyValue()));
     } else if (auto* del = std::get_if<DeleteResult>(&to.value)) {
-      if (name == "deleted") return value(del->deleted);
-      if (name == "prev_kvs") return value(del->previous);
+      if (is_named(name, "deleted")) return value(del->deleted);
+      if (is_named(name, "prev_kvs")) return value(del->previous);
     } else if (auto* txn = std::get_if<TxnResult>(&to.value)) {
-      if (name == "succeeded") return value(txn->succeeded);
-      if (name == "responses") return value(txn->results);
+      if (is_named(name, "succeeded")) return value(txn->succeeded);
+      if (is_named(name, "responses")) return value(txn->results);
     }
     return cursor_.skip();
   }
@@ -128,21 +137,21 @@ class ResponseDecoder {
 
   bool value(ResponseHeader& to) {
     return fields([&](std::string_view name) {
-      if (name == "revision") return value(to.revision);
-      if (name == "cluster_id") return value(to.cluster_id);
-      if (name == "member_id") return value(to.member_id);
-      return name == "raft_term" ? value(to.raft_term) : cursor_.skip();
+      if (is_named(name, "revision")) return value(to.revision);
+      if (is_named(name, "cluster_id")) return value(to.cluster_id);
+      if (is_named(name, "member_id")) return value(to.member_id);
+      return is_named(name, "raft_term") ? value(to.raft_term) : cursor_.skip();
     });
   }
 
   bool value(KeyValue& to) {
     return fields([&](std::string_view name) {
-      if (name == "key") return bytes(to.key);
-      if (name == "value") return bytes(to.value);
-      if (name == "create_revision") return value(to.create_revision);
-      if (name == "mod_revision") return value(to.mod_revision);
-      if (name == "version") return value(to.version);
-      return name == "lease" ? value(to.lease) : cursor_.skip();
+      if (is_named(name, "key")) return bytes(to.key);
+      if (is_named(name, "value")) return bytes(to.value);
+      if (is_named(name, "create_revision")) return value(to.create_revision);
+      if (is_named(name, "mod_revision")) return value(to.mod_revision);
+      if (is_named(name, "version")) return value(to.version);
+      return is_named(name, "lease") ? value(to.lease) : cursor_.skip();
     });
   }
 

@@ -30,7 +30,7 @@ Txn FencedWriter::fenced(Txn txn) const {
 Task<Result<TxnResult>> FencedWriter::send_fenced(const Txn& txn, Limit limit, Purpose purpose) const {
   if (!session_->held()) co_return fail(session_->loss_error());
   Txn body;
-  body.then(op::txn(txn));
+  body.then(Op{std::shared_ptr<const Txn>(std::shared_ptr<void>(), &txn)});  // refers to `txn` without copying it
   // The linearizable range keeps a member from checking ownership against its local, possibly stale, state.
   if (!has_writes(txn)) body.otherwise(op::range({.key = first_.key, .count_only = true}));
   Txn request = fenced(body);

@@ -49,7 +49,7 @@ struct ThreadLoop::State {
 
   std::mutex mutex;
   std::map<Key, Work> tasks;
-  std::unordered_map<TimerId, TimePoint> due;
+  std::unordered_map<TimerId, std::map<Key, Work>::iterator> due;
   TimerId last_id = 0;
   bool stopped = false;
   TimePoint looks_at = TimePoint::min();  // when the thread takes the next look by itself; min: it is awake
@@ -67,8 +67,7 @@ struct ThreadLoop::State {
     std::unique_lock lock(mutex);
     if (stopped) return ++last_id;
     const TimerId id = ++last_id;
-    tasks.emplace(Key(when, id), std::move(task));
-    due.emplace(id, when);
+    due.emplace(id, tasks.emplace_hint(tasks.end(), Key(when, id), std::move(task)));
     // Most tasks are deadlines that are cancelled in time: the thread sleeps on through them.
     const bool earlier = when < looks_at;
     if (earlier) looks_at = when;
@@ -142,7 +141,7 @@ bool ThreadLoop::cancel(TimerId id) {
   std::scoped_lock lock(state_->mutex);
   const auto it = state_->due.find(id);
   if (it == state_->due.end()) return false;
-  const auto task = state_->tasks.find({it->second, id});
+  const auto task = it->second;
   dropped = std::move(task->second);
   state_->tasks.erase(task);
   state_->due.erase(it);

@@ -125,6 +125,8 @@ class Wakeup {
   }
 
   auto wait() { return Awaiter{{}, this}; }
+  // Allows the same task another wait, and forgets earlier wakes. Call it before checking the awaited state.
+  void reset() { state_ = State::kIdle; }
 
  private:
   enum class State : std::uint8_t { kIdle, kWaiting, kWoken };

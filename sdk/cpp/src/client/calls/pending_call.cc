@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "client/calls/retry_machine.h"
@@ -40,55 +41,80 @@ Task<Status> await_login(Core& core, const Request& request, CallPolicy policy, 
   co_return Status();
 }
 
-// Passes work from other threads to a task: at most one piece for each attempt and each probe.
+// Passes responses and the findings of probes to a task: at most one for each attempt and each probe.
 struct CallInbox {
-  void push(Executor::Work work) CONCLAVE_EXCLUDES(mutex) {
+  struct Arrival {
+    int attempt = 0;
+    std::variant<HttpReply, Probes::Finding> content;
+  };
+
+  void push(Arrival arrival) CONCLAVE_EXCLUDES(mutex) {
     {
       const MutexGuard lock(mutex);
-      waiting.push_back(std::move(work));
+      waiting.push_back(std::move(arrival));
     }
-    arrived.notify();
+    wakeup.wake();
   }
 
-  std::vector<Executor::Work> take() CONCLAVE_EXCLUDES(mutex) {
+  std::vector<Arrival> take() CONCLAVE_EXCLUDES(mutex) {
     const MutexGuard lock(mutex);
     return std::exchange(waiting, {});
   }
 
-  Condition arrived;
+  Wakeup wakeup;
   AnnotatedMutex mutex;
-  std::vector<Executor::Work> waiting CONCLAVE_GUARDED_BY(mutex);
+  std::vector<Arrival> waiting CONCLAVE_GUARDED_BY(mutex);
 };
 
-// Performs the actions of a RetryMachine. Only its task uses it; work that reaches the inbox later never runs.
+struct WakeInbox {
+  std::shared_ptr<CallInbox> inbox;
+  void operator()() const { inbox->wakeup.wake(); }
+};
+
+// Performs the actions of a RetryMachine. Only its task uses it; whatever reaches the inbox later is ignored.
+//
+// It does not use wait_for(), whose stop source and coroutine frame for each wait are a large part of a call's cost.
 class Transmission {
  public:
-  Transmission(Core& core, const Request& request, const CallPolicy& policy)
+  Transmission(Core& core, const Request& request, const CallPolicy& policy, const Cancellation& cancellation)
       : core_(core),
         request_(request),
+        call_policy_(policy),
+        cancellation_(cancellation),
         policy_(choose_retry_policy(request, policy, core.tuning(), BootClock::now())) {}
 
-  Task<Result<Reply>> run(const CallPolicy& policy, const Cancellation& cancellation, CallReport& report) {
+  // Does all that is due. Returns false once there is a result; otherwise await wait(), and call this again.
+  bool advance() {
+    if (timer_ != 0) core_.loop().cancel(std::exchange(timer_, 0));
     while (!result_) {
-      const std::stop_token arrived = inbox_->arrived.next();
-      if (const auto work = inbox_->take(); !work.empty()) {
-        for (auto next = work.begin(); next != work.end() && !result_; ++next) (*next)();
-      } else if (is_interrupted(core_, policy, cancellation)) {
-        result_ = fail(cancellation.error());
+      inbox_->wakeup.reset();
+      if (const auto arrivals = inbox_->take(); !arrivals.empty()) {
+        for (auto next = arrivals.begin(); next != arrivals.end() && !result_; ++next) on_arrival(*next);
+      } else if (is_interrupted(core_, call_policy_, cancellation_)) {
+        result_ = fail(cancellation_.error());
       } else if (BootClock::now() >= wake_at_) {
         step({});
       } else {
-        (void)co_await wait_for(core_, arrived, Limit(wake_at_, cancellation.token()));
+        if (wake_at_ != kNever) timer_ = core_.loop().at(wake_at_, WakeInbox{inbox_});
+        return true;
       }
     }
+    return false;
+  }
+
+  auto wait() { return inbox_->wakeup.wait(); }
+
+  // Closes the remaining attempts.
+  Result<Reply>&& finish(CallReport& report) {
+    Result<Reply>& result = result_.value();
     for (const Attempt& attempt : machine_.attempts()) {
       close(attempt);
-      if (!*result_ || attempt.started_at < answered_sent_at_)
+      if (!result || attempt.started_at < answered_sent_at_)
         core_.connection().unanswered(attempt.endpoint, attempt.started_at);
     }
     report.attempts += attempts_;
-    if (attempts_ > 0) report.endpoint = core_.endpoints().url(endpoint_);
-    co_return std::move(*result_);
+    if (attempts_ > 0) report.endpoint = result ? result->endpoint : core_.endpoints().url(endpoint_);
+    return std::move(result);
   }
 
   bool uncertain() const { return uncertain_ && request_.effect != Effect::kNone; }
@@ -125,22 +151,25 @@ class Transmission {
       return failed(last.id, aborted_attempt(core_, last.endpoint, unsent));
     if (actions.send != Actions::Send::kNo) last.exchange = post(last, actions.send == Actions::Send::kOnNewConnection);
     if (!actions.probe) return;
-    const auto probed = [this, inbox = inbox_, id = last.id](Probes::Finding finding) {
-      inbox->push([this, id, finding] { step({.kind = Event::Kind::kProbed, .attempt = id, .finding = finding}); });
-    };
+    const auto probed = [inbox = inbox_, id = last.id](Probes::Finding finding) { inbox->push({id, finding}); };
     core_.connection().suspect(last.endpoint, last.started_at, last.sent, last.probe_timeout, probed);
   }
 
   std::shared_ptr<Exchange> post(const Attempt& attempt, bool new_connection) {
-    HttpDone done = [this, inbox = inbox_, id = attempt.id](HttpReply reply) {
-      inbox->push([this, id, reply = std::move(reply)] { on_reply(id, reply); });
-    };
+    HttpDone done = [inbox = inbox_, id = attempt.id](HttpReply reply) { inbox->push({id, std::move(reply)}); };
     endpoint_ = attempt.endpoint;
     if (++attempts_ == 1) return core_.batching().post(endpoint_, request_, std::move(done));
     const auto member = core_.endpoints().member(endpoint_);  // a repeated request must not share the fate of others
     if (new_connection) member->forget_idle();
     return member->post(request_.method, renewed_body(request_, core_.identity()), !policy_.repeatable,
                         std::move(done));
+  }
+
+  void on_arrival(const CallInbox::Arrival& arrival) {
+    if (const auto* reply = std::get_if<HttpReply>(&arrival.content)) return on_reply(arrival.attempt, *reply);
+    step({.kind = Event::Kind::kProbed,
+          .attempt = arrival.attempt,
+          .finding = std::get<Probes::Finding>(arrival.content)});
   }
 
   void on_reply(int id, const HttpReply& reply) {
@@ -201,8 +230,13 @@ class Transmission {
 
   Core& core_;
   const Request& request_;
+  const CallPolicy& call_policy_;
+  const Cancellation& cancellation_;
   const RetryPolicy policy_;
   const std::shared_ptr<CallInbox> inbox_ = std::make_shared<CallInbox>();
+  const std::stop_callback<WakeInbox> on_cancel_{cancellation_.token(), WakeInbox{inbox_}};
+  const std::stop_callback<WakeInbox> on_end_{core_.end_token(), WakeInbox{inbox_}};
+  Loop::TimerId timer_ = 0;
   RetryMachine machine_{policy_};
   TimePoint wake_at_{};
   int attempts_ = 0;
@@ -257,8 +291,11 @@ Task<Result<Reply>> PendingCall::send(Request request, CallPolicy policy) {
       reply = fail(std::move(ready.error()));
       break;
     }
-    Transmission transmission(*core_, request, policy);
-    reply = co_await transmission.run(policy, cancellation_, report_);
+    Transmission transmission(*core_, request, policy, cancellation_);
+    while (transmission.advance()) {
+      co_await transmission.wait();
+    }
+    reply = transmission.finish(report_);
     uncertain = uncertain || transmission.uncertain();
     if (reply || login == nullptr || renewed || !Login::concerns(reply.error())) break;
     if (!login->renew(transmission.answered_sent_at()))
