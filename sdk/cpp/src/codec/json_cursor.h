@@ -78,6 +78,20 @@ class JsonCursor {
 
   static bool is_plain(char c) { return static_cast<signed char>(c) >= ' ' && c != '\\'; }
 
+  // Consumes a string of 1 to 18 digits if one comes next. Faster than string() and std::from_chars().
+  bool quoted_digits(std::int64_t& to) {
+    constexpr std::size_t kDigitsMax = 18;  // they cannot overflow
+    if (peek() != '"') return false;
+    const std::size_t last = std::min(kDigitsMax, rest_.size() - 1);
+    std::int64_t number = 0;
+    std::size_t end = 1;
+    for (; end <= last && rest_[end] >= '0' && rest_[end] <= '9'; ++end) number = number * 10 + (rest_[end] - '0');
+    if (end == 1 || end == rest_.size() || rest_[end] != '"') return false;
+    rest_.remove_prefix(end + 1);
+    to = number;
+    return true;
+  }
+
   // An unusual number in a dump reads as zero.
   bool number(std::int64_t& to) {
     peek();

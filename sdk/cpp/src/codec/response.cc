@@ -170,7 +170,9 @@ class ResponseDecoder {
   bool value(Number& to) {
     std::conditional_t<std::is_unsigned_v<Number>, std::uint64_t, std::int64_t> parsed = 0;
     const char first = cursor_.peek();
-    if (first == '"') {
+    if (std::int64_t usual = 0; cursor_.quoted_digits(usual)) {
+      parsed = static_cast<decltype(parsed)>(usual);
+    } else if (first == '"') {
       std::string_view digits;
       if (!cursor_.string(digits)) return false;
       std::from_chars(digits.data(), digits.data() + digits.size(), parsed);

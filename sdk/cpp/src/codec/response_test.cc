@@ -105,6 +105,14 @@ TEST(Response, ReadsUnusualText) {
   }
 }
 
+TEST(Response, ReadsNumbersOfEveryLength) {
+  for (const std::int64_t count : {INT64_C(0), INT64_C(-1), INT64_C(999999999999999999), INT64_MAX, INT64_MIN}) {
+    for (const std::string& text : {std::to_string(count), '"' + std::to_string(count) + '"'})
+      EXPECT_EQ(decoded(R"({"count":)" + text + '}', method::kRange).result.range()->count, count) << text;
+  }
+  EXPECT_EQ(decoded(R"({"count":"9223372036854775808"})", method::kRange).result.range()->count, 0);
+}
+
 TEST(Response, RejectsInvalidText) {
   for (const char* text : {"<html>Bad Gateway</html>", "{} {}", R"({"count":01})", R"({"kvs":[{},]})",
                            "{\"kvs\":[{\"key\":\"Y\nQ=\"}]}", R"({"a":"\x"})", R"({"more":truer})"})
