@@ -13,10 +13,35 @@ namespace {
 
 constexpr std::size_t kWatchBytesMax = 64 << 10;  // bounds the work of one step of an event loop
 
+constexpr std::size_t kPackedKeysMin = 16;  // fewer keys are read faster from rows
+
+// Returns false, and adds nothing, if a key has a NUL byte.
+bool pack_keys(Rows& rows, const Rows::Numbers& summary, const conclave_kv_result* result) {
+  std::string keys;
+  std::string format = "=";
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; const conclave_key_value* kv = conclave_kv_result_at(result, i); ++i) {
+    if (view(kv->key).find('\0') != std::string_view::npos) return false;
+    if (i > 0) keys += '\0';
+    keys += view(kv->key);
+    format.append(std::to_string(kv->value.size)).append("s4q");
+    bytes += kv->value.size + sizeof(Rows::Numbers);
+  }
+  rows.bytes.reserve(rows.bytes.size() + keys.size() + format.size() + bytes);
+  rows.add(summary, keys, format);
+  for (std::size_t i = 0; const conclave_key_value* kv = conclave_kv_result_at(result, i); ++i) {
+    const Rows::Numbers numbers{kv->create_revision, kv->mod_revision, kv->version, kv->lease};
+    rows.bytes.append(view(kv->value)).append(reinterpret_cast<const char*>(numbers.data()), sizeof numbers);
+  }
+  return true;
+}
+
 void add_keys(Rows& rows, const conclave_kv_result* result) {
   const std::size_t size = conclave_kv_result_size(result);
-  rows.add({conclave_kv_result_revision(result), conclave_kv_result_count(result), conclave_kv_result_more(result),
-            static_cast<std::int64_t>(size)});
+  const Rows::Numbers summary{conclave_kv_result_revision(result), conclave_kv_result_count(result),
+                              conclave_kv_result_more(result), static_cast<std::int64_t>(size)};
+  if (size >= kPackedKeysMin && pack_keys(rows, summary, result)) return;
+  rows.add(summary);
   for (std::size_t i = 0; i < size; ++i) rows.add_key(*conclave_kv_result_at(result, i));
 }
 
@@ -72,11 +97,7 @@ void conclave_store_item(conclave_item* item, const conclave_error* error, void*
 }
 
 void conclave_store_keys(conclave_kv_result* result, const conclave_error* error, void* user) {
-  std::size_t bytes = 0;
-  for (std::size_t i = 0; const conclave_key_value* kv = conclave_kv_result_at(result, i); ++i)
-    bytes += kv->key.size + kv->value.size;
   Rows rows;
-  rows.bytes.reserve(bytes);
   add_keys(rows, result);
   complete(user, error, std::move(rows));
   conclave_kv_result_free(result);

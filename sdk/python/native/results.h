@@ -18,7 +18,9 @@ CONCLAVE_API void conclave_store_leadership(conclave_leadership* leadership, con
 CONCLAVE_API void conclave_store_lease(int64_t lease, int64_t ttl_s, const conclave_error* error, void* user);
 // One row with the item as its value, or none.
 CONCLAVE_API void conclave_store_item(conclave_item* item, const conclave_error* error, void* user);
-// (revision, count, more, size), then `size` keys.
+// (revision, count, more, size), then `size` keys. A long list may be packed instead: the key of its only row has all
+// keys, separated by NUL, and the value is a format for Python's `struct`. That describes the bytes that follow, which
+// are the value and the four numbers of each key.
 CONCLAVE_API void conclave_store_keys(conclave_kv_result* result, const conclave_error* error, void* user);
 // (revision, succeeded, size), then the rows of conclave_store_keys `size` times.
 CONCLAVE_API void conclave_store_txn(conclave_txn_result* result, const conclave_error* error, void* user);

@@ -27,6 +27,23 @@ def test_keys_and_values_keep_their_bytes(client):
     assert client.get("b").text == "outside"
 
 
+@pytest.mark.parametrize("odd", [b"", b"\xc3", b"\xff", "ö".encode(), b"\0"])
+def test_a_long_list_has_the_same_keys_as_single_reads(client, odd):
+    names = [b"a/%02d" % n + odd for n in range(40)]
+    for n, name in enumerate(names):
+        client.put(name, b"\0\xfe" * n, ttl=600 if n == 7 else None)
+    revision = client.put(names[3], "again")
+    expected = [client.get(name) for name in names]
+    listed = client.get_prefix("a/")
+    assert (listed, listed.revision, listed.more) == (expected, revision, False)
+    assert [vars(kv) for kv in listed] == [vars(kv) for kv in expected]
+    assert pickle.loads(pickle.dumps(listed[7])) == expected[7]
+    first = client.get_prefix("a/", limit=20)
+    assert first == expected[:20] and first.more
+    both = Get("a/", prefix=True)
+    assert client.commit(both, Get(names[0]), both).results == [expected, expected[:1], expected]
+
+
 def test_a_key_with_a_ttl_expires(client):
     revision = client.put("k", "v", ttl=1)
     assert client.get("k", revision=revision).lease != 0

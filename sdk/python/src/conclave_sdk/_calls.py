@@ -70,6 +70,11 @@ class Call:
     def rows(self) -> tuple[Rows, bytes]:
         return _ROW.iter_unpack(to_bytes(self.state.table)), to_bytes(self.state.bytes)
 
+    def borrowed_rows(self) -> tuple[Rows, bytes]:
+        """The same without copying the bytes, which are a buffer whose slices are `bytes`."""
+        data = self.state.bytes
+        return _ROW.iter_unpack(to_bytes(self.state.table)), ffi.buffer(keeping(data.data, self.state), data.size)
+
     def numbers(self) -> tuple[int, ...]:
         """Those of the first row."""
         return _ROW.unpack_from(to_bytes(self.state.table))[3:]

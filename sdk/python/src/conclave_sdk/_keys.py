@@ -1,4 +1,5 @@
 """Keys as results."""
+import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice
@@ -49,9 +50,27 @@ def decode_keys(rows: Iterable[tuple[int, ...]], data: bytes) -> Iterator[KeyVal
         yield kv
 
 
+def _unpack_keys(data: bytes, begin: int, middle: int, end: int) -> KeyValues:
+    """Reads a packed list (see native/results.h), which needs no slice or method call for each key."""
+    names = data[begin:middle].decode("utf-8", "surrogateescape").split("\0")
+    fields = iter(struct.Struct(data[middle:end]).unpack_from(data, end))  # struct.unpack_from would cache the format
+    keys = KeyValues()
+    for key, value, create_revision, mod_revision, version, lease in zip(names, *[fields] * 5, strict=True):
+        kv: Any = _Fields()
+        kv.key = key
+        kv.value = value
+        kv.create_revision = create_revision
+        kv.mod_revision = mod_revision
+        kv.version = version
+        kv.lease = lease
+        kv.__class__ = KeyValue
+        keys.append(kv)
+    return keys
+
+
 def key_values(rows: Rows, data: bytes) -> KeyValues:
     """Takes the rows of one conclave_kv_result."""
-    _, _, _, revision, _, more, size = next(rows)
-    keys = KeyValues(decode_keys(islice(rows, size), data))
+    begin, middle, end, revision, _, more, size = next(rows)
+    keys = KeyValues(decode_keys(islice(rows, size), data)) if middle == end else _unpack_keys(data, begin, middle, end)
     keys.revision, keys.more = revision, bool(more)
     return keys

@@ -24,7 +24,7 @@ async def get(client: Connection, key: Data, *, revision: int = 0, timeout: floa
 
 async def _read(client: Connection, revision: int, timeout: float | None, **fields: object) -> KeyValues:
     settings = options("range", timeout_ms=milliseconds(timeout), revision=revision, **fields)
-    keys = key_values(*(await client._call(lib.conclave_range_start, settings)).rows())
+    keys = key_values(*(await client._call(lib.conclave_range_start, settings)).borrowed_rows())
     if revision and revision > 0:
         keys.revision = revision
     return keys
