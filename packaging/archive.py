@@ -104,11 +104,11 @@ def cmake_cache(build: Path) -> dict[str, str]:
     return dict(re.findall(r"^(\w+):\w+=(.*)", (build / "CMakeCache.txt").read_text(), re.MULTILINE))
 
 
-def write_archive(build: Path, architecture: str, glibc: str, output: Path) -> None:
+def write_archive(build: Path, server: Path | None, architecture: str, glibc: str, output: Path) -> None:
     settings = cmake_cache(build)
     version, sysroot = settings["CMAKE_PROJECT_VERSION"], Path(settings.get("CMAKE_SYSROOT") or "/").resolve()
     machine, triplet = ARCHITECTURES[architecture]
-    programs = [build / "bin" / name for name in PROGRAMS]
+    programs = [server or build / "bin/conclave", build / "bin/conclavectl"]
     for program in programs:
         if not re.search(f"Machine:.*{machine}", elf(program)):
             raise ArchiveError(f"{program} is not built for {architecture}")
@@ -125,8 +125,8 @@ def write_archive(build: Path, architecture: str, glibc: str, output: Path) -> N
         replace_arc4random(top / LIBRARIES, f"{triplet}-gcc")
         check_glibc([*programs, *(top / LIBRARIES).iterdir()], glibc)
         (top / "bin").mkdir()
-        for program in programs:
-            copy = top / "bin" / program.name
+        for name, program in zip(PROGRAMS, programs, strict=True):
+            copy = top / "bin" / name
             run(settings["CMAKE_STRIP"], "-o", copy, program)
             # Unlike RUNPATH, RPATH also applies to the libraries' own dependencies.
             # Unlike a wrapper that sets LD_LIBRARY_PATH, it does not affect child processes.
@@ -144,6 +144,7 @@ def write_archive(build: Path, architecture: str, glibc: str, output: Path) -> N
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--glibc", default=GLIBC, help="the oldest glibc to work with (default: %(default)s)")
+    parser.add_argument("--server", type=Path, help="replaces the build's server; must be built from the same sources")
     parser.add_argument("architecture", choices=ARCHITECTURES)
     parser.add_argument("build", type=Path)
     parser.add_argument("output", type=Path, help="an existing directory")
@@ -151,7 +152,8 @@ def main() -> None:
     if not re.fullmatch(r"\d+\.\d+", options.glibc):
         parser.error(f"--glibc: expected a version such as {GLIBC}, not {options.glibc!r}")
     try:
-        write_archive(options.build.resolve(), options.architecture, options.glibc, options.output.resolve())
+        write_archive(options.build.resolve(), options.server, options.architecture, options.glibc,
+                      options.output.resolve())
     except (ArchiveError, NoticeError, OSError, subprocess.CalledProcessError) as error:
         sys.exit(f"cannot write the {options.architecture} archive: {error}")
 
