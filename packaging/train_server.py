@@ -25,6 +25,7 @@ from server import b64
 ROUNDS = 150  # per client
 WIDTH = 16  # calls in a batch, or in flight on a gRPC connection
 TIMEOUT_SECONDS = 600
+STOP_SIGNALS = (signal.SIGALRM, signal.SIGHUP, signal.SIGINT, signal.SIGTERM)
 
 
 def value(number: int) -> bytes:
@@ -136,7 +137,8 @@ def train(build: Path) -> None:
         clients = [pool.submit(client, member, f"{client.__name__}/{member.name}")
                    for client in (json_client, grpc_client) for member in members]
         for client in clients:
-            client.result()
+            if error := client.exception():
+                raise RuntimeError(f"a client failed with {error!r}" + "".join(member.fate() for member in members))
         watch_fan_out(members, watchers=50, puts=200)
         members[0].call("kv/compaction", revision=leader(members).revision(), physical=True)
         settle(members)
@@ -144,13 +146,19 @@ def train(build: Path) -> None:
             stop(member, build)
 
 
+def interrupt(number: int, _frame: object) -> None:
+    for other in STOP_SIGNALS:
+        signal.signal(other, lambda *_: None)  # a second signal would abort the cleanup
+    reason = f"timed out after {TIMEOUT_SECONDS} s" if number == signal.SIGALRM else "interrupted"
+    sys.exit(f"cannot train the server: {reason}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="a build directory whose server is compiled with -fprofile-generate")
     build = parser.parse_args().build.resolve()
-    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: sys.exit("cannot train the server: interrupted"))
-    signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"cannot train the server: timed out after {TIMEOUT_SECONDS} s"))
+    for number in STOP_SIGNALS:
+        signal.signal(number, interrupt)
     signal.alarm(TIMEOUT_SECONDS)
     try:
         train(build)
