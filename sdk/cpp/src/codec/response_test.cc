@@ -11,23 +11,23 @@
 namespace conclave::inline v1::internal::response_test {
 namespace {
 
-const std::string kRange =
+const std::string range_text =
     R"({"count":"2","header":{"cluster_id":"18446744073709551615","member_id":"4","revision":"7","raft_term":3},"kvs":[)"
     R"({"key":"cC9h","create_revision":"2","mod_revision":"5","version":"3","value":"/wA=","lease":"-9"}, )"
     R"({"key":"cC9i"}],"more":true,"future":[{"text":"a b"},[],false,null,-12]})";
-const std::string kTxn =
+const std::string txn_text =
     R"({"responses":[{"response_put":{"header":{"revision":"8"},"prev_kv":{"key":"cC9h"}}},)"
     R"({"response_txn":{"header":{},"responses":[{"response_range":{"kvs":[{"key":"cC9i"}],"count":1}}]}},)"
     R"({"response_delete_range":{"deleted":"1","prev_kvs":[{"key":"cC9j"}]}}],)"
     R"("succeeded":true,"header":{"revision":"9"}})";
-const std::string kEnvelope = R"({"response_txn":)" + kTxn +
-                              R"(,"identity":{"client":"SUQ=","sequence":"5"},"incomplete":true,)"
-                              R"("header":{"revision":"11"}})";
+const std::string envelope_text = R"({"response_txn":)" + txn_text +
+                                  R"(,"identity":{"client":"SUQ=","sequence":"5"},"incomplete":true,)"
+                                  R"("header":{"revision":"11"}})";
 
 Response decoded(const std::string& text, const Method& route) { return decode_response(text, route).value(); }
 
 TEST(Response, DecodesARange) {
-  Response response = decoded(kRange, method::kRange);
+  Response response = decoded(range_text, method::kRange);
   EXPECT_TRUE(response.is_success);
   EXPECT_EQ(response.header, (ResponseHeader{UINT64_MAX, 4, Revision{7}, 3}));
   const RangeResult range = take_range(response, KeySpace("p/"));
@@ -54,13 +54,13 @@ TEST(Response, DecodesAPutAndADelete) {
 }
 
 TEST(Response, GivesANestedTransactionTheRevisionOfItsParent) {
-  Response response = decoded(kTxn, method::kTxn);
+  Response response = decoded(txn_text, method::kTxn);
   EXPECT_EQ(response_oracle::Printer()(take_txn(response, KeySpace("p/")).or_throw()),
             "txn(9 1 put(8 kv(YQ==  0 0 0 0 ))txn(9 0 range(0 1 0 kv(Yg==  0 0 0 0 )))delete(0 1 kv(Yw==  0 0 0 0 )))");
 }
 
 TEST(Response, OpensAnEnvelope) {
-  Response response = decoded(kEnvelope, method::kOnceWrite);
+  Response response = decoded(envelope_text, method::kOnceWrite);
   EXPECT_EQ(response.envelope.client, "SUQ=");
   EXPECT_EQ(response.envelope.sequence, 5U);
   EXPECT_TRUE(response.envelope.applied && response.envelope.incomplete);
@@ -117,8 +117,8 @@ TEST(Response, RejectsInvalidText) {
   for (const char* text : {"<html>Bad Gateway</html>", "{} {}", R"({"count":01})", R"({"kvs":[{},]})",
                            "{\"kvs\":[{\"key\":\"Y\nQ=\"}]}", R"({"a":"\x"})", R"({"more":truer})"})
     EXPECT_FALSE(decode_response(text, method::kRange)) << text;
-  for (std::size_t size = 0; size < kEnvelope.size(); ++size)
-    EXPECT_FALSE(decode_response(kEnvelope.substr(0, size), method::kOnceWrite)) << size;
+  for (std::size_t size = 0; size < envelope_text.size(); ++size)
+    EXPECT_FALSE(decode_response(envelope_text.substr(0, size), method::kOnceWrite)) << size;
 }
 
 TEST(Response, LimitsNesting) {
@@ -137,7 +137,7 @@ TEST(Response, AgreesWithTheLibraryOnCorruptText) {
   std::mt19937 random(1);
   int accepted = 0;
   for (int round = 0; round < 10000; ++round) {
-    std::string text = round % 3 == 0 ? kRange : round % 3 == 1 ? kTxn : kEnvelope;
+    std::string text = round % 3 == 0 ? range_text : round % 3 == 1 ? txn_text : envelope_text;
     for (auto edits = 1 + random() % 2; edits > 0; --edits) {
       const auto at = random() % text.size();
       const auto removed = random() % 2;
